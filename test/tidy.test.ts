@@ -110,8 +110,8 @@ describe("the rules", () => {
 
 /** What the linter must find in a file, by the rule, and what it must let pass. */
 const linted: ReadonlyArray<readonly [path: string, rule: string | null, texts: ReadonlyArray<string>]> = [
-  ["test", "max-lines", [lines(301, "f()")]],
-  ["test", null, [lines(300, "f()")]],
+  ["test", "max-lines", [lines(601, "f()")]],
+  ["test", null, [lines(600, "f()")]],
   ["test", "no-warning-comments", ["// TODO: later", "/* a FIXME */", "const x = 1 // XXX", "// HACK"]],
   ["src/node", "no-restricted-globals", [
     "const now = Date.now()",
