@@ -3,9 +3,8 @@
  */
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { symlinkSync } from "node:fs"
 import { join } from "node:path"
-import { present, released, unpack } from "./release.ts"
+import { released, unpackSource } from "./release.ts"
 
 /** For each earlier release. It takes some seconds. */
 const count = 200
@@ -13,10 +12,7 @@ const count = 200
 export const compareLogs = async (directory: string): Promise<void> => {
   await Promise.all(
     Object.values(released).map(async (release) => {
-      const sources = join(directory, release.commit)
-      unpack(release, sources, "package.json", "src", "test/lock")
-      // Both releases run in one process, and so with the same `effect`.
-      symlinkSync(join(present.directory, "node_modules"), join(sources, "node_modules"))
+      const sources = unpackSource(release, directory)
       const main = join(import.meta.dirname, "logs/main.ts")
       const child = spawn(process.execPath, [main, release.version, sources, `${count}`], { stdio: "inherit" })
       const [code] = await once(child, "exit")

@@ -124,7 +124,7 @@ const serveQueue = async (programs: ReadonlyArray<Program>): Promise<void> => {
 const check = async (): Promise<void> => {
   const [first, last] = await Promise.all([
     install(released.first, join(directory, "first")),
-    install(released.last, join(directory, "last")),
+    install(released.second, join(directory, "last")),
     compareLogs(directory)
   ])
   say("this release does the same with a log as earlier ones, and these are installed")

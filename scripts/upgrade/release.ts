@@ -2,7 +2,7 @@
  * The releases that users have. They are made from their commits.
  */
 import { execFile, execFileSync } from "node:child_process"
-import { mkdirSync } from "node:fs"
+import { mkdirSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
 
@@ -30,10 +30,16 @@ export const released = {
     make: "npm ci --omit=dev --prefer-offline",
     library: "src/promise.ts"
   },
-  last: {
+  second: {
     version: "0.1.0 of fbe002c",
     commit: "fbe002cc1844c48cf48481c95eb46bad74407a58",
     // Its package has no `src/`, and all that it needs inside.
+    make: "npm ci --ignore-scripts --prefer-offline && npm run build && rm -r src node_modules",
+    library: "dist/promise.js"
+  },
+  last: {
+    version: "0.1.0 of 5a4fc2e",
+    commit: "5a4fc2ef0466607ddd6fd3574683ee198d6c178b",
     make: "npm ci --ignore-scripts --prefer-offline && npm run build && rm -r src node_modules",
     library: "dist/promise.js"
   }
@@ -53,10 +59,18 @@ export const whyMissing = (): string | null => {
 }
 
 /** Puts its files, or these of them, into a new directory. */
-export const unpack = ({ commit }: Released, directory: string, ...paths: ReadonlyArray<string>): void => {
+const unpack = ({ commit }: Released, directory: string, ...paths: ReadonlyArray<string>): void => {
   mkdirSync(directory)
   const files = execFileSync("git", ["-C", root, "archive", commit, ...paths], { maxBuffer: 2 ** 28 })
   execFileSync("tar", ["-x"], { cwd: directory, input: files })
+}
+
+/** Unpacks the source of a release below `parent`. It uses the current dependencies, so one process can load both. */
+export const unpackSource = (release: Released, parent: string): string => {
+  const directory = join(parent, release.commit)
+  unpack(release, directory, "package.json", "src", "test/lock")
+  symlinkSync(join(root, "node_modules"), join(directory, "node_modules"))
+  return directory
 }
 
 /** Puts a release into a new directory, as its users have it. */

@@ -1,53 +1,70 @@
 /**
- * What release 0.1.0 writes and speaks stays readable for good, and what is still written is written alike, so that its
- * nodes and clients understand it. `bytes/` and `data/` come from a run of that release and never change: a value in
- * this folder may be said in another way when its type changes, its bytes may not.
+ * The current code decodes everything that a release wrote, and encodes it to the same bytes. The fixtures contain
+ * every field and union member of the released schemas, so renaming any of them fails here. See `docs/protocol.md`.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Redacted, Result } from "effect"
-import { readdirSync, readFileSync } from "node:fs"
-import { conversationPreamble, preamble as rpcPreamble } from "../../src/api/rpc/Wire.ts"
-import { agree, decodePreamble, encodePreamble } from "../../src/node/transport/Preamble.ts"
-import { ourVersions } from "../../src/node/transport/Protocol.ts"
-import { subjects } from "./subjects.ts"
+import { Predicate } from "effect"
+import { type Derivation, derivedNames, type Encoding, fixtureFiles, readFixtures, toJson } from "./Fixture.ts"
+import { derivations, renamedProperties, subjects } from "./subjects.ts"
 
-const folder = new URL("./bytes/", import.meta.url)
-
-/** What a redacted text hides is compared with the rest. */
-const open = (value: unknown): unknown => {
-  if (Redacted.isRedacted(value)) return { redacted: Redacted.value(value) }
-  if (Array.isArray(value)) return value.map(open)
-  if (value === null || typeof value !== "object" || Object.getPrototypeOf(value) !== Object.prototype) return value
-  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, open(field)]))
+/** Reduces `actual` to the properties of `released`. Later code may add properties with default values. */
+const releasedPart = (actual: unknown, released: unknown): unknown => {
+  if (Array.isArray(actual) && Array.isArray(released)) {
+    return actual.map((element, index) => releasedPart(element, released[index]))
+  }
+  if (!Predicate.isObject(actual) || !Predicate.isObject(released)) return actual
+  const currentName = (key: string) => [key, ...renamedProperties[key] ?? []].find((name) => name in actual) ?? key
+  return Object.fromEntries(
+    Object.entries(released).map(([key, value]) => [key, releasedPart(actual[currentName(key)], value)])
+  )
 }
 
-describe.each(Object.entries(subjects))("%s of release 0.1.0", (subject, cases) => {
-  const recorded: Record<string, string> = JSON.parse(readFileSync(new URL(`${subject}.json`, folder), "utf8"))
+const withoutTitles = (json: unknown): unknown =>
+  JSON.parse(JSON.stringify(json), (key, value) => key === "title" ? undefined : value)
 
-  it.each(Object.entries(recorded))("are read as ever: %s", (name, base64) => {
-    const { decode, value } = cases[name]!
-    assert.deepStrictEqual(open(decode(Buffer.from(base64, "base64"))), open(value))
+const titlesIn = (json: unknown): string => String(JSON.stringify(json).match(/"title":"[^"]*"/g))
+
+const files = fixtureFiles()
+
+describe.each(files.filter(({ subject }) => subject !== derivedNames))("$subject of $release", (file) => {
+  const fixtures = readFixtures<Encoding>(file.release, file.subject)
+  const { decode, encode, inspect = (value: unknown) => value } = subjects[file.subject]!
+  const decoded = ({ bytes, call }: Encoding) => decode(Uint8Array.from(Buffer.from(bytes, "base64")), call) as never
+
+  const assertDecodes = (fixture: Encoding, line: number): void => {
+    const expected = withoutTitles(fixture.value)
+    assert.deepStrictEqual(releasedPart(toJson(inspect(decoded(fixture))), expected), expected, `line ${line}`)
+  }
+
+  it("decodes to the released values", () => {
+    for (const [index, fixture] of fixtures.entries()) assertDecodes(fixture, index + 1)
   })
 
-  it("have each a value", () => assert.sameMembers(Object.keys(recorded), Object.keys(cases)))
-
-  const written = Object.entries(cases).flatMap(([name, { encode }]) => encode ? [[name, encode] as const] : [])
-  it.skipIf(written.length === 0)("are written as ever", () => {
-    const bytes = written.map(([name, encode]) => [name, Buffer.from(encode()).toString("base64")])
-    assert.deepStrictEqual(Object.fromEntries(bytes), recorded)
+  if (encode === undefined) return
+  it("re-encodes to the released bytes", () => {
+    for (const [index, fixture] of fixtures.entries()) {
+      const value = decoded(fixture)
+      const bytes = Buffer.from(encode(value)).toString("base64")
+      // The title of a problem is in the bytes, but it may be reworded: every decoder substitutes its own.
+      const isReworded = titlesIn(toJson(inspect(value))) !== titlesIn(fixture.value)
+      if (isReworded) assertDecodes({ ...fixture, bytes }, index + 1)
+      else assert.strictEqual(bytes, fixture.bytes, `line ${index + 1}`)
+    }
   })
 })
 
-describe("The bytes of release 0.1.0", () => {
-  it("are all compared with something", () => {
-    assert.sameMembers(readdirSync(folder), Object.keys(subjects).map((subject) => `${subject}.json`))
+describe.each(files.filter(({ subject }) => subject === derivedNames))("derived names of $release", ({ release }) => {
+  it.each(readFixtures<Derivation>(release, derivedNames))("$name of $input is unchanged", (fixture) => {
+    assert.strictEqual(derivations[fixture.name]!(...fixture.input), fixture.output)
   })
+})
 
-  it("begin each kind of connection as ever", () => {
-    const ofNode = Buffer.from("HOLDFAST\0\x01\0\x02", "latin1")
-    assert.deepStrictEqual(Buffer.from(encodePreamble({ oldest: 1, newest: 2 })), ofNode)
-    assert.strictEqual(agree(ourVersions, decodePreamble(ofNode).pipe(Result.getOrThrow)), 2)
-    assert.strictEqual(Buffer.from(rpcPreamble).toString("latin1"), "hold-rp\x01")
-    assert.strictEqual(Buffer.from(conversationPreamble(1)).toString("latin1"), "hold-cv\x01")
+describe("the fixtures", () => {
+  it("cover every subject and every derivation", () => {
+    assert.sameMembers([...new Set(files.map(({ subject }) => subject))], [...Object.keys(subjects), derivedNames])
+    const names = files.flatMap(({ release }) =>
+      readFixtures<Derivation>(release, derivedNames).map(({ name }) => name)
+    )
+    assert.sameMembers([...new Set(names)], Object.keys(derivations))
   })
 })

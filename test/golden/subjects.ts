@@ -1,69 +1,123 @@
 /**
- * What release 0.1.0 writes and speaks, subject by subject: values, and how the present release reads and writes them.
- * `bytes/` has a file for each subject: what a run of release 0.1.0 made of these very values.
+ * Connects the fixtures to the current source. When a codec moves or changes its signature, adapt this file: the
+ * fixtures never change.
  */
-import { Result } from "effect"
+import { Effect, Redacted, Result } from "effect"
+import * as AccessKey from "../../src/access/AccessKey.ts"
+import { framed } from "../../src/api/rpc/Frames.ts"
+import { encodeKey } from "../../src/api/rpc/KeyPreamble.ts"
+import { NodeRpcs } from "../../src/api/rpc/NodeRpcs.ts"
 import * as Packed from "../../src/api/rpc/Packed.ts"
+import { conversationPreamble, layerSerialization, preamble } from "../../src/api/rpc/Wire.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
+import * as FoundedClosed from "../../src/node/keys/FoundedClosed.ts"
+import { LockStore } from "../../src/node/LockStore.ts"
 import { decodeFrame, encodeFrame, type Frame } from "../../src/node/transport/Frame.ts"
-import { versionOf } from "../../src/node/transport/Protocol.ts"
-import { questions, replies } from "./Calls.ts"
-import * as Clients from "./Clients.ts"
-import { type Cases, commands, outcomes, queries } from "./Locks.ts"
-import * as Peers from "./Peers.ts"
-import * as Rpcs from "./Rpcs.ts"
+import { agree, decodePreamble, encodePreamble } from "../../src/node/transport/Preamble.ts"
+import { ourVersions, versionOf } from "../../src/node/transport/Protocol.ts"
+import { latestWords } from "../../src/older/api/KnownWords.ts"
+import * as SessionIds from "../../src/server/cluster/SessionIds.ts"
+import { textFor } from "../../src/server/cluster/ValueBytes.ts"
+import * as EtcdKeys from "../../src/server/etcd/Keys.ts"
+import * as EtcdLeases from "../../src/server/etcd/Leases.ts"
+import { Keyspace } from "../../src/server/redis/Keyspace.ts"
+import { hashPrefix } from "../../src/server/redis/Looking.ts"
+import { RpcCodec } from "./RpcCodec.ts"
+import { snapshotCodec } from "./SnapshotCodec.ts"
 
-/** One value, and how it is read and written. */
-export interface Case {
-  readonly value: unknown
-  /** Undefined for what is read and no longer written. */
-  readonly encode: (() => Uint8Array) | undefined
-  readonly decode: (bytes: Uint8Array) => unknown
+export interface Subject {
+  readonly decode: (bytes: Uint8Array, call?: string) => unknown
+  /** Takes the result of `decode`. Absent for a format that is read but no longer written. */
+  readonly encode?: (value: never) => Uint8Array
+  /** Converts the result of `decode` to the value in the fixture, if they differ. */
+  readonly inspect?: (value: never) => unknown
 }
 
-interface Codec<A> {
-  readonly encode?: (value: A) => Uint8Array
-  readonly decode: (bytes: Uint8Array) => unknown
+/**
+ * Properties of decoded values that were renamed in the source, from the released name to the current ones. An entry
+ * here does not excuse different bytes: a schema field also needs `namedInBytes`.
+ */
+export const renamedProperties: Readonly<Record<string, ReadonlyArray<string>>> = {
+  atMostMillis: ["atMostMs"],
+  expiresInMillis: ["expiresInMs"],
+  heldMillis: ["heldMs"],
+  holdEndsInMillis: ["holdEndsInMs"],
+  lockDelayLeftMillis: ["lockDelayLeftMs"],
+  lockDelayMillis: ["lockDelayMs"],
+  maxHoldMillis: ["maxHoldMs"],
+  ttlMillis: ["ttlMs"],
+  typicalHoldMillis: ["typicalHoldMs"],
+  waitEndsInMillis: ["waitEndsInMs"],
+  waitMillis: ["waitMs"],
+  waitedMillis: ["waitedMs"],
+  estimateMillis: ["estimatedWaitMs", "waitMs"]
 }
 
-const each = <A>(cases: Cases<A>, codecOf: (value: A) => Codec<A>): Cases<Case> =>
-  Object.fromEntries(
-    Object.entries(cases).map(([name, value]) => {
-      const { decode, encode } = codecOf(value)
-      return [name, { value, encode: encode && (() => encode(value)), decode }]
-    })
-  )
-
-const entriesWith = <N extends Codec.Batch["note"]>(note: N): Cases<Codec.Batch & { readonly note: N }> => ({
-  ...Object.fromEntries(Object.entries(commands).map(([name, command]) => [name, { commands: [command], note }])),
-  "all in one": { commands: Object.values(commands), note },
-  "nothing but time": { commands: [], note }
+const peerFrames = (version: number): Subject => ({
+  decode: (bytes) => Result.getOrThrow(decodeFrame(bytes, versionOf(version))),
+  encode: (frame: Frame) => encodeFrame(frame, versionOf(version))
 })
 
-const version2 = versionOf(2)
-const frame: Codec<Frame> = {
-  encode: (value) => encodeFrame(value, version2),
-  decode: (bytes) => Result.getOrThrow(decodeFrame(bytes, version2))
+const lockSnapshot = snapshotCodec(() => Effect.runSync(Effect.provide(LockStore, LockStore.layer)))
+const rpc = new RpcCodec({ calls: NodeRpcs.requests, serialization: layerSerialization(1_000_000), preamble })
+
+export const subjects: Readonly<Record<string, Subject>> = {
+  "entry-1": { decode: Codec.batch.decode },
+  "entry-3": Codec.batch,
+  "entry-4": Codec.batch,
+  "entry-5": Codec.batch,
+  "entry-6": Codec.batch,
+  "entry-7": Codec.batch,
+  "lock-snapshot-2": lockSnapshot,
+  "lock-snapshot-3": lockSnapshot,
+  "lock-snapshot-4": lockSnapshot,
+  "access-table": Codec.accessState,
+  "peer-2": peerFrames(2),
+  "peer-3": peerFrames(3),
+  "peer-4": peerFrames(4),
+  "forwarded-commands": Codec.command,
+  "forwarded-queries": Codec.query,
+  "forwarded-outcomes": Codec.outcome,
+  "client-operations": Packed.batch,
+  "client-outcomes": Packed.outcomes,
+  "rpc-requests": rpc.requests,
+  "rpc-responses": rpc.responses
 }
 
-const framesOf = <A>(cases: Cases<A>, frameOf: (value: A) => Frame): Cases<Case> =>
-  each(
-    Object.fromEntries(Object.entries(cases).map(([name, value]) => [name, frameOf(value)])),
-    () => frame
-  )
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
-export const subjects: Readonly<Record<string, Cases<Case>>> = {
-  "entries of format 1": each(entriesWith(undefined), () => ({ decode: Codec.batch.decode })),
-  "entries of format 3": each(entriesWith({ wallMillis: 1_800_000_000_123, historyMax: 10_000 }), () => Codec.batch),
-  "commands between nodes": each(commands, () => Codec.command),
-  "queries between nodes": each(queries, () => Codec.query),
-  "outcomes between nodes": each(outcomes, () => Codec.outcome),
-  "hellos": framesOf(Peers.hellos, (hello) => ({ _tag: "Hello", hello })),
-  "refusals": framesOf(Peers.refusals, (refusal) => ({ _tag: "Refusal", refusal })),
-  "messages": framesOf(Peers.messages, (messages) => ({ _tag: "Messages", messages })),
-  "frames without a body": framesOf<Frame>({ Ready: { _tag: "Ready" }, KeepAlive: { _tag: "KeepAlive" } }, (it) => it),
-  "operations of clients": each(Clients.batches, () => Packed.batch),
-  "outcomes for clients": each(Clients.outcomes, () => Packed.outcomes),
-  "calls of clients": each(questions, () => Rpcs.question),
-  "answers to calls": each(replies, ({ tag }) => Rpcs.replyTo(tag))
+const redisLockName = (database: string, key: string): string => {
+  let lockName = ""
+  const lookUp = (name: string): null => {
+    lockName = name
+    return null
+  }
+  new Keyspace({ get: lookUp, tokenOf: lookUp } as never, Number(database)).value(key)
+  return lockName
+}
+
+/** An empty account stands for a client without an access key. */
+export const derivations: Readonly<Record<string, (...input: Array<string>) => string>> = {
+  "session hash": (id, account) => SessionIds.hashOf(Redacted.make(id), account || null),
+  "access key": (secret, pin) => AccessKey.format({ secret, pin: pin || null }),
+  "access key hash": (key) => AccessKey.hashOf(Result.getOrThrow(AccessKey.parse(key))),
+  "id of a cluster bootstrapped with a key": (random) => FoundedClosed.mint(random, true),
+  "lock value": (bytes) => textFor(Buffer.from(bytes, "hex")),
+  "redis lock name": redisLockName,
+  "redis session prefix": () => hashPrefix,
+  "etcd session": (lease, account) => EtcdLeases.sessionOf(BigInt(lease), account || null),
+  "etcd owner": (session) => EtcdLeases.ownerOf(session as never),
+  "etcd owner is recognized": (owner) => String(EtcdLeases.isOfDoor(owner)),
+  "etcd lock name": (key) => EtcdKeys.keyOf(Buffer.from(key)).lock,
+  "etcd claim key": (lock, lease) => EtcdKeys.claimKey(lock, BigInt(lease)).toString(),
+  "etcd holder key": (lock, token) => EtcdKeys.holderKey(lock, Number(token)).toString(),
+  "etcd predecessor key": (lock, lease) => EtcdKeys.beforeKey(lock, BigInt(lease)).toString(),
+  "peer preamble": (oldest, newest) => hex(encodePreamble({ oldest: Number(oldest), newest: Number(newest) })),
+  "peer version agreed": (bytes) =>
+    String(agree(ourVersions, Result.getOrThrow(decodePreamble(Buffer.from(bytes, "hex"))))),
+  "rpc preamble": () => hex(preamble),
+  "rpc headers": () => JSON.stringify(latestWords),
+  "client preamble": (version) => hex(conversationPreamble(Number(version) as never)),
+  "client key preamble": (key) => hex(encodeKey(key)),
+  "client frame": (body) => hex(framed(Buffer.from(body, "hex")))
 }

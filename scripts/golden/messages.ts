@@ -1,0 +1,133 @@
+/**
+ * Fixtures for everything that a release encodes from a schema: log entries, the access table, and the peer and
+ * client protocols.
+ */
+import { Redacted, Result } from "effect"
+import { RpcSchema } from "effect/rpc"
+import { toJson } from "../../test/golden/Fixture.ts"
+import { RpcCodec } from "../../test/golden/RpcCodec.ts"
+import { pathsIn, samplesOf } from "./samples.ts"
+import { type Load, record, type SubjectEncoding, type Untyped } from "./source.ts"
+
+type Fixtures = ReadonlyArray<SubjectEncoding>
+
+export const messageFixtures = async (load: Load): Promise<Fixtures> =>
+  (await Promise.all([stateMachine, peerProtocol, clientProtocol, rpcCalls].map((make) => make(load)))).flat()
+
+/** Throws if the codec drops a field from all the values that have it, because that field would not be pinned. */
+const recordAll = (subject: string, codec: Untyped, values: ReadonlyArray<unknown>): Fixtures => {
+  const fixtures = values.map((value) => record(subject, codec, value))
+  const pinned = new Set(pathsIn(fixtures.map(({ value }) => value)))
+  const missing = pathsIn(toJson(values)).find((path) => !pinned.has(path))
+  if (missing !== undefined) throw new Error(`no fixture of ${subject} contains ${missing}`)
+  return fixtures
+}
+
+const stateMachine = async (load: Load): Promise<Fixtures> => {
+  const codec = await load("src/node/codec/Codec.ts")
+  const { FlatCommand, gather = (flat: unknown) => flat, LockCommand } = await load("src/lock/LockCommand.ts")
+  const { LockAnswer, LockQuery } = await load("src/lock/LockQuery.ts")
+  const { LockReply } = await load("src/lock/LockReply.ts")
+  const { AccessAnswer, AccessCommand, AccessQuery, AccessReply } = await load("src/access/AccessCommand.ts") ?? {}
+  const { AccessState } = await load("src/access/AccessState.ts") ?? {}
+  const all = (...schemas: ReadonlyArray<Untyped>) => schemas.flatMap((schema) => schema ? samplesOf(schema) : [])
+
+  const flat = samplesOf<Untyped>(FlatCommand ?? LockCommand)
+  const lockCommands = [...flat, ...flat.flatMap(withoutExpiry)].map((command) => gather(command))
+  const accessCommands = all(AccessCommand)
+  const note = { wallMillis: 1_800_000_000_123, historyMax: 10_000 }
+  const batches = [
+    ...lockCommands.map((command) => ({ commands: [command], note })),
+    ...accessCommands.map((command) => ({ commands: [], access: [command], note })),
+    ...accessCommands.length > 0 ? [{ commands: lockCommands, access: accessCommands, note }] : []
+  ]
+  // The first release decoded an acquire without `wish`. The fixtures have the shape that all later releases use.
+  const shape = FlatCommand ? (fixture: SubjectEncoding) => fixture : withNestedWish
+  return [
+    ...recordAll("entry", codec.batch, batches).map((fixture) =>
+      shape({ ...fixture, subject: `entry-${Buffer.from(fixture.bytes, "base64")[0]}` })
+    ),
+    ...recordAll("forwarded-commands", codec.command, [...lockCommands, ...accessCommands]).map(shape),
+    ...recordAll("forwarded-queries", codec.query, all(LockQuery, AccessQuery)),
+    ...recordAll("forwarded-outcomes", codec.outcome, all(LockReply, LockAnswer, AccessReply, AccessAnswer)),
+    ...recordAll("access-table", codec.accessState, all(AccessState))
+  ]
+}
+
+/** An infinite TTL selects a later entry format, which no schema shows. It came with the `ttlMs` of a renewal. */
+const withoutExpiry = (command: Untyped, _: number, all: ReadonlyArray<Untyped>): ReadonlyArray<unknown> => {
+  if (!all.some(({ _tag, ttlMs }) => _tag === "RenewSession" && ttlMs)) return []
+  if (command._tag === "RenewSession" && command.ttlMs) return [{ ...command, ttlMs: Infinity }]
+  return command.mint ? [{ ...command, mint: { ...command.mint, ttlMs: Infinity } }] : []
+}
+
+const withNestedWish = (fixture: SubjectEncoding): SubjectEncoding => ({
+  ...fixture,
+  value: JSON.parse(JSON.stringify(fixture.value), (_, field) => {
+    if (field?._tag !== "Acquire") return field
+    const { lockDelayMillis, maxHoldMillis, mode, permits, value, ...rest } = field
+    return { ...rest, wish: { mode, permits, lockDelayMillis, maxHoldMillis, value } }
+  })
+})
+
+const peerProtocol = async (load: Load): Promise<Fixtures> => {
+  const { decodeFrame, encodeFrame } = await load("src/node/transport/Frame.ts")
+  const { ourVersions, versionOf } = await load("src/node/transport/Protocol.ts")
+  const { Hello, Refusal } = await load("src/node/Transport.ts")
+  const { PeerMessage } = await load("src/node/peers/PeerMessage.ts")
+  const messages = samplesOf(PeerMessage)
+  const frames = [
+    ...samplesOf(Hello).map((hello) => ({ _tag: "Hello", hello })),
+    ...samplesOf(Refusal).map((refusal) => ({ _tag: "Refusal", refusal })),
+    ...messages.map((message) => ({ _tag: "Messages", messages: [message] })),
+    // Replication messages have a layout of their own when alone, and use the schema in a mixed list.
+    { _tag: "Messages", messages },
+    { _tag: "Ready" },
+    { _tag: "KeepAlive" }
+  ]
+  const keys = [
+    { _tag: "Keys", pins: [], isStrict: false },
+    { _tag: "Keys", pins: ["ab".repeat(32), "cd".repeat(32)], isStrict: true }
+  ]
+  return Array.from({ length: ourVersions.newest - 1 }, (_, index) => index + 2).flatMap((number) => {
+    const version = versionOf(number)
+    const codec = {
+      encode: (frame: unknown) => encodeFrame(frame, version),
+      decode: (bytes: Uint8Array) => Result.getOrThrow(decodeFrame(bytes, version))
+    }
+    return recordAll(`peer-${number}`, codec, version.namesKeys ? [...frames, ...keys] : frames)
+  })
+}
+
+const clientProtocol = async (load: Load): Promise<Fixtures> => {
+  const { Operation, Outcome } = await load("src/api/rpc/Conversation.ts")
+  const { batch, outcomes } = await load("src/api/rpc/Packed.ts")
+  const groups = [
+    ...samplesOf(Operation).map((operation) => ({ operations: [operation] })),
+    { session: Redacted.make("session"), seqDone: 7, operations: [] }
+  ]
+  return [
+    ...recordAll("client-operations", batch, groups.map((group) => [group])),
+    ...recordAll("client-outcomes", outcomes, samplesOf(Outcome).map((outcome) => [outcome]))
+  ]
+}
+
+const rpcCalls = async (load: Load): Promise<Fixtures> => {
+  const calls: ReadonlyMap<string, Untyped> = (await load("src/api/rpc/NodeRpcs.ts")).NodeRpcs.requests
+  const { layerSerialization, preamble } = await load("src/api/rpc/Wire.ts")
+  const { requests, responses } = new RpcCodec({ calls, serialization: layerSerialization(1_000_000), preamble })
+  return [...calls].flatMap(([tag, { errorSchema, middlewares, payloadSchema, successSchema }]) => {
+    const stream: Untyped = RpcSchema.isStreamSchema(successSchema) ? successSchema : undefined
+    const errors = [errorSchema, ...[...middlewares].map(({ error }) => error), ...stream ? [stream.error] : []]
+    const results = [
+      ...stream
+        ? [{ value: undefined }, ...samplesOf(stream.success).map((element) => ({ chunk: [element] }))]
+        : samplesOf(successSchema).map((value) => ({ value })),
+      ...errors.flatMap((error) => samplesOf(error)).map((problem) => ({ problem }))
+    ]
+    return [
+      ...recordAll("rpc-requests", requests, samplesOf(payloadSchema).map((payload) => ({ tag, payload }))),
+      ...results.map((result) => record("rpc-responses", responses, { tag, ...result }, tag))
+    ]
+  })
+}
