@@ -1,0 +1,130 @@
+/**
+ * Splits a stream of bytes into frames, wherever its chunks begin and end. Every binary protocol uses this module and
+ * supplies only a `FrameFormat`.
+ *
+ * An invalid frame fails the stream as soon as its header shows it, after all earlier frames have been emitted. An
+ * incomplete frame uses at most about twice the memory of the bytes received, whatever length it announces. Nothing is
+ * pulled while a complete frame is buffered, so a slow consumer applies backpressure.
+ */
+import { Array as Arr, Cause, Data, Effect, Pull, Result, Stream } from "effect"
+
+/**
+ * Returns the length of the first frame in `buffered`, including its header. While the header is incomplete, it
+ * returns the number of bytes that it needs to decide.
+ */
+export type FrameFormat<E> = (buffered: Uint8Array) => Result.Result<number, E>
+
+/** `truncated`: the input ended in the middle of a frame. */
+export class FramingError extends Data.TaggedError("FramingError")<{ readonly reason: "too-long" | "truncated" }> {}
+
+/** A source of chunks. It ends with `Cause.Done`. */
+export type BytePull<E> = Pull.Pull<Arr.NonEmptyReadonlyArray<Uint8Array>, E>
+
+/** Frames whose header has the length of the body as a big-endian 32-bit integer at `lengthOffset`. */
+export const lengthPrefixed = ({ bodyBytesMax, headerBytes, lengthOffset = 0 }: {
+  readonly headerBytes: number
+  readonly bodyBytesMax: number
+  readonly lengthOffset?: number
+}): FrameFormat<FramingError> =>
+(buffered) => {
+  if (buffered.length < headerBytes) return Result.succeed(headerBytes)
+  const bodyBytes = uint32At(buffered, lengthOffset)
+  return bodyBytes > bodyBytesMax
+    ? Result.fail(new FramingError({ reason: "too-long" }))
+    : Result.succeed(headerBytes + bodyBytes)
+}
+
+export const uint32At = (bytes: Uint8Array, at: number): number =>
+  (bytes[at]! << 24 | bytes[at + 1]! << 16 | bytes[at + 2]! << 8 | bytes[at + 3]!) >>> 0
+
+/** Emits each frame with its header, as a view of the received bytes. The format must not yield empty frames. */
+export const frames =
+  <F>(format: FrameFormat<F>) =>
+  <E, R>(bytes: Stream.Stream<Uint8Array, E, R>): Stream.Stream<Uint8Array, E | F | FramingError, R> =>
+    Stream.transformPull(bytes, (pull) => Effect.sync(() => new FrameReader<E>(pull).read(format, Infinity)))
+
+/** Reads frames one at a time, for a handshake in which each step has its own format. */
+export class FrameReader<E> {
+  readonly #pull: BytePull<E>
+  readonly #buffer = new ByteBuffer()
+
+  constructor(pull: BytePull<E>) {
+    this.#pull = pull
+  }
+
+  /** The next frame. Ends with `Cause.Done` if the input ends before the frame's first byte. */
+  next<F>(format: FrameFormat<F>): Pull.Pull<Uint8Array, E | F | FramingError> {
+    return Effect.map(this.read(format, 1), Arr.headNonEmpty)
+  }
+
+  /** Waits for one frame, and returns up to `countMax` complete frames. */
+  read<F>(format: FrameFormat<F>, countMax: number): BytePull<E | F | FramingError> {
+    const buffer = this.#buffer
+    const end = (): Effect.Effect<never, FramingError | Cause.Done> =>
+      buffer.bytes.length === 0 ? Cause.done() : Effect.fail(new FramingError({ reason: "truncated" }))
+    const split = (): BytePull<E | F | FramingError> => {
+      const complete: Array<Uint8Array> = []
+      while (complete.length < countMax) {
+        const length = format(buffer.bytes)
+        if (Result.isFailure(length) && complete.length === 0) return Effect.fail(length.failure)
+        if (Result.isFailure(length) || length.success > buffer.bytes.length) break
+        complete.push(buffer.take(length.success))
+      }
+      return Arr.isArrayNonEmpty(complete) ? Effect.succeed(complete) : refill
+    }
+    const refill = Effect.flatMap(Pull.catchDone(this.#pull, end), (chunks) => {
+      for (const chunk of chunks) buffer.append(chunk)
+      return split()
+    })
+    return Effect.suspend(split)
+  }
+
+  /** Removes and returns the bytes that were received after the last frame. */
+  takeBuffered(): Uint8Array {
+    return this.#buffer.take(this.#buffer.bytes.length)
+  }
+
+  /** The rest of the input, starting with the buffered bytes. */
+  get remaining(): Stream.Stream<Uint8Array, E> {
+    const pull: BytePull<E> = Effect.suspend(() =>
+      this.#buffer.bytes.length === 0 ? this.#pull : Effect.succeed(Arr.of(this.takeBuffered()))
+    )
+    return Stream.fromPull(Effect.succeed(pull))
+  }
+}
+
+const noBytes: Uint8Array = new Uint8Array(0)
+
+/** A queue of bytes. Bytes that were taken are never overwritten, so frames can be views. */
+class ByteBuffer {
+  bytes = noBytes
+  /** Writable capacity after `bytes`. It is 0 while `bytes` is a caller's chunk, which is read in place. */
+  #spare = 0
+
+  append(chunk: Uint8Array): void {
+    const { length } = this.bytes
+    if (length === 0) return this.#set(chunk, 0)
+    if (this.#spare < chunk.length) this.#grow(length + chunk.length)
+    const extended = new Uint8Array(this.bytes.buffer, this.bytes.byteOffset, length + chunk.length)
+    extended.set(chunk, length)
+    this.#set(extended, this.#spare - chunk.length)
+  }
+
+  take(length: number): Uint8Array {
+    const { bytes } = this
+    this.bytes = length === bytes.length ? noBytes : bytes.subarray(length)
+    return length === bytes.length ? bytes : bytes.subarray(0, length)
+  }
+
+  // Doubling the capacity keeps the cost of copying linear, even for one-byte chunks.
+  #grow(needed: number): void {
+    const larger = new Uint8Array(2 * needed)
+    larger.set(this.bytes)
+    this.#set(larger.subarray(0, this.bytes.length), larger.length - this.bytes.length)
+  }
+
+  #set(bytes: Uint8Array, spare: number): void {
+    this.bytes = bytes
+    this.#spare = spare
+  }
+}

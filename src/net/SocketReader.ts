@@ -1,0 +1,38 @@
+/**
+ * Reads a `node:net` socket through Effect's `Socket`. While nothing pulls, the socket buffers at most its high-water
+ * mark, and then TCP slows the sender down.
+ *
+ * Writes go to the `node:net` socket directly. `Socket.Writer` waits for the drain event and does not report the
+ * backlog, but a node must never wait for a slow peer or client.
+ */
+import * as NodeSocket from "@effect/platform-node/NodeSocket"
+import { Cause, Effect, type Scope } from "effect"
+import { Socket } from "effect/socket"
+import type { Socket as NetSocket } from "node:net"
+import type { BytePull } from "./Framing.ts"
+
+/**
+ * The pull ends after the last byte if the socket is closed normally, and fails if the connection breaks. Closing the
+ * scope detaches the reader and leaves the socket open, so that TLS can take it over.
+ */
+export const readSocket = Effect.fnUntraced(function*(
+  net: NetSocket
+): Effect.fn.Return<BytePull<Socket.SocketError>, never, Scope.Scope> {
+  // An error event without a listener would crash the process after the reader has detached.
+  net.on("error", () => {})
+  const socket = yield* NodeSocket.fromDuplex(Effect.succeed(net))
+  // Only opening can fail, and the socket is open already.
+  const pull = yield* Effect.orDie(Socket.readerBytes(socket))
+  // The reader would wait forever for events that were emitted before it attached.
+  if (net.closed || net.readableEnded) return Cause.done()
+  return Effect.catchTag(pull, "SocketError", endOrFail)
+})
+
+const endOrFail = (error: Socket.SocketError): Effect.Effect<never, Socket.SocketError | Cause.Done> =>
+  error.reason._tag === "SocketCloseError" && error.reason.code === normalClosure ? Cause.done() : Effect.fail(error)
+
+const normalClosure = 1000
+
+/** The operating system's or OpenSSL's name for an error, such as `ECONNREFUSED`. */
+export const errorCode = (cause: unknown): string | undefined =>
+  cause instanceof Error && "code" in cause ? String(cause.code) : undefined
