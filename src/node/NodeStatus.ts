@@ -4,7 +4,7 @@
 import { LogIndex, type Term } from "../raft/Entry.ts"
 import type { Member, NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState } from "../raft/RaftState.ts"
-import { ownAddresses } from "./config/OwnAddresses.ts"
+import { ownAddresses, ownCompatAddresses } from "./config/OwnAddresses.ts"
 import { formatAddress } from "./config/Peers.ts"
 import * as Memory from "./Memory.ts"
 import * as Awaited from "./peers/Awaited.ts"
@@ -104,3 +104,20 @@ const addressesOf = ({ host: { config, hellos }, state }: Replica, id: NodeId): 
   id === state.self
     ? ownAddresses(config)
     : { http: hellos.get(id)?.http ?? null, rpc: hellos.get(id)?.rpc ?? null }
+
+/** A member's compatibility ports, `host:port`. An address is absent if the port is closed or was never reported. */
+export interface MemberPorts {
+  readonly nodeId: NodeId
+  readonly isSelf: boolean
+  /** Whether this node is connected to the member now. True for the node itself. */
+  readonly isConnected: boolean
+  readonly redis: string | undefined
+  readonly etcd: string | undefined
+}
+
+export const compatPortsOf = ({ host: { config, hellos, linked }, state }: Replica): ReadonlyArray<MemberPorts> =>
+  membersOf(state).map(({ nodeId }) => {
+    const isSelf = nodeId === state.self
+    const ports = isSelf ? ownCompatAddresses(config) : hellos.get(nodeId)
+    return { nodeId, isSelf, isConnected: isSelf || linked.has(nodeId), redis: ports?.redis, etcd: ports?.etcd }
+  })

@@ -19,7 +19,7 @@ import { defaultSettings, initial, type RaftState } from "../raft/RaftState.ts"
 import type { AdminAsk, AdminOutcome } from "./administration/AdminAsk.ts"
 import * as AdminRequests from "./administration/AdminRequests.ts"
 import * as HandingOver from "./administration/HandingOver.ts"
-import { ownAddresses } from "./config/OwnAddresses.ts"
+import { ownAddresses, ownCompatAddresses } from "./config/OwnAddresses.ts"
 import { formatAddress } from "./config/Peers.ts"
 import type { EventLog } from "./EventLog.ts"
 import * as Host from "./Host.ts"
@@ -34,7 +34,7 @@ import * as ReadingsOf from "./metrics/Readings.ts"
 import { NodeConfig } from "./NodeConfig.ts"
 import { type NodeRefused, RequestFailed, SnapshotRefused } from "./NodeErrors.ts"
 import { NodeEvent } from "./NodeEvent.ts"
-import { type NodeStatus, statusOf } from "./NodeStatus.ts"
+import { compatPortsOf, type MemberPorts, type NodeStatus, statusOf } from "./NodeStatus.ts"
 import * as Admission from "./peers/Admission.ts"
 import * as Awaited from "./peers/Awaited.ts"
 import * as KeyHolders from "./peers/KeyHolders.ts"
@@ -94,6 +94,10 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
   /** Whether there is such a session, as far as this node has applied the log. */
   readonly hasSession: (session: SessionHash) => boolean
+  /** How long no lock is granted yet after a restore from a backup, as far as this node has applied the log. */
+  readonly heldBackMillis: () => number
+  /** The members with their Redis and etcd addresses, as far as they have connected to this node. */
+  readonly compatPorts: () => ReadonlyArray<MemberPorts>
   /** The accounts and their rights, as far as this node has applied the log. */
   readonly access: () => AccessTable
   /** Changes accounts and rights. */
@@ -159,6 +163,8 @@ const make = Effect.gen(function*() {
     place: (lock, session, owner) =>
       Effect.sync(() => replica.lockStore.place(lock, session, owner, replica.lastAppliedTime)),
     hasSession: (session) => replica.lockStore.hasSession(session),
+    heldBackMillis: () => replica.lockStore.heldBackMillis(),
+    compatPorts: () => compatPortsOf(replica),
     access: () => replica.lockStore.access(),
     changeAccess: (commandOf) =>
       Effect.flatMap(
@@ -259,6 +265,7 @@ const open = Effect.fnUntraced(function*(replica: Replica.Replica, needsKey: () 
       boots: host.logStore.recovered.boots,
       raft: formatAddress(peers.get(self) ?? { host: config.host, port: config.raftPort }),
       ...ownAddresses(config),
+      ...ownCompatAddresses(config),
       version,
       listed: [...peers.keys()],
       room: host.room,

@@ -27,6 +27,9 @@ export const Hello = Schema.Struct({
   /** The address at which this node serves HTTP, `host:port`. */
   http: Schema.String,
   rpc: Schema.String,
+  /** The addresses of the Redis and etcd ports, if they are open. Older releases skip these fields. */
+  redis: Schema.optionalKey(Schema.String),
+  etcd: Schema.optionalKey(Schema.String),
   /** The release, for `/cluster/members` and rolling upgrades. */
   version: Schema.String,
   /** The names in this node's setting `peers`; null if they are not reported. */

@@ -67,6 +67,8 @@ const make = Effect.gen(function*() {
     queryStale: query,
     place: (lock, session, owner) => Effect.sync(() => table.place(lock, session, owner, now())),
     hasSession: (session) => table.hasSession(session),
+    heldBackMillis: () => table.heldBackMillis,
+    compatPorts: () => [],
     ...accessOf(clock, access, table, (revoked) => apply([], revoked)),
     events,
     readSnapshot: () => Stream.unwrap(absent("snapshots")),

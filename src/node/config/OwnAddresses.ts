@@ -3,6 +3,7 @@
  * another machine to each reader, so they are reported only if `peers` has them too.
  */
 import type { NodeId } from "../../raft/Membership.ts"
+import type { DoorPorts } from "./Doors.ts"
 import { formatAddress, isWildcard, type Peers } from "./Peers.ts"
 
 interface Listening {
@@ -13,8 +14,19 @@ interface Listening {
   readonly peers: Peers
 }
 
-export const ownAddresses = ({ host: listens, httpPort, nodeId, peers, rpcPort }: Listening) => {
-  // If a node listens at every address, clients reach it where its peers do.
-  const host = isWildcard(listens) ? peers.get(nodeId)?.host ?? listens : listens
-  return { http: formatAddress({ host, port: httpPort }), rpc: formatAddress({ host, port: rpcPort }) }
-}
+/** If a node listens at every address, clients reach it where its peers do. */
+const addressOf = ({ host, nodeId, peers }: Listening, port: number): string =>
+  formatAddress({ host: isWildcard(host) ? peers.get(nodeId)?.host ?? host : host, port })
+
+export const ownAddresses = (config: Listening) => ({
+  http: addressOf(config, config.httpPort),
+  rpc: addressOf(config, config.rpcPort)
+})
+
+/** The Redis and etcd ports, if they are open. */
+export const ownCompatAddresses = (
+  config: Listening & DoorPorts
+): { readonly redis?: string; readonly etcd?: string } => ({
+  ...config.redisPort !== null && { redis: addressOf(config, config.redisPort) },
+  ...config.etcdPort !== null && { etcd: addressOf(config, config.etcdPort) }
+})

@@ -36,7 +36,7 @@ const nothing = new Uint8Array(0)
 
 const kinds: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cases), ...Object.keys(RaftMessage.cases)])
 
-const helloCodec = bodyCodec(Schema.Struct(Struct.omit(Hello.fields, ["listed", "room", "processId"])))
+const helloCodec = bodyCodec(Schema.Struct(Struct.omit(Hello.fields, ["listed", "room", "processId", "redis", "etcd"])))
 
 export const version2: Version = {
   hello: {
