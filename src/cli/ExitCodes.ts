@@ -6,7 +6,7 @@
 export const failed = 1
 /** The call is wrong. */
 export const usage = 64
-/** No node answers, or no node can say whether the request was done. */
+/** No node answers, no node can say whether the request was done, or no lock is granted yet after a restore. */
 export const noCluster = 69
 /** A bug in Holdfast. */
 export const bug = 70

@@ -47,8 +47,34 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
     RpcTransport.layer(addresses),
     LeaseClock.layer
   ])
-  return yield* Effect.provide(traced(Effect.provide(use, client)), warnings)
+  return yield* checkForRestore(addresses, Effect.provide(traced(Effect.provide(use, client)), warnings))
 })
+
+/**
+ * Scripts read exit code 75 as "another client has the lock" and ignore it. After a restore from a backup no client
+ * gets any lock, so that case has another exit code and always a message.
+ */
+export const checkForRestore = <A, E, R>(
+  nodes: ReadonlyArray<HostAndPort>,
+  acquire: Effect.Effect<A, E, R>
+): Effect.Effect<A, E | ExitWith, R> =>
+  Effect.tapError(acquire, (error) =>
+    error instanceof ExitWith && error.code === notInTime
+      ? Effect.flatMap(heldBackMillis(nodes), (left) => left === 0 ? Effect.void : Effect.fail(restored(left)))
+      : Effect.void)
+
+const heldBackMillis = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<number> =>
+  Effect.raceAll(nodes.map(statusOf)).pipe(
+    Effect.timeout("2 seconds"),
+    Effect.match({ onSuccess: ({ grantsInMs = 0 }) => grantsInMs, onFailure: () => 0 })
+  )
+
+const restored = (leftMillis: number) =>
+  new ExitWith({
+    code: noCluster,
+    message: `the cluster was restored from a backup and grants no lock for another ${duration(leftMillis)}: ` +
+      "see holdfast status"
+  })
 
 /** What the client warns of is told as everything else that is no result. */
 const warnings = Logger.layer([

@@ -20,7 +20,7 @@ import { failed, lost, noCluster, notInTime } from "./ExitCodes.ts"
 import { ExitWith } from "./ExitWith.ts"
 import { type Ask, makeAsk } from "./Failover.ts"
 import { harmless } from "./Harmless.ts"
-import { overloadOf, refusalOf } from "./Locking.ts"
+import { checkForRestore, overloadOf, refusalOf } from "./Locking.ts"
 import { resolveNodes } from "./NodesFlag.ts"
 import { WrongCall } from "./WrongCall.ts"
 
@@ -70,7 +70,7 @@ export const askHttp = Effect.fnUntraced(function*<A>(
   if (name !== null && !isName(name)) return yield* Effect.fail(wrongName)
   const addresses = yield* nodesBehind(yield* resolveNodes(nodes, process.env))
   const ask = yield* makeAsk(addresses, firstOverHttp)
-  return yield* Effect.mapError(use(ask), (error) => failureOf(name ?? "", error))
+  return yield* checkForRestore(addresses, Effect.mapError(use(ask), (error) => failureOf(name ?? "", error)))
 })
 
 const firstOverHttp = (addresses: ReadonlyArray<HostAndPort>) =>

@@ -20,6 +20,7 @@ import { searchOn } from "./cluster/Searching.ts"
 import { makeNewSession, makeSessionOf } from "./cluster/SessionIds.ts"
 import { makeWithdraw } from "./cluster/Withdrawing.ts"
 import { Locks } from "./Locks.ts"
+import { explainRestore } from "./RestorePeriod.ts"
 
 export const layer = Layer.effect(
   Locks,
@@ -29,7 +30,7 @@ export const layer = Layer.effect(
     const draining = new Draining()
     const change = makeChange(node, draining)
     const newSession = makeNewSession(node, random)
-    const perform = makePerform(node, draining, yield* makeWithdraw(node))
+    const perform = explainRestore(node, makePerform(node, draining, yield* makeWithdraw(node)))
 
     return Locks.of({
       openSession: Effect.fnUntraced(function*(asked, through = perform) {

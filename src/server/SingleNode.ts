@@ -34,6 +34,7 @@ import { makeTraffic, Traffic } from "./metrics/Traffic.ts"
 import * as MetricsNode from "./MetricsNode.ts"
 import { PeerHttp } from "./PeerHttp.ts"
 import * as RedisPort from "./redis/RedisPort.ts"
+import * as RestorePeriod from "./RestorePeriod.ts"
 import * as RpcServerNode from "./rpc/RpcServerNode.ts"
 
 const fromConfig = <A, E, R>(layer: (config: NodeConfig["Service"]) => Layer.Layer<A, E, R>) =>
@@ -97,7 +98,7 @@ const services = Layer.mergeAll(
 const guarded = Guarded.layer.pipe(Layer.provide(services), Layer.provideMerge(Guard.layer))
 
 const layer = handsOver.pipe(
-  Layer.provideMerge(Layer.mergeAll(http, rpc, redis, etcd, Expiring.layer, OpenPorts.layer)),
+  Layer.provideMerge(Layer.mergeAll(http, rpc, redis, etcd, Expiring.layer, OpenPorts.layer, RestorePeriod.layer)),
   Layer.provide(guarded),
   Layer.provideMerge(node),
   Layer.provide(Layer.sync(Traffic, makeTraffic)),
