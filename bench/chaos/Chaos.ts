@@ -1,8 +1,9 @@
 /**
- * One run: a cluster, its clients, and what is done to both, until the time is up; then all trouble ends, every lock is
- * had once more, and the history is checked.
+ * One chaos run. Clients contend for locks while faults are injected into the cluster. When the time is up, the faults
+ * are healed, every lock is acquired once more, and the history is checked for linearizability.
  */
 import { Console, Effect, Fiber, Random } from "effect"
+import * as Adapter from "../../test/conformance/Adapter.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { until } from "../../test/e2e/harness/Until.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
@@ -20,6 +21,7 @@ import { faults } from "../trouble/Faults.ts"
 import { operations } from "../trouble/Operations.ts"
 import { partitions } from "../trouble/Partitions.ts"
 import * as Trouble from "../trouble/Trouble.ts"
+import { type Endpoints, type ExternalClient, externalWorker } from "./ExternalWorkers.ts"
 import * as Gauges from "./Gauges.ts"
 import type { Chaos } from "./Report.ts"
 import { rising } from "./Rising.ts"
@@ -28,11 +30,13 @@ export interface Options {
   readonly minutes: number
   readonly nodes: number
   readonly seed: string
-  /** Watches whether the nodes grow, and lets them live in the last part of the run: young ones always grow. */
+  /** Checks memory and disk for growth. No node is killed in the last part of the run, because new processes grow. */
   readonly gauges: boolean
+  /** Client libraries that run in other processes. Default: none. */
+  readonly external?: ReadonlyArray<ExternalClient>
 }
 
-/** Longer than a node needs to hear that a leader is gone and to ask the next one, and shorter than a lease. */
+/** Longer than a node needs to detect a lost leader and forward to the next one, and shorter than a lease. */
 const answerMillisMax = 2_000
 const workers = 12
 const keepers = 4
@@ -41,6 +45,7 @@ const libraryWorkers = 4
 const redisWorkers = 4
 const calmShare = 0.35
 const etcdWorkers = 4
+const workersPerExternalClient = 2
 
 const numbered = (name: string, count: number) => Array.from({ length: count }, (_, at) => `${name}${at + 1}`)
 
@@ -49,17 +54,38 @@ interface Doors {
   readonly etcd: ReadonlyArray<BenchCluster.Door>
 }
 
-const clients = (ground: Ground, nodes: ReadonlyArray<TestNode>, { etcd, redis }: Doors) =>
-  Effect.all([
-    ...numbered("worker", workers).map((name) => worker(ground, name)),
-    ...numbered("keeper", keepers).map((name) => keeper(ground, name)),
-    ...numbered("reader", readers).map((name) => reader(ground, name)),
-    ...numbered("library", libraryWorkers).map((name) => libraryWorker(ground, name, nodes)),
-    ...numbered("redis", redisWorkers).map((name) => redisWorker(ground, name, redis)),
-    ...numbered("etcd", etcdWorkers).map((name) => etcdWorker(ground, name, etcd))
-  ], { concurrency: "unbounded", discard: true })
+const builtInWorkers = (ground: Ground, nodes: ReadonlyArray<TestNode>, { etcd, redis }: Doors) => [
+  ...numbered("worker", workers).map((name) => worker(ground, name)),
+  ...numbered("keeper", keepers).map((name) => keeper(ground, name)),
+  ...numbered("reader", readers).map((name) => reader(ground, name)),
+  ...numbered("library", libraryWorkers).map((name) => libraryWorker(ground, name, nodes)),
+  ...numbered("redis", redisWorkers).map((name) => redisWorker(ground, name, redis)),
+  ...numbered("etcd", etcdWorkers).map((name) => etcdWorker(ground, name, etcd))
+]
 
-/** Nodes that have a network of their own each where the machine allows it, with the cables between them. */
+/** Starts one adapter per library, and returns the work of all their workers. */
+const externalWorkers = Effect.fnUntraced(function*(
+  ground: Ground,
+  external: ReadonlyArray<ExternalClient>,
+  nodes: ReadonlyArray<TestNode>,
+  { etcd }: Doors
+) {
+  const endpoints: Endpoints = {
+    http: nodes.map(({ host = "127.0.0.1", httpPort }) => `http://${host}:${httpPort}`),
+    etcd: etcd.map(({ host, port }) => `${host}:${port}`)
+  }
+  const work: Array<Effect.Effect<void>> = []
+  for (const library of external) {
+    const adapter = yield* Effect.flatMap(library.program, Adapter.start)
+    for (const name of numbered(library.kind, workersPerExternalClient)) {
+      const client = yield* adapter.open(yield* Random.shuffle(endpoints[library.protocol]))
+      work.push(externalWorker(ground, name, client, library))
+    }
+  }
+  return work
+})
+
+/** Starts the nodes, each in its own network namespace if the machine allows it. */
 const cluster = Effect.fnUntraced(function*(count: number) {
   const obstacle = Namespaces.obstacle()
   const cables = obstacle === null ? yield* Namespaces.make(count) : []
@@ -71,21 +97,22 @@ const cluster = Effect.fnUntraced(function*(count: number) {
   return { cables, doors: { etcd, redis }, nodes, obstacle }
 })
 
-export const cause = Effect.fnUntraced(function*({ gauges, minutes, nodes: count, seed }: Options) {
+export const cause = Effect.fnUntraced(function*({ external = [], gauges, minutes, nodes: count, seed }: Options) {
   const { cables, doors, nodes, obstacle } = yield* cluster(count)
   const calls = yield* Effect.forEach(
     nodes,
     ({ host = "127.0.0.1", httpPort }) => KeepAlive.make(host, httpPort, answerMillisMax)
   )
   const ground: Ground = { nodes: calls, recorder: new Recorder(), isOver: false }
+  const clients = [...builtInWorkers(ground, nodes, doors), ...yield* externalWorkers(ground, external, nodes, doors)]
   const processes = Trouble.make(faults, operations)
   const network = Trouble.make(partitions(cables), [])
   const overAt = nowMillis() + minutes * 60_000
   const times = { calmAt: gauges ? overAt - calmShare * minutes * 60_000 : overAt, overAt }
   const samples: Array<Gauges.Sample> = []
   if (gauges) yield* Effect.forkScoped(Gauges.watch(nodes, samples))
-  const working = yield* Effect.forkScoped(clients(ground, nodes, doors))
-  // What is done to processes and to the network each follows from the seed alone, however the clients fare.
+  const working = yield* Effect.forkScoped(Effect.all(clients, { concurrency: "unbounded", discard: true }))
+  // Process faults and network faults each depend only on the seed, not on the clients.
   const trouble = Effect.all([
     Random.withSeed(Trouble.cause(processes, nodes, times), `${seed} processes`),
     cables.length === 0
@@ -94,17 +121,17 @@ export const cause = Effect.fnUntraced(function*({ gauges, minutes, nodes: count
   ], { concurrency: "unbounded", discard: true })
   const work = Effect.gen(function*() {
     yield* Effect.raceFirst(trouble, Effect.andThen(Fiber.join(working), Effect.never))
-    yield* Console.error("All trouble is over")
+    yield* Console.error("All faults are healed")
     yield* BenchCluster.caughtUp(nodes)
-    // In a short run on a busy machine, some clients have had no turn yet. If they get none now either, it is found.
-    const hasShown = Effect.sync(() => hollow(ground.recorder.operations, minutes).length === 0 ? true : null)
-    yield* Effect.ignore(until("all clients have had locks", hasShown))
+    // In a short run on a busy machine, some clients have had no grant yet. If they get none now, that is a finding.
+    const allWereGranted = Effect.sync(() => hollow(ground.recorder.operations, minutes).length === 0 ? true : null)
+    yield* Effect.ignore(until("every kind of client was granted a lock", allWereGranted))
     const millis = yield* lastRound(ground)
     ground.isOver = true
     yield* Fiber.join(working)
     return millis
   })
-  // A node that does not come back, say, ends the run; what was seen until then is not lost.
+  // If the run aborts, for example because a node does not restart, keep the history so far.
   const lastRoundMillis = yield* Effect.onError(work, () => keepEvidence("chaos", ground.recorder, [], nodes))
   const watched = { ...times, samples }
   const { findings, verdict } = judge(ground.recorder, [...processes.deaths, ...rising(watched)], minutes)

@@ -1,32 +1,33 @@
 /**
- * `npm run chaos -- --minutes 10`: many clients, and a cluster of real processes that are killed, frozen, replaced and,
- * as root on Linux, cut off from each other; afterwards all that the clients were told must have one order. It ends no
- * process but its own, and fails if anything was found.
+ * `npm run chaos -- --minutes 10`: runs many clients against a cluster of real processes that are killed, frozen,
+ * replaced and, as root on Linux, partitioned. The history of the clients must be linearizable. The command kills only
+ * processes that it started, and fails if there is any finding.
  */
 import { Console, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { writeHistory } from "../load/Verdict.ts"
 import { cause } from "./Chaos.ts"
+import { externalClients } from "./ExternalClients.ts"
 import { format } from "./Report.ts"
 
 const flags = {
   minutes: Flag.Finite("minutes").pipe(
     Flag.filter((minutes) => minutes > 0, () => "a number above 0"),
-    Flag.withDescription("How long (default 10)"),
+    Flag.withDescription("Duration of the run (default 10)"),
     Flag.withDefault(10)
   ),
-  seed: Flag.String("seed").pipe(Flag.withDescription("What the faults are drawn from"), Flag.optional),
+  seed: Flag.String("seed").pipe(Flag.withDescription("Seed for the random faults"), Flag.optional),
   nodes: Flag.Int("nodes").pipe(
     Flag.filter((nodes) => nodes >= 3 && nodes <= 7, () => "a number from 3 to 7"),
-    Flag.withDescription("How many (default 3)"),
+    Flag.withDescription("Number of nodes (default 3)"),
     Flag.withDefault(3)
   ),
   gauges: Flag.Boolean("gauges").pipe(
-    Flag.withDescription("Watch memory and disk too; no process has to end in the last third"),
+    Flag.withDescription("Also check memory and disk for growth; no node is killed in the last third"),
     Flag.withDefault(false)
   ),
   history: Flag.String("history").pipe(
-    Flag.withDescription("A file for what the clients recorded, whatever is found in it"),
+    Flag.withDescription("Write the history to this file, even if the run is clean"),
     Flag.optional
   )
 }
@@ -34,10 +35,16 @@ const flags = {
 export const chaos = Command.make("chaos", flags, ({ history, seed, ...options }) =>
   Effect.gen(function*() {
     const chosen = Option.getOrElse(seed, () => String(Date.now() % 1_000_000))
-    const run = yield* cause({ ...options, seed: chosen })
+    const libraries = externalClients.map((client) => ({ client, missing: client.missing() }))
+    const external = libraries.filter(({ missing }) => missing.length === 0).map(({ client }) => client)
+    const run = yield* cause({ ...options, external, seed: chosen })
     if (Option.isSome(history)) yield* writeHistory(history.value, run.recorder.operations)
+    for (const { client: { kind }, missing } of libraries) {
+      const status = missing.length === 0 ? "took part" : `WERE SKIPPED: they need ${missing.join(" and ")}`
+      yield* Console.log(`The ${kind} workers ${status}`)
+    }
     yield* Console.log(format(run))
     if (run.findings.length > 0) process.exitCode = 1
   })).pipe(
-    Command.withDescription("Let clients work on a cluster in trouble, and check that all they heard has an order")
+    Command.withDescription("Inject faults into a cluster under load, and check that the history is linearizable")
   )
