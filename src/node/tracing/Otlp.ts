@@ -1,6 +1,6 @@
 /**
- * Sends spans to an OpenTelemetry collector, by OTLP over HTTP, in batches and in the background. If the collector is
- * slow or down, spans are lost with a warning, but no request is delayed, and the waiting data is bounded.
+ * Exports spans to an OpenTelemetry collector over OTLP/HTTP, in batches and in the background. If the collector is
+ * slow or down, spans are dropped with a warning. No request is delayed, and the buffered data is bounded.
  */
 import { Clock, ConfigProvider, Effect, Layer, type Scope, type Tracer } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientError, type HttpClientRequest } from "effect/http"
@@ -9,18 +9,18 @@ import type { TraceSettings } from "../config/TraceSettings.ts"
 import { version } from "../Version.ts"
 import * as Tracing from "./Tracing.ts"
 
-/** How long a node that stops waits for its last spans to be accepted. */
+/** How long a stopping node waits for its last spans to be accepted. */
 const flushMillisMax = 1_000
 
-/** The most spans in one request. */
+/** The maximum number of spans per request. */
 const batchMax = 512
 
-/** How many batches may be unanswered. Further ones are dropped. */
-const underWayMax = 8
+/** The maximum number of batches in flight. Further batches are dropped. */
+const inFlightMax = 8
 
 /**
- * Traces for as long as the layer lives, or not at all. `instance` identifies this process among those of its
- * service.
+ * Enables tracing for the lifetime of the layer, unless `settings` is null. `instance` identifies this process within
+ * its service.
  */
 export const layer = (settings: TraceSettings | null, instance: string): Layer.Layer<never> =>
   settings === null ? Layer.empty : Layer.effect(Tracing.Tracing, make(settings, instance))
@@ -32,19 +32,18 @@ const make = Effect.fnUntraced(function*(settings: TraceSettings, instance: stri
 })
 
 /**
- * Decides as OpenTelemetry's samplers with these names. The ids of the traces decide which share is kept, by the rule
- * in the specification ("TraceState Handling", sampling threshold). So every program with the same share keeps the
- * same traces, and one with a larger share keeps these too.
+ * Implements the standard OpenTelemetry samplers. The trace id is compared with the sampling threshold of the
+ * specification ("TraceState Handling"), so programs with the same ratio keep the same traces, and a program with a
+ * higher ratio keeps a superset.
  */
 export const samplerOf = (
   { followsParent, ratio }: Pick<TraceSettings, "followsParent" | "ratio">
 ): Tracing.Sampler => {
   const threshold = thresholdOf(ratio)
-  return ({ sampled, traceId }, beginsHere = false) =>
-    followsParent && !beginsHere ? sampled : traceId.slice(-14) >= threshold
+  return ({ sampled, traceId }, isRoot = false) => followsParent && !isRoot ? sampled : traceId.slice(-14) >= threshold
 }
 
-/** The least value of an id's last 56 bits that is kept. Both are compared as hexadecimal text. */
+/** The smallest value of the last 56 bits of a trace id that is sampled. Both are compared as hexadecimal strings. */
 const thresholdOf = (ratio: number): string => {
   const digits = BigInt(Math.round((1 - ratio) * 2 ** 56)).toString(16).padStart(14, "0")
   return digits.length > 14 ? keepsNone : digits
@@ -76,47 +75,47 @@ export const makeTracer = (
       Layer.provide(bounded(settings), FetchHttpClient.layer),
       OtlpExporter.layerFlusher
     ]),
-    // Otherwise it would read some of the variables again, in its own way.
+    // Otherwise the tracer would read some environment variables again, with different rules.
     Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromUnknown({}))
   )
 
-/** Limits the unanswered requests, and logs once when spans begin to be lost and once when they are accepted again. */
+/** Limits the requests in flight. Logs once when exports start to fail, and once when they recover. */
 const bounded = ({ timeoutMillis, url }: TraceSettings) =>
   Layer.effect(
     HttpClient.HttpClient,
     Effect.map(HttpClient.HttpClient, (client) => {
-      let underWay = 0
-      const note = makeNotes(url)
+      let inFlight = 0
+      const report = makeStatusLog(url)
       return HttpClient.transform(client, (response, request) =>
         Effect.suspend(() => {
-          if (underWay >= underWayMax) return Effect.andThen(note("is too slow"), givenUp(request))
-          underWay += 1
+          if (inFlight >= inFlightMax) return Effect.andThen(report("is too slow"), nonRetryable(request))
+          inFlight += 1
           return response.pipe(
-            Effect.tapError(() => note("cannot be reached")),
-            Effect.tap(({ status }) => note(status < 300 ? null : `answers ${status}`)),
+            Effect.tapError(() => report("cannot be reached")),
+            Effect.tap(({ status }) => report(status < 300 ? null : `answers ${status}`)),
             Effect.timeoutOrElse({
               duration: timeoutMillis,
-              orElse: () => Effect.andThen(note("does not answer in time"), givenUp(request))
+              orElse: () => Effect.andThen(report("does not answer in time"), nonRetryable(request))
             }),
-            Effect.ensuring(Effect.sync(() => (underWay -= 1)))
+            Effect.ensuring(Effect.sync(() => (inFlight -= 1)))
           )
         }))
     })
   )
 
-/** Logs changes. Takes what is wrong with the collector, or null if nothing is. */
-const makeNotes = (endpoint: string) => {
-  let isLosing = false
-  return (wrong: string | null) =>
+/** Logs state changes. The function takes the failure of the collector, or null after a success. */
+const makeStatusLog = (endpoint: string) => {
+  let isFailing = false
+  return (failure: string | null) =>
     Effect.suspend(() => {
-      if (isLosing === (wrong !== null)) return Effect.void
-      isLosing = wrong !== null
-      return isLosing
-        ? Effect.logWarning(`Traces are lost: their collector ${wrong}`)
+      if (isFailing === (failure !== null)) return Effect.void
+      isFailing = failure !== null
+      return isFailing
+        ? Effect.logWarning(`Traces are lost: their collector ${failure}`)
         : Effect.logInfo("Traces are taken again")
     }).pipe(Effect.annotateLogs({ endpoint }))
 }
 
-/** Of all errors, this one is not retried. */
-const givenUp = (request: HttpClientRequest.HttpClientRequest) =>
+/** The exporter retries every error except this one. */
+const nonRetryable = (request: HttpClientRequest.HttpClientRequest) =>
   new HttpClientError.HttpClientError({ reason: new HttpClientError.EncodeError({ request }) })

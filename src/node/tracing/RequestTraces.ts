@@ -1,6 +1,6 @@
 /**
- * The spans of traced requests on one node: the way to the leader, and there the entry, its sync, its followers, its
- * application and the grant. The turn reports each step here; nothing is decided here.
+ * Records the spans of traced requests on one node: forwarding to the leader, then the proposal, the log append,
+ * replication, application and the grant. The node reports each step; this module only observes.
  *
  * The number of traced requests is bounded. Above the limit, requests have fewer spans.
  */
@@ -11,15 +11,16 @@ import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Command } from "../Command.ts"
 import type { Outcome, Pending } from "../requests/Requests.ts"
+import { commandNames, type Interruption, noResponseNames, responseNames } from "./PublicNames.ts"
 import { type Attributes, traceparentOf, type Tracing } from "./Tracing.ts"
 
 /** The trace of one request. */
 export interface RequestTrace {
   /** The parent of its spans: the caller's span. */
   readonly parent: Tracer.AnySpan
-  /** The span of its way to the leader or, on the leader, of everything that is done with it. */
+  /** The forwarding span or, on the leader, the span that covers all work on the request. */
   open: Tracer.Span | null
-  /** When its entry was applied. From then on a waiter waits. */
+  /** When the entry was applied, which is when a queued acquire starts to wait. */
   appliedAt: bigint | null
 }
 
@@ -27,16 +28,13 @@ interface TracedEntry {
   readonly proposedAt: bigint
   readonly spans: ReadonlyArray<Tracer.Span>
   readonly traces: ReadonlyArray<RequestTrace>
-  /** The followers that have it on disk. */
+  /** The followers that have persisted the entry. */
   readonly acknowledged: Set<NodeId>
-  /** Whether this leader has it on disk, which may be later. */
+  /** Whether the leader has persisted the entry, which may happen after the followers have. */
   isPersisted: boolean
 }
 
-/**
- * The limit of entries that wait for followers. If a follower is down, its entries stay until there are more than
- * this.
- */
+/** Bounds the entries that wait for acknowledgments, which accumulate while a follower is down. */
 const entriesMax = 1_024
 
 export class RequestTraces {
@@ -56,7 +54,7 @@ export class RequestTraces {
     return parent?.sampled === true ? { parent, open: null, appliedAt: null } : undefined
   }
 
-  /** The request is sent to the leader, together with the returned value. */
+  /** Starts the forwarding span. Returns the `traceparent` to send to the leader. */
   forwarded(trace: RequestTrace, leader: NodeId): string | undefined {
     this.ended(trace, "sent again")
     trace.open = this.#tracing.begin("raft.forward", {
@@ -67,7 +65,7 @@ export class RequestTraces {
     return trace.open === null ? undefined : traceparentOf(trace.open)
   }
 
-  /** This leader has put these commands into an entry. */
+  /** Starts a proposal span for each traced command of a new entry. */
   proposed(index: LogIndex, term: Term, commands: ReadonlyArray<Command>, pendingOf: PendingOf): void {
     const traces: Array<RequestTrace> = []
     const proposedAt = this.now()
@@ -92,7 +90,7 @@ export class RequestTraces {
     this.#entries.set(index, { proposedAt, spans, traces, acknowledged: new Set(), isPersisted: false })
   }
 
-  /** These entries were written and synced, which took so many milliseconds. */
+  /** Records that writing and syncing the entries took `millis`. */
   persisted(entries: ReadonlyArray<Entry>, millis: number): void {
     const since = this.now() - BigInt(Math.round(millis * 1e6))
     for (const { index } of entries) {
@@ -103,7 +101,7 @@ export class RequestTraces {
     }
   }
 
-  /** Notes which entries the followers have written. */
+  /** Records a replication span for each newly acknowledged entry. */
   acknowledged({ role }: RaftState): void {
     if (this.#entries.size === 0 || role._tag !== "Leader") return
     for (const [index, entry] of this.#entries) {
@@ -117,9 +115,7 @@ export class RequestTraces {
     }
   }
 
-  /**
-   * An entry was applied. It began at `since`, and has settled these requests: its own, and waiters of earlier ones.
-   */
+  /** Records an application that started at `since`. `settled` includes waiters from earlier entries. */
   applied(index: LogIndex, since: bigint, settled: ReadonlyArray<Settled>, pendingOf: PendingOf): void {
     const entry = this.#entries.get(index)
     const now = this.now()
@@ -133,22 +129,27 @@ export class RequestTraces {
     }
   }
 
-  /** The caller has got the outcome. */
+  /** Ends the open span of a request with its outcome. */
   settled(trace: RequestTrace, outcome: Outcome): void {
-    if ("reply" in outcome) this.ended(trace, outcome.reply._tag)
-    else this.ended(trace, outcome.failure, outcome.failure)
+    if ("reply" in outcome) this.#end(trace, responseNames[outcome.reply._tag])
+    else this.#end(trace, noResponseNames[outcome.failure], noResponseNames[outcome.failure])
   }
 
-  ended(trace: RequestTrace | undefined, outcome: string, failure?: string): void {
-    if (!trace?.open) return
-    this.#tracing.end(trace.open, { "holdfast.outcome": outcome }, failure)
-    trace.open = null
+  /** Ends the open span of a request that has no outcome yet. */
+  ended(trace: RequestTrace | undefined, reason: Interruption): void {
+    this.#end(trace, noResponseNames[reason])
   }
 
-  /** This node has stepped down: the requests of other nodes go to the next leader. */
+  /** Ends the spans of forwarded requests when this node steps down. Their senders retry with the next leader. */
   deposed(foreign: Iterable<Pending>): void {
     this.#entries.clear()
     for (const { trace } of foreign) this.ended(trace, "not-leader")
+  }
+
+  #end(trace: RequestTrace | undefined, outcome: string, failure?: string): void {
+    if (!trace?.open) return
+    this.#tracing.end(trace.open, { "holdfast.outcome": outcome }, failure)
+    trace.open = null
   }
 
   #add(entry: TracedEntry | undefined, name: string, since: bigint, attributes: Attributes): void {
@@ -163,5 +164,5 @@ type PendingOf = (request: string) => Pending | undefined
 
 const attributesOf = (command: Command): Attributes =>
   "lock" in command
-    ? { "holdfast.command": command._tag, "holdfast.lock": command.lock }
-    : { "holdfast.command": command._tag }
+    ? { "holdfast.command": commandNames[command._tag], "holdfast.lock": command.lock }
+    : { "holdfast.command": commandNames[command._tag] }

@@ -1,6 +1,6 @@
 /**
- * Makes spans by hand: the caller says when a span begins and ends, and which span is its parent. Without a `Tracing`
- * in the context there are no spans, and each place that could be traced costs one comparison with null.
+ * Manual span creation: the caller supplies the start, the end and the parent of each span. Without a `Tracing` in the
+ * context there are no spans, and each instrumentation point costs one null check.
  *
  * No span contains a URL, a session, an owner or a label.
  */
@@ -10,11 +10,11 @@ import { Headers, HttpTraceContext } from "effect/http"
 export type Attributes = Readonly<Record<string, string | number>>
 
 export interface SpanOptions {
-  /** The parent span; null for the first span of a trace. */
+  /** The parent span; null for a root span. */
   readonly parent: Tracer.AnySpan | null
   readonly kind?: Tracer.SpanKind
   readonly attributes?: Attributes
-  /** When it began, if that was earlier. */
+  /** The start time, if the span started before this call. */
   readonly since?: bigint
 }
 
@@ -30,15 +30,15 @@ export interface Tracing {
 export const Tracing = Context.Reference<Tracing | null>("node/tracing/Tracing", { defaultValue: () => null })
 
 /**
- * Whether to record a trace. `span` is its first one in this process; if the trace began elsewhere, `beginsHere` is
- * false.
+ * Decides whether to record a trace, given its first span in this process. `isRoot` is false if the trace started in
+ * another process.
  */
-export type Sampler = (span: Pick<Tracer.AnySpan, "traceId" | "sampled">, beginsHere?: boolean) => boolean
+export type Sampler = (span: Pick<Tracer.AnySpan, "traceId" | "sampled">, isRoot?: boolean) => boolean
 
 export const make = (tracer: Tracer.Tracer, isSampled: Sampler, now: () => bigint): Tracing => ({
   now,
   begin: (name, { attributes = {}, kind = "internal", parent, since = now() }) => {
-    // Spans that this process has begun are continued.
+    // A local parent has already been through the sampler.
     if (parent?._tag === "Span" && !parent.sampled) return null
     if (parent?._tag === "ExternalSpan" && !isSampled(parent)) return null
     const span = tracer.span({
@@ -51,7 +51,7 @@ export const make = (tracer: Tracer.Tracer, isSampled: Sampler, now: () => bigin
       root: parent === null,
       sampled: true
     })
-    // A new trace gets its id from its first span. A span that never ends is never sent.
+    // A new trace gets its id from its first span. A span that never ends is never exported.
     if (parent === null && !isSampled(span, true)) return null
     annotate(span, attributes)
     return span
@@ -66,11 +66,11 @@ const annotate = (span: Tracer.Span, attributes: Attributes): void => {
   for (const key in attributes) span.attribute(key, attributes[key])
 }
 
-/** A span in the format of W3C Trace Context, for other processes. */
+/** Formats a span as a W3C Trace Context header. */
 export const traceparentOf = ({ sampled, spanId, traceId }: Tracer.AnySpan): string =>
   `00-${traceId.padStart(32, "0")}-${spanId}-${sampled ? "01" : "00"}`
 
-/** The span of another process; null if there is none, or if it is malformed. */
+/** Parses a W3C Trace Context header; null if it is absent or malformed. */
 export const parentOf = (traceparent: string | undefined): Tracer.ExternalSpan | null =>
   traceparent === undefined
     ? null

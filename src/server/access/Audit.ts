@@ -1,85 +1,98 @@
 /**
- * The audit: one line in the log of the node for each act that takes the right to `free`, `backup`, `operate` or
- * `admin`, as it happens, over whichever port. It says who did what to what, and how that ended. Whatever keeps the log
- * keeps the audit. Refusals are told by `NotedRefusals.ts`.
+ * The audit log: one entry in the node's log for each operation that needs the `free`, `backup`, `operate` or `admin`
+ * permission, on any port. An entry records the caller, the operation, its target and its outcome, and is retained with
+ * the rest of the log. `NotedRefusals.ts` logs denied requests.
  *
- * No line has a key or the id of a session.
+ * No entry contains an access key or a session id.
  */
 import { Effect, Exit, References } from "effect"
 import { anonymous, idOf } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
+import { operationNames, problemNames, type ProblemTag } from "../PublicNames.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
 import type { Guard } from "./Guard.ts"
 import { type Operation, required, type Right } from "./Required.ts"
 
+/** `begun` is for an operation whose result comes later, such as a download. */
+type Success = "done" | "begun"
+
 export interface Act {
   readonly does: Operation
-  /** What it was done to, and how. */
-  readonly to: Facts
-  /** `done`, `begun`, or the name of the problem with which it ended. */
-  readonly outcome: string
+  /** The target and the arguments of the operation. */
+  readonly to: Target
+  readonly outcome: Success | ProblemTag
   readonly reason?: string
 }
 
-type Facts = Readonly<Record<string, unknown>>
+type Target = Readonly<Record<string, unknown>>
 
-const acting: ReadonlySet<Right> = new Set<Right>(["free", "backup", "operate", "admin", "cluster key"])
+interface CallerFields {
+  readonly account: string
+  /** The id of the access key. */
+  readonly key?: string
+  readonly from: string
+}
 
-/** These only look at accounts, and change nothing. */
-const looks: ReadonlySet<Operation> = new Set<Operation>(["accounts", "strangers", "acts"])
+const auditedPermissions: ReadonlySet<Right> = new Set<Right>(["free", "backup", "operate", "admin", "cluster key"])
 
-const isAct = (operation: Operation): boolean => acting.has(required[operation]) && !looks.has(operation)
+const readOnlyOperations: ReadonlySet<Operation> = new Set<Operation>(["accounts", "strangers", "acts"])
 
-/** The account, the id of the key and the address of a caller. A revoked key still tells whose it was. */
-export const whoIs = (access: AccessTable, { from, isOperator, key }: Caller): Facts => {
+const isAudited = (operation: Operation): boolean =>
+  auditedPermissions.has(required[operation]) && !readOnlyOperations.has(operation)
+
+/** The log fields that identify a caller. A revoked key is still attributed to its account. */
+export const whoIs = (access: AccessTable, { from, isOperator, key }: Caller): CallerFields => {
   if (isOperator) return { account: "operator", from }
   if (key === null) return { account: anonymous, from }
   const account = access.holderOf(key)?.account.name ?? access.revocationOf(key)?.account ?? "unknown"
   return { account, key: idOf({ hash: key }), from }
 }
 
-/** Logs it also if the node is set to log only what is worse. Only a node that logs nothing keeps it back. */
+/** Logs at every log level except `none`. */
 export const always = (log: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.flatMap(
     References.MinimumLogLevel,
-    (least) => least === "None" ? Effect.void : Effect.provideService(log, References.MinimumLogLevel, "Info")
+    (level) => level === "None" ? Effect.void : Effect.provideService(log, References.MinimumLogLevel, "Info")
   )
 
-export const lineOf = (who: Facts, { to, ...act }: Act): Effect.Effect<void> =>
+export const lineOf = (caller: CallerFields, { does, outcome, reason, to }: Act): Effect.Effect<void> =>
   always(
-    Effect.logInfo("Audit").pipe(
-      Effect.annotateLogs({ ...act, ...(Object.keys(to).length > 0 && { to }), ...who })
-    )
+    Effect.annotateLogs(Effect.logInfo("Audit"), {
+      does: operationNames[does],
+      outcome: outcome === "done" || outcome === "begun" ? outcome : problemNames[outcome],
+      ...(reason !== undefined && { reason }),
+      ...(Object.keys(to).length > 0 && { to }),
+      ...caller
+    })
   )
 
-/**
- * Does the effect, and tells the audit of it if it is an act. `about` says what it was done to; it gets the answer, if
- * there is one.
- */
+/** Runs the effect and, if the operation is audited, logs its outcome. `targetOf` receives the result, if any. */
 export const told = <A, E, R>(
   guard: Pick<Guard["Service"], "tell">,
   does: Operation,
   effect: Effect.Effect<A, E, R>,
-  about: (answer: A | undefined) => Facts = () => ({}),
-  done = "done"
+  targetOf: (result: A | undefined) => Target = () => ({}),
+  success: Success = "done"
 ): Effect.Effect<A, E, R> =>
-  !isAct(does) ? effect : Effect.flatMap(CurrentCaller, (caller) =>
-    Effect.onExit(effect, (exit) =>
-      Effect.sync(() => {
-        const outcome = Exit.isSuccess(exit) ? { outcome: done } : failureOf(exit)
-        guard.tell(caller, { does, to: about(Exit.isSuccess(exit) ? exit.value : undefined), ...outcome })
-      })))
+  !isAudited(does) ?
+    effect :
+    Effect.flatMap(CurrentCaller, (caller) =>
+      Effect.onExit(effect, (exit) =>
+        Effect.sync(() => {
+          const outcome = Exit.isSuccess(exit) ? { outcome: success } : failureOf(exit)
+          guard.tell(caller, { does, to: targetOf(Exit.isSuccess(exit) ? exit.value : undefined), ...outcome })
+        })))
 
-/** If nobody waits for the answer any more, the change may still be made. */
+/** An interrupted operation may still take effect, so its outcome is unknown. */
 const failureOf = (exit: Exit.Failure<unknown, unknown>): Pick<Act, "outcome" | "reason"> => {
   const failure = exit.cause.reasons.find((reason) => reason._tag === "Fail")
   return failure === undefined ? { outcome: "OutcomeUnknown" } : problemIn(failure.error)
 }
 
 const problemIn = (error: unknown): Pick<Act, "outcome" | "reason"> => {
-  const { _tag: outcome = "InternalError", detail: reason } = error as {
-    readonly _tag?: string
-    readonly detail?: string
-  }
+  const { _tag = "", detail: reason } = error as { readonly _tag?: string; readonly detail?: string }
+  const outcome = isProblemTag(_tag) ? _tag : "InternalError"
   return reason === undefined ? { outcome } : { outcome, reason }
 }
+
+const isProblemTag = (tag: string): tag is ProblemTag => Object.hasOwn(problemNames, tag)

@@ -1,5 +1,6 @@
 /**
- * The right that each operation needs, and whether a caller has it. An operation that is missing here is a type error.
+ * The permission that each operation requires, and the check against those of a caller. Omitting an operation is a
+ * type error.
  */
 import type { LockKind, Power, Rights } from "../../access/Rights.ts"
 import type { SessionOperation } from "../cluster/Performing.ts"
@@ -13,8 +14,8 @@ import type { AccessAdmin } from "./AccessAdmin.ts"
 import type { Lacking } from "./Words.ts"
 
 /**
- * The operations of a service that callers can ask for. Some others are for the node itself, and some go through
- * `perform`, whose operations have names of their own.
+ * The methods of a service that callers can request. The excluded ones are internal to the node or go through
+ * `perform`, whose operations are listed separately.
  */
 type OperationsOf<Service> = Exclude<
   keyof Service,
@@ -32,22 +33,23 @@ export type Operation =
   | OperationsOf<AccessAdmin["Service"]>
 
 /**
- * A kind of right is needed for the named lock; `some acquire` is the right to acquire any lock at all; a power is for
- * the cluster. `known` is for callers that have any key, and `cluster key` for those that have shown the cluster key.
- * `own` is for what belongs to a session of the caller: with a key it needs no other right, and without one it
- * needs the right to acquire some lock.
+ * - A `LockKind` is required for the named lock, and a `Power` for the whole cluster.
+ * - `some acquire` requires permission to acquire at least one lock.
+ * - `known` requires any valid access key, and `cluster key` requires the cluster key.
+ * - `own` applies to the caller's own sessions. A caller with a key needs no further permission, and a caller without
+ *   one needs `some acquire`.
  */
 export type Right = LockKind | "some acquire" | Power | "known" | "own" | "cluster key"
 
 export const required = {
   OpenSession: "some acquire",
-  // An account keeps what it holds until it releases it, even if its right to that lock is gone.
+  // An account keeps what it holds until it releases it, even after losing permission for the lock.
   RenewSession: "own",
   EndSession: "own",
   Acquire: "acquire",
   Release: "own",
   SetValue: "own",
-  // An acquire that takes the lock back needs this right too.
+  // An acquire that force-releases the lock also needs this permission.
   free: "free",
   check: "look",
   get: "look",
@@ -72,7 +74,7 @@ export const required = {
   removeMember: "operate",
   transferLeadership: "operate",
   takeSnapshot: "operate",
-  // A snapshot contains all names and all values. So this right is none to give away with others.
+  // A snapshot contains all lock names and values, so it has a permission of its own.
   downloadSnapshot: "backup",
   whoAmI: "known",
   accounts: "admin",
@@ -82,17 +84,17 @@ export const required = {
   strangers: "admin",
   acts: "admin",
   closeAccess: "admin",
-  // It gives access to everybody, and an access key may have been stolen.
+  // Disabling authentication must not be possible with a stolen access key.
   openAccess: "cluster key"
 } as const satisfies Record<Operation, Right>
 
-/** Whether the operation decides who has access. Such an operation always needs a key, also in an open cluster. */
+/** Whether the operation administers access. It then needs a key even while authentication is optional. */
 export const isForAdministrators = (operation: Operation): boolean => {
   const right = required[operation]
   return right === "admin" || right === "cluster key"
 }
 
-/** What of a right is missing among these; null if nothing is. */
+/** The permission that `rights` lacks for this requirement; null if it is satisfied. */
 export const lackingOf = (rights: Rights, right: Right, name = ""): Lacking | null => {
   switch (right) {
     case "known":

@@ -1,6 +1,6 @@
 /**
- * Samples in their own registry, which is filled anew for each scrape. So a series that no longer exists, such as
- * that of a removed peer, is no longer in the text.
+ * Renders samples in the Prometheus text format. Each scrape fills a new registry, so obsolete series, such as those
+ * of a removed peer, disappear.
  */
 import { Context, Metric } from "effect"
 import { PrometheusMetrics } from "effect/observability"
@@ -12,22 +12,22 @@ type Labels = Readonly<Record<string, string>>
 export class Exposition {
   readonly #context = Context.make(Metric.MetricRegistry, new Map())
 
-  /** A value that only grows while the process lives. */
+  /** A value that never decreases while the process runs. */
   counter(name: string, description: string, value: number, attributes: Labels = {}): void {
     const metric = Metric.counter(name, { description, attributes, incremental: true })
-    Metric.registerUnsafe(metric, this.#context, reads({ count: value, incremental: true }))
+    Metric.registerUnsafe(metric, this.#context, constant({ count: value, incremental: true }))
   }
 
   gauge(name: string, description: string, value: number, attributes: Labels = {}): void {
     const metric = Metric.gauge(name, { description, attributes })
-    Metric.registerUnsafe(metric, this.#context, reads({ value }))
+    Metric.registerUnsafe(metric, this.#context, constant({ value }))
   }
 
   histogram(name: string, description: string, of: Histogram, attributes: Labels = {}): void {
     const metric = Metric.histogram(name, { description, attributes, boundaries: of.bounds })
     const buckets = of.cumulative().map(([bound, count]): [number, number] => [bound, count])
     const { count, sum } = of
-    Metric.registerUnsafe(metric, this.#context, reads({ buckets, count, sum, min: 0, max: 0 }))
+    Metric.registerUnsafe(metric, this.#context, constant({ buckets, count, sum, min: 0, max: 0 }))
   }
 
   get text(): string {
@@ -35,7 +35,7 @@ export class Exposition {
   }
 }
 
-const nothing = () => {}
+const noop = () => {}
 
 /** The state is read once and never updated. */
-const reads = <State>(state: State) => ({ get: () => state, update: nothing, modify: nothing })
+const constant = <State>(state: State) => ({ get: () => state, update: noop, modify: noop })

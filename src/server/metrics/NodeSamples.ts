@@ -1,39 +1,37 @@
 /**
- * The metrics of consensus and locks, as samples.
+ * Collects the metrics of Raft, the node and the lock table for a scrape.
  */
 import { departures, losses, returns } from "../../lock/EndReason.ts"
 import type { NodeMetrics } from "../../node/metrics/NodeMetrics.ts"
 import type { Readings } from "../../node/metrics/Readings.ts"
+import { roleNames } from "../PublicNames.ts"
 import type { Exposition } from "./Exposition.ts"
 
-const roles = ["Leader", "Follower", "Candidate", "PreCandidate", "Learner"] as const
-
 export const showRaft = (to: Exposition, { metrics, peers, status }: Readings): void => {
-  to.gauge("raft_term", "The term of Raft that the node is in.", status.term)
-  for (const role of roles) {
-    to.gauge("raft_role", "1 for what the node is in its term, 0 for what it is not.", Number(status.role === role), {
-      role: role.toLowerCase()
-    })
+  to.gauge("raft_term", "The current Raft term.", status.term)
+  for (const role of Object.values(roleNames)) {
+    const isCurrent = roleNames[status.role] === role
+    to.gauge("raft_role", "1 for the current Raft role of the node, 0 for the others.", Number(isCurrent), { role })
   }
-  to.gauge("raft_has_leader", "Whether the node knows of a leader.", Number(status.leaderId !== null))
-  to.gauge("raft_last_log_index", "The last entry in the log of the node.", status.lastLogIndex)
-  to.gauge("raft_commit_index", "The last entry that the node knows to be committed.", status.commitIndex)
-  to.gauge("raft_applied_index", "The last entry that the node has applied.", status.lastApplied)
-  to.counter("raft_elections_started_total", "How often the node has stood for election.", metrics.electionsStarted)
-  to.counter("raft_elections_won_total", "How often the node has become leader.", metrics.electionsWon)
-  to.counter("raft_leader_changes_total", "How often the node has seen a new leader.", metrics.leaderChanges)
-  to.counter("raft_entries_applied_total", "Entries applied that were new to the node.", metrics.entriesApplied)
+  to.gauge("raft_has_leader", "Whether the node knows the current leader.", Number(status.leaderId !== null))
+  to.gauge("raft_last_log_index", "Index of the last log entry.", status.lastLogIndex)
+  to.gauge("raft_commit_index", "Index of the last entry known to be committed.", status.commitIndex)
+  to.gauge("raft_applied_index", "Index of the last applied entry.", status.lastApplied)
+  to.counter("raft_elections_started_total", "Elections that the node has started.", metrics.electionsStarted)
+  to.counter("raft_elections_won_total", "Elections that the node has won.", metrics.electionsWon)
+  to.counter("raft_leader_changes_total", "Leader changes that the node has observed.", metrics.leaderChanges)
+  to.counter("raft_entries_applied_total", "Entries applied, excluding replay at startup.", metrics.entriesApplied)
   to.histogram(
     "raft_commit_duration_seconds",
-    "From the proposal of an entry until this leader has applied it.",
+    "Time from proposing an entry to applying it on the leader.",
     metrics.commitSeconds
   )
   for (const { isLinked, lagEntries, nodeId } of peers) {
-    to.gauge("raft_peer_linked", "Whether the node is connected with a peer, both ways.", Number(isLinked), {
+    to.gauge("raft_peer_linked", "Whether both connections to a peer are up.", Number(isLinked), {
       peer: nodeId
     })
     if (lagEntries === null) continue
-    to.gauge("raft_follower_lag_entries", "Entries of this leader's log that a follower lacks.", lagEntries, {
+    to.gauge("raft_follower_lag_entries", "Entries by which a follower lags behind the leader.", lagEntries, {
       peer: nodeId
     })
   }
@@ -41,47 +39,47 @@ export const showRaft = (to: Exposition, { metrics, peers, status }: Readings): 
 
 export const showNode = (to: Exposition, readings: Readings): void => {
   const { inboxLength, inboxLengthMax, metrics, requestsPending, snapshotBytes, status } = readings
-  to.counter("turns_total", "Turns that the node has taken: batches of what has come in.", metrics.turns)
-  to.histogram("turn_duration_seconds", "How long a turn takes, its write and sync included.", metrics.turnSeconds)
-  to.histogram("log_append_duration_seconds", "One write to the log, synced to disk.", metrics.appendSeconds)
-  to.gauge("inbox_length", "Messages that wait for the next turn of the node.", inboxLength)
-  to.gauge("inbox_length_max", "How many messages may wait before requests are refused.", inboxLengthMax)
+  to.counter("turns_total", "Batches of input (turns) that the node has processed.", metrics.turns)
+  to.histogram("turn_duration_seconds", "Duration of a turn, including the log write and fsync.", metrics.turnSeconds)
+  to.histogram("log_append_duration_seconds", "Duration of a log write, including fsync.", metrics.appendSeconds)
+  to.gauge("inbox_length", "Messages waiting for the next turn.", inboxLength)
+  to.gauge("inbox_length_max", "Inbox length above which requests are rejected.", inboxLengthMax)
   to.gauge(
     "requests_pending",
-    "Requests that are not answered yet, those that wait for a lock included.",
+    "Requests in flight, including acquires that wait for a lock.",
     requestsPending
   )
   to.gauge(
     "writes_stalled",
-    "Whether the node takes no writes, because its disk is full.",
+    "Whether the node rejects writes because its disk is full.",
     Number(status.stalled !== null)
   )
-  const dropped = "Pauses of this leader, which have made leases longer."
+  const dropped = "Time for which this leader was paused, which extends leases."
   to.counter("clock_dropped_seconds_total", dropped, metrics.clockDroppedMicros / 1e6)
-  to.gauge("snapshot_index", "The last entry in the latest snapshot of the node.", status.snapshotIndex)
-  to.gauge("snapshot_size_bytes", "How long the latest snapshot of the node is.", snapshotBytes)
+  to.gauge("snapshot_index", "Index of the last entry in the latest snapshot.", status.snapshotIndex)
+  to.gauge("snapshot_size_bytes", "Size of the latest snapshot.", snapshotBytes)
   to.counter("snapshots_taken_total", "Snapshots that the node has written.", metrics.snapshotsTaken)
   to.counter("snapshots_failed_total", "Snapshots that the node could not write.", metrics.snapshotsFailed)
-  to.counter("snapshots_installed_total", "Snapshots that the node was sent by a leader.", metrics.snapshotsInstalled)
+  to.counter("snapshots_installed_total", "Snapshots installed from a leader.", metrics.snapshotsInstalled)
 }
 
 export const showLocks = (to: Exposition, readings: Readings): void => {
   const { metrics, refusals, status: { memory }, totals } = readings
   to.gauge("locks", "Locks that are held or waited for.", totals.locks)
-  to.gauge("locks_held", "Present grants.", totals.held)
+  to.gauge("locks_held", "Current grants.", totals.held)
   to.gauge("lock_waiters", "Acquires that wait in a queue.", totals.waiting)
-  to.gauge("sessions", "Living sessions.", totals.sessions)
-  to.gauge("state_bytes", "About how much memory locks and sessions take.", memory.usedBytes)
+  to.gauge("sessions", "Open sessions.", totals.sessions)
+  to.gauge("state_bytes", "Estimated memory used by locks and sessions.", memory.usedBytes)
   if (memory.maxBytes !== null) {
-    to.gauge("state_max_bytes", "How much they may take before new ones are refused.", memory.maxBytes)
+    to.gauge("state_max_bytes", "Memory quota for locks and sessions.", memory.maxBytes)
   }
-  to.counter("state_refusals_total", "Requests that this leader refused because that is reached.", refusals)
-  to.counter("sessions_opened_total", "Sessions that clients have made.", metrics.sessionsOpened)
-  to.counter("session_renewals_total", "Renewals of sessions.", metrics.sessionsRenewed)
-  to.counter("lock_grants_total", "Grants of locks.", metrics.grants)
-  to.counter("lock_notices_total", "Grants that their holders were asked to return.", metrics.notices)
-  showEnds(to, metrics)
-  to.counter("lock_deadlocks_total", "Acquires that were refused, because all wait for each other.", metrics.deadlocks)
+  to.counter("state_refusals_total", "Requests that this leader rejected because of the memory quota.", refusals)
+  to.counter("sessions_opened_total", "Sessions opened.", metrics.sessionsOpened)
+  to.counter("session_renewals_total", "Session renewals.", metrics.sessionsRenewed)
+  to.counter("lock_grants_total", "Locks granted.", metrics.grants)
+  to.counter("lock_notices_total", "Revocation notices sent to holders.", metrics.notices)
+  collectEndReasons(to, metrics)
+  to.counter("lock_deadlocks_total", "Acquires rejected because of a deadlock.", metrics.deadlocks)
   to.histogram(
     "lock_wait_duration_seconds",
     "How long an acquire waited for its grant; 0 if it was granted at once.",
@@ -95,8 +93,8 @@ export const showLocks = (to: Exposition, readings: Readings): void => {
   )
 }
 
-// Each series exists from the start, because the rate of a new series is not defined.
-const showEnds = (to: Exposition, { endedHolds, endedWaits }: NodeMetrics): void => {
+// Each series exists from the start, because `rate()` misses the first increment of a new series.
+const collectEndReasons = (to: Exposition, { endedHolds, endedWaits }: NodeMetrics): void => {
   for (const reason of losses) {
     to.counter("lock_expiries_total", "Locks that their holders have lost.", endedHolds.get(reason) ?? 0, { reason })
   }

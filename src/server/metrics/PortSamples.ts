@@ -1,49 +1,50 @@
 /**
- * The metrics of the ports and of the process, as samples.
+ * Collects the metrics of the ports, the TLS files and the process for a scrape.
  */
 import type { FileState } from "../../node/keys/Watched.ts"
 import type { Ending } from "../Expiring.ts"
+import { permissionNames } from "../PublicNames.ts"
 import type { Exposition } from "./Exposition.ts"
 import type { RuntimeReading } from "./RuntimeProbe.ts"
 import type { Traffic } from "./Traffic.ts"
 
 export const showTraffic = (to: Exposition, traffic: Traffic): void => {
-  to.gauge("http_requests_open", "HTTP requests that are not answered yet.", traffic.httpRequestsOpen)
+  to.gauge("http_requests_open", "HTTP requests in flight.", traffic.httpRequestsOpen)
   for (const { method, route, seconds, statuses } of traffic.http.values()) {
     for (const [status, count] of statuses) {
       const labels = { method, route, status: String(status) }
-      to.counter("http_requests_total", "HTTP requests, by route; 499: the client has disconnected.", count, labels)
+      to.counter("http_requests_total", "HTTP requests by route; status 499 is a client disconnect.", count, labels)
     }
-    const what = "How long an HTTP request took, its wait for a lock included."
+    const what = "Duration of an HTTP request, including the wait for a lock."
     to.histogram("http_request_duration_seconds", what, seconds, { method, route })
   }
   for (const { count, reason, right } of traffic.refusals.values()) {
-    const what = "Refused requests, by missing right and by reason."
-    to.counter("access_refusals_total", what, count, { right, reason })
+    const what = "Denied requests, by required permission and reason."
+    to.counter("access_refusals_total", what, count, { right: permissionNames[right], reason })
   }
   if (traffic.backupMillis !== null) {
-    const what = "When this node last sent a whole backup, in Unix time."
+    const what = "When this node last sent a complete backup, in Unix time."
     to.gauge("backup_timestamp_seconds", what, traffic.backupMillis / 1000)
   }
-  to.gauge("rpc_connections", "Connections of clients over RPC.", traffic.rpcConnections)
-  to.counter("rpc_requests_total", "Requests over RPC; one may carry many operations.", traffic.rpcRequests)
-  showRedis(to, traffic)
-  showEtcd(to, traffic)
+  to.gauge("rpc_connections", "Open client RPC connections.", traffic.rpcConnections)
+  to.counter("rpc_requests_total", "RPC requests; each may carry many operations.", traffic.rpcRequests)
+  collectRedis(to, traffic)
+  collectEtcd(to, traffic)
 }
 
-const showRedis = (to: Exposition, { redisCommands, redisConnections, redisRefusals }: Traffic): void => {
-  to.gauge("redis_connections", "Connections of Redis clients.", redisConnections)
-  to.counter("redis_commands_total", "Commands of Redis clients.", redisCommands)
+const collectRedis = (to: Exposition, { redisCommands, redisConnections, redisRefusals }: Traffic): void => {
+  to.gauge("redis_connections", "Open Redis client connections.", redisConnections)
+  to.counter("redis_commands_total", "Redis commands received.", redisCommands)
   for (const [command, count] of redisRefusals) {
-    to.counter("redis_refusals_total", "Commands of Redis clients that are none for locks.", count, { command })
+    to.counter("redis_refusals_total", "Redis commands rejected as unsupported.", count, { command })
   }
 }
 
-const showEtcd = (to: Exposition, { etcdCalls, etcdConnections, etcdRefusals }: Traffic): void => {
-  to.gauge("etcd_connections", "Connections of etcd clients.", etcdConnections)
-  to.counter("etcd_calls_total", "Calls of etcd clients.", etcdCalls)
+const collectEtcd = (to: Exposition, { etcdCalls, etcdConnections, etcdRefusals }: Traffic): void => {
+  to.gauge("etcd_connections", "Open etcd client connections.", etcdConnections)
+  to.counter("etcd_calls_total", "etcd calls received.", etcdCalls)
   for (const [call, count] of etcdRefusals) {
-    to.counter("etcd_refusals_total", "Calls of etcd clients that are none for locks.", count, { call })
+    to.counter("etcd_refusals_total", "etcd calls rejected as unsupported.", count, { call })
   }
 }
 
@@ -53,26 +54,26 @@ export const showFiles = (
   endings: ReadonlyArray<Ending>
 ): void => {
   for (const [what, { isRefused }] of files) {
-    const description = "1 while the files on the disk cannot be used, and the node uses the earlier ones."
+    const description = "1 while the TLS files on disk are invalid and the node uses the previous ones."
     to.gauge("tls_files_refused", description, Number(isRefused), { what })
   }
   for (const { endsAtMillis, what } of endings) {
-    const description = "When a certificate of your own or the last key of an account ends, in Unix time."
+    const description = "When your own certificate or the last key of an account expires, in Unix time."
     to.gauge("expiry_timestamp_seconds", description, endsAtMillis / 1000, { what })
   }
 }
 
 export const showRuntime = (to: Exposition, reading: RuntimeReading): void => {
   const { cpuSeconds, externalBytes, heapLimitBytes, heapTotalBytes, heapUsedBytes, lagSeconds } = reading
-  to.gauge("process_start_time_seconds", "When the process began, in Unix time.", reading.startedAtSeconds)
-  to.counter("process_cpu_seconds_total", "Time of the CPU that the process has used.", cpuSeconds)
-  to.gauge("process_resident_memory_bytes", "Memory that the process has of the machine.", reading.residentBytes)
-  to.gauge("process_heap_used_bytes", "The heap of JavaScript, in use.", heapUsedBytes)
-  to.gauge("process_heap_size_bytes", "The heap of JavaScript.", heapTotalBytes)
-  to.gauge("process_heap_limit_bytes", "What the heap may grow to. Beyond it the process ends.", heapLimitBytes)
-  to.gauge("process_external_memory_bytes", "Memory outside of the heap that JavaScript refers to.", externalBytes)
-  const late = "How late the event loop was in the last one to two minutes"
-  to.gauge("process_event_loop_lag_p50_seconds", `${late}: the median.`, lagSeconds.p50)
-  to.gauge("process_event_loop_lag_p99_seconds", `${late}: 99 % were below.`, lagSeconds.p99)
-  to.gauge("process_event_loop_lag_max_seconds", `${late}: the most.`, lagSeconds.max)
+  to.gauge("process_start_time_seconds", "When the process started, in Unix time.", reading.startedAtSeconds)
+  to.counter("process_cpu_seconds_total", "CPU time used by the process.", cpuSeconds)
+  to.gauge("process_resident_memory_bytes", "Resident memory of the process.", reading.residentBytes)
+  to.gauge("process_heap_used_bytes", "Used size of the JavaScript heap.", heapUsedBytes)
+  to.gauge("process_heap_size_bytes", "Total size of the JavaScript heap.", heapTotalBytes)
+  to.gauge("process_heap_limit_bytes", "Heap size at which the process runs out of memory.", heapLimitBytes)
+  to.gauge("process_external_memory_bytes", "Off-heap memory referenced by JavaScript objects.", externalBytes)
+  const lag = "Event loop lag over the last one to two minutes"
+  to.gauge("process_event_loop_lag_p50_seconds", `${lag}: median.`, lagSeconds.p50)
+  to.gauge("process_event_loop_lag_p99_seconds", `${lag}: 99th percentile.`, lagSeconds.p99)
+  to.gauge("process_event_loop_lag_max_seconds", `${lag}: maximum.`, lagSeconds.max)
 }

@@ -1,6 +1,6 @@
 /**
- * The measurements of the process itself. They exist only if the command line runs the node, because only then the
- * process belongs to it.
+ * Measurements of the process. They exist only when the CLI runs the node, because an embedded node does not own its
+ * process.
  */
 import { Context } from "effect"
 
@@ -12,7 +12,7 @@ export interface RuntimeReading {
   readonly heapTotalBytes: number
   readonly heapLimitBytes: number
   readonly externalBytes: number
-  /** How late the event loop was in the last one to two minutes. Reading it changes nothing. */
+  /** Event loop lag over the last one to two minutes. Reading does not reset it. */
   readonly lagSeconds: { readonly p50: number; readonly p99: number; readonly max: number }
 }
 

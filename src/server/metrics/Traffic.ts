@@ -1,23 +1,24 @@
 /**
- * The traffic of a node's ports, counted where it happens. Routes are known only by their templates, because a path
- * may contain a session id.
+ * Counters for the traffic on a node's ports. Routes are identified by their templates, because a path may contain a
+ * session id.
  */
 import { Context } from "effect"
 import { Histogram } from "../../node/metrics/Histogram.ts"
+import type { Right } from "../access/Required.ts"
 
 export interface RouteTraffic {
   readonly method: string
   readonly route: string
   readonly seconds: Histogram
-  /** The number of answers for each status. */
+  /** The number of responses for each status. */
   readonly statuses: Map<number, number>
 }
 
-/** Without a key; with one that does not count; or with one whose account lacks the right. */
+/** The caller has no key, an invalid key, or a key whose account lacks the permission. */
 export type RefusalReason = "no-key" | "bad-key" | "no-right"
 
 interface Refusals {
-  readonly right: string
+  readonly right: Right
   readonly reason: RefusalReason
   count: number
 }
@@ -27,18 +28,18 @@ export interface Traffic {
   rpcRequests: number
   redisConnections: number
   redisCommands: number
-  /** How often clients of Redis were refused a command that this node does not have, by its name. */
+  /** Rejected Redis commands, by name. */
   readonly redisRefusals: Map<string, number>
   etcdConnections: number
   etcdCalls: number
-  /** The same for clients of etcd and its calls. */
+  /** Rejected etcd calls, by name. */
   readonly etcdRefusals: Map<string, number>
   httpRequestsOpen: number
-  /** When this node last sent somebody a whole backup, by its wall clock; null if it has not. */
+  /** When this node last sent a complete backup, in Unix time; null if it never has. */
   backupMillis: number | null
-  /** By method and route. There are as many as there are routes. */
+  /** Keyed by method and route, so the number of routes bounds its size. */
   readonly http: Map<string, RouteTraffic>
-  /** Refused requests, by missing right and by reason. There are as many as there are kinds of rights. */
+  /** Denied requests, keyed by required permission and reason. */
   readonly refusals: Map<string, Refusals>
 }
 
@@ -57,14 +58,14 @@ export const makeTraffic = (): Traffic => ({
   refusals: new Map()
 })
 
-export const refused = ({ refusals }: Traffic, right: string, reason: RefusalReason): void => {
+export const refused = ({ refusals }: Traffic, right: Right, reason: RefusalReason): void => {
   const key = `${right} ${reason}`
-  const here = refusals.get(key) ?? { right, reason, count: 0 }
-  here.count += 1
-  refusals.set(key, here)
+  const counts = refusals.get(key) ?? { right, reason, count: 0 }
+  counts.count += 1
+  refusals.set(key, counts)
 }
 
-/** Clients choose these names, so only so many are counted by themselves. */
+/** Clients choose the command names, so the number of label values needs a limit. */
 const commandsMax = 100
 
 export const countRefusal = (refusals: Map<string, number>, command: string): void => {
@@ -76,13 +77,13 @@ export const countRefusal = (refusals: Map<string, number>, command: string): vo
 /** The counters of one node. The default value is never read. */
 export const Traffic = Context.Reference<Traffic>("server/metrics/Traffic", { defaultValue: makeTraffic })
 
-/** An acquire is answered when it is granted, so its duration includes the wait. */
+/** The duration of an acquire includes its wait, so the buckets reach one hour. */
 const bounds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 60, 600, 3600]
 
 export const answered = (traffic: Traffic, method: string, route: string, status: number, seconds: number): void => {
   const key = `${method} ${route}`
-  const here = traffic.http.get(key) ?? { method, route, seconds: new Histogram(bounds), statuses: new Map() }
-  traffic.http.set(key, here)
-  here.seconds.observe(seconds)
-  here.statuses.set(status, (here.statuses.get(status) ?? 0) + 1)
+  const counts = traffic.http.get(key) ?? { method, route, seconds: new Histogram(bounds), statuses: new Map() }
+  traffic.http.set(key, counts)
+  counts.seconds.observe(seconds)
+  counts.statuses.set(status, (counts.statuses.get(status) ?? 0) + 1)
 }
