@@ -37,7 +37,7 @@ const layers: ReadonlyArray<Layer> = [
     why: "a client speaks the API and carries no server with it"
   },
   { name: "fencing", may: [], why: "what refuses a stale token needs no client and no server" },
-  { name: "dashboard", may: [], why: "what a browser runs asks a node over HTTP, and imports nothing of it" },
+  { name: "dashboard", may: ["^src/api/"], why: "the dashboard talks to a node over HTTP, and imports only API types" },
   {
     name: "learn",
     may: ["^src/(data|raft|lock)/", "^src/node/time/LeaderClock\\.ts$", "^src/sim/Rng\\.ts$"],
@@ -119,7 +119,7 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     comment:
       "what the product imports is in the package; a further one needs an ADR. The build puts a page for that file",
     severity: "error",
-    from: { path: "^src/", pathNot: "^src/server/http/LearnFile\\.ts$" },
+    from: { path: "^src/", pathNot: "^src/server/http/(LearnFile|DashboardFiles)\\.ts$" },
     to: {
       dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"],
       pathNot: "(^|/)node_modules/(effect|@effect/platform-node|@peculiar/asn1-(schema|x509)|htm|preact|uplot)/"

@@ -1,9 +1,10 @@
 /**
- * The dashboard in a real browser, with a real cluster: it shows the cluster, follows its changes, and can break it
- * where that is allowed.
+ * The dashboard in a real browser against a real `holdfast dev` cluster: live updates, accessibility and fault injection.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
+import { exec } from "node:child_process"
+import { promisify } from "node:util"
 import type { Page } from "playwright-core"
 import { complaintsOfAxe } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
@@ -11,8 +12,7 @@ import { makePlace, startDev } from "./harness/DevCluster.ts"
 import { request } from "./harness/Http.ts"
 import { until } from "./harness/Until.ts"
 
-/** Waits until the page shows this. */
-const sees = (page: Page, selector: string, pattern: RegExp) =>
+const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
 
 const click = (page: Page, name: string) =>
@@ -20,7 +20,7 @@ const click = (page: Page, name: string) =>
 
 const follow = (page: Page, name: string) => Effect.promise(() => page.getByRole("link", { name, exact: true }).click())
 
-/** Waits while there is none. */
+/** Waits until there is a leader. */
 const leaderOf = (http: string) =>
   until(
     "there is a leader",
@@ -31,45 +31,45 @@ const leaderOf = (http: string) =>
 const acquire = (http: string, name: string, body: object) =>
   request("POST", `http://${http}/v1/locks/${encodeURIComponent(name)}/acquire`, body)
 
-type Place = Effect.Success<ReturnType<typeof makePlace>>
+type Environment = Effect.Success<ReturnType<typeof makePlace>>
 
-const httpOf = ({ firstPorts }: Place, node: string) => `127.0.0.1:${firstPorts.http + Number(node.slice(4)) - 1}`
+const httpOf = ({ firstPorts }: Environment, node: string) => `127.0.0.1:${firstPorts.http + Number(node.slice(4)) - 1}`
 
-/** What everybody sees. */
-const look = Effect.fnUntraced(function*({ hears, page }: Browser.Opened, http: string) {
-  yield* sees(page, ".band", /node\d leads, all 3 nodes answer/)
+/** What everybody waitForText. */
+const look = Effect.fnUntraced(function*({ hears: subscribed, page }: Browser.Opened, http: string) {
+  yield* waitForText(page, ".band", /All 3 nodes are healthy\s*node\d is the leader/)
   assert.strictEqual(yield* Effect.promise(() => page.locator("#nodes tbody tr").count()), 3)
-  yield* sees(page, ".node.leader", /leads since/)
+  yield* waitForText(page, ".node.leader", /leader since/)
 
-  yield* hears
+  yield* subscribed
   yield* acquire(http, "jobs/nightly", { ttlMs: 600_000, label: "worker-1", value: "job 12" })
   yield* acquire(http, `other/${"and-long-".repeat(30)}`, { ttlMs: 600_000, label: "worker-2" })
-  yield* sees(page, "#feed", /granted jobs\/nightly worker-1/)
+  yield* waitForText(page, "#feed", /granted jobs\/nightly worker-1/)
   yield* follow(page, "Locks")
-  yield* sees(page, "#locks", /jobs\/nightly.*other/s)
+  yield* waitForText(page, "#locks", /jobs\/nightly.*other/s)
   yield* Effect.promise(() => page.getByLabel("Name").fill("nightly"))
   yield* Effect.promise(() => page.locator("#locks tr", { hasText: "other" }).waitFor({ state: "detached" }))
 
-  // From a lock to the session of its holder, and back to what that one holds.
+  // From a lock to its holder's session, and back to the locks of that session.
   yield* follow(page, "worker-1")
-  yield* sees(page, "#sessions tbody", /^worker-1/)
+  yield* waitForText(page, "#sessions tbody", /^worker-1/)
   yield* follow(page, "1 held by worker-1")
   yield* Effect.promise(() => page.getByRole("button", { name: "Held for", exact: true }).click())
-  yield* sees(page, "#locks th[aria-sort=descending]", /Held for/)
+  yield* waitForText(page, "#locks th[aria-sort=descending]", /Held for/)
   yield* follow(page, "jobs/nightly")
-  yield* sees(page, "#holders", /worker-1job 12/)
+  yield* waitForText(page, "#holders", /worker-1job 12/)
   const late = { ttlMs: 600_000, label: "late", waitMs: 600_000 }
   const waiter = yield* Effect.forkChild(acquire(http, "jobs/nightly", late))
-  yield* sees(page, "#queue", /1\s*late/)
+  yield* waitForText(page, "#queue", /1\s*late/)
   yield* Fiber.interrupt(waiter)
   yield* follow(page, "Sessions")
-  yield* sees(page, "#sessions", /worker-1/)
+  yield* waitForText(page, "#sessions", /worker-1/)
 })
 
-/** A page that is opened later shows earlier elections and locks. */
-const remembers = Effect.fnUntraced(function*(http: string) {
+/** A newly opened page shows the history that the nodes have recorded. */
+const checkHistory = Effect.fnUntraced(function*(http: string) {
   yield* until(
-    "a node remembers itself",
+    "a node has recorded a sample",
     Effect.map(
       request("GET", `http://${http}/cluster/overview/past`),
       ({ body }) => JSON.stringify(body).includes("LEADER") ? true : null
@@ -77,14 +77,14 @@ const remembers = Effect.fnUntraced(function*(http: string) {
   )
   const { page } = yield* Browser.open(`http://${http}/`)
   yield* Effect.promise(() => page.locator(".timeline .LEADER").first().waitFor())
-  yield* sees(page, ".timeline", /node1/)
+  yield* waitForText(page, ".timeline", /node1/)
 })
 
-/** By how much the page, or a table in it, is wider than what is seen of it. */
+/** The horizontal overflow of the page and of each table, in pixels. */
 const overflow = "[document.documentElement, ...document.querySelectorAll('.scroll')]" +
   ".map(({ clientWidth, scrollWidth }) => scrollWidth - clientWidth)"
 
-/** Every page but /learn, each with what shows that it is there. */
+/** Every page except /learn, with a selector and text that show it has loaded. */
 const phonePages = [
   ["/", "#nodes", /leader/],
   ["/#/locks", "#locks", /jobs\/nightly/],
@@ -92,14 +92,14 @@ const phonePages = [
   ["/#/sessions", "#sessions", /worker-1/],
   ["/#/garbage", "main", /not found.*\/garbage/s],
   ["/problems/lock-held", "body", /waitMs/],
-  ["/docs", "body", /Start the TTL of a session anew/]
+  ["/docs", "body", /\/v1\/sessions\/renew/]
 ] as const
 
-const suitsEverybody = Effect.fnUntraced(function*({ page }: Browser.Opened, http: string) {
+const checkAccessibility = Effect.fnUntraced(function*({ page }: Browser.Opened, http: string) {
   yield* Effect.promise(() => page.setViewportSize({ width: 390, height: 844 }))
   for (const [path, selector, text] of phonePages) {
     yield* Effect.promise(() => page.goto(`http://${http}${path}`))
-    yield* sees(page, selector, text)
+    yield* waitForText(page, selector, text)
     const widths = yield* Effect.promise(() => page.evaluate<ReadonlyArray<number>>(overflow))
     assert.deepStrictEqual(widths, widths.map(() => 0), path)
     assert.deepStrictEqual(yield* complaintsOfAxe(page), [], path)
@@ -108,130 +108,131 @@ const suitsEverybody = Effect.fnUntraced(function*({ page }: Browser.Opened, htt
   yield* Effect.promise(() => page.goto(`http://${http}/`))
 })
 
-/** Keyboard users keep their place, whatever happened to the button. */
+/** A button keeps the keyboard focus when its label or state changes. */
 const keepsFocus = (page: Page, name: string) =>
   Effect.promise(() => page.getByRole("button", { name, exact: true }).and(page.locator(":focus")).waitFor())
 
-const choose = (page: Page, node: string) => Effect.promise(() => page.locator(`button[data-node=${node}]`).click())
+const selectNode = (page: Page, node: string) => Effect.promise(() => page.locator(`button[data-node=${node}]`).click())
 
-/** What can hurt is done when a second press has confirmed it. */
-const confirmed = Effect.fnUntraced(function*(page: Page, verb: string, what: string) {
+/** Clicks a disruptive action and confirms the dialog. */
+const clickAndConfirm = Effect.fnUntraced(function*(page: Page, verb: string, what: string) {
   yield* click(page, `${verb} ${what}`)
   yield* click(page, verb)
 })
 
 const nodeIds = ["node1", "node2", "node3"]
 
-/** A link is cut and healed, and the cluster goes on without its leader; `shown` is the node that shows the page. */
-const breakIt = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Place, shown: string) {
+/** Cuts and heals a link, then kills and freezes the leader. `shown` is the node that serves the page. */
+const checkFaultInjection = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
   const leader = yield* leaderOf(httpOf(place, shown))
-  // A machine that stood still may have made `shown` the leader.
+  // A stall of the machine may have made `shown` the leader.
   const follower = leader === shown ? nodeIds.find((node) => node !== leader)! : shown
   const pair = [leader, follower].toSorted().join(" – ")
-  yield* choose(page, leader)
+  yield* selectNode(page, leader)
   yield* click(page, `Cut ${pair}`)
   yield* click(page, "Cancel")
   yield* keepsFocus(page, `Cut ${pair}`)
-  yield* confirmed(page, "Cut", pair)
-  yield* sees(page, `button[data-node=${leader}]`, new RegExp(`does not reach ${follower}`))
-  yield* sees(page, ".band.warn", new RegExp(`${pair.replace(" – ", " and ")} do not reach each other`))
+  yield* clickAndConfirm(page, "Cut", pair)
+  yield* waitForText(page, `button[data-node=${leader}]`, new RegExp(`cannot reach ${follower}`))
+  yield* waitForText(page, ".band.warn", new RegExp(`${pair.replace(" – ", " and ")} cannot reach each other`))
   yield* keepsFocus(page, `Heal ${pair}`)
   yield* click(page, `Heal ${pair}`)
-  yield* sees(page, ".band.good", /all 3 nodes answer/)
+  yield* waitForText(page, ".band.good", /All 3 nodes are healthy/)
 
   const now = yield* leaderOf(httpOf(place, shown))
   const victim = now === shown ? nodeIds.find((node) => node !== shown)! : now
-  if (victim !== leader) yield* choose(page, victim)
-  yield* confirmed(page, "Kill", victim)
-  yield* sees(page, `#nodes tr[data-node=${victim}]`, /down|unreachable/)
-  yield* sees(page, ".band.bad", new RegExp(`${victim} is (down|unreachable)Since .* leads, and locks are granted`))
+  if (victim !== leader) yield* selectNode(page, victim)
+  yield* clickAndConfirm(page, "Kill", victim)
+  yield* waitForText(page, `#nodes tr[data-key=${victim}]`, /down|unreachable/)
+  yield* waitForText(page, ".band.bad", new RegExp(`${victim} is (down|unreachable).* is the leader and is granting locks`))
   yield* click(page, `Remove ${victim}`)
-  yield* sees(page, "dialog", /Then the cluster has 2 nodes, of which 2 must run/)
+  yield* waitForText(page, "dialog", /The cluster will have 2 voters and a quorum of 2/)
   yield* click(page, "Cancel")
   yield* Effect.promise(() => page.getByRole("button", { name: `Kill ${victim}` }).focus())
   yield* keepsFocus(page, `Kill ${victim}`)
   yield* click(page, `Start ${victim}`)
-  yield* sees(page, ".band", /all 3 nodes answer/)
-  yield* confirmed(page, "Freeze", victim)
-  yield* sees(page, `#nodes tr[data-node=${victim}]`, /unreachable/)
-  yield* click(page, `Thaw ${victim}`)
-  yield* sees(page, ".band", /all 3 nodes answer/)
+  yield* waitForText(page, ".band", /All 3 nodes are healthy/)
+  yield* clickAndConfirm(page, "Freeze", victim)
+  yield* waitForText(page, `#nodes tr[data-key=${victim}]`, /unreachable/)
+  yield* click(page, `Resume ${victim}`)
+  yield* waitForText(page, ".band", /All 3 nodes are healthy/)
 })
 
-const takeAndGiveBack = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Place, shown: string) {
+const checkAcquireAndRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
   yield* Effect.promise(() => page.goto(`http://${httpOf(place, shown)}/#/locks/mine`))
   yield* click(page, "Acquire")
-  yield* sees(page, "form [role=status]", /Acquired with token \d+/)
-  yield* sees(page, "#holders", /this page/)
+  yield* waitForText(page, "form [role=status]", /Acquired with token \d+/)
+  yield* waitForText(page, "#holders", /this page/)
   yield* click(page, "Release")
-  yield* sees(page, "form [role=status]", /Released/)
-  yield* sees(page, "#history", /this page.*released/s)
+  yield* waitForText(page, "form [role=status]", /Released/)
+  yield* waitForText(page, "#history", /this page.*released/s)
 })
 
-/** Before the question is confirmed, it shows until when the holder keeps the lock, and which other locks end. */
-const takeBack = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Place, shown: string) {
+/** The dialog shows how long the holder may keep the lock, and which other locks end with it. */
+const checkForceRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
   const http = httpOf(place, shown)
   const opened = yield* request("POST", `http://${http}/v1/sessions`, { ttlMs: 600_000, label: "old" })
   const { session } = Object(opened.body)
   yield* acquire(http, "stuck", { session })
   yield* acquire(http, "other", { session })
-  const hears = Browser.nextStream(page, "stuck")
+  const subscribed = Browser.nextStream(page, "stuck")
   yield* Effect.promise(() => page.goto(`http://${http}/#/locks/stuck`))
-  yield* hears
-  yield* Effect.promise(() => page.getByRole("button", { name: /^Take back stuck from old/ }).click())
-  yield* sees(
+  yield* subscribed
+  yield* Effect.promise(() => page.getByRole("button", { name: /^Force-release stuck from old/ }).click())
+  yield* waitForText(
     page,
     "dialog",
-    /old is asked to release it, and has it for \d+ m \d+ s at most\. These locks of the same session end too: other\./
+    /old is asked to release the lock, and loses it in \d+ min \d+ s at the latest\. These locks of the same session also end: other\./
   )
-  yield* click(page, "Take back")
-  yield* sees(page, ".outcome", /Asked old for stuck\. It ends by \d\d:\d\d:\d\d/)
-  yield* sees(page, "#holders", /the dashboard wants it back within \d+ m \d+ s/)
-  yield* sees(page, "#feed", /notice stuck old, token \d+, the dashboard wants it back/)
+  yield* click(page, "Force-release")
+  yield* waitForText(page, ".outcome", /old must release stuck by \d\d:\d\d:\d\d/)
+  yield* waitForText(page, "#holders", /Force-release in \d+ min \d+ s by the dashboard/)
+  yield* waitForText(page, "#feed", /notice stuck old, token \d+, force-release in .* by the dashboard/)
   yield* request("POST", `http://${http}/v1/locks/stuck/free`, { withinMs: 0 })
-  yield* sees(page, "#history", /old.*freed/s)
+  yield* waitForText(page, "#history", /old.*freed/s)
 })
 
 /**
- * The page stops the node that serves it. Then it reports that, keeps its layout, and links to a node that can start
- * this one again.
+ * After stopping the node that serves it, the page reports the outage, keeps its layout, and links to a node that can
+ * restart the stopped one.
  */
-const stopItself = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Place, shown: string) {
+const checkStoppingServingNode = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
   yield* Effect.promise(() => page.goto(`http://${httpOf(place, shown)}/`))
-  yield* choose(page, shown)
+  yield* selectNode(page, shown)
   const stop = page.getByRole("button", { name: `Stop ${shown}`, exact: true })
-  const isOn = page.locator("button:not([aria-disabled])", { hasText: `Stop ${shown}` })
-  yield* Effect.promise(() => isOn.waitFor())
+  const enabled = page.locator("button:not([aria-disabled])", { hasText: `Stop ${shown}` })
+  yield* Effect.promise(() => enabled.waitFor())
   // A page scrolls by whole pixels.
-  const placeOf = Effect.promise(async () => Object.values(await stop.boundingBox() ?? {}).map(Math.round))
-  const before = yield* placeOf
-  yield* confirmed(page, "Stop", shown)
-  yield* sees(page, ".band", new RegExp(`${shown}, which serves this page, does not answer.*Go on at`, "s"))
+  const position = Effect.promise(async () => Object.values(await stop.boundingBox() ?? {}).map(Math.round))
+  const before = yield* position
+  yield* clickAndConfirm(page, "Stop", shown)
+  yield* waitForText(page, ".band", new RegExp(`${shown}, which serves this page, is not responding.*Try`, "s"))
   yield* keepsFocus(page, `Stop ${shown}`)
-  assert.deepStrictEqual(yield* placeOf, before)
+  assert.deepStrictEqual(yield* position, before)
   yield* Effect.promise(() => page.getByRole("alert").getByRole("link").first().click())
-  yield* choose(page, shown)
+  yield* selectNode(page, shown)
   yield* click(page, `Start ${shown}`)
-  yield* sees(page, ".band", /all 3 nodes answer/)
+  yield* waitForText(page, ".band", /All 3 nodes are healthy/)
 })
 
-describe.skipIf(Browser.isMissing)(`the dashboard of a cluster${Browser.whyNot}`, () => {
+describe.skipIf(Browser.isMissing)(`The dashboard of a dev cluster${Browser.whyNot}`, () => {
   it.live(
-    "shows the cluster, follows its changes, fits a phone, and can break nodes and links",
+    "shows live cluster state, fits a phone, and injects node and link faults",
     () =>
       Effect.gen(function*() {
         const place = yield* makePlace(3)
         yield* startDev(place)
         const shown = (yield* leaderOf(httpOf(place, "node1"))) === "node1" ? "node2" : "node1"
         const opened = yield* Browser.open(`http://${httpOf(place, shown)}/`)
-        yield* look(opened, httpOf(place, shown))
-        yield* remembers(httpOf(place, shown))
-        yield* suitsEverybody(opened, httpOf(place, shown))
+        yield* checkFirstVisit(opened, httpOf(place, shown))
+        yield* checkNavigation(opened, httpOf(place, shown))
+        yield* checkHistory(httpOf(place, shown))
+        yield* checkAccessibility(opened, httpOf(place, shown))
         assert.deepStrictEqual(opened.complaints, [])
-        yield* breakIt(opened, place, shown)
-        yield* takeAndGiveBack(opened, place, shown)
-        yield* takeBack(opened, place, shown)
-        yield* stopItself(opened, place, shown)
+        yield* checkFaultInjection(opened, place, shown)
+        yield* checkAcquireAndRelease(opened, place, shown)
+        yield* checkForceRelease(opened, place, shown)
+        yield* checkStoppingServingNode(opened, place, shown)
       }),
     240_000
   )

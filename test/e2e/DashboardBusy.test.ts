@@ -1,6 +1,6 @@
 /**
- * The dashboard in the night for which it exists, in a real browser: one lock is stuck among 5,000, 300 clients wait
- * for it, the cluster is busy, or the node that one asks is cut off.
+ * The dashboard during incidents, in a real browser: 300 clients wait for one stuck lock among 5,000, the cluster is
+ * under load, or the serving node is partitioned.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -14,7 +14,7 @@ import * as HttpTestServer from "../server/http/HttpTestServer.ts"
 import { complaintsOfAxe } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
 
-const sees = (page: Page, selector: string, pattern: RegExp) =>
+const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
 
 type Node = RaftNode["Service"]
@@ -24,7 +24,7 @@ const propose = (node: Node, command: LockCommand) =>
 
 const production = { lock: "deploy/production" }
 
-/** `reports/nightly` is held by a client that waits for `deploy/production` itself. */
+/** `reports/nightly` is held by a client that is itself waiting for `deploy/production`. */
 const fill = (node: Node) => {
   const clients = ["accounts on web-1", "ci-runner-7", "ci-runner-8", "nightly-report", "mailer"]
   for (const client of clients) propose(node, open(client, 3_600_000))
@@ -48,45 +48,52 @@ const serve = Effect.fnUntraced(function*(ready: boolean) {
   return { node, url: `http://127.0.0.1:${port}/` }
 })
 
-/** From the first look to the client on whom all hangs, and to the lock taken back. */
-const takesBack = Effect.fnUntraced(function*(node: Node, page: Page) {
-  yield* sees(page, ".waits", /and all of it hangs on ci-runner-7/)
-  yield* sees(page, "#waits tbody tr:first-child", /deploy\/production\s*ci-runner-7.*300/s)
-  yield* sees(page, "#waits", /nightly-report\s*waits for deploy\/production, place 300/)
+/** The first page names the blocking client and can force-release its lock. */
+const checkForceRelease = Effect.fnUntraced(function*(node: Node, page: Page) {
+  yield* waitForText(page, ".waits", /301 clients waiting, all blocked by ci-runner-7/)
+  yield* waitForText(page, "#waits tbody tr:first-child", /deploy\/production\s*ci-runner-7.*300/s)
+  yield* waitForText(page, "#waits", /nightly-report\s*is waiting for deploy\/production \(position 300\)/)
   yield* Effect.promise(() =>
-    page.getByRole("button", { name: /^Take back deploy\/production from ci-runner-7/ }).click()
+    page.getByRole("button", { name: /^Force-release deploy\/production from ci-runner-7/ }).click()
   )
-  yield* Effect.promise(() => page.getByLabel("Why, for its holder").fill("hotfix"))
-  yield* Effect.promise(() => page.getByRole("button", { name: "Take back", exact: true }).click())
-  yield* sees(page, ".outcome", /Asked ci-runner-7 for deploy\/production\. It ends by \d\d:\d\d:\d\d/)
+  yield* Effect.promise(() => page.getByLabel("Reason, shown to the holder").fill("hotfix"))
+  yield* Effect.promise(() => page.getByRole("button", { name: "Force-release", exact: true }).click())
+  yield* waitForText(page, ".outcome", /ci-runner-7 must release deploy\/production by \d\d:\d\d:\d\d/)
   const explained = yield* Effect.promise(() =>
     page.evaluate<string>(
-      "fetch('v1/locks/deploy%2Fproduction/explain').then((answer) => answer.text())"
+      "fetch('v1/locks/deploy%2Fproduction/explain').then((response) => response.text())"
     )
   )
   assert.include(explained, `"by":"the dashboard","reason":"hotfix"`)
   propose(node, release("given", "ci-runner-7", 5001, production))
-  yield* sees(page, ".outcome", /ci-runner-8 \/ step 0 has deploy\/production now/)
+  yield* waitForText(page, ".outcome", /ci-runner-8 \/ step 0 now holds deploy\/production/)
 })
 
-/** Any part of a name finds a lock, and a lock that is waited for stands above 5,000 others. */
-const findsLocks = Effect.fnUntraced(function*(page: Page) {
+/** Sorting, grouping and searching each find one lock among 5,000. */
+const checkLockList = Effect.fnUntraced(function*(page: Page) {
   yield* Effect.promise(() => page.getByRole("link", { name: /^Waiting: / }).click())
-  yield* sees(page, "#locks tbody tr:first-child", /deploy\/production/)
+  yield* waitForText(page, "#locks tbody tr:first-child", /deploy\/production/)
   yield* Effect.promise(() => page.getByRole("button", { name: "Lock", exact: true }).click())
-  yield* sees(page, "#locks tbody tr:first-child", /accounts\/0/)
+  yield* waitForText(page, "#locks tbody", /^accounts\/\*\s*100 or more locks.*deploy\/production.*reports\/nightly/s)
+  yield* Effect.promise(() => page.getByRole("link", { name: "accounts/*" }).click())
+  yield* waitForText(page, "#locks tbody tr:first-child", /accounts\/0/)
   assert.strictEqual(yield* Effect.promise(() => page.locator("#locks tbody tr").count()), 100)
+  yield* Effect.promise(() => page.getByRole("link", { name: "All locks" }).click())
+  yield* waitForText(page, "#locks", /reports\/nightly/)
   yield* Effect.promise(() => page.getByLabel("Name").fill("NIGHT"))
-  yield* sees(page, "#locks tbody tr:first-child:last-child", /reports\/nightly/)
+  yield* waitForText(page, "#locks tbody tr:first-child:last-child", /reports\/nightly/)
   yield* Effect.promise(() => page.getByLabel("Name").fill(""))
   yield* Effect.promise(() => page.getByLabel("Held by").fill("runner"))
-  yield* sees(page, "#locks tbody tr:first-child:last-child", /deploy\/production/)
+  yield* waitForText(page, "#locks tbody tr:first-child:last-child", /deploy\/production/)
+  yield* Effect.promise(() => page.getByRole("link", { name: "deploy/production", exact: true }).click())
+  // Tokens have no thousands separators.
+  yield* waitForText(page, "#holders [data-label=Token]", new RegExp(`^${nextToken}$`))
 })
 
-/** In both halves of a cycle. */
+/** Grants and releases together. */
 const eventCount = 10_000
 
-/** Begins to count how often the page draws, and notes whether it ever shows numbers instead of events. */
+/** Counts renders, and records whether the page ever shows rates instead of events. */
 const observe = `
   window.observed = { draws: 0, hasCounted: false }
   new MutationObserver(() => {
@@ -99,11 +106,11 @@ interface Observed {
   readonly hasCounted: boolean
 }
 
-/** The cluster works as fast as it can, and the page neither draws nor asks more often because of that. */
-const keepsUp = Effect.fnUntraced(function*(node: Node, page: Page) {
-  const hears = Browser.nextStream(page)
+/** Under full load, the page neither renders nor polls more often. */
+const checkUnderLoad = Effect.fnUntraced(function*(node: Node, page: Page) {
+  const subscribed = Browser.nextStream(page)
   yield* Effect.promise(() => page.getByRole("link", { name: "Cluster" }).click())
-  yield* hears
+  yield* subscribed
   yield* Effect.promise(() => page.evaluate(observe))
   let requests = 0
   page.on("request", () => requests++)
@@ -113,9 +120,9 @@ const keepsUp = Effect.fnUntraced(function*(node: Node, page: Page) {
     propose(node, release(`f${at}`, "mailer", nextToken + 1 + at, { lock: "busy" }))
     if (at % 500 === 0) yield* Effect.sleep(1)
   }
-  // Somebody who gives up is rare enough to be listed.
+  // A waiter that leaves the queue is a rare event, so it is listed.
   propose(node, end("mailer"))
-  yield* sees(page, "#feed", /left\s+reports\/nightly mailer/)
+  yield* waitForText(page, "#feed", /left\s+reports\/nightly mailer/)
   const { draws, hasCounted } = yield* Effect.promise(() => page.evaluate<Observed>("observed"))
   const seconds = 1 + (performance.now() - from) / 1000
   assert.isTrue(hasCounted)
@@ -123,28 +130,28 @@ const keepsUp = Effect.fnUntraced(function*(node: Node, page: Page) {
   assert.isBelow(requests / seconds, 10)
 })
 
-describe.skipIf(Browser.isMissing)(`the dashboard in a bad night${Browser.whyNot}`, () => {
-  it.live("shows the stuck lock among 5,000 and takes it back, and keeps up with a busy cluster", () =>
+describe.skipIf(Browser.isMissing)(`The dashboard during an incident${Browser.whyNot}`, () => {
+  it.live("finds and force-releases a stuck lock among 5,000, and stays responsive under load", () =>
     Effect.gen(function*() {
       const { node, url } = yield* serve(true)
       const { complaints, page } = yield* Browser.open(url)
-      yield* takesBack(node, page)
+      yield* checkForceRelease(node, page)
       assert.deepStrictEqual(yield* complaintsOfAxe(page), [])
-      yield* findsLocks(page)
-      yield* keepsUp(node, page)
+      yield* checkLockList(page)
+      yield* checkUnderLoad(node, page)
       assert.deepStrictEqual(complaints, [])
     }).pipe(Effect.scoped))
 
-  it.live("says of a node that is cut off how old its locks are", () =>
+  it.live("shows the age of the data on a partitioned node", () =>
     Effect.gen(function*() {
       const { url } = yield* serve(false)
       const { page } = yield* Browser.open(`${url}#/locks/deploy%2Fproduction`, 390)
-      yield* sees(
+      yield* waitForText(
         page,
         ".stale [role=alert]",
-        /node1 has heard nothing for 4\d s: this is how it was at \d\d:\d\d:\d\d/
+        /node1 has had no leader for 4\d s\. This data is from \d\d:\d\d:\d\d/
       )
-      yield* sees(page, ".old", /ci-runner-7/)
+      yield* waitForText(page, ".old", /ci-runner-7/)
       assert.deepStrictEqual(yield* complaintsOfAxe(page), [])
     }).pipe(Effect.scoped))
 })

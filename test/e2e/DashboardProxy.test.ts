@@ -1,5 +1,5 @@
 /**
- * The dashboard as many see it: in a real browser, under a path of a real proxy, which now and then has no node to ask.
+ * The dashboard in a real browser, under a path prefix of a real proxy whose upstream node restarts.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Layer, Scope } from "effect"
@@ -11,10 +11,10 @@ import * as Browser from "./harness/Browser.ts"
 import { freePorts } from "./harness/FreePorts.ts"
 import * as Nginx from "./harness/Nginx.ts"
 
-const sees = (page: Page, selector: string, pattern: RegExp) =>
+const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
 
-/** A node on a port that stays the same when the node comes back. */
+/** A node that keeps its port across restarts. */
 const makeNode = Effect.gen(function*() {
   const [port = 0] = yield* freePorts(1)
   const eventLog = new EventLog(100, 9)
@@ -43,51 +43,51 @@ const makeNode = Effect.gen(function*() {
 
 const isAbsent = Browser.isMissing || Nginx.isMissing
 
-describe.skipIf(isAbsent)(`the dashboard behind nginx${Browser.whyNot}${Nginx.whyNot}`, () => {
-  it.live("works under a path, with the API to read and to try out", () =>
+describe.skipIf(isAbsent)(`The dashboard behind nginx${Browser.whyNot}${Nginx.whyNot}`, () => {
+  it.live("works under a path prefix, including the API reference and its request form", () =>
     Effect.gen(function*() {
       const node = yield* makeNode
       yield* node.start
       const nginx = yield* Nginx.start({ upstreams: [node.address], location: "/holdfast/" })
       const { complaints, page } = yield* Browser.open(`http://${nginx}/holdfast/`)
-      yield* sees(page, "#nodes", /node1/)
+      yield* waitForText(page, "#nodes", /node1/)
       yield* Effect.promise(() => page.getByRole("link", { name: "Locks", exact: true }).click())
-      yield* sees(page, "main", /any part|Name/)
+      yield* waitForText(page, "main", /any part|Name/)
 
       yield* Effect.promise(() => page.getByRole("link", { name: "HTTP API" }).click())
-      yield* sees(page, "body", /Start the TTL of a session anew/)
-      const asked = page.waitForRequest((request) => request.url().endsWith("/cluster/status"))
+      yield* waitForText(page, "body", /\/v1\/sessions\/renew/)
+      const sent = page.waitForRequest((request) => request.url().endsWith("/cluster/status"))
       yield* Effect.promise(() => page.goto(`http://${nginx}/holdfast/docs#cluster.status`))
-      // Only another place in the same page, until it is loaded anew.
+      // Changing only the fragment does not reload the page.
       yield* Effect.promise(() => page.reload())
       yield* Effect.promise(() => page.getByRole("button", { name: "Send" }).click())
-      assert.strictEqual((yield* Effect.promise(() => asked)).url(), `http://${nginx}/holdfast/cluster/status`)
+      assert.strictEqual((yield* Effect.promise(() => sent)).url(), `http://${nginx}/holdfast/cluster/status`)
       yield* Effect.promise(() => page.getByRole("link", { name: "Cluster" }).click())
-      yield* sees(page, "#nodes", /node1/)
+      yield* waitForText(page, "#nodes", /node1/)
       yield* Effect.promise(() => page.goto(`http://${nginx}/holdfast/problems/lock-held`))
-      yield* sees(page, "body", /waitMs/)
+      yield* waitForText(page, "body", /waitMs/)
       assert.deepStrictEqual(complaints, [])
     }).pipe(Effect.scoped))
 
-  it.live("goes on with the events behind the last one after the proxy had no node to ask", () =>
+  it.live("resumes the event stream after the last event when the proxy has returned 502", () =>
     Effect.gen(function*() {
       const node = yield* makeNode
       const stop = yield* node.start
       const more = "proxy_buffering off;"
       const nginx = yield* Nginx.start({ upstreams: [node.address], location: "/holdfast/", more })
-      const { hears, page } = yield* Browser.open(`http://${nginx}/holdfast/`)
-      yield* hears
+      const { hears: subscribed, page } = yield* Browser.open(`http://${nginx}/holdfast/`)
+      yield* subscribed
       node.grant(10, "before")
-      yield* sees(page, "#feed", /granted before/)
+      yield* waitForText(page, "#feed", /granted before/)
 
-      const isRefused = page.waitForResponse((answer) => answer.url().includes("/v1/events") && answer.status() === 502)
+      const badGateway = page.waitForResponse((response) => response.url().includes("/v1/events") && response.status() === 502)
       yield* stop
-      yield* Effect.promise(() => isRefused)
+      yield* Effect.promise(() => badGateway)
       node.grant(11, "meanwhile")
       yield* node.start
-      yield* sees(page, "#feed", /granted meanwhile.*granted before/s)
+      yield* waitForText(page, "#feed", /granted meanwhile.*granted before/s)
       node.grant(12, "after")
-      yield* sees(page, "#feed", /granted after.*granted meanwhile.*granted before/s)
+      yield* waitForText(page, "#feed", /granted after.*granted meanwhile.*granted before/s)
       assert.strictEqual(yield* Effect.promise(() => page.locator("#feed li", { hasText: "granted" }).count()), 3)
     }).pipe(Effect.scoped))
 })

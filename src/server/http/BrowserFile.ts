@@ -1,9 +1,8 @@
 /**
- * A text that the node serves to browsers. It is sent compressed to those that take that, and not again to those that
- * have it.
+ * A static text asset, served with gzip compression and an ETag.
  *
- * An address with the hash of the text behind a `?` always means this text, so browsers keep it for ever. For any other
- * address they ask each time whether it has changed. So after an upgrade nobody sees a mixture of two releases.
+ * A URL whose query is the hash of the content is immutable, so browsers cache it forever. They revalidate any other
+ * URL on every use. After an upgrade, a page therefore never mixes files of two releases.
  */
 import { Effect } from "effect"
 import { HttpEffect, HttpServerRequest, HttpServerResponse } from "effect/http"
@@ -15,7 +14,7 @@ export interface BrowserFile {
   readonly type: string
   readonly hash: string
   readonly headers: Readonly<Record<string, string>>
-  readonly zipped: Effect.Effect<Uint8Array>
+  readonly gzipped: Effect.Effect<Uint8Array>
 }
 
 const types: Readonly<Record<string, string>> = {
@@ -26,7 +25,7 @@ const types: Readonly<Record<string, string>> = {
   svg: "image/svg+xml"
 }
 
-/** The text is compressed when it is asked for the first time. */
+/** The text is compressed on the first request. */
 export const make = (kind: string, text: string, headers: BrowserFile["headers"] = {}): BrowserFile => {
   const hash = createHash("sha256").update(JSON.stringify([text, headers])).digest("base64url").slice(0, 12)
   return {
@@ -34,11 +33,11 @@ export const make = (kind: string, text: string, headers: BrowserFile["headers"]
     type: types[kind] ?? "application/octet-stream",
     hash,
     headers,
-    zipped: Effect.runSync(Effect.cached(zip(text)))
+    gzipped: Effect.runSync(Effect.cached(compress(text)))
   }
 }
 
-/** A page, with what its policy allows. It may do nothing else, and nobody can frame it. */
+/** An HTML page whose Content-Security-Policy permits only the `allowed` directives, and forbids framing. */
 export const makePage = (html: string, allowed: ReadonlyArray<string>): BrowserFile =>
   make("html", html, {
     "content-security-policy": [
@@ -51,19 +50,19 @@ export const makePage = (html: string, allowed: ReadonlyArray<string>): BrowserF
     "referrer-policy": "no-referrer"
   })
 
-/** Stands in a policy for a script or a style with exactly this text. */
+/** The CSP hash source that permits an inline script or style with exactly this text. */
 export const sourceOf = (text: string): string => `'sha256-${createHash("sha256").update(text).digest("base64")}'`
 
-const zip = (text: string) =>
+const compress = (text: string) =>
   Effect.callback<Uint8Array>((resume) =>
     gzip(text, { level: 9 }, (error, bytes) => resume(error === null ? Effect.succeed(bytes) : Effect.die(error)))
   )
 
 export const answer = Effect.fnUntraced(function*(file: BrowserFile) {
   const request = yield* HttpServerRequest.HttpServerRequest
-  yield* keep({
+  yield* overrideHeaders({
     "cache-control": request.url.endsWith(`?${file.hash}`) ? "public, max-age=31536000, immutable" : "no-cache",
-    // Weak, because it is the same for the text and for its compressed form.
+    // A weak ETag, because the plain and compressed forms share it.
     etag: `W/"${file.hash}"`,
     vary: "accept-encoding"
   })
@@ -71,16 +70,16 @@ export const answer = Effect.fnUntraced(function*(file: BrowserFile) {
   if (request.headers["if-none-match"]?.includes(`"${file.hash}"`)) {
     return HttpServerResponse.empty({ status: 304, headers })
   }
-  return takesGzip(request.headers["accept-encoding"])
-    ? HttpServerResponse.uint8Array(yield* file.zipped, {
+  return acceptsGzip(request.headers["accept-encoding"])
+    ? HttpServerResponse.uint8Array(yield* file.gzipped, {
       contentType,
       headers: { ...headers, "content-encoding": "gzip" }
     })
     : HttpServerResponse.text(file.text, { contentType, headers })
 })
 
-/** Other answers of the node are valid only for a moment, which the gate says of all of them. */
-const keep = (headers: Readonly<Record<string, string>>) =>
+/** The root middleware marks every response as uncacheable, so these headers must be set after it. */
+const overrideHeaders = (headers: Readonly<Record<string, string>>) =>
   HttpEffect.appendPreResponseHandler((_, response) => Effect.succeed(HttpServerResponse.setHeaders(response, headers)))
 
-const takesGzip = (accepted = ""): boolean => /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(accepted)
+const acceptsGzip = (accepted = ""): boolean => /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(accepted)

@@ -1,45 +1,60 @@
 /**
- * The files of the dashboard: our own, and those of its libraries, from their packages.
+ * Reads the dashboard's static assets: its own sources, with types stripped, and its libraries from their packages.
  *
- * `scripts/build/` calls this during the build of the package, and replaces it by its result. So an installed node
- *   needs neither the folder nor the libraries.
+ * The package build calls `readFiles` and inlines the result, so an installed node needs neither the sources, the
+ * libraries nor the compiler.
  */
+import { Effect } from "effect"
 import { readdirSync, readFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { dirname, join } from "node:path"
 
 export interface DashboardFiles {
   readonly page: string
-  /** By the name under which the page loads them. */
+  /** By the file name that the browser requests. */
   readonly own: Readonly<Record<string, string>>
   readonly libraries: Readonly<Record<string, string>>
 }
 
 const pageFile = "index.html"
 
-/** The module to resolve, and the file beside it. */
-const libraryFiles: Readonly<Record<string, readonly [name: string, path: string]>> = {
+/** The module to resolve, and the file to read from its directory. */
+const libraryFiles: Readonly<Record<string, readonly [module: string, file: string]>> = {
   "preact.js": ["preact", "preact.mjs"],
   "hooks.js": ["preact/hooks", "hooks.mjs"],
   "htm.js": ["htm", "htm.mjs"],
   "htm-preact.js": ["htm/preact", "index.mjs"],
-  // The only minified form that its package has. It is no module yet: see below.
+  // The package's only minified build is not a module, so `readLibraries` appends an export.
   "uplot.js": ["uplot", "uPlot.iife.min.js"],
   "uPlot.min.css": ["uplot", "uPlot.min.css"]
 }
 
-export const readFiles = (): DashboardFiles => {
-  const directory = join(import.meta.dirname, "../../dashboard")
+const readLibraries = (): DashboardFiles["libraries"] => {
   const { resolve } = createRequire(import.meta.url)
-  const read = (file: string) => readFileSync(join(directory, file), "utf8")
-  const own = readdirSync(directory).filter((file) => file !== pageFile)
-  const libraries = Object.entries(libraryFiles).map(([file, [name, path]]) => {
-    const text = readFileSync(join(dirname(resolve(name)), path), "utf8")
-    return [file, file === "uplot.js" ? `${text}\nexport default uPlot\n` : text]
-  })
-  return {
-    page: read(pageFile),
-    own: Object.fromEntries(own.map((file) => [file, read(file)])),
-    libraries: Object.fromEntries(libraries)
-  }
+  return Object.fromEntries(
+    Object.entries(libraryFiles).map(([name, [module, file]]) => {
+      const text = readFileSync(join(dirname(resolve(module)), file), "utf8")
+      return [name, name === "uplot.js" ? `${text}\nexport default uPlot\n` : text]
+    })
+  )
 }
+
+// Node's own `stripTypeScriptTypes` is experimental and prints a warning.
+const compiler = Effect.promise(() => import("rolldown/utils"))
+
+export const readFiles = (): Promise<DashboardFiles> =>
+  Effect.runPromise(Effect.map(compiler, ({ transformSync }) => {
+    const directory = join(import.meta.dirname, "../../dashboard")
+    const read = (file: string) => readFileSync(join(directory, file), "utf8")
+    const assetOf = (file: string): readonly [name: string, text: string] => {
+      if (!file.endsWith(".ts")) return [file, read(file)]
+      const { code, errors } = transformSync(file, read(file), {
+        tsconfig: false,
+        typescript: { rewriteImportExtensions: "rewrite" }
+      })
+      if (errors.length > 0) throw new AggregateError(errors, `Cannot compile the dashboard's ${file}`)
+      return [file.replace(/\.ts$/, ".js"), code]
+    }
+    const own = readdirSync(directory).filter((file) => file !== pageFile).map(assetOf)
+    return { page: read(pageFile), own: Object.fromEntries(own), libraries: readLibraries() }
+  }))

@@ -1,6 +1,6 @@
 /**
- * `GET /learn`: the page that teaches Raft. It runs the Raft core and the lock table of this node in the browser,
- *   and sends no requests.
+ * `GET /learn`: the interactive Raft tutorial. It runs Holdfast's own Raft core and lock table in the browser, and sends
+ * no requests.
  */
 import { Effect, Layer } from "effect"
 import { HttpRouter } from "effect/http"
@@ -16,13 +16,13 @@ const hashOf = (html: string, element: "script" | "style"): string => {
 }
 
 /** The page may run only its own script and style, and may send no requests. */
-const allowedIn = (html: string): ReadonlyArray<string> => [
+const policyFor = (html: string): ReadonlyArray<string> => [
   `script-src ${hashOf(html, "script")}`,
   `style-src ${hashOf(html, "style")}`,
   "img-src data:"
 ]
 
-const page = Effect.map(Effect.promise(readLearn), (html) => BrowserFile.makePage(html, allowedIn(html)))
+const page = Effect.map(Effect.promise(readLearn), (html) => BrowserFile.makePage(html, policyFor(html)))
 
 export const layer = Layer.unwrap(
   Effect.map(

@@ -1,8 +1,8 @@
 /**
- * The page that teaches Raft, as one HTML file that needs no other. Any web server can host it.
+ * Builds the Raft tutorial as one self-contained HTML file, which any web server can host.
  *
- * In a clone it is bundled from the sources when it is opened for the first time. The build of the package also calls
- * this, and replaces it by its result. So an installed node needs neither the sources nor a bundler.
+ * In a clone it is bundled on the first request. The package build calls `readLearn` and inlines the result, so an
+ * installed node needs neither the sources nor a bundler.
  */
 import { Effect } from "effect"
 import { readFileSync } from "node:fs"
@@ -29,7 +29,7 @@ export const readLearn = (): Promise<string> =>
     const parts: Readonly<Record<string, string>> = {
       ICON: encodeURIComponent(read("../../dashboard/icon.svg")),
       STYLE: read("style.css"),
-      // The text must not end its own `script` element.
+      // The code must not close its own `script` element.
       SCRIPT: code.replaceAll("</script", "<\\/script")
     }
     return read("index.html").replace(/ICON|STYLE|SCRIPT/g, (name) => parts[name]!)

@@ -1,29 +1,29 @@
-/** What a browser loads for a page is small, comes at once, and comes only once. */
+/** Static assets are small, preloaded in parallel, and cached. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { send } from "./RawHttp.ts"
 
-layer(HttpTestServer.layer(), { excludeTestServices: true })("What browsers load", (it) => {
+layer(HttpTestServer.layer(), { excludeTestServices: true })("Static assets", (it) => {
   const get = (target: string, headers = {}) =>
     Effect.flatMap(HttpTestServer.port, (port) => send(port, { target, headers }))
 
-  /** As browsers ask for it; `bytes` is what goes over the wire. */
-  const zipped = Effect.fnUntraced(function*(target: string) {
+  /** Requests the file as a browser does. `bytes` is the compressed size. */
+  const getGzipped = Effect.fnUntraced(function*(target: string) {
     const address = `http://127.0.0.1:${yield* HttpTestServer.port}${target}`
     const { headers, text } = yield* Effect.promise(() =>
-      fetch(address).then(async (answer) => ({ headers: answer.headers, text: await answer.text() }))
+      fetch(address).then(async (response) => ({ headers: response.headers, text: await response.text() }))
     )
     assert.strictEqual(headers.get("content-encoding"), "gzip", target)
     return { bytes: Number(headers.get("content-length")), headers, text }
   })
 
-  it.effect("is named in the page, so that all of it comes at once, and is below 100 KB", () =>
+  it.effect("are all preloaded by their page, and total less than 100 KB", () =>
     Effect.gen(function*() {
       for (const page of ["/", "/docs"]) {
         const { body } = yield* get(page)
         const named = [...body.matchAll(/<(?:link|script)[^>]* (?:href|src)="(.*?)"/g)].map(([, path]) => `/${path}`)
-        const files = yield* Effect.forEach(new Set([page, ...named]), zipped)
+        const files = yield* Effect.forEach(new Set([page, ...named]), getGzipped)
         assert.isBelow(files.reduce((sum, { bytes }) => sum + bytes, 0), 100_000)
         for (const path of files.flatMap(({ text }) => [...text.matchAll(/^import .* from "\.\/(.*?)"/gm)])) {
           assert.include(named.join(), `/ui/${path[1]}?`)
@@ -31,10 +31,10 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("What browsers load
       }
     }))
 
-  it.effect("is kept for ever under an address with its hash", () =>
+  it.effect("are cached forever under a URL that contains their hash", () =>
     Effect.gen(function*() {
-      const [lasting = ""] = /ui\/style\.css\?[\w-]+/.exec((yield* get("/")).body) ?? []
-      const { bytes, headers, text } = yield* zipped(`/${lasting}`)
+      const [hashedUrl = ""] = /ui\/style\.css\?[\w-]+/.exec((yield* get("/")).body) ?? []
+      const { bytes, headers, text } = yield* getGzipped(`/${hashedUrl}`)
       assert.strictEqual(headers.get("cache-control"), "public, max-age=31536000, immutable")
       assert.strictEqual(headers.get("vary"), "accept-encoding")
       const plain = yield* get("/ui/style.css")
@@ -43,8 +43,8 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("What browsers load
       assert.strictEqual((yield* get("/ui/style.css", { "accept-encoding": "gzip;q=0, br" })).body, plain.body)
     }))
 
-  // Another node may run another release, and have another text for the same name.
-  it.effect("is asked for anew under any other address, and sent only if it has changed", () =>
+  // Another node may run a different release, with different content under the same name.
+  it.effect("are revalidated under any other URL, with 304 if unchanged", () =>
     Effect.gen(function*() {
       for (const target of ["/", "/docs", "/learn", "/openapi.json", "/ui/style.css", "/ui/style.css?another"]) {
         const { headers, status } = yield* get(target)

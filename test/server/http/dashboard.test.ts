@@ -1,4 +1,4 @@
-/** The dashboard's files: all of them are there, and nothing else is; and the page may run nothing but them. */
+/** The node serves all of the dashboard's files and no others, and the page may run only those. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { createHash } from "node:crypto"
@@ -8,11 +8,12 @@ import * as HttpTestServer from "./HttpTestServer.ts"
 import { json, post, send } from "./RawHttp.ts"
 
 const sources = readdirSync(join(import.meta.dirname, "../../../src/dashboard")).filter((file) => file !== "index.html")
+  .map((file) => file.replace(/\.ts$/, ".js"))
 
 layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (it) => {
   const get = (target: string) => Effect.flatMap(HttpTestServer.port, (port) => send(port, { target }))
 
-  it.effect("is a page that runs only what the node serves", () =>
+  it.effect("has a Content-Security-Policy that allows only the node's own scripts", () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* get("/")
       assert.strictEqual(status, 200)
@@ -28,24 +29,24 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       }
     }))
 
-  it.effect("has all of its files, and serves nothing else", () =>
+  it.effect("serves every source as JavaScript that imports only served files, and returns 404 for other paths", () =>
     Effect.gen(function*() {
       assert.isAbove(sources.length, 10)
       for (const file of sources) {
         const { body, status } = yield* get(`/ui/${file}`)
         assert.strictEqual(status, 200, file)
-        for (const [, path] of body.matchAll(/from "\.\/(.*?)"/g)) assert.include(sources, path)
+        for (const [, path] of body.matchAll(/^import .*"(\..*?)"/gm)) assert.include(sources, path?.slice("./".length))
       }
       const icon = yield* get("/favicon.ico")
       assert.deepStrictEqual([icon.status, icon.headers["content-type"]], [200, "image/svg+xml"])
       for (
-        const path of ["/ui/index.html", "/ui/..%2Fapi%2FApi.ts", "/ui/vendor/package.json", "/ui/", "/ui/nothing.js"]
+        const path of ["/ui/index.html", "/ui/..%2Fapi%2FApi.ts", "/ui/vendor/package.json", "/ui/", "/ui/nothing.js", "/ui/main.ts"]
       ) {
         assert.strictEqual((yield* get(path)).status, 404, path)
       }
     }))
 
-  it.effect("can break nothing on a node that `holdfast dev` does not run", () =>
+  it.effect("has no fault injection routes outside `holdfast dev`", () =>
     Effect.gen(function*() {
       assert.include((yield* get("/")).body, `<meta name="holdfast-dev" content="false">`)
       const port = yield* HttpTestServer.port
@@ -54,13 +55,13 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
         cut: true
       }]] as const
       for (const [target, body] of requests) {
-        const answer = yield* send(port, post(target, body))
-        assert.strictEqual(json(answer)["type"], "/problems/not-found")
+        const response = yield* send(port, post(target, body))
+        assert.strictEqual(json(response)["type"], "/problems/not-found")
       }
       assert.strictEqual((yield* get("/dev/state")).status, 404)
     }))
 
-  it.effect("links to the API reference, which sends requests only to this node", () =>
+  it.effect("serves the API reference with the same Content-Security-Policy", () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* get("/docs")
       assert.strictEqual(status, 200)
@@ -69,7 +70,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       assert.notMatch(body, /https?:/)
     }))
 
-  it.effect("links to the page that teaches Raft, which is one file and sends no requests", () =>
+  it.effect("serves /learn as a single file that may send no requests", () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* get("/learn")
       assert.strictEqual(status, 200)
@@ -83,7 +84,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       assert.notMatch(policy, /connect-src/)
     }))
 
-  it.effect("shows all nodes through the one that serves it", () =>
+  it.effect("gets the state of all nodes from the node that serves it", () =>
     Effect.gen(function*() {
       const { nodes } = json(yield* get("/cluster/overview")) as { nodes: ReadonlyArray<object> }
       assert.lengthOf(nodes, 2)

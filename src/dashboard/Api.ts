@@ -1,0 +1,149 @@
+/**
+ * The HTTP client of the dashboard: every request that it sends, typed by the schemas in `api/`.
+ *
+ * Paths are relative to the page, which may be served under a path prefix by a proxy.
+ */
+import type { WhoAmI } from "../api/Access.ts"
+import type { Status, Transfer } from "../api/Cluster.ts"
+import type { Explanation, History } from "../api/LockInsight.ts"
+import type { AcquireAlone, Free, Freed, Grant, LockPage, LockView, Release } from "../api/Locks.ts"
+import type { SearchOptions } from "../api/LockSearch.ts"
+import type { Overview, Past } from "../api/Overview.ts"
+import type { SessionPage } from "../api/Sessions.ts"
+
+/** No response arrived. */
+export class NetworkError extends Error {}
+
+/** The node, or a proxy in front of it, responded with an error. */
+export class HttpError extends Error {
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+export const errorMessage = (error: unknown): string => error instanceof Error ? error.message : String(error)
+
+export interface Result<A> {
+  readonly data: A
+  /** How long the node had been without a leader, and therefore without updates. */
+  readonly ageMs: number
+}
+
+/** A read that can be repeated. Queries with equal keys are interchangeable. */
+export interface Query<A> {
+  readonly key: string
+  readonly load: () => Promise<Result<A>>
+}
+
+export const readTimeoutMs = 5000
+
+/** A node may need this long to start, or to fail to start. */
+const writeTimeoutMs = 20_000
+
+const unauthenticatedListeners = new Set<() => void>()
+
+/** Calls the listener when the node rejects the current login. Returns a function that unsubscribes. */
+export const onUnauthenticated = (listener: () => void): () => void => {
+  unauthenticatedListeners.add(listener)
+  return () => unauthenticatedListeners.delete(listener)
+}
+
+/** Of the last node that responded. Behind a proxy it may be older than the node that served the page. */
+let apiVersion = 2
+
+/** The query parameter that opts in to newer enum values, if the node supports it. */
+export const enumVersionParam = (): string => apiVersion < 2 ? "" : "&words=2"
+
+/**
+ * The only place where JSON gets its type. The node encodes it with the same schemas; decoding it again would add
+ * Effect to the page. Returns null for other content, such as the error or login page of a proxy.
+ */
+export const parseJson = <A>(text: string): A | null => {
+  try {
+    return JSON.parse(text === "" ? "{}" : text)
+  } catch {
+    return null
+  }
+}
+
+const fetchText = async (path: string, init: RequestInit) => {
+  try {
+    const response = await fetch(path, init)
+    // An error response may come from a proxy, which does not send this header.
+    if (response.ok) apiVersion = Number(response.headers.get("holdfast-api") ?? 1)
+    return { response, text: await response.text() }
+  } catch {
+    throw new NetworkError("The node that serves this page is not responding.")
+  }
+}
+
+const send = async <A>(path: string, timeoutMs: number, init: RequestInit = {}): Promise<Result<A>> => {
+  const { response, text } = await fetchText(path, { signal: AbortSignal.timeout(timeoutMs), ...init })
+  const data = response.ok ? parseJson<A>(text) : null
+  if (data !== null) return { data, ageMs: Number(response.headers.get("holdfast-age-ms") ?? 0) }
+  // The listeners react by requesting `access/whoami`, so its own 401 must not notify them.
+  if (response.status === 401 && !path.startsWith("access/")) {
+    for (const listener of unauthenticatedListeners) listener()
+  }
+  const problem = parseJson<{ readonly detail?: string; readonly title?: string }>(text)
+  throw new HttpError(response.status, problem?.detail ?? problem?.title ?? `HTTP ${response.status}`)
+}
+
+export const get = <A>(path: string): Query<A> => ({ key: path, load: () => send(path, readTimeoutMs) })
+
+const post = async <A>(path: string, body: object, headers: Readonly<Record<string, string>> = {}): Promise<A> => {
+  const init = {
+    method: "POST",
+    headers: { "content-type": "application/json", ...headers },
+    body: JSON.stringify(body)
+  }
+  return (await send<A>(path, writeTimeoutMs, init)).data
+}
+
+const lockPath = (name: string) => `v1/locks/${encodeURIComponent(name)}`
+
+export type LockSearch = Partial<Omit<SearchOptions, "consistency">>
+
+const searchParams = (search: LockSearch) =>
+  new URLSearchParams(Object.entries(search).map(([name, value]) => [name, String(value)]))
+
+export type ProcessAction = "start" | "stop" | "kill" | "freeze" | "resume"
+
+/** The `dev/` routes exist only under `holdfast dev` and are not part of `api/`. */
+interface DevState {
+  /** `elsewhere`: the node is running, but another process started it. */
+  readonly nodes: ReadonlyArray<{ nodeId: string; state: "running" | "frozen" | "stopped" | "elsewhere" }>
+}
+
+/** Reads are stale, so that every node can serve them, with or without a leader. */
+export const queries = {
+  whoAmI: get<WhoAmI>("access/whoami"),
+  status: get<Status>("cluster/status"),
+  overview: get<Overview>("cluster/overview"),
+  clusterHistory: get<Past>("cluster/overview/past"),
+  devState: get<DevState>("dev/state"),
+  locks: (search: LockSearch) => get<LockPage>(`v1/locks?consistency=stale&${searchParams(search)}`),
+  lock: (name: string) => get<LockView>(`${lockPath(name)}?consistency=stale`),
+  explanation: (name: string) => get<Explanation>(`${lockPath(name)}/explain?consistency=stale`),
+  lockHistory: (name: string) => get<History>(`${lockPath(name)}/history?consistency=stale${enumVersionParam()}`),
+  sessions: (limit: number) => get<SessionPage>(`v1/sessions?consistency=stale&limit=${limit}`)
+}
+
+export const commands = {
+  logIn: (key: string) => post<WhoAmI>("access/login", {}, { authorization: `Bearer ${key}` }),
+  logOut: () => post<object>("access/logout", {}),
+  acquire: (name: string, body: Partial<AcquireAlone>) => post<Grant>(`${lockPath(name)}/acquire`, body),
+  release: ({ name, session, token }: Grant) =>
+    post<object>(`${lockPath(name)}/release`, { session, token } satisfies Partial<Record<keyof Release, unknown>>),
+  forceRelease: (name: string, body: Partial<Omit<Free, "token">> & { readonly token: number }) =>
+    post<Freed>(`${lockPath(name)}/free`, body),
+  transferLeadership: (to: string) =>
+    post<object>("cluster/leader/transfer", { to } satisfies Record<keyof Transfer, string>),
+  removeMember: (nodeId: string) =>
+    send<object>(`cluster/members/${encodeURIComponent(nodeId)}`, writeTimeoutMs, { method: "DELETE" }),
+  controlProcess: (nodeId: string, action: ProcessAction) => post<object>("dev/nodes", { nodeId, action }),
+  setLink: (a: string, b: string, cut: boolean) => post<object>("dev/links", { a, b, cut })
+}

@@ -1,0 +1,132 @@
+/**
+ * The first page, ordered by the questions of an on-call engineer: is the cluster healthy, which lock is stuck and who
+ * holds it, what is each node doing, and what happened recently.
+ */
+import { html } from "htm/preact"
+import { h } from "preact"
+import type { LockView } from "../api/Locks.ts"
+import { queries } from "./Api.ts"
+import { Charts } from "./Charts.ts"
+import type { ClusterState } from "./ClusterState.ts"
+import { errorAlert, note } from "./Controls.ts"
+import { ClusterEventFeed } from "./EventFeed.ts"
+import { useForceRelease } from "./ForceRelease.ts"
+import { clientName, count, plural, shortDuration } from "./Format.ts"
+import { FirstLock, SampleTraffic } from "./GettingStarted.ts"
+import { describeAbsence, lagOf, leaderOf, type Member, type Members, type View, viewsOf } from "./Health.ts"
+import { HealthBanner } from "./HealthBanner.ts"
+import type { Rates } from "./History.ts"
+import { LockTable } from "./LockTable.ts"
+import { NodeList } from "./NodeList.ts"
+import { usePolling } from "./Polling.ts"
+import { nodeLink, Staleness } from "./Staleness.ts"
+import { colored, type Column, Table } from "./Table.ts"
+import { describeRole, Timeline } from "./Timeline.ts"
+
+export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { readonly isLoggedIn: boolean }) => {
+  const nodes = overview.data
+  const banner = h(HealthBanner, { overview })
+  if (nodes === undefined) return banner
+  const views = viewsOf(nodes)
+  const newest = views.toSorted((a, b) => b.lastApplied - a.lastApplied)[0]
+  // Until the cluster is first used, totals and charts would all be empty.
+  const isUsed = views.some(({ counts, lockCount, sessionCount }) => counts.grants + lockCount + sessionCount > 0)
+  return html`
+    ${banner}
+    <div class="top">${h(TopLocks, { newest, isLoggedIn })}${h(NodeList, { nodes })}</div>
+    ${isUsed && totals(newest, samples.at(-1)?.rates)}
+    ${isUsed && h(Charts, { samples })}
+    ${h(Timeline, { nodes, samples })}
+    <section class="card"><h2>Raft state</h2>${
+    h(Table<Member>, { id: "nodes", columns: raftColumns(nodes), items: nodes, keyOf: ({ nodeId }) => nodeId })
+  }</section>
+    ${h(ClusterEventFeed, {})}`
+}
+
+const topLockCount = 5
+
+/** Shorter waits are routine, and would make the list flicker. */
+const longWaitMsMin = 2000
+
+/** The locks with the longest waits or, if there are none, those held longest. */
+const TopLocks = ({ isLoggedIn, newest }: { readonly newest: View | undefined; readonly isLoggedIn: boolean }) => {
+  const waits = usePolling(queries.locks({ order: "waited", limit: topLockCount }), 1000)
+  const longWaits = waits.data?.locks.filter(({ longestWaitMs = 0 }) => longestWaitMs >= longWaitMsMin)
+  const isCalm = longWaits?.length === 0
+  const isIdle = newest?.lockCount === 0
+  // This query scans all locks, so it runs rarely unless there are few.
+  const holdsIntervalMs = (newest?.lockCount ?? 0) < 100 ? 1000 : 10_000
+  const holds = usePolling(isCalm ? queries.locks({ order: "held", limit: topLockCount }) : null, holdsIntervalMs)
+  const source = isCalm ? holds : waits
+  const rows = isCalm ? holds.data?.locks : longWaits
+  const [forceRelease, feedback] = useForceRelease()
+  const heading = isCalm || rows === undefined
+    ? html`Longest holds <small>${isCalm && "no long waits"}</small>`
+    : html`Longest waits <small>${waitSummary(newest?.waitingCount ?? 0, rows)}</small>`
+  const content = rows === undefined
+    ? source.error === undefined && note("Loading…")
+    : rows.length === 0
+    ? note("No locks are held.")
+    : h(Staleness, { source }, h(LockTable, { id: "waits", rows, forceRelease }))
+  const isEmpty = isIdle && rows?.length === 0
+  return html`<section class="card waits">
+    <h2>${isEmpty ? "Acquire a lock" : heading}</h2>
+    ${feedback}${errorAlert(source.error)}
+    ${isEmpty ? h(FirstLock, { needsKey: isLoggedIn }) : content}
+    ${h(SampleTraffic, { isIdle })}
+  </section>`
+}
+
+/** Names the client that blocks every waiter, if there is one. */
+const waitSummary = (waitingCount: number, locks: ReadonlyArray<LockView>) => {
+  const blockers = new Set(locks.map(({ holders, waitingOn }) => clientName(waitingOn?.at(-1) ?? holders[0] ?? {})))
+  const listedCount = locks.reduce((sum, { queueLength }) => sum + queueLength, 0)
+  const waiting = `${plural(waitingCount, "client")} waiting`
+  if (locks.length < 2 || blockers.size > 1) return waiting
+  return html`${waiting}, ${listedCount >= waitingCount ? "all" : count(listedCount)} blocked by <strong>${
+    [...blockers][0]
+  }</strong>`
+}
+
+const totals = (view: View | undefined, rates: Rates | undefined) =>
+  html`<dl class="totals">
+    ${total("Locks held", view?.heldCount, { href: "#/locks?order=held" })}
+    ${total("Waiting", view?.waitingCount, { href: "#/locks?order=waiting", tone: view?.waitingCount ? "warn" : "" })}
+    ${total("Grants per second", rates?.grants)}
+    ${total("Commit latency", rates?.commitMs, { unit: " ms" })}
+    ${total("Sessions", view?.sessionCount, { href: "#/sessions" })}
+  </dl>`
+
+const total = (name: string, value: number | null | undefined, { href = "", tone = "", unit = "" } = {}) => {
+  const text = typeof value === "number" ? `${count(Number(value.toFixed(value >= 10 ? 0 : 1)))}${unit}` : "–"
+  return html`<div class="card"><dt>${name}</dt><dd class=${tone}>${
+    href === "" ? text : html`<a href=${href} aria-label=${`${name}: ${text}`}>${text}</a>`
+  }</dd></div>`
+}
+
+const raftColumns = (nodes: Members): ReadonlyArray<Column<Member>> => {
+  const numeric = (name: string, valueOf: (view: View) => number | undefined): Column<Member> => ({
+    name,
+    isNumeric: true,
+    cell: ({ view }) => {
+      const value = view === null ? undefined : valueOf(view)
+      return value === undefined ? "–" : count(value)
+    }
+  })
+  const roleOf = (view: View) => [
+    describeRole(view.state === "LEADER" && view !== leaderOf(nodes) ? "STALE_LEADER" : view.state),
+    view.stalled !== null && colored(" disk full", "bad")
+  ]
+  return [
+    { name: "Node", cell: (node) => node.self ? html`<strong>${node.nodeId}</strong>` : nodeLink(node) },
+    { name: "Role", cell: (node) => node.view === null ? colored(describeAbsence(node), "bad") : roleOf(node.view) },
+    { name: "Leader", cell: ({ view }) => view === null ? "–" : view.leaderId ?? colored("none", "bad") },
+    numeric("Term", ({ term }) => term),
+    numeric("Last index", ({ lastLogIndex }) => lastLogIndex),
+    numeric("Committed", ({ commitIndex }) => commitIndex),
+    numeric("Applied", ({ lastApplied }) => lastApplied),
+    numeric("Lag", (view) => lagOf(nodes, view)),
+    numeric("Snapshot", ({ snapshotIndex }) => snapshotIndex || undefined),
+    { name: "Uptime", isNumeric: true, cell: ({ view }) => view === null ? "–" : shortDuration(view.uptimeMs) }
+  ]
+}

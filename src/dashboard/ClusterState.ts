@@ -1,0 +1,42 @@
+/**
+ * Polls the cluster overview once for all pages, and accumulates its history.
+ */
+import { createContext } from "preact"
+import { useEffect, useMemo, useRef, useState } from "preact/hooks"
+import { queries } from "./Api.ts"
+import { type Members, withStartTimes } from "./Health.ts"
+import { append, fromRecorded, type Sample } from "./History.ts"
+import { type Polled, usePolling } from "./Polling.ts"
+
+export interface ClusterState {
+  readonly overview: Polled<Members>
+  readonly samples: ReadonlyArray<Sample>
+}
+
+/** All members, as the serving node last reported them. */
+export const MembersContext = createContext<Members>([])
+
+/** Sends no requests unless `isPermitted`. */
+export const useClusterState = (isPermitted: boolean): ClusterState => {
+  const polled = usePolling(isPermitted ? queries.overview : null, 1000)
+  const previous = useRef<Members>([])
+  const nodes = useMemo(
+    () => polled.data && (previous.current = withStartTimes(polled.data.nodes, polled.receivedAt, previous.current)),
+    [polled.data]
+  )
+  const [samples, setSamples] = useState<ReadonlyArray<Sample>>([])
+  useEffect(() => {
+    if (!isPermitted) return
+    const requestedAt = Date.now() / 1000
+    queries.clusterHistory.load().then(
+      // The first live sample is dropped because it has no rates.
+      ({ data }) => setSamples((live) => [...fromRecorded(data.nodes, requestedAt), ...live.slice(1)]),
+      // The banner reports an unreachable node.
+      () => {}
+    )
+  }, [])
+  useEffect(() => {
+    if (nodes !== undefined) setSamples((before) => append(before, nodes, Date.now() / 1000))
+  }, [nodes])
+  return { overview: { ...polled, data: nodes }, samples }
+}

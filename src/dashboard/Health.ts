@@ -1,0 +1,234 @@
+/**
+ * Derives the health of the cluster from what each node reports about itself and its peer connections: a headline, the
+ * faults, when they began and what they mean for clients. A node that responds is not necessarily part of the quorum.
+ */
+import type { NodeInOverview, NodeView } from "../api/Overview.ts"
+import { readTimeoutMs } from "./Api.ts"
+import { count, dateTime, enumerate, shortDuration } from "./Format.ts"
+
+export interface View extends NodeView {
+  /** When the node started, by the browser's clock. */
+  readonly startedAt: number
+}
+
+export interface Member extends NodeInOverview {
+  readonly view: View | null
+}
+
+export type Members = ReadonlyArray<Member>
+
+/** When a condition began. If `isExact` is false, no node witnessed the start, and it may have been earlier. */
+interface Onset {
+  readonly at: number
+  readonly isExact: boolean
+}
+
+export interface Fault {
+  readonly kind: "down" | "partitioned" | "disk-full" | "wrong-leader" | "link-down"
+  readonly nodeId: string
+  readonly summary: string
+  readonly onset?: Onset | undefined
+}
+
+export interface Health {
+  readonly tone: "good" | "warn" | "bad"
+  readonly title: string
+  readonly detail: string
+  readonly faults: ReadonlyArray<Fault>
+}
+
+/**
+ * Nodes report durations, so a time derived from each response would jitter with its latency. This fixes the start time
+ * of each node instead, and revises it only for a much faster response, a restart or a clock change.
+ */
+export const withStartTimes = (nodes: ReadonlyArray<NodeInOverview>, receivedAt: number, previous: Members): Members =>
+  nodes.map(({ view, ...node }) => {
+    if (view === null) return { ...node, view }
+    const estimate = receivedAt - view.uptimeMs
+    const known = previous.find(({ nodeId }) => nodeId === node.nodeId)?.view?.startedAt ?? estimate
+    const isConsistent = estimate > known - 1000 && estimate < known + readTimeoutMs
+    return { ...node, view: { ...view, startedAt: isConsistent ? known : estimate } }
+  })
+
+const onsetAt = ({ startedAt, uptimeMs }: View, agoMs: number | undefined): Onset | undefined =>
+  // A duration that equals the uptime, apart from rounding, means "since this node started".
+  agoMs === undefined ? undefined : { at: startedAt + uptimeMs - agoMs, isExact: uptimeMs - agoMs > 10 }
+
+const since = ({ at, isExact }: Onset) => {
+  const elapsed = shortDuration(Date.now() - at)
+  return isExact ? `since ${dateTime(at)} (${elapsed})` : `for at least ${elapsed}`
+}
+
+const withOnset = (text: string, onset: Onset | undefined) => onset === undefined ? text : `${text} ${since(onset)}`
+
+export const viewsOf = (nodes: Members): ReadonlyArray<View> => nodes.flatMap(({ view }) => view ?? [])
+
+/** The leader with the highest term. A partitioned leader may not know yet that it has been deposed. */
+export const leaderOf = (nodes: Members): View | undefined =>
+  viewsOf(nodes).filter(({ state }) => state === "LEADER").toSorted((a, b) => b.term - a.term)[0]
+
+export const quorumOf = (voterCount: number): number => Math.floor(voterCount / 2) + 1
+
+export const pairsOf = <A>(all: ReadonlyArray<A>): ReadonlyArray<readonly [A, A]> =>
+  all.flatMap((a, index) => all.slice(index + 1).map((b) => [a, b] as const))
+
+const reaches = ({ peers }: View, { nodeId }: View) =>
+  peers.some((peer) => peer.nodeId === nodeId && peer.linked && !peer.cut)
+
+const isLinkDown = (a: View, b: View) => a !== b && !(reaches(a, b) && reaches(b, a))
+
+export const isPartitioned = (nodes: Members, view: View): boolean =>
+  nodes.length > 1 && viewsOf(nodes).filter((other) => isLinkDown(view, other)).length === nodes.length - 1
+
+/** When the last peer lost its connection to the node. Undefined while any peer is still connected. */
+const disconnectedAt = (nodes: Members, nodeId: string): Onset | undefined => {
+  const links = viewsOf(nodes).flatMap((view) =>
+    view.peers.filter((peer) => peer.nodeId === nodeId).map((peer) => ({ peer, view }))
+  )
+  if (links.some(({ peer }) => peer.linked)) return undefined
+  return links.flatMap(({ peer, view }) => onsetAt(view, peer.linkMs) ?? []).toSorted((a, b) => b.at - a.at)[0]
+}
+
+/**
+ * How many entries of the leader's log the node lacks. A new leader counts its whole log until the node acknowledges
+ * something, so the node's own commit index is a second upper bound.
+ */
+export const lagOf = (nodes: Members, view: View): number | undefined => {
+  const leader = leaderOf(nodes)
+  const unacknowledged = leader?.peers.find(({ nodeId }) => nodeId === view.nodeId)?.lagEntries ?? null
+  if (leader === undefined || unacknowledged === null) return undefined
+  return Math.min(unacknowledged, Math.max(0, leader.lastLogIndex - view.commitIndex))
+}
+
+const absences: Readonly<Record<string, string>> = {
+  "is away": "down",
+  "is silent": "unreachable",
+  "has not connected yet": "not connected yet"
+}
+
+/** Why a member has no view. */
+export const describeAbsence = ({ silence }: Member): string => absences[silence ?? ""] ?? String(silence)
+
+const describeWrongLeader = ({ leaderId, nodeId }: View) => {
+  if (leaderId === null) return `${nodeId} has no leader`
+  return leaderId === nodeId ? `${nodeId} is a stale leader` : `${nodeId} still follows ${leaderId}`
+}
+
+/** Lists each cause once: a partition or a full disk also explains the node's links and its leader. */
+const faultsOf = (nodes: Members, leader: View | undefined): ReadonlyArray<Fault> => {
+  const fault = (kind: Fault["kind"], nodeId: string, summary: string, onset?: Onset): Fault => (
+    { kind, nodeId, summary, onset }
+  )
+  const views = viewsOf(nodes)
+  const partitioned = views.filter((view) => isPartitioned(nodes, view))
+  const connected = views.filter((view) => !partitioned.includes(view))
+  return [
+    ...nodes.filter(({ view }) => view === null).map((node) =>
+      fault("down", node.nodeId, `${node.nodeId} is ${describeAbsence(node)}`, disconnectedAt(nodes, node.nodeId))
+    ),
+    ...partitioned.map(({ nodeId }) =>
+      fault("partitioned", nodeId, `${nodeId} is partitioned`, disconnectedAt(nodes, nodeId))
+    ),
+    ...views.filter(({ stalled }) => stalled !== null).map(({ nodeId }) =>
+      fault("disk-full", nodeId, `${nodeId} has a full disk`)
+    ),
+    ...connected.filter(({ leaderId, stalled }) =>
+      leader !== undefined && leaderId !== leader.nodeId && stalled === null
+    ).map((view) =>
+      // `leaderMs` dates the fault only if the node has no leader. Otherwise it dates an earlier election.
+      fault(
+        "wrong-leader",
+        view.nodeId,
+        describeWrongLeader(view),
+        view.leaderId === null ? onsetAt(view, view.leaderMs) : undefined
+      )
+    ),
+    ...pairsOf(connected).filter(([a, b]) => isLinkDown(a, b)).map(([a, b]) =>
+      fault("link-down", a.nodeId, `${a.nodeId} and ${b.nodeId} cannot reach each other`)
+    )
+  ]
+}
+
+/** Whether the fault keeps the node from acknowledging entries. */
+const affectsQuorum = ({ kind }: Fault) => kind === "down" || kind === "partitioned" || kind === "disk-full"
+
+const describeQuorum = (nodes: Members, faults: ReadonlyArray<Fault>) => {
+  const voters = nodes.filter(({ voter }) => voter)
+  const failed = new Set(faults.filter(affectsQuorum).map(({ nodeId }) => nodeId))
+  const available = voters.filter(({ nodeId }) => !failed.has(nodeId)).length
+  const quorum = quorumOf(voters.length)
+  if (available === voters.length) return ""
+  const text = `${available} of ${voters.length} voters available`
+  if (available < quorum) return `${text}; a quorum needs ${quorum}.`
+  return available === quorum ? `${text}; one more failure loses the quorum.` : `${text}.`
+}
+
+const onsetSentence = (onset: Onset | undefined) =>
+  onset === undefined ? "" : `${since(onset).replace(/^./, (first) => first.toUpperCase())}.`
+
+/** Further faults are only counted in the headline. */
+const headlineFaultsMax = 2
+
+export const healthOf = (nodes: Members): Health => {
+  const leader = leaderOf(nodes)
+  const faults = faultsOf(nodes, leader)
+  const sentences = faults.map(({ summary }) => `${summary}.`)
+  const detailOf = (...parts: ReadonlyArray<string>) =>
+    [...parts, describeQuorum(nodes, faults)].filter(Boolean).join(" ")
+  if (leader === undefined) {
+    // A partitioned node may have lost its leader long before the cluster did, so the last witness counts.
+    const onsets = viewsOf(nodes).flatMap((view) => view.leaderId === null ? onsetAt(view, view.leaderMs) ?? [] : [])
+      .toSorted((a, b) => b.at - a.at)
+    const detail = detailOf(onsetSentence(onsets.find(({ isExact }) => isExact) ?? onsets.at(-1)), ...sentences)
+    return { tone: "bad", title: "No leader: locks cannot be acquired or released", detail, faults }
+  }
+  const [first] = faults
+  if (first === undefined) {
+    const title = nodes.length === 1 ? "The only node is healthy" : `All ${nodes.length} nodes are healthy`
+    const detail = withOnset(`${leader.nodeId} is the leader`, onsetAt(leader, leader.leaderMs))
+    return { tone: "good", title, detail, faults }
+  }
+  const isTruncated = faults.length > headlineFaultsMax
+  return {
+    tone: faults.some(affectsQuorum) ? "bad" : "warn",
+    title: isTruncated
+      ? `${first.summary}, and ${faults.length - 1} more faults`
+      : faults.map(({ summary }) => summary).join(", "),
+    detail: detailOf(
+      onsetSentence(first.onset),
+      `${leader.nodeId} is the leader and is granting locks.`,
+      ...isTruncated ? sentences.slice(1) : []
+    ),
+    faults
+  }
+}
+
+/** Under load a follower is always slightly behind. */
+const normalLagMax = 1_000
+
+/** The state of a node in a few words. */
+export const describeNode = (nodes: Members, node: Member): string => {
+  const { nodeId, view } = node
+  if (view === null) return withOnset(describeAbsence(node), disconnectedAt(nodes, nodeId))
+  if (view.stalled !== null) return "disk full"
+  if (isPartitioned(nodes, view)) return withOnset("partitioned", disconnectedAt(nodes, nodeId))
+  const unreachable = viewsOf(nodes).filter((other) => isLinkDown(view, other) && !isPartitioned(nodes, other))
+  if (unreachable.length > 0) return `cannot reach ${enumerate(unreachable.map((other) => other.nodeId))}`
+  const leader = leaderOf(nodes)
+  if (leader === view) return withOnset("leader", onsetAt(view, view.leaderMs))
+  if (view.state === "LEADER") return "stale leader"
+  if (view.leaderId === null || leader === undefined) return "no leader"
+  const lag = lagOf(nodes, view) ?? 0
+  const role = view.state === "LEARNER" ? "learner" : "follower"
+  return lag > normalLagMax ? `${role}, ${count(lag)} entries behind` : `${role}, up to date`
+}
+
+/**
+ * The nodes to suggest when the serving node fails: those that last responded, or else those that only timed out and
+ * may be reachable from the browser. Never a node that is down.
+ */
+export const fallbackNodes = (nodes: Members): Members => {
+  const others = nodes.filter(({ http, self, silence }) => !self && http !== null && silence !== "is away")
+  const responsive = others.filter(({ view }) => view !== null)
+  return responsive.length > 0 ? responsive : others
+}

@@ -1,0 +1,118 @@
+/**
+ * The health of the cluster as the headline of the first page, with a remedy for each fault, and as a status line on
+ * other pages. Screen readers announce changes.
+ */
+import { html } from "htm/preact"
+import { type ComponentChildren, h } from "preact"
+import { useEffect, useRef, useState } from "preact/hooks"
+import { queries } from "./Api.ts"
+import { isDev, StartButton } from "./DevControls.ts"
+import { shortDuration } from "./Format.ts"
+import { type Fault, type Health, healthOf, leaderOf, type Member, type Members } from "./Health.ts"
+import { RemoveButton } from "./NodeList.ts"
+import { type Polled, useNow, usePolling } from "./Polling.ts"
+import { FallbackLinks } from "./Staleness.ts"
+
+interface Props {
+  readonly overview: Polled<Members>
+}
+
+/** The overview is polled every second, and a healthy node responds immediately. */
+const freshMsMax = 5000
+
+/** Stale data is never green, and states its age. */
+const headlineOf = (
+  { data, error, isUnreachable, receivedAt }: Polled<Members>,
+  now: number
+): Omit<Health, "tone"> & { readonly tone: Health["tone"] | "" } => {
+  const age = data === undefined ? "" : `The data shown is ${shortDuration(now - receivedAt)} old.`
+  if (error !== undefined) {
+    const self = data?.find((node) => node.self)?.nodeId
+    const subject = self === undefined ? "The node that serves this page" : `${self}, which serves this page,`
+    return isUnreachable
+      ? { tone: "bad", title: `${subject} is not responding`, detail: age, faults: [] }
+      : { tone: "bad", title: `${subject} returned an error`, detail: `${error} ${age}`, faults: [] }
+  }
+  if (data === undefined) return { tone: "", title: "Loading…", detail: "", faults: [] }
+  const health = healthOf(data)
+  if (now - receivedAt <= freshMsMax) return health
+  const detail = `${age} The node has not responded since. ${health.detail}`
+  return { ...health, tone: health.tone === "bad" ? "bad" : "warn", detail }
+}
+
+/**
+ * The banner often grows because the user has just pressed a button below it. This keeps that button in place. Browsers
+ * do the same by scroll anchoring, but not at the top of a page.
+ */
+const useScrollAnchor = () => {
+  const ref = useRef<HTMLElement>(null)
+  useEffect(() => {
+    const banner = ref.current
+    if (banner === null) return undefined
+    let height = banner.offsetHeight
+    const observer = new ResizeObserver(() => {
+      const growth = banner.offsetHeight - height
+      height = banner.offsetHeight
+      const focusPosition = banner.compareDocumentPosition(document.activeElement ?? banner)
+      if (growth > 0 && focusPosition === Node.DOCUMENT_POSITION_FOLLOWING && scrollY === 0) scrollBy(0, growth)
+    })
+    observer.observe(banner)
+    return () => observer.disconnect()
+  }, [])
+  return ref
+}
+
+export const HealthBanner = ({ overview }: Props) => {
+  const { detail, faults, title, tone } = headlineOf(overview, useNow())
+  const [isOpen, setOpen] = useState(false)
+  const hasFaults = faults.length > 0
+  return html`<section ref=${useScrollAnchor()} class=${`band ${tone}`} aria-label="Cluster health">
+    <div role="status">
+      <h1>${title}</h1>
+      <p>${detail} ${overview.error !== undefined && h(FallbackLinks, { prompt: "Try" })}</p>
+    </div>
+    ${
+    hasFaults && html`<button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>What to do</button>`
+  }
+    ${hasFaults && isOpen && remedyList(faults, overview.data ?? [])}
+  </section>`
+}
+
+export const StatusLine = ({ overview }: Props) => {
+  const { title, tone } = headlineOf(overview, useNow())
+  return html`<a class="line" href="#/"><span role="status" class=${tone}>${title}</span></a>`
+}
+
+const remedyList = (faults: ReadonlyArray<Fault>, nodes: Members) =>
+  html`<ul class="help">
+    ${leaderOf(nodes) === undefined && h(NoLeaderReason, {})}
+    ${
+    faults.map(({ kind, nodeId, summary }) => {
+      const node = nodes.find((member) => member.nodeId === nodeId)
+      return node && html`<li key=${summary}>
+        <p>${faults.length > 1 && html`<strong>${summary}.</strong> `}${remedies[kind](node)}</p>
+        ${
+        kind === "down" &&
+        html`<div class="row">${isDev && h(StartButton, { nodeId })}${h(RemoveButton, { node, nodes })}</div>`
+      }</li>`
+    })
+  }</ul>`
+
+const NoLeaderReason = () => {
+  const reason = usePolling(queries.status, 2000).data?.waitsFor
+  return reason === undefined ? null : html`<li>${reason}</li>`
+}
+
+const remedies: Readonly<Record<Fault["kind"], (node: Member) => ComponentChildren>> = {
+  down: () => [
+    isDev ? "Restart the node." : html`Restart the node, for example with <code>systemctl start holdfast</code>.`,
+    isDev ? "" : " If it is already running, check the network between it and this node.",
+    " It catches up automatically. Remove and replace it only if its machine or disk is permanently lost."
+  ],
+  partitioned: () =>
+    "The node is running, but no peer can reach its Raft port. Check its network and firewall. " +
+    "Its clients fail over to other nodes.",
+  "disk-full": ({ view }) => `Free up disk space; the node then resumes automatically. It reports: ${view?.stalled}`,
+  "wrong-leader": () => "The next election normally resolves this. If it persists, check the node's network.",
+  "link-down": () => "Locks are still granted. Check the network: each node must be able to reach the other's Raft port."
+}

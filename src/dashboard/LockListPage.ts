@@ -1,0 +1,97 @@
+/**
+ * The page that lists held and contended locks. Searching and sorting happen on the node, so they cover all locks.
+ * Without a search, the list is grouped by name prefix.
+ */
+import { html } from "htm/preact"
+import { h } from "preact"
+import { useRef, useState } from "preact/hooks"
+import { queries, type Query } from "./Api.ts"
+import { button, errorAlert, note, onValue, preventDefault } from "./Controls.ts"
+import { useForceRelease } from "./ForceRelease.ts"
+import { count } from "./Format.ts"
+import { groupedLocks, type LockListing } from "./LockGroups.ts"
+import { type LockOrder, LockTable, parseOrder } from "./LockTable.ts"
+import { usePermissions } from "./Permissions.ts"
+import { type Polled, usePolling } from "./Polling.ts"
+import { replaceRoute, type Route, routeHref } from "./Router.ts"
+import { Staleness } from "./Staleness.ts"
+
+const initialLimit = 100
+
+/** Beyond this, searching is quicker than reading. */
+const limitMax = 1000
+
+interface Filter {
+  readonly prefix: string
+  readonly contains: string
+  readonly holder: string
+  readonly order: LockOrder
+}
+
+const listingOf = ({ prefix, ...search }: Filter, limit: number): Query<LockListing> => {
+  const isBrowsing = search.contains === "" && search.holder === "" && search.order === "name"
+  if (isBrowsing) return groupedLocks(queries.locks, prefix, limit)
+  const { key, load } = queries.locks({ ...search, ...(prefix === "" ? {} : { prefix }), limit })
+  return {
+    key,
+    load: () => load().then(({ ageMs, data: { locks } }) => ({ ageMs, data: { rows: locks, hasMore: locks.length >= limit } }))
+  }
+}
+
+export const LockListPage = ({ params }: Pick<Route, "params">) => {
+  const filter: Filter = {
+    prefix: params.get("prefix") ?? "",
+    contains: params.get("contains") ?? "",
+    holder: params.get("holder") ?? "",
+    order: parseOrder(params.get("order"))
+  }
+  const { prefixes } = usePermissions()
+  const [limit, setLimit] = useState(initialLimit)
+  const polled = usePolling(prefixes.length > 0 ? listingOf(filter, limit) : null, 1000)
+  // While the user types, the previous result stays until the next one arrives.
+  const shown = useRef(polled)
+  if (polled.data !== undefined || polled.error !== undefined) shown.current = polled
+  const searchField = (label: string, field: "contains" | "holder", placeholder: string) =>
+    html`<label>${label} <input type="search" value=${filter[field]} autocomplete="off" placeholder=${placeholder}
+      onInput=${onValue((value) => replaceRoute("/locks", { ...filter, [field]: value }))} /></label>`
+  return html`<section class="card">
+    ${filter.prefix && html`<p class="back"><a href=${routeHref("/locks", { ...filter, prefix: "" })}>All locks</a></p>`}
+    <h1>Locks${filter.prefix && html` in <code>${filter.prefix}*</code>`}</h1>
+    <form role="search" onSubmit=${preventDefault}>
+      ${searchField("Name", "contains", "any part of the name")}
+      ${searchField("Held by", "holder", "any part of the label")}
+    </form>
+    ${
+    !prefixes.includes("") && html`<p class="quiet">You can view locks whose names start with ${
+      prefixes.map((prefix, index) => html`${index > 0 && " or "}<code>${prefix}</code>`)
+    }.</p>`
+  }
+    ${h(Results, { listing: shown.current, filter, onMore: limit < limitMax ? () => setLimit(limitMax) : null })}
+  </section>`
+}
+
+const Results = (
+  { filter, listing, onMore }: { filter: Filter; listing: Polled<LockListing>; onMore: (() => void) | null }
+) => {
+  const [forceRelease, feedback] = useForceRelease()
+  if (listing.data === undefined) return html`${errorAlert(listing.error) ?? note("Loading…")}`
+  const { hasMore, rows } = listing.data
+  const sort = { order: filter.order, onChange: (order: LockOrder) => replaceRoute("/locks", { ...filter, order }) }
+  const more = onMore === null
+    ? note(`Showing the first ${count(rows.length)} rows. Search to find other locks.`)
+    : html`<p>${button("Show more", onMore)}</p>`
+  return html`${feedback}${
+    h(
+      Staleness,
+      { source: listing },
+      h(LockTable, { id: "locks", rows, sort, forceRelease }),
+      rows.length === 0 && note(emptyMessage(filter)),
+      hasMore && more
+    )
+  }`
+}
+
+const emptyMessage = ({ contains, holder, order, prefix }: Filter) => {
+  if (contains !== "" || holder !== "" || prefix !== "") return "No matching locks."
+  return order === "waiting" || order === "waited" ? "No client is waiting." : "No locks are held or requested."
+}

@@ -1,0 +1,148 @@
+/**
+ * The page of one lock: its holders, queue, history and events.
+ */
+import { html } from "htm/preact"
+import { h } from "preact"
+import { useState } from "preact/hooks"
+import type { Holder } from "../api/Holder.ts"
+import type { Explanation, Hold } from "../api/LockInsight.ts"
+import { queries } from "./Api.ts"
+import { button, errorAlert, note } from "./Controls.ts"
+import { isDev, LockControls } from "./DevControls.ts"
+import { EventFeed, useEvents } from "./EventFeed.ts"
+import { useForceRelease } from "./ForceRelease.ts"
+import { clientName, count, dateTime, duration, expiry, plural, shortDuration } from "./Format.ts"
+import { ClientLink, lockLink, permitsTaken, waitChain } from "./LockTable.ts"
+import { usePermissions } from "./Permissions.ts"
+import { usePolling } from "./Polling.ts"
+import { Staleness } from "./Staleness.ts"
+import { colored, type Column, Table } from "./Table.ts"
+import { hasTimeout, newcomerEstimate, type Waiter, waiterEstimate } from "./WaitEstimate.ts"
+
+export const LockPage = ({ name }: { readonly name: string }) => {
+  const feed = useEvents(name, 50)
+  const events = feed.events.filter(({ data }) => !("name" in data) || data.name === name)
+  // Each event of this lock triggers an immediate refresh.
+  const source = usePolling(queries.explanation(name), 1000, events[0]?.id)
+  const holds = usePolling(queries.lockHistory(name), 3000, events[0]?.id).data?.history ?? []
+  const canAcquire = usePermissions().allows("acquire", name)
+  const lock = source.data
+  return html`
+    <section class="card">
+      <p class="back"><a href="#/locks">All locks</a></p>
+      <h1><code>${name}</code></h1>
+      ${errorAlert(source.error)}
+      ${lock ? h(Staleness, { source }, summary(lock), blockers(lock), h(Holders, lock)) : note("Loading…")}
+      ${isDev && canAcquire && h(LockControls, { name })}
+    </section>
+    ${lock && lock.queue.length > 0 && h(Staleness, { source, isQuiet: true }, h(Queue, lock))}
+    <section class="card"><h2>History</h2>${
+    holds.length === 0
+      ? note("No recorded grants.")
+      : h(Table<Hold>, { id: "history", columns: historyColumns, items: holds, keyOf: ({ token }) => token })
+  }</section>
+    ${h(EventFeed, { ...feed, events })}`
+}
+
+const summary = (lock: Explanation) => {
+  const { estimate, holders: [holder, ...others], lockDelayLeftMs, mode, permits, queue: [waiter], queueLength } = lock
+  const fact = (term: string, value: unknown, tone = "") =>
+    html`<div key=${term}><dt>${term}</dt><dd class=${tone}>${value}</dd></div>`
+  const heldBy = holder === undefined
+    ? `no one (${lockDelayLeftMs > 0 ? "lock-delay" : "free"})`
+    : `${clientName(holder)}${others.length === 0 ? "" : ` and ${count(others.length)} more`}`
+  const typicalHold = estimate.typicalHoldMs === null
+    ? "–"
+    : html`${duration(estimate.typicalHoldMs)} <small>over ${plural(estimate.holdsSeen, "hold")}</small>`
+  return html`<dl class="facts">
+    ${fact("Held by", heldBy)}
+    ${mode === "shared" && fact("Mode", "shared")}
+    ${permits > 1 && fact("Permits", `${permitsTaken(lock.holders)} of ${permits}`)}
+    ${fact("Waiting", count(queueLength), waiter && "warn")}
+    ${fact("Longest wait", waiter ? shortDuration(waiter.waitedMs) : "–", waiter && "warn")}
+    ${fact("Median hold", typicalHold)}
+    ${fact("Wait for a new request", newcomerEstimate(lock))}
+  </dl>`
+}
+
+const blockers = ({ circle, waitingOn }: Explanation) => [
+  circle && html`<p class="bad" role="alert">Deadlock: ${
+    circle.map(({ label, name, token }, index) =>
+      html`${index > 0 && ", "}${lockLink(name)} is ${token === null ? "requested" : "held"} by ${
+        clientName({ label: label ?? "another client" })
+      }`
+    )
+  }.</p>`,
+  waitingOn && html`<p class="warn chain">The holder ${waitChain(waitingOn, true)}.</p>`
+]
+
+/** A lock's value is often the URL of the job that holds it. */
+const lockValue = (value: string) =>
+  /^https?:\/\/\S+$/.test(value)
+    ? html`<br/><a href=${value} target="_blank" rel="noreferrer">${value}</a>`
+    : html`<br/><code class="quiet">${value}</code>`
+
+const Holders = ({ holders, name, notices = [] }: Explanation) => {
+  const [forceRelease, feedback] = useForceRelease()
+  const noticesOf = (holder: Holder) =>
+    notices.filter(({ token }) => token === holder.token).map(({ by, endsInMs, reason }) =>
+      html`<br/><span class="warn">Force-release in ${duration(endsInMs)}${by && ` by ${by}`}${
+        reason && `: ${reason}`
+      }</span>`
+    )
+  const columns: ReadonlyArray<Column<Holder>> = [
+    {
+      name: "Held by",
+      cell: (holder) => [h(ClientLink, holder), holder.value && lockValue(holder.value), noticesOf(holder)]
+    },
+    { name: "Token", isNumeric: true, cell: ({ token }) => token },
+    { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },
+    {
+      name: "Renewed",
+      isNumeric: true,
+      cell: ({ renewedMs }) => renewedMs === undefined ? "–" : `${shortDuration(renewedMs)} ago`
+    },
+    { name: "Expires", isNumeric: true, cell: expiry },
+    { name: "Action", isNumeric: true, cell: (holder) => forceRelease(name, holder) }
+  ]
+  return html`${
+    holders.length > 0 && h(Table<Holder>, { id: "holders", columns, items: holders, keyOf: ({ token }) => token })
+  }${feedback}`
+}
+
+const initialQueueRows = 20
+
+const Queue = (lock: Explanation) => {
+  const { queue, queueLength } = lock
+  const [isExpanded, setExpanded] = useState(false)
+  const items = isExpanded ? queue : queue.slice(0, initialQueueRows)
+  const columns: ReadonlyArray<Column<Waiter>> = [
+    { name: "#", isNumeric: true, cell: ({ position }) => position },
+    { name: "Client", cell: (waiter) => [h(ClientLink, waiter), waiter.mode === "shared" && ", shared"] },
+    { name: "Waited", isNumeric: true, cell: ({ waitedMs }) => duration(waitedMs) },
+    { name: "Estimated wait", isNumeric: true, cell: (waiter) => waiterEstimate(lock, waiter) },
+    { name: "Times out", isNumeric: true, cell: (waiter) => hasTimeout(waiter) ? `in ${duration(waiter.waitEndsInMs)}` : "–" }
+  ]
+  return html`<section class="card"><h2>Queue <small>${plural(queueLength, "client")} waiting</small></h2>
+    ${h(Table<Waiter>, { id: "queue", columns, items })}
+    ${
+    items.length < queue.length
+      ? html`<p>${button(`Show all ${count(queue.length)}`, () => setExpanded(true))}</p>`
+      : queueLength > queue.length && note(`Showing the first ${count(queue.length)} of ${count(queueLength)}.`)
+  }</section>`
+}
+
+const timestamp = (time: string | null) => html`<span title=${time}>${dateTime(time)}</span>`
+
+const historyColumns: ReadonlyArray<Column<Hold>> = [
+  { name: "Token", isNumeric: true, cell: ({ token }) => token },
+  { name: "Held by", cell: (hold) => h(ClientLink, hold) },
+  { name: "From", cell: ({ grantedAt }) => timestamp(grantedAt) },
+  { name: "To", cell: ({ ended, endedAt }) => ended === null ? "–" : timestamp(endedAt) },
+  { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },
+  {
+    name: "Outcome",
+    cell: ({ ended }) =>
+      ended === null ? "still held" : colored(ended, ended === "released" || ended === "session-ended" ? "quiet" : "bad")
+  }
+]

@@ -1,0 +1,102 @@
+/**
+ * Authentication. The user enters an access key once and receives a cookie that scripts cannot read. The page never
+ * stores the key.
+ */
+import { html } from "htm/preact"
+import { useEffect, useRef, useState } from "preact/hooks"
+import type { WhoAmI } from "../api/Access.ts"
+import { commands, errorMessage, HttpError, NetworkError, onUnauthenticated, queries } from "./Api.ts"
+import { button } from "./Controls.ts"
+import { usePolling } from "./Polling.ts"
+
+export type User = Pick<WhoAmI, "account" | "may">
+
+export interface Identity {
+  /** Undefined until the node has responded, and null if the user must log in. */
+  readonly user: User | null | undefined
+  readonly refresh: () => void
+}
+
+/** The permissions in a cluster that does not require authentication, or whose release has none. */
+const anonymous: User = { account: null, may: ["free:*", "operate"] }
+
+export const useIdentity = (): Identity => {
+  const [refreshKey, setRefreshKey] = useState(0)
+  const refresh = () => setRefreshKey((key) => key + 1)
+  useEffect(() => onUnauthenticated(refresh), [])
+  const { data, error, status } = usePolling(queries.whoAmI, 10_000, refreshKey)
+  const user = useRef<Identity["user"]>(undefined)
+  if (status === 401) user.current = null
+  else if (status === 200) user.current = data
+  // A temporary failure leaves a known user unchanged.
+  else if (error !== undefined && user.current === undefined) user.current = anonymous
+  return { user: user.current, refresh }
+}
+
+/** The account with a logout button, or a login link if a key would allow more. */
+export const AccountMenu = ({ refresh, user }: Identity) => {
+  if (user === null || user === undefined) return null
+  if (user.account === null) {
+    return user.may.includes("operate") ? null : html`<span class="account"><a href="#/login">Log in</a></span>`
+  }
+  const logOut = (): Promise<void> =>
+    commands.logOut().then(refresh, (error: unknown) => {
+      // A lost request must not leave the user logged in.
+      if (error instanceof NetworkError) setTimeout(logOut, 1000)
+      else refresh()
+    })
+  return html`<span class="account"><span class="quiet">${user.account}</span> ${button("Log out", logOut)}</span>`
+}
+
+/** Returns an error message, which is empty on success. */
+const logIn = async (key: string): Promise<string> => {
+  if (!/^hfk_[\w-]{48}$/.test(key)) return "Invalid access key: expected hfk_ followed by 48 characters."
+  try {
+    await commands.logIn(key)
+  } catch (error) {
+    return error instanceof HttpError && error.status === 401
+      ? "Unknown access key. It may have been revoked, or belong to another cluster."
+      : errorMessage(error)
+  }
+  // A browser may silently reject the cookie.
+  const hasCookie = await queries.whoAmI.load().then(
+    ({ data }) => data.account !== null,
+    (error: unknown) => !(error instanceof HttpError)
+  )
+  return hasCookie ? "" : "The key is valid, but the browser rejected the login cookie. Some browsers require https://."
+}
+
+export const LoginPage = ({ refresh, user }: Identity) => {
+  const [failure, setFailure] = useState("")
+  const [isBusy, setBusy] = useState(false)
+  const input = useRef<HTMLInputElement>(null)
+  useEffect(() => input.current?.focus(), [])
+  const submit = async (event: Event) => {
+    event.preventDefault()
+    setBusy(true)
+    const message = await logIn(input.current?.value.trim() ?? "")
+    setBusy(false)
+    setFailure(message)
+    if (message !== "") return input.current?.select()
+    if (location.hash === "#/login") location.hash = "#/"
+    return refresh()
+  }
+  return html`<section class="card login">
+    <h1>Log in</h1>
+    ${user === null && html`<p>This cluster requires authentication.</p>`}
+    ${
+    isSecureContext
+      ? html`<form onSubmit=${submit}>
+          <label for="key">Access key</label>
+          <input id="key" name="key" type="password" autocomplete="current-password" required ref=${input}
+            aria-describedby="about-key" aria-invalid=${failure === "" ? undefined : "true"} />
+          <button type="submit" class="primary" aria-disabled=${isBusy ? "true" : undefined}>Log in</button>
+        </form>
+        <p class="bad" role="alert">${failure}</p>
+        <p class="quiet" id="about-key">An administrator creates a key with${" "}
+          <code>holdfast key new NAME --may see --may 'look:*'</code>. The login lasts twelve hours.</p>`
+      : html`<p class="bad" role="alert">This connection is not encrypted, so do not enter a key. Open the page
+          with <code>https://</code>, or on the node's own machine.</p>`
+  }
+  </section>`
+}

@@ -1,0 +1,84 @@
+/**
+ * Keeps data current by repeating a query while the page is visible. If a request fails, the last data is kept along
+ * with the error.
+ */
+import { useEffect, useState } from "preact/hooks"
+import { errorMessage, HttpError, NetworkError, type Query } from "./Api.ts"
+
+export interface Polled<A> {
+  readonly data: A | undefined
+  /** When `data` arrived; 0 before the first response. */
+  readonly receivedAt: number
+  /** How old `data` already was when it arrived. */
+  readonly ageMs: number
+  /** The error of the last request, and its HTTP status, which is 0 without a response. */
+  readonly error: string | undefined
+  readonly status: number
+  readonly isUnreachable: boolean
+}
+
+const pending: Polled<never> = {
+  data: undefined,
+  receivedAt: 0,
+  ageMs: 0,
+  error: undefined,
+  status: 0,
+  isUnreachable: false
+}
+
+/** A slow node is polled less often: it gets four times the response time for its other work. */
+const delayAfter = (elapsedMs: number, intervalMs: number) => Math.max(intervalMs, 4 * elapsedMs)
+
+/** A null `query` sends nothing. A change of `refreshKey` triggers an immediate request. */
+export const usePolling = <A>(query: Query<A> | null, intervalMs: number, refreshKey?: unknown): Polled<A> => {
+  const key = query?.key
+  const [state, setState] = useState<Polled<A> & { readonly key: string | undefined }>({ ...pending, key })
+  useEffect(() => {
+    if (query === null) return undefined
+    let isCanceled = false
+    let timer = 0
+    let latestRound = 0
+    const poll = async () => {
+      const round = ++latestRound
+      const startedAt = Date.now()
+      try {
+        const result = await query.load()
+        if (!isCanceled) setState({ ...pending, ...result, key, status: 200, receivedAt: Date.now() })
+      } catch (error) {
+        const failure = {
+          error: errorMessage(error),
+          status: error instanceof HttpError ? error.status : 0,
+          isUnreachable: error instanceof NetworkError
+        }
+        if (!isCanceled) setState((last) => ({ ...(last.key === key ? last : pending), ...failure, key }))
+      }
+      // If the page was hidden and shown again meanwhile, a newer round has taken over.
+      if (isCanceled || document.hidden || round !== latestRound) return
+      timer = window.setTimeout(poll, delayAfter(Date.now() - startedAt, intervalMs))
+    }
+    // A hidden page sends nothing: browsers throttle its timers to once a minute anyway.
+    const restart = () => {
+      clearTimeout(timer)
+      if (!document.hidden) poll()
+    }
+    document.addEventListener("visibilitychange", restart)
+    restart()
+    return () => {
+      isCanceled = true
+      clearTimeout(timer)
+      document.removeEventListener("visibilitychange", restart)
+    }
+  }, [key, intervalMs, refreshKey])
+  // Never return the result of a previous query.
+  return state.key === key ? state : pending
+}
+
+/** The current time, updated every second, for components that show an age. */
+export const useNow = (): number => {
+  const [now, setNow] = useState(Date.now())
+  useEffect(() => {
+    const timer = setInterval(() => setNow(Date.now()), 1000)
+    return () => clearInterval(timer)
+  }, [])
+  return now
+}

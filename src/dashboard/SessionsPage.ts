@@ -1,0 +1,68 @@
+/**
+ * The page that lists sessions with their leases and lock counts. Session IDs are credentials and are never shown.
+ */
+import { html } from "htm/preact"
+import { h } from "preact"
+import type { SessionPage } from "../api/Sessions.ts"
+import { queries } from "./Api.ts"
+import { errorAlert, note, onValue, preventDefault, srOnly } from "./Controls.ts"
+import { count, duration, expiry, plural } from "./Format.ts"
+import { usePolling } from "./Polling.ts"
+import { replaceRoute, type Route, routeHref } from "./Router.ts"
+import { Staleness } from "./Staleness.ts"
+import { colored, type Column, Table } from "./Table.ts"
+
+type Session = SessionPage["sessions"][number]
+
+const pageSize = 500
+
+const columns: ReadonlyArray<Column<Session>> = [{
+  name: "Label",
+  sortKey: ({ label }) => label,
+  cell: ({ label }) => label || colored("no label", "quiet")
+}, {
+  name: "TTL",
+  isNumeric: true,
+  sortKey: ({ ttlMs }) => ttlMs,
+  cell: ({ expires, ttlMs }) => expires === "never" ? "none" : duration(ttlMs)
+}, {
+  name: "Expires",
+  isNumeric: true,
+  sortKey: ({ expiresInMs }) => expiresInMs,
+  cell: expiry
+}, {
+  name: "Locks held",
+  isNumeric: true,
+  sortKey: ({ holds }) => holds,
+  cell: ({ holds, label }) =>
+    holds === 0 || label === ""
+      ? count(holds)
+      : html`<a href=${routeHref("/locks", { holder: label })}>${count(holds)}${srOnly(`held by ${label}`)}</a>`
+}, {
+  name: "Queued",
+  isNumeric: true,
+  sortKey: ({ waits }) => waits,
+  cell: ({ waits }) =>
+    waits === 0 ? "–" : html`<a class="warn" href="#/locks?order=waited">${plural(waits, "request")}</a>`
+}]
+
+export const SessionsPage = ({ params }: Pick<Route, "params">) => {
+  const label = params.get("label") ?? ""
+  const source = usePolling(queries.sessions(pageSize), 1000)
+  const items = source.data?.sessions.filter((session) => session.label.toLowerCase().includes(label.toLowerCase()))
+  return html`<section class="card"><h1>Sessions</h1>
+    <form role="search" onSubmit=${preventDefault}>
+      <label>Label <input type="search" value=${label} autocomplete="off"
+        onInput=${onValue((value) => replaceRoute("/sessions", { label: value }))} /></label>
+    </form>
+    ${errorAlert(source.error)}
+    ${
+    items === undefined
+      ? note("Loading…")
+      : items.length === 0
+      ? note(label === "" ? "There are no sessions." : "No matching sessions.")
+      : h(Staleness, { source }, h(Table<Session>, { id: "sessions", columns, items }))
+  }
+    ${source.data && source.data.cursor !== null && note(`Only the oldest ${count(pageSize)} sessions were searched.`)}
+  </section>`
+}

@@ -1,0 +1,60 @@
+/**
+ * Marks data as stale and links to the dashboards of other nodes. Every node serves reads from its own state, and a
+ * partitioned node does not learn that a lock has changed hands.
+ */
+import { html } from "htm/preact"
+import { type ComponentChildren, h } from "preact"
+import { useContext } from "preact/hooks"
+import { MembersContext } from "./ClusterState.ts"
+import { duration, timeOfDay } from "./Format.ts"
+import { fallbackNodes, type Member } from "./Health.ts"
+import { type Polled, useNow } from "./Polling.ts"
+
+/** Behind a proxy the paths of other nodes are unknown, and their own addresses may not be reachable. */
+const isBehindProxy = location.pathname !== "/"
+
+/** The name of a node, linked to its dashboard where possible. */
+export const nodeLink = ({ http, nodeId }: Member, hash = ""): ComponentChildren =>
+  http === null || isBehindProxy ? nodeId : html`<a href=${`${location.protocol}//${http}/${hash}`}>${nodeId}</a>`
+
+/** Links to the current page on other nodes. The page may only query its own node, so this uses its last overview. */
+export const FallbackLinks = ({ prompt }: { readonly prompt: string }) => {
+  const links = fallbackNodes(useContext(MembersContext)).map((node, index) =>
+    html`${index === 0 ? "" : " or "}${nodeLink(node, location.hash)}`
+  )
+  return links.length === 0 ? null : html`${prompt} ${links}.`
+}
+
+/** An election takes less than this. */
+const leaderlessMsMax = 3000
+
+/** A busy node may take seconds to respond, and some queries run only every ten seconds. */
+const responseAgeMsMax = 20_000
+
+const stalenessOf = (ageMs: number, sinceReceivedMs: number) => {
+  const totalMs = ageMs + sinceReceivedMs
+  if (ageMs > 0 && totalMs > leaderlessMsMax) return { millis: totalMs, cause: "has had no leader" }
+  return sinceReceivedMs > responseAgeMsMax ? { millis: sinceReceivedMs, cause: "has not responded" } : undefined
+}
+
+interface Props {
+  readonly source: Polled<unknown>
+  /** Omits the warning, because the page already shows it. */
+  readonly isQuiet?: boolean
+  readonly children?: ComponentChildren
+}
+
+/** Grays out its children if their `source` is stale. */
+export const Staleness = ({ children, isQuiet = false, source }: Props) => {
+  const nodes = useContext(MembersContext)
+  const now = useNow()
+  const stale = stalenessOf(source.ageMs, now - source.receivedAt)
+  if (stale === undefined) return html`<div>${children}</div>`
+  if (isQuiet) return html`<div class="old">${children}</div>`
+  const self = nodes.find((node) => node.self)?.nodeId ?? "This node"
+  const warning = `${self} ${stale.cause} for ${duration(stale.millis)}. This data is from ${
+    timeOfDay(now - stale.millis)
+  }.`
+  return html`<div class="stale"><p class="bad" role="alert">${warning} ${h(FallbackLinks, { prompt: "Try" })}</p>
+    <div class="old">${children}</div></div>`
+}

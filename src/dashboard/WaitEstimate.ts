@@ -1,0 +1,37 @@
+/**
+ * Presents the node's wait estimates, and withholds those that the data does not support.
+ */
+import type { Explanation } from "../api/LockInsight.ts"
+import { duration, shortDuration } from "./Format.ts"
+
+export type Waiter = Explanation["queue"][number]
+
+type Basis = Pick<Explanation, "estimate" | "circle" | "waitingOn">
+
+/** The median of fewer holds says little about the next one. */
+const holdsSeenMin = 3
+
+/** A client that waits indefinitely renews its request long before this much time is left. */
+const realTimeoutMsMax = 600_000
+
+/** Past holds predict nothing if the lock is deadlocked or its holder is itself waiting. */
+const isPredictable = ({ circle, estimate, waitingOn }: Basis) =>
+  estimate.holdsSeen >= holdsSeenMin && circle === undefined && waitingOn === undefined
+
+const approximately = (millis: number) => millis < 1000 ? "under 1 s" : `about ${shortDuration(millis)}`
+
+/** For a new exclusive request. `atMostMs` is a guarantee, so it needs no history. */
+export const newcomerEstimate = (lock: Basis): string => {
+  const { atMostMs, waitMs } = lock.estimate
+  if (waitMs === 0 && atMostMs === 0) return "none"
+  if (waitMs !== null && isPredictable(lock)) return approximately(waitMs)
+  return atMostMs === null ? "unknown" : `at most ${duration(atMostMs)}`
+}
+
+export const hasTimeout = ({ waitEndsInMs }: Pick<Waiter, "waitEndsInMs">): boolean => waitEndsInMs <= realTimeoutMsMax
+
+export const waiterEstimate = (lock: Basis, waiter: Pick<Waiter, "estimatedWaitMs" | "waitEndsInMs">): string => {
+  const { estimatedWaitMs, waitEndsInMs } = waiter
+  if (estimatedWaitMs === null || !isPredictable(lock)) return "–"
+  return hasTimeout(waiter) && estimatedWaitMs > waitEndsInMs ? "likely to time out" : approximately(estimatedWaitMs)
+}

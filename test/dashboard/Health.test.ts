@@ -1,0 +1,210 @@
+/** The dashboard's assessment of cluster health: the headline, when each fault began, and replication lag. */
+import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
+import type { NodeInOverview, NodeView } from "../../src/api/Overview.ts"
+import { timeOfDay } from "../../src/dashboard/Format.ts"
+import { describeNode, fallbackNodes, healthOf, lagOf, withStartTimes } from "../../src/dashboard/Health.ts"
+
+type Links = ReadonlyArray<readonly [from: string, to: string]>
+
+const ids = ["node1", "node2", "node3"]
+const now = new Date(2026, 0, 31, 12).getTime()
+const uptimeMs = 600_000
+
+/** Deviations from a healthy cluster in which node3 is the leader in term 2. */
+interface Scenario {
+  readonly down?: ReadonlyArray<string>
+  readonly cuts?: Links
+  readonly unlinked?: Links
+  /** How long ago the links of a node last changed. The default is one minute. */
+  readonly linkMs?: Readonly<Record<string, number>>
+  readonly lagEntries?: number
+  readonly views?: Readonly<Record<string, Partial<NodeView>>>
+}
+
+const counts = { grants: 0, releases: 0, expiries: 0, commits: 0, appends: 0 }
+const healthy = {
+  term: 2,
+  leaderId: "node3",
+  stalled: null,
+  uptimeMs,
+  commitIndex: 5299,
+  lastApplied: 5299,
+  lastLogIndex: 5299,
+  snapshotIndex: 0,
+  lockCount: 0,
+  heldCount: 0,
+  waitingCount: 0,
+  sessionCount: 0,
+  counts: { ...counts, waitSeconds: 0, commitSeconds: 0, appendSeconds: 0 }
+}
+
+const overviewOf = ({ cuts = [], down = [], lagEntries = 0, linkMs = {}, unlinked = [], views = {} }: Scenario) => {
+  const includes = (links: Links, from: string, to: string) => links.some(([a, b]) => a === from && b === to)
+  return ids.map((nodeId): NodeInOverview => {
+    const peers = ids.filter((to) => to !== nodeId).map((to) => ({
+      nodeId: to,
+      linked: !down.includes(to) && !includes(unlinked, nodeId, to),
+      linkMs: linkMs[nodeId] ?? 60_000,
+      lagEntries,
+      cut: includes(cuts, nodeId, to)
+    }))
+    const member = { nodeId, http: `${nodeId}:8081`, voter: true, self: nodeId === "node1" }
+    const state = nodeId === "node3" ? "LEADER" : "FOLLOWER"
+    return down.includes(nodeId)
+      ? { ...member, view: null, silence: "is away" }
+      : { ...member, view: { ...healthy, nodeId, state, peers, ...views[nodeId] }, silence: null }
+  })
+}
+
+const clusterOf = (scenario: Scenario) => withStartTimes(overviewOf(scenario), now, [])
+
+/** Returns the detail below the headline. */
+const assertHeadline = (tone: string, title: string, scenario: Scenario) => {
+  const health = healthOf(clusterOf(scenario))
+  assert.deepStrictEqual([health.tone, health.title], [tone, title])
+  return health.detail
+}
+
+const describeAt = (index: number, scenario: Scenario) => {
+  const nodes = clusterOf(scenario)
+  return describeNode(nodes, nodes[index]!)
+}
+
+const leaderless = { state: "PRE_CANDIDATE", leaderId: null } as const
+
+beforeEach(() => {
+  vi.setSystemTime(now)
+  return () => vi.useRealTimers()
+})
+
+describe("The headline", () => {
+  it("is green if every node follows the leader and reaches all peers", () => {
+    assertHeadline("good", "All 3 nodes are healthy", {})
+  })
+
+  it("reports a node that is down, since when, and that the quorum is at risk", () => {
+    assert.strictEqual(
+      assertHeadline("bad", "node2 is down", { down: ["node2"] }),
+      "Since 11:59:00 (1 min). node3 is the leader and is granting locks. " +
+        "2 of 3 voters available; one more failure loses the quorum."
+    )
+  })
+
+  it("reports a partitioned node as one fault, although it responds over HTTP", () => {
+    const cuts = [["node1", "node2"], ["node2", "node3"]] as const
+    assertHeadline("bad", "node2 is partitioned", { cuts, views: { node2: leaderless } })
+  })
+
+  it("warns of a node without a leader, and of a stale leader", () => {
+    assertHeadline("warn", "node2 has no leader", { views: { node2: leaderless } })
+    const stale = { state: "LEADER", leaderId: "node1", term: 1 } as const
+    assertHeadline("warn", "node1 is a stale leader", { views: { node1: stale } })
+  })
+
+  it("names both ends of a broken link, whichever end reports it", () => {
+    assertHeadline("warn", "node1 and node2 cannot reach each other", { cuts: [["node2", "node1"]] })
+    assertHeadline("warn", "node1 and node3 cannot reach each other", { unlinked: [["node1", "node3"]] })
+  })
+
+  it("reports only the full disk of a stale leader", () => {
+    const full = { state: "LEADER", leaderId: "node1", term: 1, stalled: "no space" } as const
+    assertHeadline("bad", "node1 has a full disk", { views: { node1: full } })
+  })
+
+  it("moves the other faults into the detail if there are more than two", () => {
+    const detail = assertHeadline("bad", "node1 is down, and 2 more faults", {
+      down: ["node1"],
+      cuts: [["node2", "node3"]],
+      views: { node2: { ...leaderless, stalled: "no space" } }
+    })
+    assert.include(detail, "node2 has a full disk. node2 and node3 cannot reach each other.")
+  })
+
+  it("is red without a leader, and states the size of the quorum", () => {
+    const scenario = { down: ["node1", "node2"], views: { node3: leaderless } }
+    const detail = assertHeadline("bad", "No leader: locks cannot be acquired or released", scenario)
+    assert.match(detail, /node1 is down\. node2 is down\. 1 of 3 voters available; a quorum needs 2\.$/)
+  })
+
+  it("dates the loss of the leader by the last node that had one, ignoring restarted nodes", () => {
+    const views = {
+      node1: { ...leaderless, leaderMs: 300_000 },
+      node2: { ...leaderless, leaderMs: 5000, uptimeMs: 5000 },
+      node3: { ...leaderless, leaderMs: 30_000 }
+    }
+    assert.match(healthOf(clusterOf({ views })).detail, /^Since 11:59:30 /)
+  })
+})
+
+describe("The time since which a node is down", () => {
+  it("is when the last peer lost the connection", () => {
+    const scenario = { down: ["node1"], linkMs: { node2: 90_000, node3: 11_000 } }
+    assert.strictEqual(describeAt(0, scenario), "down since 11:59:49 (11 s)")
+  })
+
+  it("is only a lower bound if a peer has restarted since", () => {
+    const scenario = { down: ["node1"], linkMs: { node3: 11_000 }, views: { node3: { uptimeMs: 11_000 } } }
+    assert.strictEqual(describeAt(0, scenario), "down for at least 11 s")
+  })
+
+  it("is omitted while a peer is still connected", () => {
+    const [first, ...peers] = clusterOf({ unlinked: [["node2", "node1"]] })
+    const unreachable = { ...first!, view: null, silence: "is silent" }
+    assert.strictEqual(describeNode([unreachable, ...peers], unreachable), "unreachable")
+  })
+
+  it("does not move when a later response is delayed", () => {
+    const later = { uptimeMs: uptimeMs + 1000 }
+    const overview = overviewOf({
+      down: ["node1"],
+      linkMs: { node2: 61_000, node3: 61_000 },
+      views: { node2: later, node3: later }
+    })
+    const nodes = withStartTimes(overview, now + 1000 + 4000, clusterOf({ down: ["node1"] }))
+    assert.include(describeNode(nodes, nodes[0]!), `since ${timeOfDay(now - 60_000)}`)
+  })
+})
+
+describe("Replication lag", () => {
+  const lagOfNode1 = (scenario: Scenario) => {
+    const nodes = clusterOf(scenario)
+    return lagOf(nodes, nodes[0]!.view!)
+  }
+
+  it("excludes entries that the node has committed but never acknowledged to the new leader", () => {
+    assert.strictEqual(lagOfNode1({ lagEntries: 5299, views: { node1: { commitIndex: 4526 } } }), 773)
+  })
+
+  it("excludes entries that the node has acknowledged but not yet committed", () => {
+    assert.strictEqual(lagOfNode1({ lagEntries: 2, views: { node1: { commitIndex: 4526 } } }), 2)
+  })
+})
+
+describe("The description of a node", () => {
+  it("gives its role, or its most serious fault", () => {
+    const partition = { cuts: [["node1", "node2"], ["node3", "node1"]] } as const
+    assert.strictEqual(describeAt(0, {}), "follower, up to date")
+    assert.strictEqual(describeAt(2, {}), "leader")
+    assert.strictEqual(describeAt(0, { cuts: [["node1", "node2"]] }), "cannot reach node2")
+    assert.strictEqual(describeAt(0, partition), "partitioned")
+    assert.strictEqual(describeAt(2, partition), "leader")
+    assert.strictEqual(describeAt(0, { views: { node1: { state: "LEADER", term: 1 } } }), "stale leader")
+    assert.strictEqual(describeAt(0, { views: { node1: { stalled: "no space" } } }), "disk full")
+  })
+})
+
+describe("The fallback nodes", () => {
+  const fallbacksFor = (...silences: ReadonlyArray<string | null>) => {
+    const nodes = clusterOf({}).map((node, index) => {
+      const silence = silences[index - 1] ?? null
+      return silence === null ? node : { ...node, view: null, silence }
+    })
+    return fallbackNodes(nodes).map(({ nodeId }) => nodeId)
+  }
+
+  it("are those that responded, otherwise those that timed out, and never those that are down", () => {
+    assert.deepStrictEqual(fallbacksFor(null, "is silent"), ["node2"])
+    assert.deepStrictEqual(fallbacksFor("is away", "is silent"), ["node3"])
+    assert.deepStrictEqual(fallbacksFor("is away", "is away"), [])
+  })
+})
