@@ -108,7 +108,7 @@ const lockPath = (name: string) => `v1/locks/${encodeURIComponent(name)}`
 export type LockSearch = Partial<Omit<SearchOptions, "consistency">>
 
 const searchParams = (search: LockSearch) =>
-  new URLSearchParams(Object.entries(search).map(([name, value]) => [name, String(value)]))
+  new URLSearchParams(Object.entries(search).map(([name, value]): [string, string] => [name, String(value)]))
 
 export type ProcessAction = "start" | "stop" | "kill" | "freeze" | "resume"
 

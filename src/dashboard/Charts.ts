@@ -174,7 +174,8 @@ const optionsOf = (
       incrs: timeTicks
     }, {
       ...axis,
-      size: (_plot, labels: Array<string> | null) => 20 + 7 * Math.max(4, ...(labels ?? []).map(({ length }) => length)),
+      size: (_plot, labels: Array<string> | null) =>
+        20 + 7 * Math.max(4, ...(labels ?? []).map(({ length }) => length)),
       values: (_plot, values) => values.map((value) => format(value, unit)),
       ...(unit === "/s" ? {} : { incrs: unit === "ms" ? durationTicks : countTicks })
     }],

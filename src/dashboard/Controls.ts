@@ -44,7 +44,9 @@ export const useConfirm = (): readonly [confirm: Confirm, dialog: ComponentChild
   return [setPending, pending && h(Dialog, { ...pending, onClose: () => setPending(null) })]
 }
 
-const Dialog = ({ detail, field, onClose, onConfirm, title, verb }: Confirmation & { readonly onClose: () => void }) => {
+const Dialog = (
+  { detail, field, onClose, onConfirm, title, verb }: Confirmation & { readonly onClose: () => void }
+) => {
   const dialog = useRef<HTMLDialogElement>(null)
   const input = useRef<HTMLInputElement>(null)
   useEffect(() => dialog.current?.showModal(), [])

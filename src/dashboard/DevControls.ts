@@ -1,5 +1,5 @@
 /**
- * Controls that exist only under `holdfast dev`: stop, freeze and start nodes, cut links, and acquire and release locks.
+ * Controls that exist only under `holdfast dev`: stop, freeze and start nodes, cut links, acquire and release locks.
  */
 import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"

@@ -112,7 +112,11 @@ const detailsOf = ({ data, event }: FeedEvent): ReadonlyArray<string> => {
       return [`token ${data.token}`, `waited ${duration(data.waitedMs)}`]
     case "released":
     case "expired":
-      return [`token ${data.token}`, `held ${duration(data.heldMs)}`, ...data.reason === "released" ? [] : [data.reason]]
+      return [
+        `token ${data.token}`,
+        `held ${duration(data.heldMs)}`,
+        ...data.reason === "released" ? [] : [data.reason]
+      ]
     case "left":
       return [`waited ${duration(data.waitedMs)}`, data.reason]
     case "notice":

@@ -37,7 +37,7 @@ export const FirstLock = ({ needsKey }: { readonly needsKey: boolean }) => {
   </div>`
 }
 
-/** Three clients contend for one lock, and a fourth is fast. More waiters would exhaust the browser's six connections. */
+/** Three clients contend for one lock. More waiters would exhaust the browser's six connections. */
 const sampleClients = [
   { label: "deploy-1", lock: "sample/deploy", holdMs: 2500 },
   { label: "deploy-2", lock: "sample/deploy", holdMs: 2500 },
@@ -82,7 +82,7 @@ export const SampleTraffic = ({ isIdle }: { readonly isIdle: boolean }) => {
   const toggle = () => {
     traffic?.abort()
     traffic = isRunning ? null : new AbortController()
-    if (traffic !== null) for (const client of sampleClients) runClient(client, traffic.signal)
+    if (traffic !== null) { for (const client of sampleClients) runClient(client, traffic.signal) }
     setRunning(!isRunning)
   }
   return html`<div class="row sample-traffic">${button(`${isRunning ? "Stop" : "Start"} sample traffic`, toggle)}

@@ -72,7 +72,8 @@ export const HealthBanner = ({ overview }: Props) => {
       <p>${detail} ${overview.error !== undefined && h(FallbackLinks, { prompt: "Try" })}</p>
     </div>
     ${
-    hasFaults && html`<button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>What to do</button>`
+    hasFaults &&
+    html`<button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>What to do</button>`
   }
     ${hasFaults && isOpen && remedyList(faults, overview.data ?? [])}
   </section>`
@@ -114,5 +115,6 @@ const remedies: Readonly<Record<Fault["kind"], (node: Member) => ComponentChildr
     "Its clients fail over to other nodes.",
   "disk-full": ({ view }) => `Free up disk space; the node then resumes automatically. It reports: ${view?.stalled}`,
   "wrong-leader": () => "The next election normally resolves this. If it persists, check the node's network.",
-  "link-down": () => "Locks are still granted. Check the network: each node must be able to reach the other's Raft port."
+  "link-down": () =>
+    "Locks are still granted. Check the network: each node must be able to reach the other's Raft port."
 }

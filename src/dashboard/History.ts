@@ -41,7 +41,8 @@ const noRates: Rates = { grants: null, releases: null, expiries: null, waitMs: n
 const leadershipIn = (readings: Iterable<Reading>) =>
   [...readings].filter(({ leaderId }) => leaderId !== null).toSorted((a, b) => b.term - a.term)[0]
 
-const newestIn = (readings: Sample["readings"]) => [...readings].toSorted(([, a], [, b]) => b.lastApplied - a.lastApplied)[0]
+const newestIn = (readings: Sample["readings"]) =>
+  [...readings].toSorted(([, a], [, b]) => b.lastApplied - a.lastApplied)[0]
 
 const ratesOf = (readings: Sample["readings"], previous: Sample | undefined): Rates => {
   /** The increase of a node's counters. Undefined if the node has restarted or lacks a reading. */

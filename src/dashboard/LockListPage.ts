@@ -34,7 +34,8 @@ const listingOf = ({ prefix, ...search }: Filter, limit: number): Query<LockList
   const { key, load } = queries.locks({ ...search, ...(prefix === "" ? {} : { prefix }), limit })
   return {
     key,
-    load: () => load().then(({ ageMs, data: { locks } }) => ({ ageMs, data: { rows: locks, hasMore: locks.length >= limit } }))
+    load: () =>
+      load().then(({ ageMs, data: { locks } }) => ({ ageMs, data: { rows: locks, hasMore: locks.length >= limit } }))
   }
 }
 
@@ -55,14 +56,17 @@ export const LockListPage = ({ params }: Pick<Route, "params">) => {
     html`<label>${label} <input type="search" value=${filter[field]} autocomplete="off" placeholder=${placeholder}
       onInput=${onValue((value) => replaceRoute("/locks", { ...filter, [field]: value }))} /></label>`
   return html`<section class="card">
-    ${filter.prefix && html`<p class="back"><a href=${routeHref("/locks", { ...filter, prefix: "" })}>All locks</a></p>`}
+    ${
+    filter.prefix && html`<p class="back"><a href=${routeHref("/locks", { ...filter, prefix: "" })}>All locks</a></p>`
+  }
     <h1>Locks${filter.prefix && html` in <code>${filter.prefix}*</code>`}</h1>
     <form role="search" onSubmit=${preventDefault}>
       ${searchField("Name", "contains", "any part of the name")}
       ${searchField("Held by", "holder", "any part of the label")}
     </form>
     ${
-    !prefixes.includes("") && html`<p class="quiet">You can view locks whose names start with ${
+    !prefixes.includes("") &&
+    html`<p class="quiet">You can view locks whose names start with ${
       prefixes.map((prefix, index) => html`${index > 0 && " or "}<code>${prefix}</code>`)
     }.</p>`
   }

@@ -66,7 +66,8 @@ const summary = (lock: Explanation) => {
 }
 
 const blockers = ({ circle, waitingOn }: Explanation) => [
-  circle && html`<p class="bad" role="alert">Deadlock: ${
+  circle &&
+  html`<p class="bad" role="alert">Deadlock: ${
     circle.map(({ label, name, token }, index) =>
       html`${index > 0 && ", "}${lockLink(name)} is ${token === null ? "requested" : "held"} by ${
         clientName({ label: label ?? "another client" })
@@ -121,7 +122,11 @@ const Queue = (lock: Explanation) => {
     { name: "Client", cell: (waiter) => [h(ClientLink, waiter), waiter.mode === "shared" && ", shared"] },
     { name: "Waited", isNumeric: true, cell: ({ waitedMs }) => duration(waitedMs) },
     { name: "Estimated wait", isNumeric: true, cell: (waiter) => waiterEstimate(lock, waiter) },
-    { name: "Times out", isNumeric: true, cell: (waiter) => hasTimeout(waiter) ? `in ${duration(waiter.waitEndsInMs)}` : "–" }
+    {
+      name: "Times out",
+      isNumeric: true,
+      cell: (waiter) => hasTimeout(waiter) ? `in ${duration(waiter.waitEndsInMs)}` : "–"
+    }
   ]
   return html`<section class="card"><h2>Queue <small>${plural(queueLength, "client")} waiting</small></h2>
     ${h(Table<Waiter>, { id: "queue", columns, items })}
@@ -143,6 +148,8 @@ const historyColumns: ReadonlyArray<Column<Hold>> = [
   {
     name: "Outcome",
     cell: ({ ended }) =>
-      ended === null ? "still held" : colored(ended, ended === "released" || ended === "session-ended" ? "quiet" : "bad")
+      ended === null
+        ? "still held"
+        : colored(ended, ended === "released" || ended === "session-ended" ? "quiet" : "bad")
   }
 ]

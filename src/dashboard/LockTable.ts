@@ -52,7 +52,9 @@ const queueCells = (locks: ReadonlyArray<LockView>) => {
   return html`<td role="cell" class=${`right waiting ${tone}`} data-count=${waiting}>${
     locks.length === 0 ? "–" : count(waiting)
   }<span class="unit"> waiting</span></td>
-    <td role="cell" class=${`right longest ${tone}`}>${waits.length === 0 ? "–" : shortDuration(Math.max(...waits))}</td>`
+    <td role="cell" class=${`right longest ${tone}`}>${
+    waits.length === 0 ? "–" : shortDuration(Math.max(...waits))
+  }</td>`
 }
 
 const lockRow = (lock: LockView, forceRelease: ForceReleaseButton) => {
@@ -106,8 +108,7 @@ const holderCell = ({ holders, lockDelayLeftMs, mode, permits, waitingOn }: Lock
   return html`${h(ClientLink, first)}${holders.length > 1 && ` and ${count(holders.length - 1)} more`}
     <small class=${waitingOn === undefined ? "usual" : ""}>${
     // With a single step, the blocker is usually visible in the next row.
-    waitingOn === undefined ? details : waitChain(waitingOn, waitingOn.length > 1)
-  }</small>`
+    waitingOn === undefined ? details : waitChain(waitingOn, waitingOn.length > 1)}</small>`
 }
 
 /** A holder or waiter, linked to its sessions by label because session IDs are secret. */

@@ -49,9 +49,10 @@ const NodeDetails = ({ node, nodes }: NodeProps) => {
   const { nodeId, view } = node
   return html`<section class="node-details" aria-label=${`Actions on ${nodeId}`}>
     ${
-    view && html`<p><strong>${nodeLink(node)}</strong> <span class="quiet">up ${
-      duration(view.uptimeMs)
-    }, last log index ${count(view.lastLogIndex)}</span></p>`
+    view &&
+    html`<p><strong>${nodeLink(node)}</strong> <span class="quiet">up ${duration(view.uptimeMs)}, last log index ${
+      count(view.lastLogIndex)
+    }</span></p>`
   }
     ${usePermissions().has("operate") && actions({ confirm, nodes, run }, node)}
     ${errorAlert(failure)}${dialog}

@@ -59,7 +59,8 @@ export const operationsOf = ({ paths }: OpenApiDocument): ReadonlyArray<Operatio
     Object.entries(methods).map(([method, spec]) => ({ ...spec, path, method: method.toUpperCase() }))
   )
 
-export const bodyOf = ({ requestBody }: Operation): Content[string] => Object.values(requestBody?.content ?? {})[0] ?? {}
+export const bodyOf = ({ requestBody }: Operation): Content[string] =>
+  Object.values(requestBody?.content ?? {})[0] ?? {}
 
 export const resolve = (schema: JsonSchema, schemas: Schemas): JsonSchema =>
   schema.$ref === undefined ? schema : schemas[schema.$ref.split("/").at(-1) ?? ""] ?? {}
@@ -70,7 +71,9 @@ export const variantsOf = (schema: JsonSchema, schemas: Schemas): ReadonlyArray<
   if (anyOf !== undefined) return anyOf.flatMap((variant) => variantsOf(variant, schemas))
   if (items !== undefined) return variantsOf(items, schemas)
   if (properties === undefined) return []
-  return [Object.entries(properties).map(([name, field]) => ({ name, required: required.includes(name), schema: field }))]
+  return [
+    Object.entries(properties).map(([name, field]) => ({ name, required: required.includes(name), schema: field }))
+  ]
 }
 
 export const typeName = (schema: JsonSchema, schemas: Schemas): string => {

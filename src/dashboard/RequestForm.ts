@@ -33,7 +33,11 @@ const send = async (operation: Operation, values: Values, body: string, key: str
     ...(hasBody ? { "content-type": "application/json" } : {}),
     ...(key === "" ? {} : { authorization: `Bearer ${key}` })
   }
-  const response = await fetch(urlOf(operation, values), { method: operation.method, headers, body: hasBody ? body : null })
+  const response = await fetch(urlOf(operation, values), {
+    method: operation.method,
+    headers,
+    body: hasBody ? body : null
+  })
   const text = await response.text()
   const json = text === "" ? null : parseJson<unknown>(text)
   return `${response.status} ${response.statusText}\n${json === null ? text : JSON.stringify(json, null, 2)}`

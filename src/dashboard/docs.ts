@@ -90,7 +90,8 @@ const OperationPanel = ({ operation, schemas }: { readonly operation: Operation;
 }
 
 /** Renders text in backticks as code. */
-const inlineCode = (text = "") => text.split("`").map((part, index) => index % 2 === 1 ? html`<code>${part}</code>` : part)
+const inlineCode = (text = "") =>
+  text.split("`").map((part, index) => index % 2 === 1 ? html`<code>${part}</code>` : part)
 
 const fieldList = (fields: ReadonlyArray<Field>, schemas: Schemas): ComponentChildren =>
   html`<dl class="fields">${
@@ -128,7 +129,10 @@ const problemLinks = ({ content = {}, description }: ResponseSpec, schemas: Sche
   const names = description.split(" | ")
   return (schema.anyOf ?? [schema]).map((variant, index) => {
     const type = resolve(variant, schemas).properties?.["type"]?.enum?.[0]
-    return [index > 0 && ", ", typeof type === "string" ? html`<a href=${type.slice(1)}>${names[index]}</a>` : names[index]]
+    return [
+      index > 0 && ", ",
+      typeof type === "string" ? html`<a href=${type.slice(1)}>${names[index]}</a>` : names[index]
+    ]
   })
 }
 

@@ -29,7 +29,10 @@ const rolesOf = (samples: ReadonlyArray<Sample>, nodeId: string) => samples.map(
 describe("The cluster history", () => {
   it("aligns recorded samples to equal steps and computes rates per second", () => {
     const history = fromRecorded([
-      { nodeId: "node1", samples: [sample(11_000, "LEADER", 10), sample(6000, "LEADER", 20), sample(1000, "LEADER", 45)] },
+      {
+        nodeId: "node1",
+        samples: [sample(11_000, "LEADER", 10), sample(6000, "LEADER", 20), sample(1000, "LEADER", 45)]
+      },
       { nodeId: "node2", samples: [sample(9500, "FOLLOWER", 10), sample(4500, "FOLLOWER", 20)] }
     ], 1000)
     assert.deepStrictEqual(history.map(({ at }) => at), [990, 995])
@@ -84,7 +87,8 @@ describe("The cluster history", () => {
 
   it("does not report a new term after a gap if the term is unchanged", () => {
     const history = [[1000, 2], [1060, 2], [1061, 3]].reduce<ReadonlyArray<Sample>>(
-      (before, [at = 0, term = 0]) => append(before, [{ nodeId: "node1", view: { ...sample(0, "LEADER", 1), term } }], at),
+      (before, [at = 0, term = 0]) =>
+        append(before, [{ nodeId: "node1", view: { ...sample(0, "LEADER", 1), term } }], at),
       []
     )
     assert.deepStrictEqual(history.map(({ isGap }) => isGap), [false, true, false, false])

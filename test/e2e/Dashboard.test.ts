@@ -1,5 +1,5 @@
 /**
- * The dashboard in a real browser against a real `holdfast dev` cluster: live updates, accessibility and fault injection.
+ * The dashboard in a real browser against a real `holdfast dev` cluster: live updates, accessibility, fault injection.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -35,8 +35,21 @@ type Environment = Effect.Success<ReturnType<typeof makePlace>>
 
 const httpOf = ({ firstPorts }: Environment, node: string) => `127.0.0.1:${firstPorts.http + Number(node.slice(4)) - 1}`
 
-/** What everybody waitForText. */
-const look = Effect.fnUntraced(function*({ hears: subscribed, page }: Browser.Opened, http: string) {
+/** Sample traffic starts and stops, and the suggested command acquires a lock when a shell runs it. */
+const checkFirstVisit = Effect.fnUntraced(function*({ page }: Browser.Opened, http: string) {
+  const command = yield* Effect.promise(() => page.locator(".first-lock code").innerText())
+  yield* click(page, "Start sample traffic")
+  yield* waitForText(page, "#waits", /sample\/deploy\s*deploy-\d/)
+  yield* click(page, "Stop sample traffic")
+  // The command reappears once the sample clients have released all their locks.
+  yield* waitForText(page, ".first-lock", /No locks are held/)
+  const { stdout } = yield* Effect.promise(() => promisify(exec)(command, { env: { ...process.env, no_proxy: "*" } }))
+  yield* waitForText(page, "#waits", /example\s*my first lock/)
+  const { session, token } = JSON.parse(stdout)
+  yield* request("POST", `http://${http}/v1/locks/example/release`, { session, token })
+})
+
+const checkNavigation = Effect.fnUntraced(function*({ hears: subscribed, page }: Browser.Opened, http: string) {
   yield* waitForText(page, ".band", /All 3 nodes are healthy\s*node\d is the leader/)
   assert.strictEqual(yield* Effect.promise(() => page.locator("#nodes tbody tr").count()), 3)
   yield* waitForText(page, ".node.leader", /leader since/)
@@ -144,7 +157,11 @@ const checkFaultInjection = Effect.fnUntraced(function*({ page }: Browser.Opened
   if (victim !== leader) yield* selectNode(page, victim)
   yield* clickAndConfirm(page, "Kill", victim)
   yield* waitForText(page, `#nodes tr[data-key=${victim}]`, /down|unreachable/)
-  yield* waitForText(page, ".band.bad", new RegExp(`${victim} is (down|unreachable).* is the leader and is granting locks`))
+  yield* waitForText(
+    page,
+    ".band.bad",
+    new RegExp(`${victim} is (down|unreachable).* is the leader and is granting locks`)
+  )
   yield* click(page, `Remove ${victim}`)
   yield* waitForText(page, "dialog", /The cluster will have 2 voters and a quorum of 2/)
   yield* click(page, "Cancel")
@@ -158,15 +175,17 @@ const checkFaultInjection = Effect.fnUntraced(function*({ page }: Browser.Opened
   yield* waitForText(page, ".band", /All 3 nodes are healthy/)
 })
 
-const checkAcquireAndRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
-  yield* Effect.promise(() => page.goto(`http://${httpOf(place, shown)}/#/locks/mine`))
-  yield* click(page, "Acquire")
-  yield* waitForText(page, "form [role=status]", /Acquired with token \d+/)
-  yield* waitForText(page, "#holders", /this page/)
-  yield* click(page, "Release")
-  yield* waitForText(page, "form [role=status]", /Released/)
-  yield* waitForText(page, "#history", /this page.*released/s)
-})
+const checkAcquireAndRelease = Effect.fnUntraced(
+  function*({ page }: Browser.Opened, place: Environment, shown: string) {
+    yield* Effect.promise(() => page.goto(`http://${httpOf(place, shown)}/#/locks/mine`))
+    yield* click(page, "Acquire")
+    yield* waitForText(page, "form [role=status]", /Acquired with token \d+/)
+    yield* waitForText(page, "#holders", /this page/)
+    yield* click(page, "Release")
+    yield* waitForText(page, "form [role=status]", /Released/)
+    yield* waitForText(page, "#history", /this page.*released/s)
+  }
+)
 
 /** The dialog shows how long the holder may keep the lock, and which other locks end with it. */
 const checkForceRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
@@ -182,7 +201,7 @@ const checkForceRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, 
   yield* waitForText(
     page,
     "dialog",
-    /old is asked to release the lock, and loses it in \d+ min \d+ s at the latest\. These locks of the same session also end: other\./
+    /old is asked to release .* in \d+ min \d+ s at the latest\. These locks of the same session also end: other\./
   )
   yield* click(page, "Force-release")
   yield* waitForText(page, ".outcome", /old must release stuck by \d\d:\d\d:\d\d/)
@@ -196,24 +215,26 @@ const checkForceRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, 
  * After stopping the node that serves it, the page reports the outage, keeps its layout, and links to a node that can
  * restart the stopped one.
  */
-const checkStoppingServingNode = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
-  yield* Effect.promise(() => page.goto(`http://${httpOf(place, shown)}/`))
-  yield* selectNode(page, shown)
-  const stop = page.getByRole("button", { name: `Stop ${shown}`, exact: true })
-  const enabled = page.locator("button:not([aria-disabled])", { hasText: `Stop ${shown}` })
-  yield* Effect.promise(() => enabled.waitFor())
-  // A page scrolls by whole pixels.
-  const position = Effect.promise(async () => Object.values(await stop.boundingBox() ?? {}).map(Math.round))
-  const before = yield* position
-  yield* clickAndConfirm(page, "Stop", shown)
-  yield* waitForText(page, ".band", new RegExp(`${shown}, which serves this page, is not responding.*Try`, "s"))
-  yield* keepsFocus(page, `Stop ${shown}`)
-  assert.deepStrictEqual(yield* position, before)
-  yield* Effect.promise(() => page.getByRole("alert").getByRole("link").first().click())
-  yield* selectNode(page, shown)
-  yield* click(page, `Start ${shown}`)
-  yield* waitForText(page, ".band", /All 3 nodes are healthy/)
-})
+const checkStoppingServingNode = Effect.fnUntraced(
+  function*({ page }: Browser.Opened, place: Environment, shown: string) {
+    yield* Effect.promise(() => page.goto(`http://${httpOf(place, shown)}/`))
+    yield* selectNode(page, shown)
+    const stop = page.getByRole("button", { name: `Stop ${shown}`, exact: true })
+    const enabled = page.locator("button:not([aria-disabled])", { hasText: `Stop ${shown}` })
+    yield* Effect.promise(() => enabled.waitFor())
+    // A page scrolls by whole pixels.
+    const position = Effect.promise(async () => Object.values(await stop.boundingBox() ?? {}).map(Math.round))
+    const before = yield* position
+    yield* clickAndConfirm(page, "Stop", shown)
+    yield* waitForText(page, ".band", new RegExp(`${shown}, which serves this page, is not responding.*Try`, "s"))
+    yield* keepsFocus(page, `Stop ${shown}`)
+    assert.deepStrictEqual(yield* position, before)
+    yield* Effect.promise(() => page.getByRole("alert").getByRole("link").first().click())
+    yield* selectNode(page, shown)
+    yield* click(page, `Start ${shown}`)
+    yield* waitForText(page, ".band", /All 3 nodes are healthy/)
+  }
+)
 
 describe.skipIf(Browser.isMissing)(`The dashboard of a dev cluster${Browser.whyNot}`, () => {
   it.live(

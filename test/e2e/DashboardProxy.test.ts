@@ -80,7 +80,9 @@ describe.skipIf(isAbsent)(`The dashboard behind nginx${Browser.whyNot}${Nginx.wh
       node.grant(10, "before")
       yield* waitForText(page, "#feed", /granted before/)
 
-      const badGateway = page.waitForResponse((response) => response.url().includes("/v1/events") && response.status() === 502)
+      const badGateway = page.waitForResponse((response) =>
+        response.url().includes("/v1/events") && response.status() === 502
+      )
       yield* stop
       yield* Effect.promise(() => badGateway)
       node.grant(11, "meanwhile")

@@ -1,6 +1,6 @@
 /**
- * `GET /learn`: the interactive Raft tutorial. It runs Holdfast's own Raft core and lock table in the browser, and sends
- * no requests.
+ * `GET /learn`: the interactive Raft tutorial. It runs Holdfast's own Raft core and lock table in the browser, and
+ * sends no requests.
  */
 import { Effect, Layer } from "effect"
 import { HttpRouter } from "effect/http"

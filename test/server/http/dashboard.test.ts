@@ -40,7 +40,14 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       const icon = yield* get("/favicon.ico")
       assert.deepStrictEqual([icon.status, icon.headers["content-type"]], [200, "image/svg+xml"])
       for (
-        const path of ["/ui/index.html", "/ui/..%2Fapi%2FApi.ts", "/ui/vendor/package.json", "/ui/", "/ui/nothing.js", "/ui/main.ts"]
+        const path of [
+          "/ui/index.html",
+          "/ui/..%2Fapi%2FApi.ts",
+          "/ui/vendor/package.json",
+          "/ui/",
+          "/ui/nothing.js",
+          "/ui/main.ts"
+        ]
       ) {
         assert.strictEqual((yield* get(path)).status, 404, path)
       }
