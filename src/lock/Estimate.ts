@@ -8,6 +8,7 @@
 import type { Claim } from "./Claim.ts"
 import { overAt } from "./DeadlineHeap.ts"
 import type { LockMode } from "./Identifiers.ts"
+import { defaultLimits } from "./Limits.ts"
 import type { Lock } from "./Lock.ts"
 import type { PastHold } from "./LockHistory.ts"
 
@@ -69,12 +70,15 @@ export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: numb
   let claim = lock.firstWaiting
   for (; claim !== undefined && waiters.length < countMax; claim = claim.next) {
     const start = play.startOf(claim.mode)
-    const stays = start <= Math.max(0, claim.deadline - now)
+    const stays = isOpenEnded(claim) || start <= Math.max(0, claim.deadline - now)
     waiters.push(start)
     if (stays) play.grant(claim, start, holdOf(claim))
   }
   return { waiters, newcomer: claim === undefined ? play.startOf("exclusive") : Infinity }
 }
+
+/** A client that waits longer than one request allows asks for the maximum and renews it, so it does not time out. */
+const isOpenEnded = ({ deadline, since }: Claim): boolean => deadline - since >= defaultLimits.waitMillisMax
 
 class Play {
   readonly #permits: number

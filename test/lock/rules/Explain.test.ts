@@ -125,6 +125,15 @@ describe("An estimate", () => {
     assert.deepStrictEqual(waits(story), [20, 20])
   })
 
+  it("keeps a waiter with a wait of one hour in the queue, because its client renews the wait", () => {
+    const story = new Story({ ann: 86_400_000, bob: 86_400_000, cy: 86_400_000, dee: 86_400_000 })
+    story.table.apply(1, [acquire("a", "ann")], { wallMillis: 1, historyMax: 100 })
+    story.at(3_000_001, release("r", "ann", 1))
+    const hour = { waitMs: 3_600_000 }
+    story.at(4_000_000, acquire("a", "ann"), queue("b", "bob", hour), queue("c", "cy", hour), queue("d", "dee", hour))
+    assert.deepStrictEqual(waits(story), [3_000_000, 6_000_000, 9_000_000])
+  })
+
   it("says what the wait is at most when every hold has an end, its lock-delay included", () => {
     const story = new Story(sessions)
     const short = { maxHoldMs: 100, lockDelayMs: 7 }
