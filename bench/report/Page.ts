@@ -1,29 +1,27 @@
 /**
- * Puts figures into `docs/performance.md` and `docs/performance/report.md`, between marks that name them, and plots
- * beside them. What stands outside of the marks is for people to write and is left as it is; a part that was not
- * measured keeps what it had.
+ * Writes the measured figures into `docs/performance.md` and `docs/performance/report.md`, between named markers, and
+ * draws the plots. Handwritten text outside the markers, and report sections without measurements, are left unchanged.
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import { type Figures, folder } from "../all/Figures.ts"
 import * as Plots from "./Plots.ts"
 import * as Sections from "./Sections.ts"
-import * as Targets from "./TargetTable.ts"
 
-const short = new URL("../performance.md", folder)
-const whole = new URL("report.md", folder)
+const summaryPage = new URL("../performance.md", folder)
+const reportPage = new URL("report.md", folder)
 
 export const write = (figures: Figures): void => {
-  for (const [name, picture] of Plots.drawn(figures)) writeFileSync(new URL(name, folder), picture)
-  put(short, [["expected", Sections.expected(figures)]])
-  put(whole, [["targets", Targets.table(figures)], ...Sections.written(figures)])
+  for (const [name, svg] of Plots.draw(figures)) writeFileSync(new URL(name, folder), svg)
+  updatePage(summaryPage, [["expected", Sections.summary(figures)]])
+  updatePage(reportPage, Sections.report(figures))
 }
 
-const put = (page: URL, sections: ReadonlyArray<readonly [name: string, section: string]>): void => {
+const updatePage = (page: URL, sections: ReadonlyArray<readonly [name: string, section: string]>): void => {
   const text = sections.reduce((page, [name, section]) => replaced(page, name, section), readFileSync(page, "utf8"))
   writeFileSync(page, text)
 }
 
-/** Throws where a mark is missing: a table would be lost silently. */
+/** Replaces the text between the markers of a section. Throws if one is missing, so no table is silently dropped. */
 export const replaced = (page: string, name: string, section: string): string => {
   const [begin, end] = [`<!-- figures: ${name} -->`, `<!-- end of ${name} -->`]
   const [from, until] = [page.indexOf(begin), page.indexOf(end)]

@@ -1,5 +1,5 @@
 /**
- * The plots of the documentation, by their file names.
+ * Draws the plots of the benchmark report, keyed by file name.
  */
 import type { Figures, Results } from "../all/Figures.ts"
 import { type Spread, spread } from "../lib/Measured.ts"
@@ -7,7 +7,7 @@ import * as Bars from "../plot/Bars.ts"
 import * as Lines from "../plot/Lines.ts"
 import type { Point } from "../sweep/Sweep.ts"
 
-export const drawn = ({ peers, sweep, throughput }: Figures): ReadonlyArray<readonly [name: string, svg: string]> => [
+export const draw = ({ peers, sweep, throughput }: Figures): ReadonlyArray<readonly [name: string, svg: string]> => [
   ...(sweep === undefined ? [] : [
     ["cycles.svg", cycles(sweep.results)] as const,
     ["latency.svg", latency(sweep.results)] as const,
@@ -28,7 +28,7 @@ const linesOf = (points: ReadonlyArray<Point>, of: (point: Point) => Spread | nu
 
 const cycles = (points: ReadonlyArray<Point>): string =>
   Lines.draw({
-    title: "Acquire and release cycles a second, a lock for each worker",
+    title: "Throughput, one lock per worker (one shared connection)",
     x: "workers",
     y: "cycles/s",
     lines: linesOf(points, ({ runs }) => spread(runs.map(({ perSecond }) => perSecond)))
@@ -37,13 +37,13 @@ const cycles = (points: ReadonlyArray<Point>): string =>
 const latency = (points: ReadonlyArray<Point>): string => {
   const floor = points.filter((point) => point.floor.length > 0)
   return Lines.draw({
-    title: "How long an acquire takes, p50",
+    title: "Acquire latency, p50",
     x: "workers",
     y: "ms",
     lines: [
       ...linesOf(points, ({ runs }) => spread(runs.map(({ p50Ms }) => p50Ms))),
       {
-        name: "the floor",
+        name: "floor",
         points: floor.map((point) => [point.workers, spread(point.floor.map(({ p50Ms }) => p50Ms))] as const)
       }
     ]
@@ -52,7 +52,7 @@ const latency = (points: ReadonlyArray<Point>): string => {
 
 const cpu = (points: ReadonlyArray<Point>): string =>
   Lines.draw({
-    title: "CPU of all nodes for a cycle",
+    title: "CPU time per cycle, all nodes",
     x: "workers",
     y: "µs",
     lines: linesOf(points, ({ runs }) => {
@@ -63,8 +63,8 @@ const cpu = (points: ReadonlyArray<Point>): string =>
 
 const systems = (rows: Results["peers"]): string =>
   Bars.draw({
-    title: "Acquire and release cycles a second, by turns on one machine",
-    unit: "cycles/s, on a logarithmic axis",
+    title: "Throughput, interleaved runs on one machine",
+    unit: "cycles/s (log scale)",
     groups: [...Map.groupBy(rows, ({ load }) => load)].map(([name, some]) => ({
       name,
       bars: some.map(({ runs, system }) => ({ name: system, value: spread(runs.map(({ perSecond }) => perSecond)) }))
@@ -75,8 +75,8 @@ const open = (loads: Results["throughput"]): string => {
   const some = loads.filter(({ load }) => load.startsWith("open"))
   const quantiles = { "p50": "p50Ms", "p90": "p90Ms", "p99": "p99Ms", "p99.9": "p999Ms" } as const
   return Lines.draw({
-    title: "How long an acquire takes under an open load, from when it was due",
-    x: "% of the highest rate of the closed loads",
+    title: "Acquire latency under open-loop load, from the scheduled start",
+    x: "% of peak closed-loop throughput",
     y: "ms",
     lines: Object.entries(quantiles).map(([name, quantile]) => ({
       name,

@@ -1,5 +1,5 @@
 /**
- * The tables of the documentation, each with the command and the machine that they come from.
+ * Builds the tables of the performance pages. Each report section ends with its command and machine.
  */
 import type { Figures, Results, Taken } from "../all/Figures.ts"
 import { loads as httpLoads } from "../http/Http.ts"
@@ -11,36 +11,36 @@ import { layerRows } from "../profile/Text.ts"
 import { rowsOf, startRows } from "../scale/Text.ts"
 import { figure, number, source, table } from "./Markdown.ts"
 
-/** What somebody who chooses a lock service wants to know. */
-export const expected = ({ peers }: Figures): string => peers === undefined ? "" : expectedTable(peers.results)
+/** The comparison on the summary page. */
+export const summary = ({ peers }: Figures): string => peers === undefined ? "" : summaryTable(peers.results)
 
-const expectedTable = (rows: Results["peers"]): string =>
+const summaryTable = (rows: Results["peers"]): string =>
   table(
-    ["load", "locks a second", "p50 ms", "p99 ms", ...others.map(([name]) => name)],
+    ["load", "cycles/s", "p50 ms", "p99 ms", ...others.map(([name]) => name)],
     rows.filter(({ system }) => system === own).map(({ load, runs }) => [
       load,
       number(spread(runs.map(({ perSecond }) => perSecond)).median, 0),
       number(spread(runs.map(({ p50Ms }) => p50Ms)).median, 1),
       number(spread(runs.map(({ p99Ms }) => p99Ms)).median, 1),
-      ...others.map(([, system]) => timesAsFast(rows, load, system))
+      ...others.map(([, system]) => relativeThroughput(rows, load, system))
     ])
   )
 
-/** The lock that the client of each system offers. */
+/** The standard lock of each system's client. */
 const others = [
   ["etcd", "etcd, concurrency.Mutex"],
   ["ZooKeeper", "ZooKeeper, Curator's mutex"],
   ["Redlock", "Redlock over 3 Redis"]
 ] as const
 
-const timesAsFast = (rows: Results["peers"], load: string, system: string): string => {
+const relativeThroughput = (rows: Results["peers"], load: string, system: string): string => {
   const row = rows.find((one) => one.load === load && one.system === system)
   const times = row === undefined ? null : ratioTo(row, rows)
-  return times === null ? "" : `× ${number(times.median, 1)}`
+  return times === null ? "" : `${number(times.median, 1)}×`
 }
 
-/** Of the parts that were measured, by the names of their marks. */
-export const written = (figures: Figures): ReadonlyArray<readonly [name: string, section: string]> => [
+/** The report sections that have measurements, keyed by marker name. */
+export const report = (figures: Figures): ReadonlyArray<readonly [name: string, section: string]> => [
   ...section("throughput", figures.throughput, throughput),
   ...section("http", figures.http, http),
   ...section("peers", figures.peers, peers),
@@ -55,7 +55,7 @@ const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) 
 const scale = (results: Results["scale"]): string => {
   const [head = [], ...starts] = startRows(results)
   const tables = [
-    table(["what", "figure"], rowsOf(results).map(plain)),
+    table(["measurement", "result"], rowsOf(results).map(plain)),
     ...(head.length > 0 ? [table(head, starts)] : [])
   ]
   return tables.join("\n\n")
@@ -71,7 +71,7 @@ interface Run {
   readonly cpuMicros: number | null
 }
 
-const head = ["a second", "p50 ms", "p99 ms", "p99.9 ms", "CPU µs"]
+const head = ["per second", "p50 ms", "p99 ms", "p99.9 ms", "CPU µs"]
 
 const cells = (runs: ReadonlyArray<Run>): ReadonlyArray<string> => {
   const micros = runs.map(({ cpuMicros }) => cpuMicros).filter((each) => each !== null)
@@ -87,14 +87,14 @@ const cells = (runs: ReadonlyArray<Run>): ReadonlyArray<string> => {
 const picture = (name: string, shows: string) => `![${shows}](${name}.svg)`
 
 const throughput = (loads: Results["throughput"]): string =>
-  [throughputTable(loads), picture("open", "Quantiles of an acquire under open loads")].join("\n\n")
+  [throughputTable(loads), picture("open", "Acquire latency percentiles under open-loop load")].join("\n\n")
 
 const throughputTable = (loads: Results["throughput"]): string =>
   table(
     ["load", ...head],
     loads.flatMap(({ floor, load, runs }) => [
       [load, ...cells(runs)],
-      ...(floor.length === 0 ? [] : [["the floor beside it", ...cells(floor)]])
+      ...(floor.length === 0 ? [] : [["floor for that load", ...cells(floor)]])
     ])
   )
 
@@ -102,11 +102,11 @@ const http = (results: Results["http"]): string =>
   table(["requests to", ...head], httpLoads.map((name) => [name, ...cells(results[name])]))
 
 const peers = (rows: Results["peers"]): string =>
-  [picture("peers", "Cycles a second of Holdfast, etcd, ZooKeeper and Redlock"), peersTable(rows)].join("\n\n")
+  [picture("peers", "Throughput of Holdfast, etcd, ZooKeeper and Redlock"), peersTable(rows)].join("\n\n")
 
 const peersTable = (rows: Results["peers"]): string =>
   table(
-    ["load", "system", ...head, "Holdfast is so many times as fast"],
+    ["load", "system", ...head, "Holdfast's relative throughput"],
     rows.map((row) => {
       const times = ratioTo(row, rows)
       return [row.load, row.system, ...cells(row.runs), times === null ? "" : figure(times, 1)]
@@ -115,15 +115,15 @@ const peersTable = (rows: Results["peers"]): string =>
 
 const sweep = (points: Results["sweep"]): string =>
   [
-    picture("cycles", "Cycles a second by workers, for 3, 5 and 7 nodes"),
-    picture("latency", "p50 of an acquire by workers, for 3, 5 and 7 nodes and the floor"),
-    picture("cpu", "CPU of all nodes for a cycle by workers, for 3, 5 and 7 nodes"),
+    picture("cycles", "Throughput by number of workers, for 3, 5 and 7 nodes"),
+    picture("latency", "Median acquire latency by number of workers, for 3, 5 and 7 nodes and the floor"),
+    picture("cpu", "CPU time per cycle by number of workers, for 3, 5 and 7 nodes"),
     sweepTable(points)
   ].join("\n\n")
 
 const sweepTable = (points: Results["sweep"]): string =>
   table(
-    ["nodes", "workers", ...head, "CPU µs of one node"],
+    ["nodes", "workers", ...head, "CPU µs per node"],
     points.map(({ nodes, runs, workers }) => {
       const micros = runs.map(({ cpuMicros }) => (cpuMicros ?? Number.NaN) / nodes)
       return [`${nodes}`, number(workers, 0), ...cells(runs), number(spread(micros).median, 1)]
@@ -133,7 +133,7 @@ const sweepTable = (points: Results["sweep"]): string =>
 const profile = (profiles: Results["profile"]): string =>
   profiles.map((profiled) =>
     [
-      `${profiled.load}, ${number(profiled.perSecond, 0)} cycles/s under the profile; µs of a cycle:`,
-      table(["where", ...processes], layerRows(profiled))
+      `${profiled.load}, ${number(profiled.perSecond, 0)} cycles/s while profiling; µs per cycle:`,
+      table(["component", ...processes], layerRows(profiled))
     ].join("\n\n")
   ).join("\n\n")
