@@ -199,7 +199,7 @@ export const usesOf = (
 /** Whether it has said what it should have; a token is another each time, and examples may say something first. */
 export const hasSaid = ({ says }: Use, said: string): boolean => withoutToken(said).endsWith(withoutToken(says))
 
-const withoutToken = (said: string) => said.replace(/(?<=, and )\d+(?= proves)/, "TOKEN")
+const withoutToken = (said: string) => said.replace(/(?<=fencing token )\d+/, "TOKEN")
 
 /** For Node's \`-e\`: each entry point can be imported, also from where there is no file. */
 export const importAll = `Promise.all(${

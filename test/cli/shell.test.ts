@@ -54,11 +54,11 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
       assert.deepStrictEqual([code, out.split(":", 2).join()], [1, "holdfast, cannot write the output"])
     }), slow)
 
-  it.effect("the first ten minutes go as the README prints them", () =>
+  it.effect("the README's failover walkthrough prints the documented output", () =>
     Effect.gen(function*() {
-      const [, section = ""] = readFileSync(join(root, "README.md"), "utf8").split("## The first ten minutes")
+      const [, section = ""] = readFileSync(join(root, "README.md"), "utf8").split("## Try a failover")
       const blocks = [...section.matchAll(/```(?:sh)?\n([^]*?)\n```/g)].map(([, text = ""]) => text)
-      const [status, nodes, run, ran, second, refused, killAndLook = "", locks] = blocks
+      const [, status, nodes, run, ran, second, refused, killAndLook = "", locks] = blocks
       const work = run?.replace("sleep 60", "until [ -e seen ]; do sleep 0.05; done")
       const look = killAndLook.split("\n").at(-1)
       const { out } = yield* bash(`
