@@ -10,7 +10,7 @@ import type { Holder } from "../api/Problems.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "./ClientErrors.ts"
 import type { AcquireRequest } from "./engine/AcquireRequest.ts"
 import type { Client } from "./engine/Client.ts"
-import { acquireHeld, CurrentLock, lockOf, whileHeld } from "./Lock.ts"
+import { acquireHeld, asWorkOf, CurrentLock, lockOf, whileHeld } from "./Lock.ts"
 
 /**
  * The present leader, as all clients can see it.
@@ -53,7 +53,7 @@ export const lead = <A, E, R>(
   const term = Effect.scoped(Effect.flatMap(acquireHeld(client, request), (held) => {
     const led = Effect.provideService(effect, CurrentLock, lockOf(client, held))
     // The effect may fail with the loss of a lock of its own.
-    return whileHeld([held], Effect.exit(led))
+    return whileHeld([held], Effect.exit(asWorkOf([held], led)))
   }))
   type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<R, CurrentLock>>
   const terms: Term = Effect.catchTag(term, "LockLost", () => Effect.suspend(() => terms)) as Term

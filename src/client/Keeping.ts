@@ -47,7 +47,10 @@ export const keeping = <A, E, R>(
 
 // One for the process, which may contain this module several times: by `import`, by `require`, and with the `effect` of
 // the program. Made at the first `withLock`, so that other programs do not pay for it.
-const shared = globalThis as { [storage]?: AsyncLocalStorage<Keeping> }
+const shared = globalThis as { [storage]?: AsyncLocalStorage<Keeping & { readonly locks?: ReadonlyArray<HeldLock> }> }
+
+/** The locks of the promise work around this call, including lost ones. */
+export const enclosingWork = (): ReadonlyArray<HeldLock> => shared[storage]?.getStore()?.locks ?? []
 
 /** The locks that are kept by the promise work around this call. */
 export const keepingNow = (): Keeping => shared[storage]?.getStore() ?? nothing
@@ -56,6 +59,8 @@ export const keepingNow = (): Keeping => shared[storage]?.getStore() ?? nothing
 export const keepingPromise = <A>(locks: ReadonlyArray<HeldLock>, work: () => PromiseLike<A> | A): Promise<A> => {
   const around = shared[storage] ??= new AsyncLocalStorage()
   let isOver = false
-  const within = alsoKeeping(keepingNow(), locks, () => isOver)
+  const within = Object.assign(alsoKeeping(keepingNow(), locks, () => isOver), {
+    locks: [...enclosingWork().filter(({ isWorking }) => isWorking), ...locks]
+  })
   return around.run(within, () => new Promise<A>((resolve) => resolve(work()))).finally(() => (isOver = true))
 }

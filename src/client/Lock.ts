@@ -4,7 +4,7 @@
 import { Context, Effect, type Scope } from "effect"
 import type { AcquireError, LockLost } from "./ClientErrors.ts"
 import type { AcquireRequest } from "./engine/AcquireRequest.ts"
-import type { Client } from "./engine/Client.ts"
+import { type Client, EnclosingWork } from "./engine/Client.ts"
 import type { HeldLock, LockState } from "./engine/HeldLock.ts"
 
 /**
@@ -106,6 +106,16 @@ export const whileHeld = <A, E, R>(
   return Effect.andThen(noneLost, Effect.raceAllFirst([Effect.tap(effect, () => noneLost), ...locks.map(lost)]))
 }
 
+/** Marks an effect as the work of these locks, so that a closing client waits for it before releasing them. */
+export const asWorkOf = <A, E, R>(
+  locks: ReadonlyArray<HeldLock>,
+  work: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.flatMap(EnclosingWork, (outer) => {
+    for (const lock of locks) lock.beginWork()
+    return Effect.provideService(work, EnclosingWork, [...outer, ...locks])
+  })
+
 /** Runs the work of these locks, as `whileHeld`. However it ends, they then end or stay taken: see `atLeast`. */
 export const doUnder = <A, E, R>(
   client: Engine,
@@ -113,7 +123,7 @@ export const doUnder = <A, E, R>(
   work: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | LockLost, R> =>
   Effect.ensuring(
-    whileHeld(locks, work),
+    whileHeld(locks, asWorkOf(locks, work)),
     Effect.forEach(locks, client.finish, { concurrency: "unbounded", discard: true })
   )
 

@@ -129,6 +129,7 @@ const read = (
     progressMillis: progressMillis ?? undefined,
     atLeastMillis: isStaying ? atLeastMillis : undefined,
     keeping: holding === undefined ? defaults.keeping : () => holding,
+    warning: takeBackMs === 0 ? zeroTakeBack : undefined,
     // Defaults of the node are left out.
     wish: {
       ...(mode === "exclusive" ? undefined : { mode }),
@@ -142,6 +143,9 @@ const read = (
     }
   }
 }
+
+const zeroTakeBack = "`takeBack: 0` means \"not set\" and does not revoke the lock from its holder. " +
+  "To force-release a lock, call `free(name, { within: 0 })` before you acquire it."
 
 /** Excludes names that no node and no URL accepts. The node decides how long a name may be. */
 export const isName = (name: string): boolean => isText(name) && !/^\.{0,2}$|\0/.test(name)
@@ -229,6 +233,7 @@ export const shortened = (
     if (progress !== undefined) return yield* notForSeveral
     const millis = yield* millisOf("wait", wait, 0)
     if (millis === null) return Effect.undefined
+    if (millis === 0) return Effect.succeed(0)
     const clock = yield* Clock.Clock
     const elapsedSince = (from: bigint) => Number(clock.monotonicTimeNanosUnsafe() - from) / 1e6
     const from = clock.monotonicTimeNanosUnsafe()

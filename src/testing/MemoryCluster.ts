@@ -120,8 +120,8 @@ const make = Effect.gen(function*() {
       const transport = makeTransport(wire, key.caller, conversations, events)
       const watched = Effect.gen(function*() {
         const client = yield* Client
-        // The first to end.
-        yield* Effect.addFinalizer(() => Effect.sync(() => standstill.end()))
+        // Runs before the client's own finalizer, whose remaining waits must not need the test clock.
+        yield* Effect.addFinalizer(() => Effect.andThen(client.drain, Effect.sync(() => standstill.end())))
         return held.watching(client)
       })
       const engine = Layer.effect(Client, watched).pipe(

@@ -167,7 +167,10 @@ export const makeByHand = () => {
     /** Begins an acquire, which waits for ever unless it is said otherwise. */
     acquire: (name: string, options: Partial<AcquireRequest> = {}) =>
       ask({ engine, sessions, answerMillis: 10_000 }, requestOf(name, options)),
-    close: (done = () => {}) => sessions.close(done),
+    close: (done = () => {}) => {
+      sessions.close()
+      if (!sessions.cleanup.await(done)) done()
+    },
     /** What the client sends now, in its order. */
     take,
     /** The cluster carries out what was sent. The client has no answer yet. */

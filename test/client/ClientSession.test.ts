@@ -12,7 +12,8 @@ import type { Seqs } from "../../src/client/engine/Seqs.ts"
 
 const makeSession = () => {
   const engine = { submit: Call.make, now: 0, options: { random: () => 0.5 } } as unknown as Engine
-  return new ClientSession({ engine, ttlMillis: 15_000, label: "", endings: new Endings(), fork: () => () => {} })
+  const endings = new Endings()
+  return new ClientSession({ engine, ttlMillis: 15_000, label: "", endings, onDrained: () => {}, fork: () => () => {} })
 }
 
 class Waits implements Waiter {

@@ -3,7 +3,7 @@
  * refused then is asked for again with the present key. A key that is simply wrong is refused at once.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Layer, Redacted, Stream } from "effect"
+import { Context, Effect, Layer, Redacted, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import * as AccessKey from "../../src/access/AccessKey.ts"
 import { SessionId } from "../../src/api/Fields.ts"
@@ -93,19 +93,17 @@ describe("A client whose key is a function", () => {
 })
 
 describe("A refusal", () => {
-  inCluster("of the key is not taken for a release, which is done as soon as there is a valid one", function*() {
+  inCluster("of the key lets a release return, and the release is retried until the key is valid", function*() {
     const { allow, locks } = yield* TestClient
     const { look } = yield* TestCluster
     yield* allow("acquire:*")
     const lock = yield* locks.acquire("a")
     yield* allow()
-    const released = yield* Effect.forkChild(lock.release)
+    yield* lock.release
     yield* TestClock.adjust("1 second")
     assert.lengthOf((yield* look("a")).holders, 1)
-    assert.isUndefined(released.pollUnsafe())
     yield* allow("acquire:*")
     yield* TestClock.adjust("2 seconds")
-    yield* Fiber.join(released)
     assert.lengthOf((yield* look("a")).holders, 0)
   })
 
@@ -128,7 +126,7 @@ describe("A refusal", () => {
       isReleased = true
     })
     refuseAll()
-    assert.deepStrictEqual([isReleased, client.holders("a").length], [false, 1])
+    assert.deepStrictEqual([isReleased, client.holders("a").length], [true, 1])
     client.live(2_000)
     assert.deepStrictEqual([isReleased, client.holders("a").length], [true, 0])
   })

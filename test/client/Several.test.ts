@@ -31,6 +31,37 @@ describe("Work in several locks", () => {
   })
 })
 
+describe("withLocks with a short wait", () => {
+  /** Every response takes 200 ms, so no acquire completes within the wait. */
+  const slowly = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
+    const { pause } = yield* TestClient
+    const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
+    while (fiber.pollUnsafe() === undefined) {
+      const pausing = yield* Effect.forkChild(pause("200 millis"), { startImmediately: true })
+      yield* TestClock.adjust("200 millis")
+      yield* Fiber.join(pausing)
+      yield* Effect.yieldNow
+    }
+    return yield* Fiber.join(fiber)
+  })
+
+  for (const wait of [0, 100]) {
+    inCluster(`runs the work if all locks are free and a wait of ${wait} ms elapses during the requests`, function*() {
+      const locks = yield* LockClient
+      yield* locks.get("connected")
+      const work = locks.withLocks(["a", "b", "c"], { wait, atLeast: "1 minute" })(Effect.succeed("done"))
+      assert.strictEqual(yield* slowly(work), "done")
+    })
+  }
+
+  inCluster("fails with LockHeld for wait 0 if one lock is held, and releases the others", function*() {
+    const { client, look } = yield* TestCluster
+    yield* (yield* client()).locks.acquire("b")
+    const error = yield* Effect.flip((yield* LockClient).withLocks(["a", "b"], { wait: 0 })(Effect.void))
+    assert.deepStrictEqual([error._tag, (yield* look("a")).holders], ["LockHeld", []])
+  })
+})
+
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Work of a promise in several locks", (it) => {
   it.effect("is given up at once when one of them is lost while another is waited for", () =>
     Effect.flatMap(RealNode.RealNode, (node) =>

@@ -2,7 +2,7 @@
  * A lock that another client wants back, and programs that wait for each other, in the client library.
  */
 import { assert, describe, layer } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import { CurrentLock, LockClient, type Notice } from "../../src/index.ts"
 import { createClient } from "../../src/promise.ts"
@@ -88,6 +88,17 @@ describe("An acquire with takeBack 0", () => {
     )
     assert.strictEqual(refusal._tag, "WaitTimeout")
     yield* lock.assertHeld
+  })
+
+  inCluster("with takeBack 0 logs one warning per client, which names `free`", function*() {
+    const logged: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => void logged.push(String(message)))])
+    const { locks } = yield* Effect.provide((yield* TestCluster).client(), logger)
+    yield* locks.acquire("a", { takeBack: "1 second" })
+    assert.deepStrictEqual(logged, [])
+    for (const name of ["b", "c"]) yield* locks.acquire(name, { takeBack: 0 })
+    assert.lengthOf(logged, 1)
+    assert.include(logged[0], "call `free(")
   })
 })
 

@@ -17,6 +17,8 @@ export interface AcquireRequest {
   readonly atLeastMillis?: number | undefined
   /** Returns the locks that the caller keeps while it waits. */
   readonly keeping?: Keeping | undefined
+  /** Describes an option that probably does not do what the caller expects. */
+  readonly warning?: string | undefined
   /** The parent of the nodes' spans (W3C Trace Context). */
   readonly traceparent?: string | undefined
 }

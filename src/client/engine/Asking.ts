@@ -101,7 +101,7 @@ export class Asking {
       waits,
       ...(waits && first?.request.keeping?.().length ? { moreAt: first.since + soonMillis } : undefined),
       mayGo: () => session.isReady && this.#isItsTurn,
-      outlasts: () => this.#askedUntil > deadline,
+      outlasts: () => this.#askedUntil > deadline || !this.#isItsTurn,
       settle: (settled) => this.#settle(settled)
     })
   }

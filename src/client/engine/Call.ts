@@ -39,6 +39,10 @@ export interface CallOptions {
   readonly moreAt?: number
   /** The refusals that do not settle it. */
   readonly undecided?: Undecided
+  /** Called for each rejection in `undecided`. The retries take time, so no caller may keep waiting for them. */
+  readonly onRejected?: () => void
+  /** Whether it releases a grant or removes a waiter. Such a call continues while the client closes. */
+  readonly isCleanup?: boolean
 }
 
 export interface Call extends CallOptions {

@@ -1,8 +1,8 @@
 /**
- * A running client: its calls, sessions and link, which all end with the scope. When the client closes, it first ends
- * its sessions, for a bounded time, so that nobody has to wait for their TTLs.
+ * A running client: its calls, sessions and link, which all end with the scope. A closing client waits for the work
+ * under its locks and then ends its sessions, both for a bounded time, so that other clients need not wait for the TTL.
  */
-import { Context, Effect, FiberSet, Latch, Layer, Queue, Random, type Stream } from "effect"
+import { Clock, Context, Effect, FiberSet, Latch, Layer, Queue, Random, type Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
 import type { LockView } from "../../api/Locks.ts"
@@ -52,12 +52,26 @@ export class Client extends Context.Service<Client, {
   readonly check: (name: string, token: number) => Effect.Effect<boolean, AskError>
   readonly free: (name: string, asked: FreeAsked) => Effect.Effect<Freed, FreeError>
   readonly watch: (prefix: string) => Stream.Stream<WatchEvent, NoNodeAnswers | NotAllowed>
+  /** The first step of closing: reports all locks as lost, stops renewing them, and rejects further acquires. */
+  readonly stop: () => void
+  /** Whether work is running under one of these locks, and the lock belongs to this client. */
+  readonly isWorking: (locks: ReadonlyArray<HeldLock>) => boolean
+  /**
+   * Calls `stop`, then waits until the work under all locks has ended or their leases have expired. Inside such work
+   * it does not wait, which would deadlock.
+   */
+  readonly drain: Effect.Effect<void>
 }>()("client/engine/Client") {
   /** A client over the transport in the context. */
   static readonly layer = (
     options: EngineOptions
   ): Layer.Layer<Client, InvalidRequest, ClientTransport | LeaseClock> => Layer.effect(Client, make(options))
 }
+
+/** The locks of the `withLock`, `withLocks` and `lead` calls around the current effect. */
+export const EnclosingWork = Context.Reference<ReadonlyArray<HeldLock>>("client/EnclosingWork", {
+  defaultValue: () => []
+})
 
 const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
@@ -88,11 +102,14 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   const sessions: Sessions = new Sessions({ engine, label, fork })
   fork(Connecting.run(engine, transport, wishes))
   fork(tend(engine, busy, wishes))
-  yield* Effect.addFinalizer(() => Effect.andThen(close(sessions), Effect.sync(() => engine.close())))
+  const shutdown = makeShutdown(engine, sessions, yield* Clock.Clock)
+  yield* Effect.addFinalizer(() => close(shutdown.drain, engine, sessions))
+  const warn = warnOnce(fork)
   const ground: Ground = { engine, sessions, answerMillis }
   return Client.of({
     ttlMillis,
-    acquire: (request, restore) => traced(request, (asked) => acquire(ground, asked, restore)),
+    ...shutdown,
+    acquire: (request, restore) => traced(warn(request), (asked) => acquire(ground, asked, restore)),
     begin: (request, listener) => void new Acquisition(ground, request, listener),
     release,
     finish,
@@ -146,9 +163,37 @@ const tend = (engine: Engine, busy: Latch.Latch, wishes: Connecting.Wishes) =>
     if (engine.isIdle) busy.closeUnsafe()
   }).pipe(Effect.forever)
 
-const close = (sessions: Sessions) =>
-  Effect.callback<void>((resume) => sessions.close(() => resume(Effect.void))).pipe(
-    Effect.timeoutOption(closeMillisMax)
+/** Logs the first warning of a client's requests. */
+const warnOnce = (fork: (effect: Effect.Effect<void>) => void) => {
+  let isLogged = false
+  return (request: AcquireRequest): AcquireRequest => {
+    if (request.warning === undefined || isLogged) return request
+    isLogged = true
+    fork(Effect.logWarning(request.warning))
+    return request
+  }
+}
+
+type Shutdown = Pick<Client["Service"], "stop" | "isWorking" | "drain">
+
+const makeShutdown = (engine: Engine, sessions: Sessions, clock: Clock.Clock): Shutdown => {
+  const isWorking = (locks: ReadonlyArray<HeldLock>) =>
+    locks.some((lock) => lock.facts.session.options.engine === engine && lock.isWorking)
+  const drain = Effect.flatMap(EnclosingWork, (locks) => {
+    sessions.close()
+    return isWorking(locks) ? Effect.void : Effect.provideService(sessions.drained, Clock.Clock, clock)
+  })
+  return { stop: () => sessions.close(), isWorking, drain }
+}
+
+const close = (drain: Effect.Effect<void>, engine: Engine, { cleanup }: Sessions): Effect.Effect<void> => {
+  const ended = Effect.callback<void>((resume) => {
+    if (!cleanup.await(() => resume(Effect.void))) resume(Effect.void)
+  })
+  return drain.pipe(
+    Effect.andThen(Effect.timeoutOption(ended, closeMillisMax)),
+    Effect.andThen(Effect.sync(() => engine.close()))
   )
+}
 
 const closeMillisMax = 1_000

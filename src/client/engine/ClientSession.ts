@@ -14,6 +14,7 @@ import { Beats } from "./Beats.ts"
 import type { Call, Settled } from "./Call.ts"
 import { Claims } from "./Claims.ts"
 import { endInCluster } from "./EndInCluster.ts"
+import type { Endings } from "./Endings.ts"
 import { type Noticed, Notices } from "./Notices.ts"
 import { makeRoom, type Waiter, windowMax } from "./Renumbering.ts"
 import { Seqs } from "./Seqs.ts"
@@ -26,6 +27,7 @@ export interface Grant extends Noticed {
   readonly lose: (reason: LossReason) => void
   /** Checks the clock. */
   readonly look: () => void
+  readonly release: (done: () => void) => void
 }
 
 export class ClientSession {
@@ -34,6 +36,8 @@ export class ClientSession {
   readonly grants = new BriefMap<Grant, true>()
   /** Grants that may end before the session does. */
   readonly holds = new BriefMap<Grant, true>()
+  /** Grants whose `withLock`, `withLocks` or `lead` work is running, including lost ones. */
+  readonly working = new Set<Grant>()
   /** Ordered by their numbers. */
   readonly waiters = new BriefMap<Waiter, true>()
   readonly claims = new Claims()
@@ -45,6 +49,8 @@ export class ClientSession {
   isReady = false
   /** The call that opens the session. */
   #opening: Call | null = null
+  /** Set by `close`: counts the requests that its caller waits for. */
+  #cleanup: Endings | null = null
   /** Set if the session was closed while it was being opened: called when it has ended. */
   #closing: (() => void) | null = null
   /** When the last accepted renewal was sent. */
@@ -72,6 +78,11 @@ export class ClientSession {
   get problem(): Problem | null {
     const problem = this.id === null ? this.#opening?.problem ?? null : null
     return problem?._tag === "OutcomeUnknown" ? null : problem
+  }
+
+  /** Whether an attempt to open the session has failed, and none has succeeded yet. */
+  get isRetrying(): boolean {
+    return this.id === null && Boolean(this.#opening?.problem)
   }
 
   /** Whether new acquires may use it. */
@@ -109,17 +120,33 @@ export class ClientSession {
     return this.#isOver
   }
 
-  /** Ends the session with all its locks. Calls `done` when it has ended or can no longer be ended. */
-  close(done: () => void): void {
-    const isToEnd = !this.isOver || this.#isGivenUp
-    this.#isGivenUp = false
+  /**
+   * Stops renewing and reports all locks as lost. The session ends in the cluster once no work is running under its
+   * locks. Until then each lock is released separately: at once, or when its work ends.
+   */
+  close(cleanup: Endings): void {
+    if (this.#cleanup !== null || (this.isOver && !this.#isGivenUp)) return
+    const inUse = new Set([...this.working].map(({ facts }) => facts.token))
+    const idle = [...this.grants.keys()].filter(({ facts }) => !inUse.has(facts.token))
+    this.#cleanup = cleanup
+    // A pending request may still open the session, which then has to be ended.
+    if (this.id === null && this.#opening !== null && this.#opening.sentAt >= 0) {
+      cleanup.begun()
+      this.#closing = () => cleanup.done()
+    }
     this.#end("closed", new SessionExpired({}))
-    if (!isToEnd) return done()
-    if (this.id !== null) return endInCluster(this, done)
-    // If a node was asked to open the session, it may still do so.
-    if (this.#opening === null || this.#opening.sentAt < 0) return done()
-    this.#closing = done
-    return undefined
+    this.#endIfUnused()
+    if (!this.#isGivenUp) return
+    for (const grant of idle) {
+      cleanup.begun()
+      grant.release(() => cleanup.done())
+    }
+  }
+
+  /** How much longer running work keeps the session from being ended: until its lease expires, at most. */
+  get drainMillis(): number {
+    const { engine, ttlMillis } = this.options
+    return this.#isGivenUp ? Math.max(0, this.#renewedAt + ttlMillis - engine.now) : 0
   }
 
   /** Given up by the client, while some holder has not released its lock yet. */
@@ -141,7 +168,8 @@ export class ClientSession {
   }
 
   /** A handle was released. */
-  letGo(): void {
+  letGo(grant: Grant): void {
+    this.working.delete(grant)
     this.#inHand -= 1
     this.#endIfUnused()
   }
@@ -149,11 +177,12 @@ export class ClientSession {
   // Holders learn of the loss while the cluster still keeps the lock for them, so that they have time to stop. When
   // all of them have stopped, the session would only block others, so the client ends it.
   #endIfUnused(): void {
-    if (!this.#isGivenUp || this.#inHand > 0) return
+    if (!this.#isGivenUp || (this.#cleanup === null ? this.#inHand : this.working.size) > 0) return
     this.#isGivenUp = false
-    const { endings } = this.options
+    const endings = this.#cleanup ?? this.options.endings
     endings.begun()
     endInCluster(this, () => endings.done())
+    this.options.onDrained()
   }
 
   /** The cluster has no such session any more. */
@@ -237,7 +266,9 @@ export class ClientSession {
   /** Renews the session each third of its TTL, and notices when it is lost. */
   readonly #keep: Effect.Effect<void> = Effect.suspend(() => {
     if (this.isOver) return Effect.void
-    if (this.isForOne && this.#inHand === 0 && this.seqs.window === 0) return Effect.sync(() => this.close(() => {}))
+    if (this.isForOne && this.#inHand === 0 && this.seqs.window === 0) {
+      return Effect.sync(() => this.close(this.options.endings))
+    }
     const { engine, ttlMillis } = this.options
     const { now } = engine
     if (now >= this.#lookAt + lookMillisMax) { for (const hold of this.holds.keys()) hold.look() }
@@ -283,8 +314,8 @@ export class ClientSession {
     this.#isOver = true
     for (const grant of this.grants.keys()) grant.lose(reason)
     // Set only now, because some holders release their locks as soon as they learn of the loss.
-    this.#isGivenUp = (reason === "expired" || reason === "no-progress") && this.id !== null
-    this.options.engine.endCallsOf(this, problem)
+    this.#isGivenUp = reason !== "session-ended" && this.id !== null
+    this.options.engine.endCallsOf(this, problem, reason === "closed")
     this.#endIfUnused()
   }
 }

@@ -15,12 +15,17 @@ export const endInCluster = (session: ClientSession, done: () => void): void => 
     undecided: unlooked,
     operation: (id: number) => ({ _tag: "EndSession", id }) as const
   }
+  let isDone = false
+  const finish = () => {
+    if (!isDone) done()
+    isDone = true
+  }
   const goOn = (settled: Settled) => {
-    done()
+    finish()
     // The caller waits no longer, and the call goes on.
     if (settled._tag === "TimedOut") engine.submit({ ...call, deadline: until, settle: () => {} })
   }
-  engine.submit({ ...call, deadline: Math.min(until, engine.now + endMillisMax), settle: goOn })
+  engine.submit({ ...call, deadline: Math.min(until, engine.now + endMillisMax), settle: goOn, onRejected: finish })
 }
 
 const endMillisMax = 5_000

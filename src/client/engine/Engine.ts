@@ -154,10 +154,10 @@ export class Engine {
     }
   }
 
-  /** The session is over: all its calls fail. */
-  endCallsOf(session: ClientSession, problem: Problem): void {
+  /** The session is over: its calls fail, except for cleanup calls if `keepCleanup` is set. */
+  endCallsOf(session: ClientSession, problem: Problem, keepCleanup = false): void {
     for (const call of this.#calls()) {
-      if (call.session !== session || !this.#isPending(call)) continue
+      if (call.session !== session || !this.#isPending(call) || (keepCleanup && call.isCleanup === true)) continue
       this.#pending.delete(call.id)
       call.settle({ _tag: "Failed", id: call.id, problem })
     }
@@ -172,7 +172,8 @@ export class Engine {
     let leaveAfter = Infinity
     for (const call of this.#calls()) {
       if (!this.#isPending(call)) continue
-      const isQueued = this.#isLinked && call.waits && call.sentAt >= 0 && call.retryAt === Infinity
+      // This includes an acquire that is about to be sent, or a short wait would fail even for a free lock.
+      const isQueued = this.#isLinked && call.waits && call.retryAt === Infinity && call.session?.isRetrying !== true
       const grace = isQueued && call.outlasts?.() !== true ? graceMillis : 0
       if (call.deadline + grace <= now) this.#giveUp(call)
       else if (!call.isMoreSaid && call.moreAt !== undefined && call.moreAt <= now) this.#sayMore(call)
@@ -246,6 +247,7 @@ export class Engine {
     if (call.undecided?.has(problem._tag) === true) {
       call.refusal = null
       call.retryAt = this.now + undecidedMillis
+      call.onRejected?.()
       return
     }
     this.#pending.delete(call.id)

@@ -11,7 +11,7 @@ export const endOf = ({ hasEnded, options: { engine, ttlMillis } }: ClientSessio
 
 /** How an acquire leaves the queue. */
 export const leaving = (session: ClientSession) => (
-  { session, deadline: endOf(session), waits: false, undecided: notOfCaller }
+  { session, deadline: endOf(session), waits: false, undecided: notOfCaller, isCleanup: true }
 )
 
 interface Unheard {
@@ -29,6 +29,7 @@ export const giveBack = ({ name: lock, owner, session, token }: Unheard): void =
     deadline: endOf(session),
     waits: false,
     undecided: unlooked,
+    isCleanup: true,
     settle: () => session.seqs.done(seq)
   })
 }

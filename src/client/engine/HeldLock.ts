@@ -124,6 +124,18 @@ export class HeldLock {
     return this.facts.token
   }
 
+  /**
+   * Marks the start of `withLock`, `withLocks` or `lead` work, which lasts until `release` or `finish`. A client that
+   * closes meanwhile does not release the lock.
+   */
+  beginWork(): void {
+    if (this.loss === null) this.facts.session.working.add(this)
+  }
+
+  get isWorking(): boolean {
+    return this.facts.session.working.has(this)
+  }
+
   /** The work under the lock has made progress. */
   beat(): void {
     this.facts.session.beat()
@@ -215,6 +227,7 @@ export class HeldLock {
     this.#onReleased.push(done)
     this.#released = "asked"
     this.#isGivenBack = true
+    session.working.delete(this)
     return leaveUntil(session, this.#takenUntil, (problem) => {
       // Somebody has asked for it meanwhile.
       if (problem === null && this.#notice !== null && this.#over === null) return this.#askRelease()
@@ -249,31 +262,33 @@ export class HeldLock {
     claim?.releasing(token)
     session.notices.released(token)
     this.lose("released")
-    const isGone = loss !== null && loss.reason !== "max-hold" && loss.reason !== "freed" && loss.reason !== "released"
+    const isGone = loss !== null && !needsRelease.has(loss.reason)
     if (isGone || session.id === null || session.options.engine.isClosed) {
       claim?.released()
       this.#settle()
-    } else this.#submitRelease(session.nextSeq(), session.options.engine.now + releaseMillisMax)
+    } else this.#submitRelease(session.nextSeq(), true)
     this.#letGo()
   }
 
   #letGo(): void {
     this.facts.claim?.letGo()
-    this.facts.session.letGo()
+    this.facts.session.letGo(this)
   }
 
   // The end of the session settles the release as well.
-  #submitRelease(seq: number, deadline: number): void {
+  #submitRelease(seq: number, isAwaited: boolean): void {
     const { claim, name: lock, owner, session, token } = this.facts
     session.options.engine.submit({
       session,
       operation: (id) => ({ _tag: "Release", id, seq, lock, owner, token }),
-      deadline,
+      deadline: isAwaited ? session.options.engine.now + releaseMillisMax : endOf(session),
       waits: false,
       undecided: unlooked,
+      isCleanup: true,
+      onRejected: () => this.#settle(),
       settle: (settled) => {
         // The caller waits no longer, and the release goes on.
-        if (settled._tag === "TimedOut" && this.#released === "asked") this.#submitRelease(seq, endOf(session))
+        if (settled._tag === "TimedOut" && isAwaited) this.#submitRelease(seq, false)
         else {
           session.seqs.done(seq)
           claim?.released()
@@ -295,6 +310,9 @@ export class HeldLock {
     return looking(controller.signal, () => void this.loss)
   }
 }
+
+/** After these losses the session may live on in the cluster, and the grant with it. */
+const needsRelease: ReadonlySet<LossReason> = new Set(["max-hold", "freed", "released", "closed"])
 
 /** How long a release waits for the answer of the cluster. */
 const releaseMillisMax = 5_000

@@ -12,6 +12,8 @@ export interface SessionOptions {
   /** Set if the session is for one lock alone, which stays taken for so long from its grant. */
   readonly atLeastMillis?: number | undefined
   readonly endings: Endings
+  /** Called when the last work or handle of an abandoned session has ended. */
+  readonly onDrained: () => void
   /** Runs an effect until the client closes, or until the returned function is called. */
   readonly fork: (effect: Effect.Effect<void>) => () => void
 }

@@ -3,7 +3,7 @@
  * once, because the cluster keeps a bounded number of outcomes for each session. A lock with `progress` or `atLeast`
  * has a session of its own.
  */
-import type { Effect } from "effect"
+import { Effect, Latch } from "effect"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 import { ClientSession } from "./ClientSession.ts"
 import { Endings } from "./Endings.ts"
@@ -22,8 +22,11 @@ export class Sessions {
   /** Sessions that the client has given up. The cluster may still keep them. */
   #ended: Array<ClientSession> = []
   readonly endings = new Endings()
+  /** The requests that `close` has caused. */
+  readonly cleanup = new Endings()
 
   isClosed = false
+  readonly #drained = Latch.makeUnsafe(false)
 
   constructor(options: SessionsOptions) {
     this.#options = options
@@ -43,7 +46,9 @@ export class Sessions {
     if (usable !== undefined) return usable
     this.#ended = [...this.#ended, ...all].filter(({ isInTheWay }) => isInTheWay)
     const { endings } = this
-    const session = new ClientSession({ ...this.#options, endings, ttlMillis, progressMillis, atLeastMillis })
+    const onDrained = () => void this.#drained.openUnsafe()
+    const options = { ...this.#options, endings, onDrained, ttlMillis, progressMillis, atLeastMillis }
+    const session = new ClientSession(options)
     this.#byTtl.set(ttlMillis, [...living, session])
     return session
   }
@@ -53,17 +58,21 @@ export class Sessions {
     for (const session of [...this.#byTtl.values()].flat()) session.renewNow()
   }
 
-  /** Ends all sessions. Calls `done` when they have ended or can no longer be ended. */
-  close(done: () => void): void {
+  /** Closes all sessions, and rejects further acquires. */
+  close(): void {
     this.isClosed = true
-    const all = [...this.#byTtl.values(), this.#ended].flat()
-    let left = all.length
-    if (left === 0) done()
-    for (const session of all) {
-      session.close(() => {
-        left -= 1
-        if (left === 0) done()
-      })
-    }
+    for (const session of this.#all) session.close(this.cleanup)
+  }
+
+  /** After `close`, waits until the work under all locks has ended or their leases have expired. */
+  readonly drained: Effect.Effect<void> = Effect.suspend(() => {
+    const millis = Math.max(0, ...this.#all.map(({ drainMillis }) => drainMillis))
+    if (millis === 0) return Effect.void
+    this.#drained.closeUnsafe()
+    return Effect.raceFirst(Effect.andThen(this.#drained.await, this.drained), Effect.sleep(Math.ceil(millis)))
+  })
+
+  get #all(): ReadonlyArray<ClientSession> {
+    return [...this.#byTtl.values(), this.#ended].flat()
   }
 }

@@ -52,6 +52,7 @@ export const doWhileHeld = <A>(
   const begin = (): PromiseLike<A> | A => {
     const loss = lossOf()
     if (loss !== undefined) throw loss
+    for (const held of all) held.beginWork()
     return keepingPromise(all, () => work(signalOf(all, signal)))
   }
   return new Promise<A>((resolve) => resolve(begin())).then(

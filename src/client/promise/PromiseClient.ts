@@ -10,7 +10,7 @@ import { Client as Engine } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
 import { closed } from "../engine/RefusalErrors.ts"
 import { freeBy, type Freed } from "../Freeing.ts"
-import { alsoKeeping, keepingNow } from "../Keeping.ts"
+import { alsoKeeping, enclosingWork, keepingNow } from "../Keeping.ts"
 import { isOfLocks } from "../LockEvents.ts"
 import { inOneOrder, requestOf, shortened } from "../LockOptions.ts"
 import { ofClient, ofFree, ofLock, unless, wrongNames, wrongOptions, wrongWork } from "./Given.ts"
@@ -48,24 +48,28 @@ export const clientOver = (
   const makeRuntime = (): Runtime => ManagedRuntime.make(Layer.provideMerge(engineOf(), Layer.succeedContext(around)))
   return new Promise<Runtime>((resolve) => resolve(makeRuntime())).then((runtime) =>
     runWithin(runtime.contextEffect).then((context) =>
-      new PromiseClient(runtime, Context.get(context, Engine), () => runWithin(runtime.disposeEffect))
+      new PromiseClient(runtime, Context.get(context, Engine), runWithin)
     )
   )
 }
 
 type Runtime = ManagedRuntime.ManagedRuntime<Engine, InvalidRequest>
 
+/** Runs an effect outside the runtime, so that closing the client does not interrupt it. */
+type RunDetached = (effect: Effect.Effect<void>) => Promise<void>
+
 class PromiseClient implements Types.Client {
   readonly #runtime: Runtime
   readonly #engine: Engine["Service"]
-  readonly #dispose: () => Promise<void>
+  readonly #runDetached: RunDetached
   readonly #closed = Deferred.makeUnsafe<void>()
   #isClosed = false
+  #disposed: Promise<void> | null = null
 
-  constructor(runtime: Runtime, engine: Engine["Service"], dispose: () => Promise<void>) {
+  constructor(runtime: Runtime, engine: Engine["Service"], runDetached: RunDetached) {
     this.#runtime = runtime
     this.#engine = engine
-    this.#dispose = dispose
+    this.#runDetached = runDetached
   }
 
   acquire(name: string, options: Types.LockOptions = {}): Promise<Types.Lock> {
@@ -142,7 +146,11 @@ class PromiseClient implements Types.Client {
   close(): Promise<void> {
     this.#isClosed = true
     Deferred.doneUnsafe(this.#closed, Effect.void)
-    return this.#dispose()
+    this.#engine.stop()
+    const disposed = this.#runDetached(this.#engine.drain)
+      .then(() => this.#disposed ??= this.#runDetached(this.#runtime.disposeEffect))
+    // The client is disposed of when its work has ended, so that work must not wait for it.
+    return this.#engine.isWorking(enclosingWork()) ? Promise.resolve() : disposed
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -210,17 +218,10 @@ class PromiseClient implements Types.Client {
     })
   }
 
-  /** A client that is closed, or is closing, releases all its locks itself. */
-  readonly #release = (held: HeldLock): Promise<void> => this.#end(this.#engine.release(held))
+  readonly #release = (held: HeldLock): Promise<void> => this.#runDetached(this.#engine.release(held))
 
   /** The work is done that the lock was for. */
-  readonly #finish = (held: HeldLock): Promise<void> => this.#end(this.#engine.finish(held))
-
-  #end(ending: Effect.Effect<void>): Promise<void> {
-    return this.#isClosed ? Promise.resolve() : run(this.#runtime, ending, undefined).catch((error) => {
-      if (!this.#isClosed) throw error
-    })
-  }
+  readonly #finish = (held: HeldLock): Promise<void> => this.#runDetached(this.#engine.finish(held))
 
   #do<A>(held: HeldLock, signal: AbortSignal | undefined, work: Types.Work<A>): Promise<A> {
     const lock = lockOf(held, this.#release)

@@ -191,6 +191,10 @@ export interface Client extends AsyncDisposable {
   free(name: string, options?: FreeOptions): Promise<Freed>
   /** Whether the token belongs to a present holder, for resources that verify tokens instead of comparing them. */
   check(name: string, token: number): Promise<boolean>
-  /** Releases all locks, and closes the client. */
+  /**
+   * Closes the client: aborts the signals of all locks and stops renewing them. A lock from `acquire` is released at
+   * once. A lock of `withLock`, `withLocks` or `lead` is released when its work ends, or expires if the work outlasts
+   * the lease. Resolves when that is done, or at once if it is called inside such work.
+   */
   close(): Promise<void>
 }

@@ -131,16 +131,19 @@ export const createTestCluster = (): TestCluster => {
   Effect.runSyncWith(around)(runtime.contextEffect)
   const ask = <A>(question: (cluster: MemoryCluster["Service"]) => Effect.Effect<A>): Promise<A> =>
     run(runtime, Effect.flatMap(MemoryCluster, question), undefined)
-  const clients: Array<Client> = []
+  const clients = new Map<Client, Seat>()
   const join = (seat: Seat): Promise<TestClient> =>
     clientOver(() => seat.engine, around).then((client) => {
-      clients.push(client)
+      clients.set(client, seat)
       return Object.assign(client, disturbing(seat))
     })
+  // The test is over, so no time passes any more: work that ignores its signal must not keep the cluster open.
+  const closeNow = ([client, { standstill }]: readonly [Client, Seat]): Promise<void> => {
+    standstill.end()
+    return client.close()
+  }
   const close = (): Promise<void> =>
-    Promise.all(clients.map((client) => client.close())).then(() =>
-      Effect.runPromiseWith(around)(runtime.disposeEffect)
-    )
+    Promise.all([...clients].map(closeNow)).then(() => Effect.runPromiseWith(around)(runtime.disposeEffect))
   return {
     createClient: (options = {}) =>
       unless(wrongOptions(options, ofClient), () => ask(({ seat }) => Effect.sync(() => seat(options))).then(join)),

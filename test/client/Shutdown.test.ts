@@ -1,0 +1,181 @@
+/**
+ * Graceful shutdown: a closing client never hands a lock to another client while work is still running under it.
+ */
+import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
+import { Deferred, Effect, Exit, Fiber, Scope } from "effect"
+import { TestClock } from "effect/testing"
+import type { LockClient } from "../../src/index.ts"
+import type { Client } from "../../src/promise.ts"
+import { createTestCluster, type TestCluster as PromiseCluster } from "../../src/promise/testing.ts"
+import { TestCluster } from "../../src/testing.ts"
+import { inCluster } from "../testing/inCluster.ts"
+
+type Work = (held: { readonly signal: AbortSignal }) => Promise<void>
+
+const promiseCalls: Readonly<Record<string, (client: Client, work: Work) => Promise<void>>> = {
+  withLock: (client, work) => client.withLock("a", work),
+  "withLock with atLeast": (client, work) => client.withLock("a", { atLeast: "1 hour" }, work),
+  withLocks: (client, work) => client.withLocks(["a", "b"], {}, work),
+  lead: (client, work) => client.elect("a").lead(work)
+}
+
+describe("close() of a promise client, under fake timers", () => {
+  let cluster: PromiseCluster
+  let client: Client
+
+  beforeEach(async () => {
+    vi.useFakeTimers()
+    cluster = createTestCluster()
+    client = await cluster.createClient({ label: "old", ttl: "10 seconds" })
+  })
+  afterEach(async () => {
+    await cluster.close()
+    vi.useRealTimers()
+  })
+
+  const holdersOf = async (name: string) => (await cluster.look(name)).holders.map(({ label }) => label)
+  const untilFree = (name: string) => cluster.until(name, ({ holders }) => holders.length === 0)
+
+  /** Starts work that ignores its signal until the test calls `end`. */
+  const start = async (call: (work: Work) => Promise<void>) => {
+    const started = Promise.withResolvers<AbortSignal>()
+    const ended = Promise.withResolvers<void>()
+    const result = call(({ signal }) => {
+      started.resolve(signal)
+      return ended.promise
+    }).catch((error: Error) => error.name)
+    return { signal: await started.promise, end: ended.resolve, result }
+  }
+
+  it.each(Object.entries(promiseCalls))("keeps the lock of %s until its work ends", async (_, call) => {
+    const { end, signal } = await start((work) => call(client, work))
+    const next = (await cluster.createClient({ label: "new" })).acquire("a")
+    let isClosed = false
+    const closing = client.close().then(() => (isClosed = true))
+    assert.strictEqual(signal.reason.reason, "closed")
+    await vi.advanceTimersByTimeAsync(1_000)
+    assert.deepStrictEqual([await holdersOf("a"), isClosed], [["old"], false])
+    end()
+    await Promise.all([closing, next])
+    assert.deepStrictEqual([await holdersOf("a"), await holdersOf("b")], [["new"], []])
+  })
+
+  it("releases each lock of a session separately, and withdraws its waiters", async () => {
+    await (await cluster.createClient({ label: "other" })).acquire("contended")
+    await client.acquire("idle")
+    const waiting = client.acquire("contended").catch((error: Error) => error.name)
+    const quick = await start((work) => client.withLock("quick", work))
+    const slow = await start((work) => client.withLock("slow", work))
+    const closing = client.close()
+    await untilFree("idle")
+    await cluster.until("contended", ({ queue }) => queue.length === 0)
+    quick.end()
+    await untilFree("quick")
+    assert.deepStrictEqual([await quick.result, await waiting], ["LockLost", "Unavailable"])
+    assert.deepStrictEqual(await holdersOf("slow"), ["old"])
+    slow.end()
+    await closing
+    assert.deepStrictEqual(await holdersOf("slow"), [])
+  })
+
+  it("keeps a grant that running work shares with an idle handle of the same owner", async () => {
+    await client.acquire("a", { owner: "me" })
+    await start((work) => client.withLock("a", { owner: "me" }, work))
+    void client.close()
+    await vi.advanceTimersByTimeAsync(1_000)
+    assert.deepStrictEqual(await holdersOf("a"), ["old"])
+  })
+
+  it("leaves the lock to expire, unrenewed, if the work never ends", async () => {
+    await start((work) => client.withLock("a", work))
+    const closing = client.close()
+    await vi.advanceTimersByTimeAsync(9_900)
+    assert.deepStrictEqual(await holdersOf("a"), ["old"])
+    await vi.advanceTimersByTimeAsync(200)
+    await closing
+    assert.deepStrictEqual(await holdersOf("a"), [])
+  })
+
+  it("does not end an expiring session while its work is still running", async () => {
+    const partitioned = await cluster.createClient({ label: "old", ttl: "100 seconds" })
+    await start((work) => partitioned.withLock("a", work))
+    partitioned.disconnect()
+    await vi.advanceTimersByTimeAsync(91_000)
+    partitioned.reconnect()
+    await vi.advanceTimersByTimeAsync(2_000)
+    void partitioned.close()
+    await vi.advanceTimersByTimeAsync(2_000)
+    assert.deepStrictEqual(await holdersOf("a"), ["old"])
+  })
+
+  it.each(Object.entries(promiseCalls))("does not deadlock when awaited inside %s", async (_, call) => {
+    let holders: ReadonlyArray<string> = []
+    await call(client, async () => {
+      await client.close()
+      await client.close()
+      holders = await holdersOf("a")
+    }).catch(() => {})
+    assert.deepStrictEqual([holders, await holdersOf("a")], [["old"], []])
+  })
+
+  it("behaves the same through `await using`", async () => {
+    const { end } = await start((work) => client.withLock("a", work))
+    const disposing = client[Symbol.asyncDispose]()
+    await vi.advanceTimersByTimeAsync(1_000)
+    assert.deepStrictEqual(await holdersOf("a"), ["old"])
+    end()
+    await disposing
+    assert.deepStrictEqual(await holdersOf("a"), [])
+  })
+})
+
+type Locks = LockClient["Service"]
+
+const effectCalls: Readonly<Record<string, (locks: Locks, work: Effect.Effect<void>) => Effect.Effect<void, Error>>> = {
+  withLock: (locks, work) => locks.withLock("a")(work),
+  withLocks: (locks, work) => locks.withLocks(["a", "b"])(work),
+  lead: (locks, work) => locks.elect("a").lead(work)
+}
+
+const makeClient = Effect.gen(function*() {
+  const { client, look } = yield* TestCluster
+  const scope = yield* Scope.make()
+  const { locks } = yield* client({ label: "old", ttl: "10 seconds" }).pipe(Scope.provide(scope))
+  const holders = Effect.map(look("a"), (lock) => lock.holders.map(({ label }) => label))
+  return { locks, holders, close: Scope.close(scope, Exit.void) }
+})
+
+describe.each(Object.entries(effectCalls))("The end of the client layer during %s", (_, call) => {
+  const start = Effect.fnUntraced(function*(locks: Locks, cleanup: Effect.Effect<void>) {
+    const started = yield* Deferred.make<void>()
+    const work = Deferred.succeed(started, undefined).pipe(Effect.andThen(Effect.never), Effect.ensuring(cleanup))
+    yield* Effect.forkChild(Effect.ignore(call(locks, work)))
+    yield* Deferred.await(started)
+  })
+
+  inCluster("interrupts the work and keeps the lock until its finalizers have run", function*() {
+    const { close, holders, locks } = yield* makeClient
+    yield* start(locks, Effect.sleep("2 seconds"))
+    const closing = yield* Effect.forkChild(close)
+    yield* TestClock.adjust("1999 millis")
+    assert.deepStrictEqual([yield* holders, closing.pollUnsafe()], [["old"], undefined])
+    yield* TestClock.adjust("1 milli")
+    yield* Fiber.join(closing)
+    assert.deepStrictEqual(yield* holders, [])
+  })
+
+  inCluster("releases the lock under a frozen clock if the work stops promptly", function*() {
+    const { close, holders, locks } = yield* makeClient
+    yield* start(locks, Effect.yieldNow)
+    yield* close
+    assert.deepStrictEqual(yield* holders, [])
+  })
+
+  inCluster("does not deadlock if the work itself closes the layer", function*() {
+    const { close, holders, locks } = yield* makeClient
+    let held: ReadonlyArray<string> = []
+    const work = Effect.andThen(close, Effect.map(holders, (labels) => void (held = labels)))
+    yield* Effect.exit(call(locks, Effect.uninterruptible(work)))
+    assert.deepStrictEqual(held, ["old"])
+  })
+})
