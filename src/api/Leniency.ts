@@ -8,6 +8,13 @@ import { type Description, mapEntries, type ObjectSchema, sentSchemas } from "./
 
 type Json = Readonly<Record<string, unknown>>
 
+/**
+ * Optional fields whose absence is dangerous: without `token` a force-release hits any holder, without `expiresInMs` a
+ * key never expires, without `to` any node may become leader, and without `now` a revoked account keeps its locks. A
+ * program that has lost such a value sends null, 0 or "", so these are rejected.
+ */
+export const neverUnset: ReadonlySet<string> = new Set(["token", "expiresInMs", "to", "now"])
+
 export const lenient = (description: Description): Description => {
   const { components, paths } = description
   const sent = sentSchemas(description)
@@ -33,10 +40,11 @@ const extensible = <A>(schema: A): A =>
 const withOptional = (schema: ObjectSchema): ObjectSchema => {
   const { properties = {}, required = [] } = schema
   const fields = Object.entries(properties).filter(([, property]) => !("not" in property))
+  const isNullable = (name: string) => !required.includes(name) && !neverUnset.has(name)
   return {
     ...schema,
     properties: Object.fromEntries(
-      fields.map(([name, property]) => [name, required.includes(name) ? property : optional(property)])
+      fields.map(([name, property]) => [name, isNullable(name) ? optional(property) : property])
     )
   }
 }

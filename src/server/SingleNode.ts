@@ -16,7 +16,7 @@ import * as SnapshotStoreFile from "../node/snapshotstore/SnapshotStoreFile.ts"
 import * as TransportCuttable from "../node/transport/TransportCuttable.ts"
 import * as TransportTcp from "../node/transport/TransportTcp.ts"
 import * as AccessAdminNode from "./access/AccessAdminNode.ts"
-import { TakesPlainKeys } from "./access/Caller.ts"
+import { PlainHttp } from "./access/Caller.ts"
 import { Guard } from "./access/Guard.ts"
 import * as Guarded from "./access/Guarded.ts"
 import * as OpenPorts from "./access/OpenPorts.ts"
@@ -107,7 +107,7 @@ const layer = handsOver.pipe(
       Layer.mergeAll(
         ClusterKeys.layer(clusterKeyFile, authority),
         Certificate.layer(certificate),
-        Layer.succeed(TakesPlainKeys, plainHttp === "proxied")
+        Layer.succeed(PlainHttp, plainHttp)
       )
     )
   ),

@@ -99,10 +99,10 @@ const encryption = {
   ),
   plainHttp: choice(
     "plainHttp",
-    ["loopback", "proxied"],
+    ["loopback", "proxied", "strict"],
     "loopback",
-    "Who may send access keys over plain HTTP: only programs on this machine (loopback), or everybody, because a " +
-      "proxy in front of the node ends TLS (proxied)"
+    "Who may send access keys over plain HTTP: programs on this machine (loopback); everybody, because a proxy " +
+      "terminates TLS (proxied); or as loopback, but a local proxy must report that it used TLS (strict)"
   )
 }
 

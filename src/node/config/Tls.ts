@@ -12,7 +12,7 @@ export interface Tls {
   /** Judges the other nodes, in place of a cluster key. */
   readonly authority: AuthorityFiles | null
   /** Who may send access keys over plain HTTP. */
-  readonly plainHttp: "loopback" | "proxied"
+  readonly plainHttp: "loopback" | "proxied" | "strict"
 }
 
 export const noTls: Tls = { certificate: null, authority: null, plainHttp: "loopback" }

@@ -5,6 +5,7 @@
 import { Context, Effect } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { Proven } from "../../net/Proven.ts"
+import type { Tls } from "../../node/config/Tls.ts"
 
 export interface Caller {
   /** The hash of the key: see `AccessKey.hashOf`. Null if the caller has no key. */
@@ -42,13 +43,15 @@ export const accountOf = (access: AccessTable, { isOperator, key }: Caller): str
   return key === null ? null : access.holderOf(key)?.account.name ?? ""
 }
 
-/** Whether a key that comes unencrypted counts as private, because a proxy in front of the node ends TLS. */
-export const TakesPlainKeys = Context.Reference<boolean>("server/access/TakesPlainKeys", { defaultValue: () => false })
+/** Who may send access keys without TLS: the `plainHttp` setting. */
+export const PlainHttp = Context.Reference<Tls["plainHttp"]>("server/access/PlainHttp", {
+  defaultValue: () => "loopback"
+})
 
 /** `callerOf` for the ports that such a proxy can stand in front of. */
-export const makeCallerOf = Effect.map(TakesPlainKeys, (takesPlainKeys): typeof callerOf => (...shown) => {
+export const makeCallerOf = Effect.map(PlainHttp, (plainHttp): typeof callerOf => (...shown) => {
   const caller = callerOf(...shown)
-  return takesPlainKeys ? { ...caller, isPrivate: true } : caller
+  return plainHttp === "proxied" ? { ...caller, isPrivate: true } : caller
 })
 
 /** This node, for its own requests. */

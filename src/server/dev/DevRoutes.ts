@@ -20,7 +20,7 @@ import { LinkCuts } from "../../node/transport/LinkCuts.ts"
 import { NodeId } from "../../raft/Membership.ts"
 import { allowed, Guard } from "../access/Guard.ts"
 import { ClusterStatus } from "../ClusterStatus.ts"
-import { makeAuthenticate } from "../http/Authenticating.ts"
+import { Authenticate } from "../http/Authenticating.ts"
 import { PeerHttp } from "../PeerHttp.ts"
 import { DevControl } from "./DevControl.ts"
 
@@ -48,7 +48,7 @@ type Answer<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
 
 /** To break a cluster takes what it takes to move its leader. */
 const makeForOperators = Effect.gen(function*() {
-  const authenticate = yield* makeAuthenticate
+  const authenticate = yield* Authenticate
   const guard = yield* Guard
   return <E extends HttpServerRespondable.Respondable, R>(answer: Answer<E, R>) =>
     authenticate(allowed(guard, "transferLeadership", undefined, answer)).pipe(
@@ -115,4 +115,4 @@ const makeRoutes = Effect.fnUntraced(function*({ address, token }: DevControl) {
 export const layer = Layer.unwrap(Effect.gen(function*() {
   const control = yield* DevControl
   return control === null ? Layer.empty : yield* makeRoutes(control)
-})).pipe(Layer.provide([FetchHttpClient.layer, PeerHttp.layer]))
+})).pipe(Layer.provide([FetchHttpClient.layer, PeerHttp.layer, Authenticate.layer]))

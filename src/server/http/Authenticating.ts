@@ -2,20 +2,24 @@
  * Finds out who sends an HTTP request: by its access key, or else by the login of a browser. Without either the caller
  * is nobody. So is the bearer of another kind of token, which a proxy may have added.
  */
-import { Effect, Layer, Result } from "effect"
+import { Context, Effect, Layer, Result } from "effect"
 import { HttpServerRequest } from "effect/http"
 import type { IncomingMessage } from "node:http"
 import { hashOf, parse } from "../../access/AccessKey.ts"
 import { Authentication, cookieName, keyHeader } from "../../api/Authentication.ts"
 import { provenBy } from "../../net/Proven.ts"
-import { CurrentCaller, makeCallerOf } from "../access/Caller.ts"
+import { CurrentCaller, makeCallerOf, PlainHttp } from "../access/Caller.ts"
 import { Guard } from "../access/Guard.ts"
 import { Logins } from "../access/Logins.ts"
 import * as Words from "../access/Words.ts"
-import { cameInClear } from "./Forwarded.ts"
+import { forwardedProtocol } from "./Forwarded.ts"
 
-/** Does something in the name of the caller that has sent the request. */
-export const makeAuthenticate = Effect.gen(function*() {
+const makeAuthenticate = Effect.gen(function*() {
+  const plainHttp = yield* PlainHttp
+  const warnOfProxy = yield* Effect.cached(Effect.logWarning(
+    "A proxy on this machine forwards access keys without reporting whether it received them over TLS. Make it " +
+      "send X-Forwarded-Proto, or set --plain-http to proxied (accept such keys) or strict (reject them)"
+  ))
   const guard = yield* Guard
   const logins = yield* Logins
   const callerOf = yield* makeCallerOf
@@ -33,7 +37,9 @@ export const makeAuthenticate = Effect.gen(function*() {
       const cookie = cookies[cookieName]
       const key = shown ?? (cookie === undefined ? null : yield* keyOf(cookie))
       const proven = provenBy((source as IncomingMessage).socket)
-      const asks = callerOf(proven, key, key !== null && cameInClear(headers))
+      const protocol = key === null || proven.isEncrypted ? "direct" : forwardedProtocol(headers)
+      const asks = callerOf(proven, key, protocol === "plain" || (protocol === "unknown" && plainHttp === "strict"))
+      if (protocol === "unknown" && plainHttp === "loopback" && asks.isPrivate) yield* warnOfProxy
       const caller = key === null ? { ...asks, ...(authorization ? wordsFor(authorization) : unasked) } : asks
       yield* guard.meet(caller)
       return yield* Effect.provideService(handle, CurrentCaller, caller)
@@ -57,4 +63,11 @@ const wordsFor = (authorization: string) => {
   return { needsKey: slip, needsAdminKey: slip }
 }
 
-export const layer = Layer.effect(Authentication, makeAuthenticate)
+/** Runs a handler as the caller that sent the request. */
+export class Authenticate
+  extends Context.Service<Authenticate, Effect.Success<typeof makeAuthenticate>>()("server/http/Authenticate")
+{
+  static readonly layer = Layer.effect(Authenticate, makeAuthenticate)
+}
+
+export const layer = Layer.provide(Layer.effect(Authentication, Authenticate), Authenticate.layer)

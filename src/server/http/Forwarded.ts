@@ -1,19 +1,22 @@
 /**
- * Whether a proxy has handed a request on that came over a network in the clear. The connection does not show it if the
- * proxy runs on the machine of the node, as a sidecar does.
+ * Determines how a request reached a proxy in front of the node. The connection does not show this if the proxy runs
+ * on the node's machine, as a sidecar does.
  */
 type Headers = Readonly<Record<string, string | undefined>>
 
-const ofProxies = ["forwarded", "x-forwarded-for", "x-forwarded-proto", "via"]
+const proxyHeaders = ["forwarded", "x-forwarded-for", "x-forwarded-proto", "via"]
 
-/** A proxy that says nothing of TLS may have had none. With several proxies, each has to say it. */
-export const cameInClear = (headers: Headers): boolean => {
-  const { forwarded = "", "x-forwarded-proto": protocols = "" } = headers
-  const said = [
-    ...protocols.split(","),
+/**
+ * `unknown` if a proxy reports no protocol, and `plain` if any proxy reports one without TLS. `direct` if there is no
+ * sign of a proxy.
+ */
+export const forwardedProtocol = (headers: Headers): "direct" | "tls" | "plain" | "unknown" => {
+  if (proxyHeaders.every((name) => headers[name] === undefined)) return "direct"
+  const { forwarded = "", "x-forwarded-proto": listed = "" } = headers
+  const protocols = [
+    ...listed.split(","),
     ...[...forwarded.matchAll(/proto="?(\w+)/gi)].map(([, protocol = ""]) => protocol)
-  ]
-  const known = said.map((protocol) => protocol.trim().toLowerCase()).filter((protocol) => protocol !== "")
-  const isEncrypted = known.length > 0 && known.every((protocol) => protocol === "https" || protocol === "wss")
-  return !isEncrypted && ofProxies.some((name) => headers[name] !== undefined)
+  ].map((protocol) => protocol.trim().toLowerCase()).filter((protocol) => protocol !== "")
+  if (protocols.length === 0) return "unknown"
+  return protocols.every((protocol) => protocol === "https" || protocol === "wss") ? "tls" : "plain"
 }

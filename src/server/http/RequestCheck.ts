@@ -20,7 +20,7 @@ import { Limits } from "../../api/Limits.ts"
 import { InternalError, InvalidRequest, TooLarge, type Unreadable, UnsupportedMediaType } from "../../api/Problems.ts"
 import { strangersBytesMax } from "../access/Caller.ts"
 import { allowed, Guard } from "../access/Guard.ts"
-import { makeAuthenticate } from "./Authenticating.ts"
+import { Authenticate } from "./Authenticating.ts"
 import { encodingFault, syntaxFault, withoutUnsetIn } from "./BodyText.ts"
 import { type Sentences, toInvalidRequest } from "./InvalidRequests.ts"
 import { checkQuery } from "./QueryCheck.ts"
@@ -52,7 +52,7 @@ export const layer = Layer.effect(
       )
     }
   })
-)
+).pipe(Layer.provide(Authenticate.layer))
 
 type Answer = Effect.Effect<
   HttpServerResponse.HttpServerResponse,
@@ -70,7 +70,7 @@ type Body = Effect.Effect<
 
 /** The request with the text from which its body is decoded. */
 const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sentences: Sentences) {
-  const authenticate = yield* makeAuthenticate
+  const authenticate = yield* Authenticate
   const checkStranger = authenticate(allowed(yield* Guard, "whoAmI", undefined, Effect.void))
   const maxBytes = ByteSize.bytes(bodyBytesMax)
   const tooLarge = new TooLarge({ detail: `A body has at most ${bodyBytesMax.toLocaleString("en-US")} bytes.` })

@@ -5,6 +5,7 @@
  * is valid, it keeps its own meaning.
  */
 import { Option, Schema, SchemaAST } from "effect"
+import { neverUnset } from "../../api/Leniency.ts"
 
 /** The values that stand for a field that is not set, by the name of the field. */
 export type Zeros = ReadonlyMap<string, ReadonlyArray<unknown>>
@@ -17,16 +18,9 @@ export const zerosIn = (schemas: Iterable<Schema.Top>): Zeros => {
   return new Map(optional.flatMap(({ name, type }) => {
     const decode = Schema.decodeUnknownOption(Schema.make<Schema.Codec<unknown>>(type))
     const zeros = zerosOf(type).filter((zero) => Option.isNone(decode(zero)))
-    return zeros.length === 0 || meant.has(String(name)) ? [] : [[String(name), zeros]]
+    return zeros.length === 0 || neverUnset.has(String(name)) ? [] : [[String(name), zeros]]
   }))
 }
-
-/**
- * Without its `token` a request takes a lock from any holder, without `expiresInMs` a key is valid for ever,
- * without `to` any node may lead, and `?now` means to say that it is now. None of that must happen because a program
- * has lost a value, so 0 and "" are refused.
- */
-const meant: ReadonlySet<string> = new Set(["token", "expiresInMs", "to", "now"])
 
 /** The same fields without those that are not set; the same object if all are. */
 export const withoutUnset = <Fields extends Readonly<Record<string, unknown>>>(
@@ -36,7 +30,7 @@ export const withoutUnset = <Fields extends Readonly<Record<string, unknown>>>(
   // The `seq` of a request is greater than its `seqDone`.
   const isUnnumbered = fields["seq"] === 0 && fields["seqDone"] === 0
   const isSet = ([name, value]: readonly [string, unknown]): boolean =>
-    value !== null && zeros.get(name)?.includes(value) !== true &&
+    (value !== null || neverUnset.has(name)) && zeros.get(name)?.includes(value) !== true &&
     !(isUnnumbered && (name === "seq" || name === "seqDone"))
   const entries = Object.entries(fields)
   return entries.every(isSet) ? fields : Object.fromEntries(entries.filter(isSet)) as Fields

@@ -1,10 +1,11 @@
 /**
  * Accounts and keys over HTTP, and the answers to callers with a key.
  */
-import { assert, layer } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { assert, it, layer } from "@effect/vitest"
+import { Effect, Layer, Logger } from "effect"
 import { format, hashOf, make } from "../../../src/access/AccessKey.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { PlainHttp } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
@@ -37,6 +38,24 @@ const ask = (request: Request, key?: unknown) =>
     }))
 
 const put = (target: string, body: object): Request => ({ ...post(target, body), method: "PUT" })
+
+it.live.each([["loopback", 200, 1], ["proxied", 200, 0], ["strict", 401, 0]] as const)(
+  "With plainHttp %s, a key from a local proxy that reports no protocol gets %i, with %i warnings in all",
+  ([plainHttp, expected, warnings]) => {
+    const logged: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => void logged.push(String(message)))])
+    return Effect.gen(function*() {
+      for (const headers of [{ "x-forwarded-for": "10.0.0.7" }, { via: "1.1 sidecar" }]) {
+        // A large body is authenticated before it is read, and again by its handler.
+        const large = { ...post("/v1/locks/a/acquire", `{"ttlMs":5000}`.padEnd(20_000)), headers }
+        for (const request of [{ target: "/access/accounts", headers }, large]) {
+          assert.strictEqual((yield* ask(request, format(admin))).status, expected)
+        }
+      }
+      assert.lengthOf(logged.filter((line) => /^A proxy .* --plain-http/.test(line)), warnings)
+    }).pipe(Effect.provide(Layer.provide(server, [Layer.succeed(PlainHttp, plainHttp), logger])))
+  }
+)
 
 layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
   it.effect("is for administrators, who give keys that do what they may until they are revoked", () =>
@@ -108,8 +127,6 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       const statusWith = (headers: Record<string, string>) =>
         Effect.map(ask({ target: "/access/accounts", headers }, format(admin)), ({ status }) => status)
       const clear = [
-        { "x-forwarded-for": "10.0.0.7" },
-        { via: "1.1 sidecar" },
         { forwarded: "for=10.0.0.7;proto=http" },
         { "x-forwarded-for": "10.0.0.7", "x-forwarded-proto": "http" },
         { "x-forwarded-proto": "https, http" }

@@ -211,7 +211,6 @@ layer(server, live)("A request may", (it) => {
         assert.strictEqual((yield* send(port, alone(fields))).status, 200)
       }
       assert.deepStrictEqual(recorder.calls[0], recorder.calls[1])
-      assert.strictEqual((yield* send(port, post("/cluster/leader/transfer", { to: null }))).status, 200)
       assert.strictEqual((yield* send(port, post("/cluster/leader/transfer", null))).status, 200)
     }))
 

@@ -69,6 +69,8 @@ interface Field {
   readonly name: string
   readonly without: Request
   readonly unset: Request
+  /** Absent for query parameters, which cannot be null. */
+  readonly withNull?: Request
 }
 
 /** What is not set in a program with types. Lists and objects are null there. */
@@ -105,7 +107,8 @@ const fieldsOfBody = (
   return [...properties].map(([name, property]) => {
     const { [name]: _, ...others } = example as Readonly<Record<string, unknown>>
     const unset = { ...others, [name]: zeroOf(property) }
-    return { where: `${method} ${path} ${name}`, name, without: request(others), unset: request(unset) }
+    const withNull = request({ ...others, [name]: null })
+    return { where: `${method} ${path} ${name}`, name, without: request(others), unset: request(unset), withNull }
   })
 }
 
@@ -155,6 +158,22 @@ layer(server, { excludeTestServices: true })("A field that a program has not set
       assert.deepStrictEqual(seen.refused.toSorted(), refused)
       assert.deepStrictEqual([...seen.handedOn].toSorted(), handedOn)
       assert.isAtLeast(seen.same, 40)
+    }))
+
+  it.effect("is left out if it is null, but rejected where its default is dangerous", () =>
+    Effect.gen(function*() {
+      const rejected: Array<string> = []
+      let optional = 0
+      for (const { where, withNull, without } of yield* allFields) {
+        const expected = yield* done(without)
+        if (withNull === undefined || expected.status === 400) continue
+        optional += 1
+        const response = yield* done(withNull)
+        if (response.status === 400) rejected.push(where)
+        assert.deepStrictEqual(response, response.status === 400 ? { status: 400, asked: [], changes: [] } : expected)
+      }
+      assert.deepStrictEqual(rejected.toSorted(), refused.filter((where) => where.startsWith("POST")))
+      assert.isAtLeast(optional, 40)
     }))
 
   it.effect("is left out if it is the number of a request that would be done with already", () =>
