@@ -1,9 +1,10 @@
 /**
  * Where the command of `holdfast run` begins. All that follows its first word belongs to it, as with `flock` and
- * `timeout`, with `--` before it or without.
+ * `timeout`, with `--` before it or without. The exception is a call that release 0.1.0 read differently.
  */
 import { Effect } from "effect"
-import { readBefore } from "../older/cli/RunWords.ts"
+import { readBefore, weakensExclusion } from "../older/cli/RunWords.ts"
+import { warn } from "./ClusterCommand.ts"
 import { harmless } from "./Harmless.ts"
 import { word as quoted } from "./ShellVariables.ts"
 import { type Flags, isFlag, joined, namedBy, type Part, partsOf } from "./Words.ts"
@@ -26,12 +27,19 @@ export const withCommandApart = (
   if (taken.length === 0 || isMisspelt) return Effect.succeed([...ownWords, "--", ...command])
   // Beside --lock the first word is the command, so the name needs a --lock too.
   const isLockTaken = taken.some((word) => namesLock(word, flags))
-  const named = isLockTaken ? own.flatMap((part) => isFlag(part[0]) ? part : ["--lock", ...part]) : own.flat()
+  const losesName = isLockTaken && !own.some(([word]) => namesLock(word, flags))
+  const named = losesName ? own.flatMap((part) => isFlag(part[0]) ? part : ["--lock", ...part]) : own.flat()
   const forHoldfast = lineOf([...taken.filter((word) => word !== "--"), ...named, "--", ...left])
   const forCommand = lineOf([...own.flat(), "--", ...command])
-  const whose = harmless(`${taken.join(" ")}: holdfast, or ${command[0]}`)
-  return Effect.fail(
-    new WrongCall({ message: `who gets ${whose}? Write one of these:\n  ${forHoldfast}\n  ${forCommand}` })
+  const [ambiguous, program] = [harmless(taken.join(" ")), harmless(command[0] ?? "")]
+  const choices = `one of these:\n  ${forHoldfast}\n  ${forCommand}`
+  if (losesName || taken.some(weakensExclusion)) {
+    const message = `is ${ambiguous} meant for holdfast or for ${program}? Write ${choices}`
+    return Effect.fail(new WrongCall({ message }))
+  }
+  return Effect.as(
+    warn(`warning: ${ambiguous} goes to holdfast, not to ${program}. This form is deprecated. Write ${choices}`),
+    [run, ...parts.map(joined)]
   )
 }
 

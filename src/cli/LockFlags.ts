@@ -42,10 +42,6 @@ export const resizeFlag = Flag.Boolean("resize").pipe(
 )
 
 export const takeBackFlag = spanFlag("take-back").pipe(
-  Flag.filterMap(
-    Option.liftPredicate((millis) => millis > 0),
-    () => "a length of time above 0; to take the lock at once, say `holdfast free NAME --now` first"
-  ),
-  Flag.withDescription("Ask the holders to release the lock, and end their grants after this time"),
+  Flag.withDescription("Ask the holders to release the lock, and force-release it after this time; 0 does so at once"),
   Flag.optional
 )

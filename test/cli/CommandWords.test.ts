@@ -5,6 +5,7 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Arbitrary, Effect, Layer, Schema } from "effect"
 import { CliConfig, CliOutput, Command } from "effect/cli"
+import { TestConsole } from "effect/testing"
 import { run } from "../../src/cli/commands/Run.ts"
 import { withCommandApart } from "../../src/cli/CommandWords.ts"
 import { builtIns, flagsFor } from "../../src/cli/Words.ts"
@@ -96,21 +97,43 @@ describe("The command of `run`", () => {
   it.effect.each(
     [
       ["db", "./job a --shared", "--shared", "--shared db -- ./job a"],
+      ["db", "./job --ttl 1m --permits=2", "--ttl 1m --permits=2", "--ttl 1m --permits=2 db -- ./job"],
+      ["db", "./job --take-back 0", "--take-back 0", "--take-back 0 db -- ./job"],
+      ["db", "./job --resize", "--resize", "--resize db -- ./job"],
+      ["db", "ls -l /tmp", "-l /tmp", "-l /tmp --lock db -- ls"]
+    ] as const
+  )(
+    "is a usage error if a flag behind it would weaken mutual exclusion: %s %s",
+    ([own, command, taken, earlier]) =>
+      Effect.gen(function*() {
+        const [question = "", ...lines] = (yield* Effect.flip(split(`${own} ${command}`))).message.split("\n")
+        assert.isTrue(question.startsWith(`is ${taken} meant for holdfast or for `), question)
+        assert.deepStrictEqual(lines, [`  holdfast run ${earlier}`, `  holdfast run ${own} -- ${command}`])
+        yield* Effect.forEach([earlier, `${own} -- ${command}`], split)
+        assert.deepStrictEqual(yield* TestConsole.errorLines, [])
+      })
+  )
+
+  it.effect.each(
+    [
       ["--wait 0 db", "./job --label me a -q", "--label me -q", "--label me -q --wait 0 db -- ./job a"],
-      ["db", "ls -l /tmp", "-l /tmp", "-l /tmp --lock db -- ls"],
+      ["-l a", "./job -l b", "-l b", "-l b -l a -- ./job"],
       ["db", "./job --no-shared --ttl=1m", "--no-shared --ttl=1m", "--no-shared --ttl=1m db -- ./job"],
       ["db", "npm test -- --grep a", "--", "db -- npm test --grep a"],
       ["db", "./job -q -- -q", "-q --", "-q db -- ./job -q"]
     ] as const
   )(
-    "is asked for where release 0.1.0 took a part of it: %s %s",
+    "keeps its meaning of release 0.1.0, with a warning, if other flags stand behind it: %s %s",
     ([own, command, taken, earlier]) =>
       Effect.gen(function*() {
-        const [question = "", ...lines] = (yield* Effect.flip(split(`${own} ${command}`))).message.split("\n")
-        assert.isTrue(question.startsWith(`who gets ${taken}: holdfast, or `), question)
-        assert.deepStrictEqual(lines, [`  holdfast run ${earlier}`, `  holdfast run ${own} -- ${command}`])
-        // Neither line may end in the same question.
+        const parsed = (call: string) => Effect.flatMap(split(call), givenBy).pipe(Effect.provide(parser))
+        const given = yield* parsed(`${own} ${command}`)
+        assert.deepStrictEqual(given, yield* Effect.provide(givenBy(`run ${own} ${command}`.split(" ")), parser))
+        assert.isNotNull(given)
         yield* Effect.forEach([earlier, `${own} -- ${command}`], split)
+        const [warning = "", ...lines] = (yield* TestConsole.errorLines).join("\n").split("\n")
+        assert.isTrue(warning.startsWith(`holdfast: warning: ${taken} goes to holdfast, not to `), warning)
+        assert.deepStrictEqual(lines, [`  holdfast run ${earlier}`, `  holdfast run ${own} -- ${command}`])
       })
   )
 
@@ -128,7 +151,9 @@ describe("The command of `run`", () => {
 
   it.effect("is shown so that it can be copied", () =>
     Effect.gen(function*() {
-      const { message } = yield* Effect.flip(withCommandApart(["run", "my db", "./job", "it's\u001b[2J", "-q"], flags))
-      assert.include(message, String.raw`holdfast run -q 'my db' -- ./job 'it'\''s\u001b[2J'`)
+      const { message } = yield* Effect.flip(
+        withCommandApart(["run", "my db", "./job", "it's\u001b[2J", "--shared"], flags)
+      )
+      assert.include(message, String.raw`holdfast run --shared 'my db' -- ./job 'it'\''s\u001b[2J'`)
     }))
 })

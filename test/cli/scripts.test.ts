@@ -148,9 +148,6 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
         Effect.map(holdfast("run", `--nodes=${rpc}`, "a", `--ttl=${ttl}`, "--", "true"), ({ stderr }) => stderr)
       assert.strictEqual(yield* sayOf("2d"), span)
       assert.strictEqual(yield* sayOf("0"), "--ttl must be a length of time above 0, such as 15s")
-      const atOnce = yield* holdfast("run", `--nodes=${rpc}`, "taken", "--take-back=0", "--", "true")
-      assert.strictEqual(atOnce.code, 64)
-      assert.include(atOnce.stderr, "to take the lock at once, say `holdfast free NAME --now` first")
       assert.match((yield* call("acquire", "a", "--permits=x")).stderr, /"x"\. Expected: a number\n/)
       assert.match((yield* call("acquire", "a", "--permits=1.5")).stderr, /"1\.5"\. Expected: a whole number\n/)
       // What no node accepts is refused at once, and is no lost request.
@@ -166,6 +163,16 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       // The sessions that were made in vain are ended.
       const { locks } = yield* json("locks", "taken")
       assert.deepInclude(locks[0], { name: "taken", queueLength: 0 })
+    }))
+
+  it.effect("free --now needs no --yes without a terminal, and lists the holder's other locks that end", () =>
+    Effect.gen(function*() {
+      const { session } = yield* json("acquire", "forced/a", "--ttl=1m")
+      yield* json("acquire", "forced/b", `--session=${session}`)
+      assert.strictEqual(yield* codeOf("free", "forced/a", "--now", "--session"), 64)
+      const { code, stdout } = yield* call("free", "forced/a", "--now")
+      assert.strictEqual(code, 0)
+      assert.include(stdout, `These locks of the holder end too: "forced/b".`)
     }))
 
   it.effect("sees which locks there are, page after page, and people see a table", () =>

@@ -69,7 +69,9 @@ export const free = Command.make(
         askHttp(nodes, name, (ask) => ask(({ locks }) => locks.freeNamed({ payload: { name, ...payload, ...more } }))),
         (error) => error instanceof ExitWith && error.code === lost ? notHeld(name, token) : error
       )
-    const { alsoEnds } = yes ? { alsoEnds: [] } : yield* post({ dryRun: true })
+    // A script that passes --now has never needed --yes. The result lists the other locks that ended.
+    const isConfirmed = yes || (now && !session && !process.stdin.isTTY)
+    const { alsoEnds } = isConfirmed ? { alsoEnds: [] } : yield* post({ dryRun: true })
     if (alsoEnds.length > 0 && !(yield* isMeant(alsoEnds))) return
     const believes = now ? yield* leaseOf(nodes, name, token) : null
     const freed = yield* post({})
@@ -109,7 +111,7 @@ const leaseOf = (nodes: Option.Option<string>, name: string, token: Option.Optio
 /** Without `--now` only a lock ends at once whose work has ended. */
 const textOf = (name: string, { alsoEnds, endsInMs }: Freed, believesFor: string | null): string => {
   const lock = JSON.stringify(name)
-  const others = alsoEnds.length === 0 ? "" : ` So do ${namesOf(alsoEnds)}.`
+  const others = alsoEnds.length === 0 ? "" : ` These locks of the holder end too: ${namesOf(alsoEnds)}.`
   if (endsInMs > 0) return `${lock} is taken back: its holder has it for ${duration(endsInMs)} at most.${others}`
   return believesFor === null
     ? `${lock} is taken back. Its work had ended, and nobody relies on it.${others}`

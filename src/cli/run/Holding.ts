@@ -3,6 +3,7 @@
  * together. The lease ends with the first of them.
  */
 import { Effect, Option, Stream } from "effect"
+import type { Holder } from "../../api/Holder.ts"
 import type { LockLost } from "../../client/ClientErrors.ts"
 import { Client } from "../../client/engine/Client.ts"
 import { heldWords } from "../../client/HeldWords.ts"
@@ -69,21 +70,52 @@ export const hold = Effect.fnUntraced(
 const acquire = (asked: Asked, name: string, wait: WorkOptions["wait"]) =>
   Effect.gen(function*() {
     // Each session has a single holder here, so it needs no owner.
-    const options = { ...asked.options, ttl: asked.ttlMillis, progress: asked.progressMillis, owner: "" }
-    const isNow = Option.contains(asked.wait, 0)
-    const acquired = acquireToFinish(name, { ...options, wait }, !isNow)
+    const options = { ...asked.options, ttl: asked.ttlMillis, progress: asked.progressMillis, owner: "", wait }
+    const acquired = options.takeBack === 0
+      ? preempt(name, { ...options, takeBack: undefined })
+      : acquireToFinish(name, options)
     // If the wait is shorter, the user soon sees why there is no lock.
     const isLong = !asked.quiet && Option.getOrElse(asked.wait, () => Infinity) > silentMillis
     const waiting = isLong ? Effect.andThen(sayThatItWaits(asked.nodes, name), Effect.never) : Effect.never
     return yield* Effect.mapError(Effect.raceFirst(acquired, waiting), refusalOf(name))
   })
 
-const acquireToFinish = Effect.fnUntraced(function*(name: string, options: WorkOptions, waits: boolean) {
+/** `--take-back 0`: force-releases the grants that block the lock, then queues. To a node, 0 would mean "not set". */
+const preempt = (name: string, options: WorkOptions) =>
+  Effect.catchTag(
+    acquireToFinish(name, { ...options, wait: 0 }),
+    "LockHeld",
+    Effect.fnUntraced(function*({ holders }) {
+      const client = yield* Client
+      for (const { token } of blockersOf(holders, options)) {
+        // The holder may have released the lock meanwhile.
+        yield* Effect.catchTag(client.free(name, { token, withinMs: 0, scope: "lock" }), "NotHolder", () => Effect.void)
+      }
+      return yield* acquireToFinish(name, options)
+    })
+  )
+
+/** The fewest holders whose permits the acquire needs, oldest first. */
+const blockersOf = (
+  holders: ReadonlyArray<Holder>,
+  { mode = "exclusive", permits = 1, take = 1 }: WorkOptions
+): ReadonlyArray<Holder> => {
+  if (holders.some((holder) => holder.mode !== mode)) return holders
+  if (mode === "shared") return []
+  let needed = holders.reduce((sum, holder) => sum + (holder.take ?? 1), take - permits)
+  return holders.filter((holder) => {
+    const isBlocking = needed > 0
+    needed -= holder.take ?? 1
+    return isBlocking
+  })
+}
+
+const acquireToFinish = Effect.fnUntraced(function*(name: string, options: WorkOptions) {
   const client = yield* Client
   const { ttlMillis } = client
   const held = yield* acquireHeld(
     client,
-    yield* requestOf(name, options, { ttlMillis, waits, keeping: () => [], isForWork: true })
+    yield* requestOf(name, options, { ttlMillis, waits: true, keeping: () => [], isForWork: true })
   )
   const finish = Effect.map(client.finish(held), () => held.isKept)
   return Object.assign(lockOf(client, held), { finish }) satisfies Held as Held

@@ -1,10 +1,10 @@
 /**
- * What the first release took for itself from the words behind the command of `holdfast run`. A call that it would have
- * run in another way is refused, so that no script changes its meaning in silence.
+ * Release 0.1.0 accepted the flags of `holdfast run` anywhere on the command line, even behind the command. Such calls
+ * keep that meaning, with a deprecation warning, unless a flag meant for the command could weaken mutual exclusion.
  */
 import { type Flags, isFlag, namedBy, type Part, partsOf } from "../../cli/Words.ts"
 
-/** The words that it took, and those that it left to the command. It took nothing if it failed. */
+/** Splits the command into the words that 0.1.0 took and those that it left. It took nothing if the call failed. */
 export const readBefore = (command: ReadonlyArray<string>, flags: Flags) => {
   const end = command.indexOf("--")
   const parts = partsOf(end === -1 ? command : command.slice(0, end), flags)
@@ -19,3 +19,8 @@ const wasAccepted = ([word, value]: Part, flags: Flags): boolean => {
   const hasValue = word.includes("=") || (value !== undefined && !isFlag(value))
   return named.every((type, index) => type === "Boolean" || (type && hasValue && index === named.length - 1))
 }
+
+const weakening: ReadonlySet<string> = new Set(["--shared", "--permits", "--resize", "--take-back"])
+
+/** Whether the flag lets the command run beside another holder of the lock. */
+export const weakensExclusion = (word: string): boolean => namedBy(word).some((flag) => weakening.has(flag))

@@ -99,6 +99,28 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     slow
   )
 
+  it.effect("with --take-back 0 force-releases only the grants that block it", () =>
+    Effect.gen(function*() {
+      const node = yield* RealNode.RealNode
+      const take = (name: string, more: object) =>
+        request("POST", `http://${node.http}/v1/locks/${name}/acquire`, { ttlMs: 600_000, ...more })
+      const holdersOf = (name: string) =>
+        Effect.map(
+          viewOf(node, name),
+          (view) => (view["holders"] as Array<{ label: string }>).map(({ label }) => label)
+        )
+      const preempt = (...args: ReadonlyArray<string>) =>
+        Effect.map(ended([...args, "--take-back=0", "--wait=0"], ["true"]), ({ code, stderr }) => code || stderr)
+      assert.strictEqual(yield* preempt("unheld"), "")
+      yield* take("mutex", {})
+      assert.strictEqual(yield* preempt("mutex"), "")
+      for (const label of ["first", "second", "third"]) yield* take("pool", { permits: 3, label })
+      // A conflicting limit fails before any holder is touched.
+      assert.strictEqual(yield* preempt("pool", "--permits=2"), 1)
+      assert.strictEqual(yield* preempt("pool", "--permits=3", "--take=2"), "")
+      assert.deepStrictEqual([yield* holdersOf("mutex"), yield* holdersOf("pool")], [[], ["third"]])
+    }), slow)
+
   it.effect("tells one of two that wait for each other, within two seconds", () =>
     Effect.gen(function*() {
       const { rpc } = yield* RealNode.RealNode
