@@ -46,11 +46,22 @@ export const Status = Schema.Struct({
 }).annotate({ identifier: "Status" })
 export type Status = typeof Status.Type
 
-/**
- * Later formats are written only from the first use of what needs them, so that nodes can go back to this release
- * until then.
- */
+/** The version that the first three releases all report. Their commits tell them apart. */
 export const firstRelease = "0.1.0"
+
+/** Earlier releases, oldest first, each with the latest lock snapshot format that it reads. */
+export const earlierReleases: ReadonlyArray<{ readonly name: string; readonly format: number }> = [
+  { name: `${firstRelease}+3bde2ce`, format: 2 },
+  { name: `${firstRelease}+fbe002c`, format: 3 },
+  { name: `${firstRelease}+5a4fc2e`, format: 4 }
+]
+
+/**
+ * The oldest release that can open state of this format; null if only the current one can. A new format is written
+ * only from the first use of a feature that needs it.
+ */
+export const oldestReleaseFor = (format: number): string | null =>
+  earlierReleases.find((release) => release.format >= format)?.name ?? null
 
 export const Members = Schema.Struct({
   leaderId: Schema.NullOr(Schema.String),

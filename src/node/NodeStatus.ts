@@ -48,8 +48,8 @@ export interface NodeStatus {
    * missing to explain it.
    */
   readonly waitsFor: string | null
-  /** Whether the first release could no longer read what was applied. */
-  readonly isLater: boolean
+  /** The oldest lock snapshot format that can hold the applied state. It decides which releases can read the data. */
+  readonly stateFormat: number
   readonly memory: Memory.Use
   /** How long no lock is granted yet, as of the latest entry, because the cluster is made from a backup. */
   readonly heldBackMillis: number
@@ -81,7 +81,7 @@ export const statusOf = (replica: Replica): NodeStatus => {
       : replica.caughtUp.isSo(state.term, replica.host.now()),
     stalled: host.stalled,
     waitsFor: host.stalled === null ? Awaited.inWords(host, state) : forRoom,
-    isLater: replica.lockStore.format() > 2,
+    stateFormat: replica.lockStore.format(),
     memory: Memory.useOf(replica),
     heldBackMillis: replica.lockStore.heldBackMillis()
   }

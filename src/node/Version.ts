@@ -1,4 +1,4 @@
 /**
  * The release, as nodes report it to people and to each other.
  */
-export const version = "0.1.0"
+export const version = "0.2.0"

@@ -2,7 +2,7 @@
  * `ClusterStatus` of the node in this process.
  */
 import { Effect, Layer } from "effect"
-import { firstRelease, type Status } from "../api/Cluster.ts"
+import { oldestReleaseFor, type Status } from "../api/Cluster.ts"
 import type { NodeStatus } from "../node/NodeStatus.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { version } from "../node/Version.ts"
@@ -20,7 +20,7 @@ export const layer = Layer.effect(
           leaderId !== null && isCaughtUp && stalled === null ? null : waitsFor ?? isBehind
       ),
       age: Effect.map(node.status, ({ ageMillis }) => ageMillis),
-      goesBackTo: Effect.map(node.status, ({ isLater }) => isLater ? null : firstRelease)
+      goesBackTo: Effect.map(node.status, ({ stateFormat }) => oldestReleaseFor(stateFormat))
     })
   })
 )

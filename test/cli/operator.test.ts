@@ -85,21 +85,21 @@ layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
       assert.include(stdout, "\n\nThe cluster is made from a backup, and grants no lock for another 42s.")
     }))
 
-  it.effect("sees whether nodes can still go back to the first release", () =>
+  it.effect("status names the oldest release to which all nodes can be downgraded", () =>
     Effect.gen(function*() {
       const first = yield* RpcTestServer.port
-      const [can, cannot] = yield* Effect.all([portOf({ version: "0.2.0" }, "0.1.0"), portOf({ version: "0.2.0" })])
+      const can = yield* portOf({ version: "0.2.0" }, "0.1.0+3bde2ce")
+      const ahead = yield* portOf({ version: "0.2.0" }, "0.1.0+5a4fc2e")
+      const cannot = yield* portOf({ version: "0.2.0" })
       const see = (...ports: ReadonlyArray<number>) =>
         Effect.map(
           holdfast("status", `--nodes=${ports.map((port) => `127.0.0.1:${port}`).join()}`),
           ({ stdout }) => stdout.split("\n\n")[1]
         )
-      assert.strictEqual(yield* see(first, can), "The nodes can still go back to release 0.1.0.")
-      assert.deepStrictEqual([yield* see(first), yield* see(cannot), yield* see(can, cannot)], [
-        undefined,
-        undefined,
-        undefined
-      ])
+      assert.strictEqual(yield* see(first, can), "The nodes can be downgraded to release 0.1.0+3bde2ce or later.")
+      assert.strictEqual(yield* see(ahead, can), "The nodes can be downgraded to release 0.1.0+5a4fc2e or later.")
+      assert.match((yield* see(can, cannot))!, /^The nodes cannot be downgraded/)
+      assert.isUndefined(yield* see(first))
       const { stdout } = yield* holdfast("status", "--json", `--nodes=127.0.0.1:${first},127.0.0.1:${cannot}`)
       assert.deepStrictEqual(JSON.parse(stdout).nodes.map(({ goesBackTo }: { goesBackTo?: unknown }) => goesBackTo), [
         undefined,

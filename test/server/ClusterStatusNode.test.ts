@@ -1,4 +1,4 @@
-/** What a node tells of the way back to an earlier release. */
+/** The oldest release to which a node reports that it can be downgraded. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import type { NodeStatus } from "../../src/node/NodeStatus.ts"
@@ -6,12 +6,17 @@ import { RaftNode } from "../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../src/server/ClusterStatus.ts"
 import * as ClusterStatusNode from "../../src/server/ClusterStatusNode.ts"
 
-it.effect("A node can go back to the first release until it has applied what that could not read", () =>
+it.effect("A node names the oldest release that reads the format of its state, or none", () =>
   Effect.gen(function*() {
-    const releaseWith = (isLater: boolean) => {
-      const node = { status: Effect.succeed({ isLater } as NodeStatus) } as RaftNode["Service"]
+    const releaseWith = (stateFormat: number) => {
+      const node = { status: Effect.succeed({ stateFormat } as NodeStatus) } as RaftNode["Service"]
       const status = Layer.provide(ClusterStatusNode.layer, Layer.succeed(RaftNode, node))
       return Effect.provide(Effect.flatMap(ClusterStatus, ({ goesBackTo }) => goesBackTo), Layer.fresh(status))
     }
-    assert.deepStrictEqual([yield* releaseWith(false), yield* releaseWith(true)], ["0.1.0", null])
+    assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5], releaseWith), [
+      "0.1.0+3bde2ce",
+      "0.1.0+fbe002c",
+      "0.1.0+5a4fc2e",
+      null
+    ])
   }))

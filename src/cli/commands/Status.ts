@@ -5,7 +5,7 @@
 import { Effect, Option, Result } from "effect"
 import { Command } from "effect/cli"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
-import type { Status } from "../../api/Cluster.ts"
+import { earlierReleases, type Status } from "../../api/Cluster.ts"
 import { type Standing, standingOf } from "../../client/AdminClient.ts"
 import { type NoAnswer, noneAnswers } from "../../client/ClientErrors.ts"
 import { nodesBehind } from "../../client/transport/Names.ts"
@@ -30,7 +30,9 @@ export const status = Command.make(
         yield* show(
           json,
           { nodes: answers.map(entryOf) },
-          `${statusTable(answers)}${waitingOf(answers)}${heldBackOf(answers)}${memoryOf(answers)}${wayBackOf(answers)}`
+          `${statusTable(answers)}${waitingOf(answers)}${heldBackOf(answers)}${memoryOf(answers)}${
+            downgradeOf(answers)
+          }`
         )
       })
     )
@@ -94,13 +96,15 @@ const heldBackOf = (answers: ReadonlyArray<Answer>): string => {
     : `\n\nThe cluster is made from a backup, and grants no lock for another ${duration(latest.grantsInMs)}.`
 }
 
-/** One node may have applied an entry that another one has not got yet, so all of them must agree. */
-const wayBackOf = (answers: ReadonlyArray<Answer>): string => {
-  const [release, ...others] = new Set(
-    answers.flatMap(({ goesBackTo }) => goesBackTo === undefined ? [] : [goesBackTo])
-  )
-  const canGoBack = typeof release === "string" && others.length === 0
-  return canGoBack ? `\n\nThe nodes can still go back to release ${release}.` : ""
+/** Every node will apply what any node has applied, so the node with the newest format decides. */
+const downgradeOf = (answers: ReadonlyArray<Answer>): string => {
+  const reported = answers.flatMap(({ goesBackTo }) => goesBackTo === undefined ? [] : [goesBackTo])
+  if (reported.length === 0) return ""
+  if (reported.includes(null)) return "\n\nThe nodes cannot be downgraded: no earlier release reads their data."
+  // A release that this program does not list is newer than all that it lists.
+  const names = earlierReleases.map(({ name }) => name)
+  const release = reported.find((name) => !names.includes(name!)) ?? names.findLast((name) => reported.includes(name))
+  return `\n\nThe nodes can be downgraded to release ${release} or later.`
 }
 
 const statusTable = (answers: ReadonlyArray<Answer>): string =>
