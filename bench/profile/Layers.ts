@@ -3,7 +3,7 @@
  */
 import type { CallFrame, SelfTime } from "./CpuProfile.ts"
 
-export const measuring = "the measurement itself"
+const measuring = "the measurement itself"
 
 /** The first that fits a place has it. */
 const places: ReadonlyArray<readonly [layer: string, place: RegExp]> = [
