@@ -82,43 +82,47 @@ const isMeant = Effect.fnUntraced(function*(seen: Seen, now: boolean) {
   )
 })
 
-const close = Command.make(
-  "close",
-  {
-    ...flags,
-    wait: Flag.Boolean("wait").pipe(
-      Flag.withDefault(false),
-      Flag.withDescription("Wait until nobody without a key holds a lock any more")
-    ),
-    now: Flag.Boolean("now").pipe(
-      Flag.withDefault(false),
-      Flag.withDescription("Close though locks are held without a key: their holders lose them when their sessions end")
-    )
-  },
-  ({ json, nodes, now, wait }) =>
-    Effect.gen(function*() {
-      let held = now ? [] : yield* heldByStrangers(nodes)
-      const words = `held without a key: ${firstOf(held)}`
-      if (held.length > 0 && !wait) {
-        const message = `locks are ${words}. Their holders may lose them: wait with --wait, or close with --now`
-        return yield* new ExitWith({ code: failed, message })
-      }
-      if (!(yield* isMeant(yield* everywhere(nodes), now))) return
-      if (held.length > 0) yield* warn(`waits for locks that are ${words}`)
-      while (held.length > 0) {
-        yield* Effect.sleep("1 second")
-        held = yield* heldByStrangers(nodes)
-      }
-      const closed = yield* ask(nodes, (client) => client.access.close())
-      yield* show(json, closed, "The cluster is closed: from now on it asks everybody for a key.")
-    })
-).pipe(Command.withDescription("Let nobody come without a key from now on"))
+const enable = (name: string) =>
+  Command.make(
+    name,
+    {
+      ...flags,
+      wait: Flag.Boolean("wait").pipe(
+        Flag.withDefault(false),
+        Flag.withDescription("Wait until nobody without a key holds a lock any more")
+      ),
+      now: Flag.Boolean("now").pipe(
+        Flag.withDefault(false),
+        Flag.withDescription(
+          "Close though locks are held without a key: their holders lose them when their sessions end"
+        )
+      )
+    },
+    ({ json, nodes, now, wait }) =>
+      Effect.gen(function*() {
+        let held = now ? [] : yield* heldByStrangers(nodes)
+        const words = `held without a key: ${firstOf(held)}`
+        if (held.length > 0 && !wait) {
+          const message = `locks are ${words}. Their holders may lose them: wait with --wait, or close with --now`
+          return yield* new ExitWith({ code: failed, message })
+        }
+        if (!(yield* isMeant(yield* everywhere(nodes), now))) return
+        if (held.length > 0) yield* warn(`waits for locks that are ${words}`)
+        while (held.length > 0) {
+          yield* Effect.sleep("1 second")
+          held = yield* heldByStrangers(nodes)
+        }
+        const closed = yield* ask(nodes, (client) => client.access.close())
+        yield* show(json, closed, "The cluster is closed: from now on it asks everybody for a key.")
+      })
+  ).pipe(Command.withDescription("Require authentication from now on"))
 
-const open = Command.make("open", flags, ({ json, nodes }) =>
-  Effect.flatMap(
-    ask(nodes, (client) => client.access.open()),
-    (opened) => show(json, opened, "The cluster is open: it accepts requests without a key.")
-  )).pipe(Command.withDescription("Accept requests without a key again; this needs the cluster key"))
+const disable = (name: string) =>
+  Command.make(name, flags, ({ json, nodes }) =>
+    Effect.flatMap(
+      ask(nodes, (client) => client.access.open()),
+      (opened) => show(json, opened, "The cluster is open: it accepts requests without a key.")
+    )).pipe(Command.withDescription("Accept requests without a key again; this needs the cluster key"))
 
 const log = Command.make("log", flags, ({ json, nodes }) =>
   Effect.flatMap(
@@ -144,7 +148,17 @@ const actsTable = (acts: ReadonlyArray<ActView>): string =>
     styleFor(process.stdout)
   )
 
+const status = Command.make("status", flags, overview).pipe(
+  Command.withDescription("Show whether authentication is required, and list unauthenticated clients")
+)
+
+export const auth = Command.make("auth", flags, overview).pipe(
+  Command.withDescription("Enable, disable and inspect authentication"),
+  Command.withSubcommands([status, enable("enable"), disable("disable"), log])
+)
+
+/** The spelling of release 0.1.0. */
 export const access = Command.make("access", flags, overview).pipe(
-  Command.withDescription("Say whether the cluster asks for keys, and who comes without one"),
-  Command.withSubcommands([close, open, log])
+  Command.withDescription("The same as auth: close enables authentication, and open disables it"),
+  Command.withSubcommands([enable("close"), disable("open"), log])
 )

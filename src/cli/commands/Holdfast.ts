@@ -33,6 +33,7 @@ const commands = {
   "transfer-leader": () => import("./TransferLeader.ts").then(({ transferLeader }) => transferLeader),
   snapshot: () => import("./Snapshot.ts").then(({ snapshot }) => snapshot),
   "cluster-key": () => import("./ClusterKey.ts").then(({ clusterKey }) => clusterKey),
+  auth: () => import("./Access.ts").then(({ auth }) => auth),
   access: () => import("./Access.ts").then(({ access }) => access),
   key: () => import("./Key.ts").then(({ key }) => key),
   bench: () => import("./Bench.ts").then(({ bench }) => bench),

@@ -64,7 +64,8 @@ const make = Command.make(
   {
     ...flags,
     account,
-    may: Flag.String("may").pipe(
+    may: Flag.String("allow").pipe(
+      Flag.withAlias("may"),
       Flag.filter(isRight, () => rightWords),
       Flag.withDescription(`What a new account may do: ${rightWords}. May be given more than once`),
       Flag.withMetavar("right"),
@@ -148,31 +149,34 @@ const whoAmI = Command.make(
   Command.withDescription("Show what the key of this call may do")
 )
 
-const may = Command.make(
-  "may",
-  {
-    ...flags,
-    account,
-    rights: Argument.String("right").pipe(
-      Argument.filter(isRight, () => rightWords),
-      Argument.withDescription(rightWords),
-      Argument.atLeast(1)
-    ),
-    ...limitFlags
-  },
-  ({ account, json, nodes, rights, ...limits }) =>
-    Effect.gen(function*() {
-      const payload = { may: rights, ...limitsOf(limits) }
-      const set = yield* ask(nodes, (client) => client.access.setRights({ params: { account }, payload }))
-      yield* show(json, set, `${account} may ${set.may.join(" ")}${limitWords(set.limits)}`)
-      const now = new Rights(set.may)
-      const held = yield* locksHeld(nodes, (name, holder = anonymous) =>
-        holder === account && !now.allows("acquire", name))
-      if (held.length > 0) {
-        yield* warn(stillHeld(account, held))
-      }
-    })
-).pipe(Command.withDescription("Replace what an account may do, at once"))
+const setPermissions = (name: string) =>
+  Command.make(
+    name,
+    {
+      ...flags,
+      account,
+      rights: Argument.String("right").pipe(
+        Argument.filter(isRight, () => rightWords),
+        Argument.withDescription(rightWords),
+        Argument.atLeast(1)
+      ),
+      ...limitFlags
+    },
+    ({ account, json, nodes, rights, ...limits }) =>
+      Effect.gen(function*() {
+        const payload = { may: rights, ...limitsOf(limits) }
+        const set = yield* ask(nodes, (client) => client.access.setRights({ params: { account }, payload }))
+        yield* show(json, set, `${account} may ${set.may.join(" ")}${limitWords(set.limits)}`)
+        const now = new Rights(set.may)
+        const held = yield* locksHeld(
+          nodes,
+          (name, holder = anonymous) => holder === account && !now.allows("acquire", name)
+        )
+        if (held.length > 0) {
+          yield* warn(stillHeld(account, held))
+        }
+      })
+  ).pipe(Command.withDescription("Replace what an account may do, at once"))
 
 /** A holder keeps its lock, because nothing else tells it to stop its work. */
 const stillHeld = (account: string, held: ReadonlyArray<string>): string =>
@@ -243,7 +247,10 @@ const wordsOf = ({ account, endsAt, id, limits, may }: WhoAmI): string =>
       endsAt === null ? "" : `, until ${localTimeOf(endsAt)}`
     }. It may ${may.join(" ")}${limitWords(limits)}`
 
+/** The spelling of release 0.1.0. */
+const may = Command.withDescription(setPermissions("may"), "The same as set-permissions")
+
 export const key = Command.make("key").pipe(
   Command.withDescription("Make, list and revoke access keys, and say what they may do"),
-  Command.withSubcommands([make, list, whoAmI, may, revoke])
+  Command.withSubcommands([make, list, whoAmI, setPermissions("set-permissions"), revoke, may])
 )
