@@ -28,7 +28,7 @@ const layers: ReadonlyArray<Layer> = [
   },
   {
     name: "api",
-    may: ["^src/(data|raft|lock|access)/"],
+    may: ["^src/(data|raft|lock|access)/", "^src/net/(Framing|WireSchema)\\.ts$"],
     why: "schemas and endpoints, which clients import without a server"
   },
   {

@@ -6,7 +6,7 @@ import { RpcClientError } from "effect/rpc"
 import { knowEachOther } from "../api/KnownErrors.ts"
 import { Forbidden, type NotAllowed, Unauthenticated } from "../api/LaterProblems.ts"
 import type { Problem } from "../api/rpc/Conversation.ts"
-import { NotOurs } from "../api/rpc/Wire.ts"
+import { ProtocolMismatch } from "../api/rpc/Wire.ts"
 
 /** One node has not answered. */
 export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {
@@ -137,7 +137,7 @@ export const whyLost = (error: unknown): string => {
     case "SocketReadError":
       return codeOf(reason.cause) === "" ? "went silent" : "ended the connection"
     case "RpcClientDefect":
-      return reason.cause instanceof NotOurs ? reason.cause.message : "speaks no client RPC of this release"
+      return reason.cause instanceof ProtocolMismatch ? reason.cause.message : "speaks no client RPC of this release"
     default:
       return "ended the connection"
   }

@@ -10,11 +10,10 @@ import type { Socket as NetSocket } from "node:net"
 import { formatAddress, type HostAndPort } from "../api/Address.ts"
 import type { Status } from "../api/Cluster.ts"
 import { isNotAllowed } from "../api/LaterProblems.ts"
-import { Identified } from "../api/rpc/Identified.ts"
-import { NodeRpcs } from "../api/rpc/NodeRpcs.ts"
+import { NodeRpcs, RpcAuthentication } from "../api/rpc/NodeRpcs.ts"
 import { layerSerialization, preamble } from "../api/rpc/Wire.ts"
 import { NoAnswer, whyLost, whyUnreachable } from "./ClientErrors.ts"
-import { dial, whenMade } from "./transport/Dial.ts"
+import { dial, whenConnected } from "./transport/Dial.ts"
 import { find } from "./transport/Proving.ts"
 
 export interface RpcNode {
@@ -38,7 +37,7 @@ export const connect = Effect.fnUntraced(function*(address: HostAndPort) {
   yield* Effect.mapError(find(address), (cause) => new NoAnswer({ address: name, why: whyUnreachable(cause) }))
   const protocol = yield* Layer.build(protocolTo(address))
   const ask = yield* RpcClient.make(NodeRpcs, { disableTracing: true }).pipe(
-    Effect.provide(Identified.layerClient),
+    Effect.provide(RpcAuthentication.layerClient),
     Effect.provide(protocol)
   )
   const status = yield* ask.status().pipe(
@@ -72,7 +71,7 @@ const open = (address: HostAndPort) =>
     (net) =>
       Effect.callback<NetSocket, Socket.SocketError>((resume) => {
         net.on("error", (cause) => resume(Effect.fail(cannotOpen(cause))))
-        whenMade(net, () => {
+        whenConnected(net, () => {
           net.write(preamble)
           resume(Effect.succeed(net))
         })

@@ -1,6 +1,6 @@
 /**
- * The keys of a cluster in its key file: PEM, the present key first, each followed by its certificate. Programs
- * identify a key by its pin, and ignore everything else in the certificate: names, dates and chains.
+ * The cluster key file: PEM private keys, the current one first, each followed by its certificate. A key is identified
+ * by its pin. The names, dates and chain in its certificate are ignored.
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
@@ -9,49 +9,49 @@ import { createPrivateKey, hash, X509Certificate } from "node:crypto"
 export interface ClusterKey {
   /** SHA-256 of the public key, in hex. */
   readonly pin: string
-  /** PEM, as TLS takes them. */
+  /** In PEM, like the certificate. */
   readonly privateKey: string
   readonly certificate: string
-  /** Judges the other side, where each node has a certificate of its own. The pin is that of the authority then. */
+  /** Set if each node has its own certificate. The CA then verifies the remote side, and `pin` is the CA's pin. */
   readonly authority?: Authority
 }
 
-/** Of a PKI of one's own, where each node has a certificate of its own. */
+/** The CA of a private PKI. */
 export interface Authority {
-  /** PEM, as TLS takes it. */
+  /** In PEM. */
   readonly certificates: string
-  /** The names that the settings list: one of them is in the certificate of each node, or of each operator. */
+  /** From the settings. The certificate of a node or an operator must contain one name from the respective list. */
   readonly peerNames: ReadonlyArray<string>
   readonly operatorNames: ReadonlyArray<string>
 }
 
 /**
  * SHA-256 of the public key in this certificate, in hex. `curl --pinnedpubkey` uses the same hash in another
- * notation. Only a peer that has shown that it owns the private key is proven by it.
+ * notation. A matching pin authenticates a peer only after the peer has proved that it holds the private key.
  */
 export const pinOf = ({ publicKey }: X509Certificate): string =>
   hash("sha256", publicKey.export({ type: "spki", format: "der" }), "hex")
 
-/** A change of keys needs two. The limit leaves room for interrupted changes. */
+/** A key rotation needs two keys. The higher limit allows for interrupted rotations. */
 const keysMax = 8
 
-/** The notation of a pin that curl and others use. */
+/** The pin in the notation of curl and similar tools. */
 export const curlPin = (pin: string): string => `sha256//${Buffer.from(pin, "hex").toString("base64")}`
 
-/** Reads a key file. An error does not contain any of its text. */
+/** Parses a key file. Error messages never quote its contents. */
 export const parse = (text: string): Result.Result<ReadonlyArray<ClusterKey>, string> => {
   const blocks = [...text.matchAll(block)].map(([pem]) => `${pem}\n`)
-  const begun = text.match(/-----BEGIN /g)?.length ?? 0
-  if (begun === 0 && Buffer.from(text, "base64").includes("-----BEGIN ")) {
-    return Result.fail("is in base64, as a Secret of Kubernetes shows it: decode it with `base64 -d`")
+  const headerCount = text.match(/-----BEGIN /g)?.length ?? 0
+  if (headerCount === 0 && Buffer.from(text, "base64").includes("-----BEGIN ")) {
+    return Result.fail("is base64-encoded, as in a Kubernetes Secret: decode it with `base64 -d`")
   }
-  if (begun === 0) return Result.fail("holds no key: make one with `holdfast cluster-key new`")
-  if (begun !== blocks.length || blocks.length % 2 !== 0) return Result.fail("is not whole: copy it once more")
-  if (blocks.length > 2 * keysMax) return Result.fail(`holds more than ${keysMax} keys`)
+  if (headerCount === 0) return Result.fail("contains no key: create one with `holdfast cluster-key new`")
+  if (headerCount !== blocks.length || blocks.length % 2 !== 0) return Result.fail("is truncated: copy it again")
+  if (blocks.length > 2 * keysMax) return Result.fail(`contains more than ${keysMax} keys`)
   const keys: Array<ClusterKey> = []
   for (let at = 0; at < blocks.length; at += 2) {
     const key = keyOf(blocks[at]!, blocks[at + 1]!)
-    if (key === null) return Result.fail("is damaged, or no file of `holdfast cluster-key`")
+    if (key === null) return Result.fail("is corrupt, or was not created by `holdfast cluster-key`")
     keys.push(key)
   }
   return Result.succeed(keys)
@@ -62,9 +62,9 @@ const block = /-----BEGIN ([A-Z ]+)-----[^-]+-----END \1-----/g
 const keyOf = (privateKey: string, certificate: string): ClusterKey | null => {
   try {
     const key = createPrivateKey(privateKey)
-    const shown = new X509Certificate(certificate)
-    const isCurve = key.asymmetricKeyDetails?.namedCurve === "prime256v1"
-    return isCurve && shown.checkPrivateKey(key) ? { pin: pinOf(shown), privateKey, certificate } : null
+    const x509 = new X509Certificate(certificate)
+    const isP256 = key.asymmetricKeyDetails?.namedCurve === "prime256v1"
+    return isP256 && x509.checkPrivateKey(key) ? { pin: pinOf(x509), privateKey, certificate } : null
   } catch {
     return null
   }

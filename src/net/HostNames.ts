@@ -1,39 +1,39 @@
 /**
- * The addresses behind host names, as other programs on this machine find them, with /etc/hosts and DNS. Nodes and
- * clients look a name up before they connect, so that the time for a connection does not include the look-up.
+ * Resolves host names with the system resolver (/etc/hosts and DNS). Nodes and clients resolve a name before they
+ * connect, so that the connect timeout does not include the lookup.
  *
- * A DNS server may be slow or dead. So the last addresses of a name are kept: they count while a look-up is late, and
- * after one that has failed.
+ * A DNS server may be slow or down, so the last addresses of each name are cached. They are used when a lookup is slow
+ * or fails.
  */
 import { Context, Deferred, Effect } from "effect"
 import { lookup } from "node:dns"
 import { isIP, isIPv6, type TcpNetConnectOpts } from "node:net"
 
-/** Tells of all addresses of a host, at least one, or why there are none. */
-export type Resolve = (host: string, tell: (error: Error | null, addresses: ReadonlyArray<string>) => void) => void
+/** Calls back with all addresses of a host, at least one, or with an error. */
+export type Resolve = (host: string, done: (error: Error | null, addresses: ReadonlyArray<string>) => void) => void
 
-const resolveHere: Resolve = (host, tell) =>
-  lookup(host, { all: true }, (error, found) => tell(error, error === null ? found.map(({ address }) => address) : []))
+const systemResolver: Resolve = (host, done) =>
+  lookup(host, { all: true }, (error, found) => done(error, error === null ? found.map(({ address }) => address) : []))
 
-interface Name {
-  /** Those of the last look-up that has succeeded. */
+interface CacheEntry {
+  /** The result of the last successful lookup. */
   addresses: ReadonlyArray<string>
-  /** A name has one at a time, however many wait for it, because each occupies a thread of the process. */
+  /** The lookup in flight. Callers share it, because each lookup occupies a thread of the process. */
   lookup: Deferred.Deferred<void, Error> | null
 }
 
-/** By default the resolver of a machine gives each DNS server five seconds. */
+/** By default, the system resolver waits five seconds for each DNS server. */
 const lookupMillisMax = 15_000
 
-/** The same where the last addresses can be used instead. */
-const lateMillis = 500
+/** The timeout for a name that has cached addresses. */
+const cachedLookupMillisMax = 500
 
-/** Most names are from settings. The limit is for those that other nodes announce. */
+/** Most names come from the settings. The limit bounds the names that other nodes announce. */
 const namesMax = 256
 
 export class HostNames {
   readonly #resolve: Resolve
-  readonly #names = new Map<string, Name>()
+  readonly #names = new Map<string, CacheEntry>()
 
   constructor(resolve: Resolve) {
     this.#resolve = resolve
@@ -43,71 +43,74 @@ export class HostNames {
   find(host: string): Effect.Effect<ReadonlyArray<string>, Error> {
     if (isIP(host) !== 0) return Effect.succeed([host])
     return Effect.suspend(() => {
-      const name = this.#nameOf(host)
+      const name = this.#entryOf(host)
       const isKnown = name.addresses.length > 0
-      return this.#lookUp(host, name, isKnown ? lateMillis : lookupMillisMax).pipe(
+      return this.#lookUp(host, name, isKnown ? cachedLookupMillisMax : lookupMillisMax).pipe(
         Effect.catch((error) => isKnown ? Effect.void : Effect.fail(error)),
         Effect.map(() => name.addresses)
       )
     })
   }
 
-  /** Waits for the look-up itself, for the sake of a program whose own cannot be replaced. */
+  /** Waits for a lookup to complete, without using the cache. For callers whose own resolver cannot be replaced. */
   answered(host: string): Effect.Effect<void> {
     if (isIP(host) !== 0) return Effect.void
-    return Effect.ignore(Effect.suspend(() => this.#lookUp(host, this.#nameOf(host), lookupMillisMax)))
+    return Effect.ignore(Effect.suspend(() => this.#lookUp(host, this.#entryOf(host), lookupMillisMax)))
   }
 
-  #lookUp(host: string, name: Name, duration: number): Effect.Effect<void, Error> {
-    return Effect.timeoutOrElse(Deferred.await(name.lookup ?? this.#begin(host, name)), {
+  #lookUp(host: string, name: CacheEntry, duration: number): Effect.Effect<void, Error> {
+    return Effect.timeoutOrElse(Deferred.await(name.lookup ?? this.#startLookup(host, name)), {
       duration,
-      orElse: () => Effect.fail(Object.assign(new Error("no DNS server has answered"), { code: "EAI_AGAIN" }))
+      orElse: () => Effect.fail(Object.assign(new Error("DNS lookup timed out"), { code: "EAI_AGAIN" }))
     })
   }
 
-  #begin(host: string, name: Name): Deferred.Deferred<void, Error> {
-    const begun = name.lookup = Deferred.makeUnsafe<void, Error>()
+  #startLookup(host: string, name: CacheEntry): Deferred.Deferred<void, Error> {
+    const started = name.lookup = Deferred.makeUnsafe<void, Error>()
     this.#resolve(host, (error, addresses) => {
       name.lookup = null
       if (error === null) name.addresses = addresses
-      Deferred.doneUnsafe(begun, error === null ? Effect.void : Effect.fail(error))
+      Deferred.doneUnsafe(started, error === null ? Effect.void : Effect.fail(error))
     })
-    return begun
+    return started
   }
 
-  #nameOf(host: string): Name {
+  #entryOf(host: string): CacheEntry {
     const known = this.#names.get(host)
     if (known !== undefined) return known
     const [first] = this.#names.keys()
     if (first !== undefined && this.#names.size >= namesMax) this.#names.delete(first)
-    const name: Name = { addresses: [], lookup: null }
+    const name: CacheEntry = { addresses: [], lookup: null }
     this.#names.set(host, name)
     return name
   }
 }
 
-const ofProcess = new HostNames(resolveHere)
+const processWide = new HostNames(systemResolver)
 
+/** The cache is shared by the whole process. Tests replace the resolver. */
 export const CurrentHostNames = Context.Reference<HostNames>("net/HostNames", {
-  defaultValue: () => ofProcess
+  defaultValue: () => processWide
 })
 
 /** All addresses of a host, at least one. */
 export const find = (host: string): Effect.Effect<ReadonlyArray<string>, Error> =>
   Effect.flatMap(CurrentHostNames, (names) => names.find(host))
 
-type Ways = Required<Pick<TcpNetConnectOpts, "autoSelectFamily" | "autoSelectFamilyAttemptTimeout" | "lookup">>
+type ConnectOptions = Required<
+  Pick<TcpNetConnectOpts, "autoSelectFamily" | "autoSelectFamilyAttemptTimeout" | "lookup">
+>
 
 /**
- * Options for a socket that connects to one of these addresses. It gives each of them some time before it tries the
- * next one. Node's own default for that differs between its versions.
+ * Socket options for connecting to any of these addresses. The socket tries the next address after `attemptMillis`. The
+ * value is explicit because the default differs between Node.js versions.
  */
-export const ways = (addresses: ReadonlyArray<string>, attemptMillis: number): Ways => ({
+export const ways = (addresses: ReadonlyArray<string>, attemptMillis: number): ConnectOptions => ({
   autoSelectFamily: true,
   autoSelectFamilyAttemptTimeout: attemptMillis,
-  lookup: (_, { all }, tell) => {
+  lookup: (_, { all }, done) => {
     const found = addresses.map((address) => ({ address, family: isIPv6(address) ? 6 : 4 }))
-    if (all === true) tell(null, found)
-    else tell(null, found[0]!.address, found[0]!.family)
+    if (all === true) done(null, found)
+    else done(null, found[0]!.address, found[0]!.family)
   }
 })

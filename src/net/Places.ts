@@ -1,115 +1,123 @@
 /**
- * The places of a port for its connections: it lets clients in, over TLS if they use it and this node can, and lets
- * them go. Shortly before all places are taken, callers that say nothing or may do nothing lose theirs.
+ * Limits and tracks the client connections of one port: it accepts them, runs TLS detection if the node has a key or a
+ * certificate, and closes them on shutdown. Near the limit, it evicts connections that have sent nothing or have no
+ * permissions.
  */
-import { Effect, FiberSet, Schedule, type Scope } from "effect"
+import { type Clock, Effect, FiberSet, Schedule, type Scope } from "effect"
 import type { Server, Socket } from "node:net"
-import type { Enter } from "./Entrance.ts"
-import { Silent } from "./Silent.ts"
+
+/** Returns the socket to serve, which is a TLS socket if the client started TLS. Null rejects the connection. */
+export type Negotiate = (net: Socket, idle: IdleConnections) => Effect.Effect<Socket | null>
 
 export interface Options {
-  /** Null if this node has nothing to encrypt with. */
-  readonly enter: Enter | null
-  /** Further connections are closed at once. Default: 10,000. */
+  /** Null if the node has no key or certificate. */
+  readonly enter: Negotiate | null
+  /** Connections beyond this number are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
-  /** Ends further connections that others need more. */
+  /** Called near the limit, so that the port can evict more connections of its own choice. */
   readonly makeRoom?: (() => void) | undefined
 }
 
+/** The fraction of the limit at which eviction starts. */
+const evictionThreshold = 0.9
+
+const keepAliveMillis = 10_000
+
 export class Places {
-  /** Those on which nothing has come yet. */
-  readonly silent = new Silent()
+  readonly silent = new IdleConnections()
   readonly #options: Options
   readonly #open = new Set<Socket>()
-  /** Those that are not accepted yet. */
-  readonly #outside = new Set<Socket>()
-  readonly #strangers = new Set<Socket>()
+  readonly #negotiating = new Set<Socket>()
+  readonly #unauthorized = new Set<Socket>()
   #isClosed = false
 
   constructor(options: Options) {
     this.#options = options
   }
 
+  /** The number of open connections. */
   get taken(): number {
     return this.#open.size
   }
 
-  /** Serves each client of this server, with the socket to use, until the scope closes. */
+  /** Runs `handle` for each connection of the server, until the scope closes. */
   serve<R>(
     server: Server,
-    welcome: (socket: Socket) => Effect.Effect<void, never, R>
+    handle: (socket: Socket) => Effect.Effect<void, never, R>
   ): Effect.Effect<void, never, R | Scope.Scope> {
-    return Effect.map(FiberSet.makeRuntime<R>(), (run) => {
+    return Effect.map(FiberSet.makeRuntime<R>(), (fork) => {
       server.on("connection", (net: Socket) => {
-        if (!this.#take(net)) return
-        run(
-          Effect.flatMap(this.#enter(net), (socket) => socket === null ? Effect.void : welcome(socket)).pipe(
-            Effect.catchDefect((defect) => Effect.logError("Serving a connection has failed", defect))
+        if (!this.#admit(net)) return
+        fork(
+          Effect.flatMap(this.#negotiate(net), (socket) => socket === null ? Effect.void : handle(socket)).pipe(
+            Effect.catchDefect((defect) => Effect.logError("Internal error while serving a connection", defect))
           )
         )
       })
     })
   }
 
-  /** Whether the cluster refuses everything to the client of this connection, as far as it has shown a key. */
-  setStranger(net: Socket, isStranger: boolean): void {
-    if (!isStranger) this.#strangers.delete(net)
-    else if (!this.#strangers.has(net)) this.#strangers.add(net.once("close", () => this.#strangers.delete(net)))
+  /** Marks a connection whose credentials so far grant no permission. Such connections are evicted near the limit. */
+  setStranger(net: Socket, isUnauthorized: boolean): void {
+    if (!isUnauthorized) this.#unauthorized.delete(net)
+    else if (!this.#unauthorized.has(net)) {
+      this.#unauthorized.add(net.once("close", () => this.#unauthorized.delete(net)))
+    }
   }
 
-  /** Lets nobody in any more, and waits until those who are there are done, but not for longer than this. */
+  /** Stops accepting connections, and waits up to `millisMax` for `isDone`. */
   letGo(isDone: () => boolean, millisMax: number): Effect.Effect<void> {
     return Effect.suspend(() => {
-      this.#shut()
-      return Effect.repeat(Effect.sync(isDone), { until: (so) => so, schedule: Schedule.spaced("20 millis") })
+      this.#stopAccepting()
+      return Effect.repeat(Effect.sync(isDone), { until: (done) => done, schedule: Schedule.spaced("20 millis") })
     }).pipe(Effect.timeoutOption(millisMax), Effect.asVoid)
   }
 
-  /** Ends all connections, when they have written what they have to say. */
+  /** Closes all connections after their pending writes. */
   close(): void {
-    this.#shut()
+    this.#stopAccepting()
     for (const net of this.#open) end(net)
   }
 
-  #take(net: Socket): boolean {
+  #admit(net: Socket): boolean {
     const { connectionsMax = 10_000 } = this.#options
-    if (this.#open.size >= connectionsMax * fullPart) this.#makeRoom()
+    if (this.#open.size >= connectionsMax * evictionThreshold) this.#evict()
     if (this.#isClosed || this.#open.size >= connectionsMax) {
       net.destroy()
       return false
     }
     this.#open.add(net)
-    // An error that nobody hears would end the process.
+    // An error event without a listener would crash the process.
     net.on("error", () => {}).once("close", () => this.#open.delete(net))
-    // A frame leaves at once. After some time without a word, TCP asks whether the client is still there.
+    // Frames are sent without delay, and TCP keep-alive detects clients that have disappeared.
     net.setNoDelay(true).setKeepAlive(true, keepAliveMillis)
     return true
   }
 
-  #enter(net: Socket): Effect.Effect<Socket | null> {
+  #negotiate(net: Socket): Effect.Effect<Socket | null> {
     const { enter } = this.#options
     if (enter === null) return Effect.succeed(net)
-    this.#outside.add(net)
+    this.#negotiating.add(net)
     return Effect.onExit(enter(net, this.silent), (exit) =>
       Effect.sync(() => {
-        this.#outside.delete(net)
+        this.#negotiating.delete(net)
         if (exit._tag === "Failure" || exit.value === null) net.destroy()
       }))
   }
 
-  #makeRoom(): void {
+  #evict(): void {
     this.#options.makeRoom?.()
-    this.silent.end()
-    for (const net of this.#strangers) net.destroy()
+    this.silent.evict()
+    for (const net of this.#unauthorized) net.destroy()
   }
 
-  #shut(): void {
+  #stopAccepting(): void {
     this.#isClosed = true
-    for (const net of this.#outside) net.destroy()
+    for (const net of this.#negotiating) net.destroy()
   }
 }
 
-/** Ends a connection after the client has read what was written, if it does so soon. */
+/** Closes a connection after its pending writes, or when the client has stopped reading for two seconds. */
 export const end = (socket: Socket): void => {
   socket.setTimeout(lingerMillisMax, () => socket.destroy())
   socket.destroySoon()
@@ -117,6 +125,26 @@ export const end = (socket: Socket): void => {
 
 const lingerMillisMax = 2000
 
-const fullPart = 0.9
+/** A client sends its first bytes immediately, but thousands of clients may connect at the same time. */
+const graceNanos = 1_000_000_000n
 
-const keepAliveMillis = 10_000
+/** The connections on which no byte has arrived yet, the oldest first. */
+export class IdleConnections {
+  readonly #since = new Map<Socket, readonly [Clock.Clock, bigint]>()
+
+  /** Counts the connection as idle while `firstRead` runs. */
+  during<A, E, R>(net: Socket, firstRead: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.clockWith((clock) => {
+      this.#since.set(net, [clock, clock.monotonicTimeNanosUnsafe()])
+      return Effect.ensuring(firstRead, Effect.sync(() => this.#since.delete(net)))
+    })
+  }
+
+  /** Closes the connections that have been idle for longer than the grace period. */
+  evict(): void {
+    for (const [net, [clock, since]] of this.#since) {
+      if (clock.monotonicTimeNanosUnsafe() - since < graceNanos) return
+      net.destroy()
+    }
+  }
+}

@@ -1,6 +1,6 @@
 /**
- * What a connection itself proves about the program at its other end, independent of the messages on it: who has the
- * key of a cluster, or a certificate of its authority with a name that is listed.
+ * The identity that TLS establishes for the remote side of a connection, independently of any message on it. The remote
+ * side authenticates with the cluster key, or with a certificate from the cluster's CA that has a listed name.
  */
 import type { X509Certificate } from "node:crypto"
 import type { Socket } from "node:net"
@@ -9,18 +9,18 @@ import { isEncrypted, type TLSSocket } from "./Tls.ts"
 
 export interface Proven {
   readonly isEncrypted: boolean
-  /** Whether the client has shown the cluster key, as nodes and operators can. */
+  /** Whether the client authenticated with the cluster key, as nodes and operators can. */
   readonly isOperator: boolean
-  /** The address of the other end: a client or a proxy. */
+  /** The remote address, which belongs to a client or a proxy. */
   readonly from: string
 }
 
 const operators = new WeakSet<Socket>()
 
-/** Called once, when the handshake has proved that the client owns the key of its certificate. */
-export const noteProof = (tls: TLSSocket, keys: ReadonlyArray<ClusterKey>): void => {
-  const shown = tls.getPeerX509Certificate()
-  if (keys.some((key) => proves(key, shown, tls.authorized, "operator"))) operators.add(tls)
+/** Call once after the handshake, which proves that the client holds the private key of its certificate. */
+export const recordOperator = (tls: TLSSocket, keys: ReadonlyArray<ClusterKey>): void => {
+  const certificate = tls.getPeerX509Certificate()
+  if (keys.some((key) => proves(key, certificate, tls.authorized, "operator"))) operators.add(tls)
 }
 
 export const provenBy = (socket: Socket): Proven => ({
@@ -29,41 +29,41 @@ export const provenBy = (socket: Socket): Proven => ({
   from: plainHost(socket.remoteAddress)
 })
 
-/** The other end of a connection. A port that is open for IPv6 too shows `::ffff:10.0.0.1` for `10.0.0.1`. */
+/** Removes the IPv4-mapped prefix: a dual-stack port reports `10.0.0.1` as `::ffff:10.0.0.1`. */
 export const plainHost = (address = ""): string => address.replace(/^::ffff:(?=\d+\.)/, "")
 
 /**
- * Whether the other side is one of these: it has the key itself, or a certificate of the authority with a name that is
- * listed. `isAuthorized` says what TLS makes of the certificate: dates and chains are checked as always.
+ * Whether the certificate authenticates its holder in this role: it has the cluster key itself, or comes from the CA
+ * and has a listed name. `isAuthorized` is the result of the usual TLS checks of dates and chain.
  */
 export const proves = (
   { authority, pin }: ClusterKey,
-  shown: X509Certificate | undefined,
+  certificate: X509Certificate | undefined,
   isAuthorized: boolean,
-  who: "peer" | "operator"
+  role: "peer" | "operator"
 ): boolean => {
-  if (shown === undefined) return false
-  if (authority === undefined) return pinOf(shown) === pin
+  if (certificate === undefined) return false
+  if (authority === undefined) return pinOf(certificate) === pin
   const { operatorNames, peerNames } = authority
-  return isAuthorized && hasName(shown, who === "peer" ? peerNames : [...peerNames, ...operatorNames])
+  return isAuthorized && hasName(certificate, role === "peer" ? peerNames : [...peerNames, ...operatorNames])
 }
 
 const hasName = (certificate: X509Certificate, listed: ReadonlyArray<string>): boolean =>
-  namesOf(certificate).some((name) => listed.some((one) => fits(comparable(one), comparable(name))))
+  namesOf(certificate).some((name) => listed.some((pattern) => matches(normalize(pattern), normalize(name))))
 
-/** Capitals make no difference in a DNS name, nor in a URI up to its path (RFC 5280, 7). */
-const comparable = (name: string): string =>
+/** DNS names are case-insensitive, and so are URIs up to the path (RFC 5280 §7). */
+const normalize = (name: string): string =>
   name.replace(/^[^:]+$|^[^:]+:\/\/[^/?#]*/, (insensitive) => insensitive.toLowerCase())
 
-/** `*.` at the beginning of a listed name stands for one label, or for itself in the name of a certificate. */
-const fits = (listed: string, name: string): boolean => {
-  if (name === listed) return true
-  if (!listed.startsWith("*.")) return false
+/** A leading `*.` in a pattern matches exactly one label, or the same wildcard in a certificate. */
+const matches = (pattern: string, name: string): boolean => {
+  if (name === pattern) return true
+  if (!pattern.startsWith("*.")) return false
   const dot = name.indexOf(".")
-  return dot > 0 && name.slice(dot) === listed.slice(1) && /^[\w-]+$/.test(name.slice(0, dot))
+  return dot > 0 && name.slice(dot) === pattern.slice(1) && /^[\w-]+$/.test(name.slice(0, dot))
 }
 
-/** The DNS names and URIs. Node writes those with unusual characters as JSON, so that none looks like two. */
+/** The DNS names and URIs. Node.js JSON-quotes a name with unusual characters, so that it cannot pass for two names. */
 const namesOf = ({ subjectAltName = "" }: X509Certificate): ReadonlyArray<string> =>
   [...subjectAltName.matchAll(/(?:^|, )(\w[\w ]*):("(?:[^"\\]|\\.)*"|[^,]*)/g)].flatMap(([, kind, text = ""]) =>
     kind === "DNS" || kind === "URI" ? [text.startsWith("\"") ? String(JSON.parse(text)) : text] : []

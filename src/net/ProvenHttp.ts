@@ -1,6 +1,6 @@
 /**
- * A client of HTTP that learns by each new connection who answers it: `dial` succeeds only with a socket to the right
- * program. So no request leaves before that. `fetch` cannot do this.
+ * An HTTP client that authenticates the server on each new connection before it sends a request. `dial` returns a
+ * socket only after it has verified the server. `fetch` has no such hook.
  */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { type Context, Effect } from "effect"
@@ -12,10 +12,10 @@ import type { Duplex } from "node:stream"
 
 export type Dial = (to: { readonly host: string; readonly port: number }) => Effect.Effect<Socket, Error>
 
-/** Only idle connections end by the timeout: a request may wait for as long as it needs. */
+/** The timeout closes only idle connections. A pending request may wait indefinitely. */
 const options = { keepAlive: true, timeout: 30_000 }
 
-class ProvenAgent extends Agent {
+class VerifyingAgent extends Agent {
   readonly #dial: Dial
   readonly #run: (effect: Effect.Effect<void>) => unknown
 
@@ -27,18 +27,18 @@ class ProvenAgent extends Agent {
 
   override createConnection(
     { host, port }: ClientRequestArgs,
-    tell: (error: Error | null, socket?: Duplex) => void
+    callback: (error: Error | null, socket?: Duplex) => void
   ): undefined {
     const dialed = this.#dial({ host: host ?? "localhost", port: Number(port ?? 443) })
-    this.#run(Effect.match(dialed, { onFailure: tell, onSuccess: (socket) => tell(null, socket) }))
+    this.#run(Effect.match(dialed, { onFailure: callback, onSuccess: (socket) => callback(null, socket) }))
   }
 }
 
-/** Without `dial` it speaks to anybody. */
+/** Without `dial`, HTTPS connections get only the default checks of Node.js. */
 export const make = (dial?: Dial): Effect.Effect<HttpClient.HttpClient> =>
   Effect.contextWith((context: Context.Context<never>) =>
     Effect.provideService(NodeHttpClient.makeNodeHttp, NodeHttpClient.HttpAgent, {
       http: new PlainAgent(options),
-      https: dial === undefined ? new Agent(options) : new ProvenAgent(dial, Effect.runForkWith(context))
+      https: dial === undefined ? new Agent(options) : new VerifyingAgent(dial, Effect.runForkWith(context))
     })
   )

@@ -1,7 +1,7 @@
 /**
- * What one side of an encrypted connection shows, and how old the TLS may be that it speaks. Each of these serves many
- * connections, because to make one costs more than a handshake. Nothing resumes an earlier connection, so each proves
- * its keys anew.
+ * TLS secure contexts: the certificate that one side presents, and its minimum TLS version. Contexts are shared between
+ * connections, because creating one costs more than a handshake. Session resumption is disabled, so every connection
+ * authenticates again.
  */
 import { constants } from "node:crypto"
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls"
@@ -11,13 +11,13 @@ export type { SecureContext }
 
 export type MinVersion = "1.3" | "1.2"
 
-const keys = new WeakMap<ClusterKey, SecureContext>()
+const byKey = new WeakMap<ClusterKey, SecureContext>()
 
 export const contextOf = (key: ClusterKey): SecureContext => {
-  const known = keys.get(key)
+  const known = byKey.get(key)
   if (known !== undefined) return known
   const context = createSecureContext(optionsOf(key))
-  keys.set(key, context)
+  byKey.set(key, context)
   return context
 }
 
@@ -26,11 +26,11 @@ export const optionsOf = ({ authority, certificate, privateKey }: ClusterKey): S
   cert: certificate,
   minVersion: "TLSv1.3",
   secureOptions: constants.SSL_OP_NO_TICKET,
-  // What tools hand out as the authority is often an intermediate one, without its root.
+  // PKI tools often supply an intermediate CA without its root.
   ...authority && { ca: authority.certificates, allowPartialTrustChain: true }
 })
 
-/** For a certificate that is for everybody. Throws if the two are none or do not belong together. */
+/** For a public server certificate. Throws if the key or the chain is invalid, or if they do not match. */
 export const contextWith = (privateKey: string, chain: string, minVersion: MinVersion): SecureContext =>
   createSecureContext({
     key: privateKey,
@@ -39,11 +39,11 @@ export const contextWith = (privateKey: string, chain: string, minVersion: MinVe
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION
   })
 
-const empty = new Map<MinVersion, SecureContext>()
+const anonymous = new Map<MinVersion, SecureContext>()
 
-/** For a client that shows nothing, and trusts the authorities that Node trusts. */
+/** For a client that has no certificate and uses the default trust store of Node.js. */
 export const contextWithout = (minVersion: MinVersion): SecureContext => {
-  const context = empty.get(minVersion) ?? createSecureContext({ minVersion: `TLSv${minVersion}` })
-  empty.set(minVersion, context)
+  const context = anonymous.get(minVersion) ?? createSecureContext({ minVersion: `TLSv${minVersion}` })
+  anonymous.set(minVersion, context)
   return context
 }

@@ -33,6 +33,9 @@ const endOrFail = (error: Socket.SocketError): Effect.Effect<never, Socket.Socke
 
 const normalClosure = 1000
 
+/** The Node.js error behind a failed read, if there is one. */
+export const causeOf = ({ reason }: Socket.SocketError): unknown => "cause" in reason ? reason.cause : undefined
+
 /** The operating system's or OpenSSL's name for an error, such as `ECONNREFUSED`. */
 export const errorCode = (cause: unknown): string | undefined =>
   cause instanceof Error && "code" in cause ? String(cause.code) : undefined

@@ -1,15 +1,15 @@
 /**
- * TLS on both sides of a connection: no other file begins it. A caller says what its side shows, and judges what the
- * other side shows. It gets the connection only after that, so nothing is said to the wrong program.
+ * TLS handshakes for clients and servers. No other file starts TLS. The caller supplies its own certificate and a
+ * function that verifies the remote one. It gets the socket only after that check, so no data reaches an impostor.
  *
- * | who dials | shows | and wants to see |
+ * | dialing side | presents | expects |
  * | --- | --- | --- |
- * | a node, for Raft or over HTTP | the cluster key | the cluster key |
- * | a client | nothing; its access key follows | the cluster key whose pin is in the access key |
+ * | a node, for Raft or HTTP | the cluster key | the cluster key |
+ * | a client | nothing; it sends its access key next | the cluster key whose pin is in the access key |
  * | an operator | the cluster key | the same key |
- * | a client or a browser, with a public certificate on the other side | nothing | a certificate for the host |
+ * | a client or browser, if the node has a public certificate | nothing | a certificate for the host |
  *
- * With a PKI of one's own, a certificate of its authority takes the place of the cluster key.
+ * With a private PKI, a certificate from its CA replaces the cluster key.
  */
 import { Effect } from "effect"
 import type { Socket } from "node:net"
@@ -27,69 +27,74 @@ import { contextOf, optionsOf, type SecureContext } from "./SecureContexts.ts"
 
 export type { ConnectionOptions, TLSSocket }
 
-/** Says what is wrong with what the other side shows; null if it is right. */
-export type Judge = (tls: TLSSocket) => Error | null
+/** Checks the remote certificate, and returns null to accept it. */
+export type Verify = (tls: TLSSocket) => Error | null
 
-/** Connects. If the other side is not the right one, the connection ends. */
-export const dial = (options: ConnectionOptions, judge: Judge): Effect.Effect<TLSSocket, Error> =>
-  judged(handshake(() => connect(options), "secureConnect"), judge)
+/** Connects. The connection is closed if verification fails. */
+export const dial = (options: ConnectionOptions, verify: Verify): Effect.Effect<TLSSocket, Error> =>
+  verified(handshake(() => connect(options), "secureConnect"), verify)
 
-/** The same between nodes, which show a key. `judge` compares their names, because these are not their addresses. */
-export const dialNode = (key: ClusterKey, options: ConnectionOptions, judge: Judge): Effect.Effect<TLSSocket, Error> =>
+/** Connects to another node and presents `key`. Node names are not host names, so only `verify` checks them. */
+export const dialNode = (
+  key: ClusterKey,
+  options: ConnectionOptions,
+  verify: Verify
+): Effect.Effect<TLSSocket, Error> =>
   dial({
     ...options,
     secureContext: contextOf(key),
     rejectUnauthorized: false,
     checkServerIdentity: () => undefined
-  }, judge)
+  }, verify)
 
-/** An option of `dial`: the certificate has to name one of these hosts. The error is about the last one. */
-export const namesOneOf = (...hosts: ReadonlyArray<string>) => (_: string, shown: PeerCertificate) => {
-  const faults = hosts.map((host) => checkServerIdentity(host, shown))
-  return faults.includes(undefined) ? undefined : faults.at(-1)
+/** A `checkServerIdentity` that accepts a certificate for any of these hosts. The error refers to the last host. */
+export const namesOneOf = (...hosts: ReadonlyArray<string>) => (_: string, certificate: PeerCertificate) => {
+  const errors = hosts.map((host) => checkServerIdentity(host, certificate))
+  return errors.includes(undefined) ? undefined : errors.at(-1)
 }
 
-export interface Accepting {
-  /** What this side shows, and what it shows to a client that names something. */
+export interface AcceptOptions {
+  /** The default certificate. */
   readonly context: SecureContext
+  /** The certificate for a client that sends a server name. */
   readonly contextFor?: (name: string) => SecureContext
-  /** Whether the other side is asked for a certificate, and the key whose authority vouches for that, if it has one. */
-  readonly asks: boolean
+  readonly requestsCertificate: boolean
+  /** If this key has a CA, the client's certificate is verified against it. */
   readonly key: ClusterKey | undefined
-  /** What is spoken over TLS, for clients that go on only if the server names it (RFC 7301). */
+  /** The ALPN protocol, for clients that require the server to confirm it (RFC 7301). */
   readonly protocol?: string | undefined
   readonly highWaterMark?: number
 }
 
-/** Goes on with TLS on a connection that has come from outside. It ends if the other side is not the right one. */
-export const accept = (net: Socket, options: Accepting, judge: Judge): Effect.Effect<TLSSocket, Error> => {
-  const { asks, context, contextFor, highWaterMark, key, protocol } = options
-  if (asks && key?.authority !== undefined) return judged(vouchedFor(net, key), judge)
-  const begin = () =>
+/** Runs the server side of the handshake on an accepted connection. The connection is closed if verification fails. */
+export const accept = (net: Socket, options: AcceptOptions, verify: Verify): Effect.Effect<TLSSocket, Error> => {
+  const { context, contextFor, highWaterMark, key, protocol, requestsCertificate } = options
+  if (requestsCertificate && key?.authority !== undefined) return verified(acceptWithCa(net, key), verify)
+  const start = () =>
     new TLSSocket(net, {
       isServer: true,
       secureContext: context,
-      requestCert: asks,
+      requestCert: requestsCertificate,
       rejectUnauthorized: false,
       ...protocol !== undefined && { ALPNProtocols: [protocol] },
-      ...contextFor !== undefined && { SNICallback: (name, show) => show(null, contextFor(name)) },
+      ...contextFor !== undefined && { SNICallback: (name, callback) => callback(null, contextFor(name)) },
       ...highWaterMark !== undefined && { highWaterMark }
     })
-  return judged(handshake(begin, "secure"), judge)
+  return verified(handshake(start, "secure"), verify)
 }
 
-const judged = (connected: Effect.Effect<TLSSocket, Error>, judge: Judge): Effect.Effect<TLSSocket, Error> =>
+const verified = (connected: Effect.Effect<TLSSocket, Error>, verify: Verify): Effect.Effect<TLSSocket, Error> =>
   Effect.flatMap(connected, (tls) => {
-    const fault = judge(tls)
-    if (fault === null) return Effect.succeed(tls)
+    const error = verify(tls)
+    if (error === null) return Effect.succeed(tls)
     tls.destroy()
-    return Effect.fail(fault)
+    return Effect.fail(error)
   })
 
-const handshake = (begin: () => TLSSocket, done: "secureConnect" | "secure"): Effect.Effect<TLSSocket, Error> =>
+const handshake = (start: () => TLSSocket, done: "secureConnect" | "secure"): Effect.Effect<TLSSocket, Error> =>
   Effect.callback((resume) => {
-    const tls = begin()
-    // The listener stays, because an error that nobody hears would end the process.
+    const tls = start()
+    // The listener stays attached, because an error event without a listener would crash the process.
     tls.on("error", (error) => resume(Effect.fail(error)))
     tls.once("close", () => resume(Effect.fail(ended)))
     tls.once(done, () => resume(Effect.succeed(tls)))
@@ -100,30 +105,30 @@ const ended = new Error("ended the connection")
 
 interface Verifier {
   readonly server: Server
-  /** By the two ends of their connections, which the encrypted socket knows too. */
-  readonly waiting: Map<string, (tls: TLSSocket) => void>
+  /** Pending handshakes, keyed by the connection's two endpoints, which the TLS socket also reports. */
+  readonly pending: Map<string, (tls: TLSSocket) => void>
 }
 
 const verifiers = new WeakMap<ClusterKey, Verifier>()
 
 /**
- * Node verifies the certificates of clients only in a TLS server. So each key has one that never listens, and
- * connections are passed to it. Whether the certificate is right, the socket says by `authorized`.
+ * Node.js verifies client certificates only in a `tls.Server`. Each key therefore has a server that never listens, and
+ * connections are handed to it. The socket's `authorized` property has the result.
  */
-const vouchedFor = (net: Socket, key: ClusterKey): Effect.Effect<TLSSocket, Error> =>
+const acceptWithCa = (net: Socket, key: ClusterKey): Effect.Effect<TLSSocket, Error> =>
   Effect.callback((resume) => {
-    const { server, waiting } = verifierOf(key)
-    const ends = endsOf(net)
-    const forget = () => {
-      if (waiting.get(ends) === tell) waiting.delete(ends)
+    const { pending, server } = verifierOf(key)
+    const endpoints = endpointsOf(net)
+    const unregister = () => {
+      if (pending.get(endpoints) === onSecure) pending.delete(endpoints)
     }
-    const tell = (tls: TLSSocket) => {
-      forget()
+    const onSecure = (tls: TLSSocket) => {
+      unregister()
       resume(Effect.succeed(tls.on("error", () => {})))
     }
-    waiting.set(ends, tell)
+    pending.set(endpoints, onSecure)
     net.once("close", () => {
-      forget()
+      unregister()
       resume(Effect.fail(ended))
     })
     server.emit("connection", net)
@@ -133,22 +138,22 @@ const vouchedFor = (net: Socket, key: ClusterKey): Effect.Effect<TLSSocket, Erro
 const verifierOf = (key: ClusterKey): Verifier => {
   const known = verifiers.get(key)
   if (known !== undefined) return known
-  const waiting: Verifier["waiting"] = new Map()
+  const pending: Verifier["pending"] = new Map()
   const server = createServer({
     ...optionsOf(key),
     requestCert: true,
     rejectUnauthorized: false,
-    // A server ignores `allowPartialTrustChain`, but not in the context for a name. So our clients always say one.
-    SNICallback: (_, show) => show(null, contextOf(key))
+    // A server honors `allowPartialTrustChain` only in an SNI context, so Holdfast clients always send a server name.
+    SNICallback: (_, callback) => callback(null, contextOf(key))
   })
-  server.on("secureConnection", (tls) => waiting.get(endsOf(tls))?.(tls))
+  server.on("secureConnection", (tls) => pending.get(endpointsOf(tls))?.(tls))
   server.on("tlsClientError", (_, tls) => tls.destroy())
-  const verifier = { server, waiting }
+  const verifier = { server, pending }
   verifiers.set(key, verifier)
   return verifier
 }
 
 export const isEncrypted = (socket: Socket): boolean => socket instanceof TLSSocket
 
-const endsOf = ({ localAddress, localPort, remoteAddress, remotePort }: Socket): string =>
+const endpointsOf = ({ localAddress, localPort, remoteAddress, remotePort }: Socket): string =>
   `${localAddress} ${localPort} ${remoteAddress} ${remotePort}`

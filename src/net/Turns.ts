@@ -1,33 +1,33 @@
 /**
- * The turns of clients that send very much before they have heard the answers. Those that have more to say wait here,
- * and the rest of what they send stays in their sockets. One of them goes on in each turn of the event loop, so the
- * node has time for its heartbeats and for everybody else between.
+ * Fair scheduling for clients that pipeline many requests. A client that has used up its share waits in a queue, and
+ * its remaining requests stay in its socket. One waiting client resumes in each iteration of the event loop, which
+ * leaves the node time for heartbeats and for other clients.
  */
 import { Effect, FiberSet, type Scope } from "effect"
 
-/** Calls this back when it is the turn of the client that asks. */
-export type TakeTurn = (go: () => void) => void
+/** Calls `resume` when it is the caller's turn. */
+export type TakeTurn = (resume: () => void) => void
 
-/** For all clients of a port. */
+/** One scheduler serves all clients of a port. */
 export const make: Effect.Effect<TakeTurn, never, Scope.Scope> = Effect.gen(function*() {
-  const run = yield* FiberSet.makeRuntime()
+  const fork = yield* FiberSet.makeRuntime()
   const waiting: Array<() => void> = []
-  let isServing = false
+  let isRunning = false
 
-  const serve: Effect.Effect<void> = Effect.andThen(
+  const run: Effect.Effect<void> = Effect.andThen(
     Effect.yieldNow,
     Effect.suspend(() => {
       waiting.shift()?.()
-      isServing = waiting.length > 0
-      return isServing ? serve : Effect.void
+      isRunning = waiting.length > 0
+      return isRunning ? run : Effect.void
     })
   )
 
-  return (go) => {
-    waiting.push(go)
-    if (isServing) return
-    isServing = true
-    run(serve)
+  return (resume) => {
+    waiting.push(resume)
+    if (isRunning) return
+    isRunning = true
+    fork(run)
   }
 })
 
@@ -36,21 +36,21 @@ export const turn = (takeTurn: TakeTurn): Effect.Effect<void> =>
   Effect.callback((resume) => takeTurn(() => resume(Effect.void)))
 
 /**
- * For what a client begins without being read by us: so many at once, and the others when it is their turn. Each client
- * needs one of its own.
+ * A scheduler for one client of a server that parses requests itself, so that reading cannot be paused. It starts
+ * `perTurn` requests immediately, and that many more in each later turn.
  */
-export const inTurns = (takeTurn: TakeTurn, inOneTurn: number): TakeTurn => {
+export const inTurns = (takeTurn: TakeTurn, perTurn: number): TakeTurn => {
   const waiting: Array<() => void> = []
-  let begun = 0
-  const goOn = () => {
-    const now = waiting.splice(0, inOneTurn)
-    begun = now.length
-    for (const go of now) go()
-    if (waiting.length > 0) takeTurn(goOn)
+  let started = 0
+  const startNext = () => {
+    const batch = waiting.splice(0, perTurn)
+    started = batch.length
+    for (const start of batch) start()
+    if (waiting.length > 0) takeTurn(startNext)
   }
-  return (go) => {
-    begun += 1
-    if (begun <= inOneTurn) return go()
-    if (waiting.push(go) === 1) takeTurn(goOn)
+  return (start) => {
+    started += 1
+    if (started <= perTurn) return start()
+    if (waiting.push(start) === 1) takeTurn(startNext)
   }
 }

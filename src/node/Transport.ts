@@ -1,6 +1,7 @@
 /**
- * Moves messages between nodes. It may lose messages and break links. On one link it keeps their order. It never
- * forges or repeats a message, and delivers none from a node that was not admitted.
+ * The service that carries messages between nodes. It may lose messages and break links, but preserves the order of
+ * messages on one link. It never forges or duplicates a message, and delivers only Schema-validated messages from
+ * admitted nodes.
  */
 import { Context, Data, type Effect, Schema, type Scope } from "effect"
 import { LogIndex } from "../raft/Entry.ts"
@@ -8,7 +9,7 @@ import { ClusterId, NodeId, StoreId } from "../raft/Membership.ts"
 import { PeerMark } from "./peers/PeerMark.ts"
 import type { PeerMessage } from "./peers/PeerMessage.ts"
 
-/** What each side of a connection first reports about itself. */
+/** What each side of a connection reports about itself in the handshake. The field names are part of the protocol. */
 export const Hello = Schema.Struct({
   nodeId: NodeId,
   storeId: StoreId,
@@ -16,15 +17,15 @@ export const Hello = Schema.Struct({
   clusterId: Schema.NullOr(ClusterId),
   /** Whether this node's log has any entry. */
   hasEntries: Schema.Boolean,
-  /** The end of its log; 0 if it is empty or not reported. */
+  /** The last index of its log; 0 if the log is empty or the index is not reported. */
   lastIndex: LogIndex,
-  /** How often this store was opened; 0 if that is not reported. */
+  /** How many times this store has been opened; 0 if not reported. */
   boots: Schema.Natural,
-  /** Whether this node has an empty disk and asks to join the cluster. */
+  /** Whether this node has an empty data directory and wants to join the cluster. */
   joins: Schema.Boolean,
-  /** The address at which its peers reach it, `host:port`. A node without a configured address is dialed there. */
+  /** Its Raft address, `host:port`. Peers that have no configured address for it dial this one. */
   raft: Schema.String,
-  /** The address at which this node serves HTTP, `host:port`. */
+  /** Its HTTP address, `host:port`. */
   http: Schema.String,
   rpc: Schema.String,
   /** The addresses of the Redis and etcd ports, if they are open. Older releases skip these fields. */
@@ -32,16 +33,16 @@ export const Hello = Schema.Struct({
   etcd: Schema.optionalKey(Schema.String),
   /** The release, for `/cluster/members` and rolling upgrades. */
   version: Schema.String,
-  /** The names in this node's setting `peers`; null if they are not reported. */
+  /** The node IDs in its `peers` setting; null if not reported. */
   listed: Schema.NullOr(Schema.Array(NodeId)),
-  /** How many bytes of locks this node has room for; 0 if that is not reported. */
+  /** Its memory limit for lock state, in bytes; 0 if not reported. */
   room: Schema.Natural,
-  /** Drawn at each start of a node, so that copies of one store differ; empty if it is not reported. */
+  /** Random for each start, to distinguish clones of one store; empty if not reported. */
   processId: Schema.String
 })
 export type Hello = typeof Hello.Type
 
-/** Why a node refuses another one. The other side receives and logs it. */
+/** Why a node rejects a handshake. The rejected node receives and logs it. */
 export const Refusal = Schema.Struct({
   reason: Schema.Literals([
     "unknown-node",
@@ -55,7 +56,7 @@ export const Refusal = Schema.Struct({
     "cluster-key"
   ]),
   message: Schema.String,
-  /** The evidence for `gone-back`. The other side knows itself best, and checks whether it is true. */
+  /** The evidence for `gone-back`. The rejected node verifies it against its own store. */
   mark: Schema.optionalKey(PeerMark)
 })
 export type Refusal = typeof Refusal.Type
@@ -65,23 +66,23 @@ export interface Address {
   readonly port: number
 }
 
-/** What the transport reports to its node: the events of each peer in order. */
+/** What the transport reports to its node. The events of one peer arrive in order. */
 export type TransportEvent = Data.TaggedEnum<{
-  /** There are connections in both directions, and both sides have admitted each other. */
+  /** Both directions are connected, and each side has admitted the other. */
   Connected: {
     readonly peer: NodeId
-    /** Where this node has reached the peer, `host:port`. The peer may announce another address in its hello. */
+    /** The `host:port` at which this node reached the peer. The peer's hello may announce a different one. */
     readonly address: string
     readonly hello: Hello
-    /** The protocol version that both sides speak. */
+    /** The agreed protocol version. */
     readonly version: number
-    /** Both have proved that they have the cluster key. */
+    /** Whether both sides authenticated with the cluster key. */
     readonly isEncrypted: boolean
   }
-  /** One of the two connections has ended. Follows each `Connected` once. */
+  /** One of the two connections has ended. Occurs exactly once after each `Connected`. */
   Disconnected: { readonly peer: NodeId }
   Received: { readonly peer: NodeId; readonly messages: ReadonlyArray<PeerMessage> }
-  /** A peer has refused this node. */
+  /** A peer has rejected this node. */
   Refused: { readonly peer: NodeId; readonly refusal: Refusal }
 }>
 export const TransportEvent = Data.taggedEnum<TransportEvent>()
@@ -89,50 +90,50 @@ export const TransportEvent = Data.taggedEnum<TransportEvent>()
 export interface OpenOptions {
   readonly self: NodeId
   /**
-   * The peers to dial; `setPeers` changes them. An address counts as long as the peer has announced none, or cannot be
-   * reached there.
+   * The initial peers to dial; `setPeers` replaces them. An address is used if the peer has announced none, or cannot
+   * be reached at the one that it announced.
    */
   readonly peers: ReadonlyMap<NodeId, Address>
-  /** Read again for each connection. */
+  /** Evaluated for each connection. */
   readonly hello: Effect.Effect<Hello>
   /**
-   * Judges the other side's hello; null admits it. If an admitted node is no peer yet, it becomes one, and is dialed
-   * at the address in its hello. That ends when it disconnects, or when `setPeers` has named it and then names it no
-   * more.
+   * Checks the remote node's hello, and returns null to admit it. An admitted node that is not yet a peer becomes one,
+   * and is dialed at the address in its hello. It remains a peer until it disconnects, or until `setPeers` lists it and
+   * later omits it.
    */
   readonly admit: (hello: Hello) => Effect.Effect<Refusal | null>
-  /** Whether only peers are taken that have the cluster key. No one is asked where nobody can have one. */
+  /** Whether peers must have the cluster key. Ignored by a transport that was built without key support. */
   readonly needsKey: () => boolean
   /**
-   * Takes events, perhaps before it returns: call it when the effect is to run. While it suspends, the connection that
-   * brought the event is not read.
+   * Offers an event to the node's inbox. While the effect is suspended, the connection that produced the event is not
+   * read.
    */
   readonly deliver: (event: TransportEvent) => Effect.Effect<void>
 }
 
 /** An open transport. */
 export interface Links {
-  /** Sends messages and returns at once. They are dropped if the peer is not connected or its buffer is full. */
+  /** Sends messages without waiting. They are dropped if the peer is not connected or its backlog is full. */
   readonly offer: (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.Effect<void>
-  /** The same, but waits while the connection is congested. For senders with a fiber of their own. */
+  /** Like `offer`, but waits while the connection is congested. For senders that run in their own fiber. */
   readonly send: (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.Effect<void>
   /**
-   * Sends the same messages to several peers before it returns, encoded once for each protocol version. Returns the
-   * peers that got nothing, because their connection is congested or their version lacks one of the messages: use
-   * `send` for them.
+   * Synchronously sends the same messages to several peers, encoding them once per protocol version. Returns the peers
+   * that were skipped because their connection is congested or their version does not support one of the messages. Use
+   * `send` for those.
    */
   readonly write: (to: ReadonlyArray<NodeId>, messages: ReadonlyArray<PeerMessage>) => ReadonlyArray<NodeId>
   /**
-   * Sets the peers from now on, and returns at once. New ones are dialed, and those that are no longer named are
-   * disconnected, which is reported like any other end of a link. A link stays when only the address changes.
+   * Replaces the list of peers without waiting. New peers are dialed. Omitted peers are disconnected, with the usual
+   * `Disconnected` event. A link stays up if only the peer's address changes.
    */
   readonly setPeers: (peers: ReadonlyMap<NodeId, Address>) => Effect.Effect<void>
-  /** Whether some bytes that were written leave only in the next turn of the event loop. */
+  /** Whether some written bytes reach the kernel only in the next iteration of the event loop. */
   readonly holdsBack?: () => boolean
 }
 
 export class TransportError extends Schema.TaggedError<TransportError>()("TransportError", {
-  /** Says where the node cannot listen, and why. */
+  /** The address at which the node cannot listen, and the reason. */
   message: Schema.String,
   cause: Schema.optional(Schema.Defect())
 }) {}

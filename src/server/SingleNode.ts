@@ -13,7 +13,7 @@ import * as LogStoreSqlite from "../node/logstore/LogStoreSqlite.ts"
 import { NodeConfig } from "../node/NodeConfig.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import * as SnapshotStoreFile from "../node/snapshotstore/SnapshotStoreFile.ts"
-import * as TransportCuttable from "../node/transport/TransportCuttable.ts"
+import * as LinkCuts from "../node/transport/LinkCuts.ts"
 import * as TransportTcp from "../node/transport/TransportTcp.ts"
 import * as AccessAdminNode from "./access/AccessAdminNode.ts"
 import { PlainHttp } from "./access/Caller.ts"
@@ -44,7 +44,7 @@ const logStore = fromConfig(({ dataDir, nodeId }) => LogStoreSqlite.layer({ data
 
 const snapshotStore = fromConfig(({ dataDir }) => SnapshotStoreFile.layer({ dataDir }))
 
-const transport = TransportCuttable.layer.pipe(
+const transport = LinkCuts.layerTransport.pipe(
   Layer.provide(
     fromConfig(({ host, raftPort }) => TransportTcp.layerWithKeys({ listen: { host, port: raftPort } }))
   )

@@ -1,31 +1,37 @@
 /**
- * The first bytes of a client with an access key: a node can read them in any pieces, and mistakes no other client
- * for one with a key.
+ * The key preamble: a node reads it from chunks of any size, and never mistakes other input for one.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Result } from "effect"
 import { Buffer } from "node:buffer"
-import { decodeKey, encodeKey } from "../../src/api/rpc/KeyPreamble.ts"
-import { conversationPreamble, preamble } from "../../src/api/rpc/Wire.ts"
+import { conversationPreamble, decodeKey, encodeKey, keyPreambleFormat, preamble } from "../../src/api/rpc/Wire.ts"
 
 const key = "hfk_AAECAwQFBgcICQoLDA0ODxSyzNzj7xfPHlOrFWaLydmkW4Km"
 
-describe("The beginning with a key", () => {
-  it("is the same in all releases", () => {
+describe("the key preamble", () => {
+  it("has the same bytes in all releases", () => {
     assert.strictEqual(Buffer.from(encodeKey("hfk_")).toString("latin1"), "hold-au\u0001\u0000\u0004hfk_")
   })
 
-  it("is read once it is whole, and leaves what follows", () => {
-    const said = Buffer.concat([encodeKey(key), preamble])
-    const whole = said.length - preamble.length
-    for (let length = 0; length < whole; length += 1) assert.isNull(decodeKey(said.subarray(0, length)))
-    assert.deepEqual(decodeKey(said), { key, rest: said.subarray(whole) })
+  it("is complete after its last byte, and does not consume the following bytes", () => {
+    const bytes = Buffer.concat([encodeKey(key), preamble])
+    const whole = bytes.length - preamble.length
+    for (let length = 0; length < whole; length += 1) {
+      assert.isAbove(Result.getOrThrow(keyPreambleFormat(bytes.subarray(0, length))), length)
+    }
+    assert.deepEqual(keyPreambleFormat(bytes), Result.succeed(whole))
+    assert.strictEqual(decodeKey(bytes.subarray(0, whole)), key)
   })
 
-  it.each([[preamble], [conversationPreamble(2)], [Buffer.from("GET / HTTP/1.1")]])("is not that of %s", (said) => {
-    assert.deepEqual(decodeKey(said), { key: null, rest: said })
-  })
+  it.each([[preamble], [conversationPreamble(2)], [Buffer.from("GET / HTTP/1.1")]])(
+    "consumes nothing of %s",
+    (bytes) => {
+      assert.deepEqual(keyPreambleFormat(bytes), Result.succeed(0))
+      assert.isNull(decodeKey(bytes.subarray(0, 0)))
+    }
+  )
 
-  it("is none with a key that has no end", () => {
-    assert.isFalse(decodeKey(Buffer.from("hold-au\u0001\u00ff\u00ff", "latin1")))
+  it("is rejected if its length exceeds the limit", () => {
+    assert.isTrue(Result.isFailure(keyPreambleFormat(Buffer.from("hold-au\u0001\u00ff\u00ff", "latin1"))))
   })
 })

@@ -1,5 +1,5 @@
 /**
- * Batches and outcomes are decoded as they were, with any content, and other bytes are refused.
+ * The batch codec: batches and outcomes survive a round trip with any content, and all other bytes are rejected.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Redacted } from "effect"
@@ -23,7 +23,7 @@ const present = [
   { traceparent: `00-${"a".repeat(32)}-${"b".repeat(16)}-01` }
 ] as const satisfies ReadonlyArray<Partial<Acquire>>
 
-/** Every field that may be absent, alone and with each other one. */
+/** Each optional field, alone and paired with each other one. */
 const acquires = present.flatMap((one) => present.map((other): Acquire => ({ ...bare, ...one, ...other })))
 
 const groups: ReadonlyArray<Group> = [
@@ -63,40 +63,40 @@ const outcomes: ReadonlyArray<Outcome> = [
   { _tag: "Leader", address: "127.0.0.1:7081" }
 ]
 
-/** Redacted texts are equal only if they are one: what they hide is compared. */
+/** Unwraps session IDs, because `Redacted` values are compared by identity. */
 const open = (all: ReadonlyArray<Group | Outcome>) =>
   all.map((one) => "session" in one && one.session ? { ...one, session: Redacted.value(one.session) } : one)
 
-describe("What is packed", () => {
-  it("comes back as it was", () => {
+describe("the batch codec", () => {
+  it("decodes what it encoded", () => {
     assert.deepStrictEqual(open(Packed.batch.decode(Packed.batch.encode(groups))), open(groups))
     assert.deepStrictEqual(open(Packed.outcomes.decode(Packed.outcomes.encode(outcomes))), open(outcomes))
     assert.deepStrictEqual(Packed.batch.decode(Packed.batch.encode([])), [])
   })
 
-  it("comes back also where no client should have asked so: the node says what is wrong", () => {
+  it("preserves negative numbers, so that the node can report the invalid field", () => {
     const wrong: Group = { operations: [{ ...bare, waitMs: -1 }, { ...bare, permits: -3 }] }
     assert.deepStrictEqual(Packed.batch.decode(Packed.batch.encode([wrong])), [wrong])
   })
 
-  it("takes little room", () => {
+  it("encodes an acquire in under 40 bytes and a grant in under 16", () => {
     assert.isBelow(Packed.batch.encode([{ session, seqDone: 9, operations: [{ ...bare, lock: "lock" }] }]).length, 40)
     assert.isBelow(Packed.outcomes.encode(outcomes.slice(0, 1)).length, 16)
   })
 
   const short: ReadonlyArray<Group> = [{ session, operations: acquires.slice(0, 6) }, ...groups.slice(1)]
   it.each([["a batch", Packed.batch, short], ["outcomes", Packed.outcomes, outcomes]] as const)(
-    "is refused when it was cut or has more than %s",
+    "rejects %s if truncated or followed by extra bytes",
     (_, codec, value) => {
       const bytes = codec.encode(value as never).slice()
       for (let length = 0; length < bytes.length; length++) assert.throws(() => codec.decode(bytes.subarray(0, length)))
-      assert.throws(() => codec.decode(Uint8Array.of(...bytes, 0)), /left over/)
+      assert.throws(() => codec.decode(Uint8Array.of(...bytes, 0)), /trailing bytes/)
     }
   )
 
-  it("is refused when it is of no kind that there is", () => {
-    assert.throws(() => Packed.batch.decode(Uint8Array.of(1, 0, 1, 99)), /no operation/)
-    assert.throws(() => Packed.outcomes.decode(Uint8Array.of(1, 99)), /no outcome/)
+  it("rejects an unknown kind and a negative ID", () => {
+    assert.throws(() => Packed.batch.decode(Uint8Array.of(1, 0, 1, 99)), /unknown operation/)
+    assert.throws(() => Packed.outcomes.decode(Uint8Array.of(1, 99)), /unknown outcome/)
     assert.throws(() => Packed.batch.decode(Uint8Array.of(1, 0, 1, 4, 0xff, 0xbf, 0xf0, 0, 0, 0, 0, 0, 0)), /count/)
   })
 })

@@ -99,6 +99,9 @@ describe("A cluster key", () => {
       assert.include(none.stderr, "name the key file, or let HOLDFAST_CLUSTER_KEY_FILE name it")
       const wrong = yield* holdfast("cluster-key", "show", "package.json")
       assert.strictEqual(wrong.code, 64)
-      assert.include(wrong.stderr, "the key file package.json holds no key: make one with `holdfast cluster-key new`")
+      assert.include(
+        wrong.stderr,
+        "the key file package.json contains no key: create one with `holdfast cluster-key new`"
+      )
     }))
 })

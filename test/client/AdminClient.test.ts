@@ -61,7 +61,7 @@ describe("A client", { concurrent: true }, () => {
       assert.strictEqual(
         error.message,
         `no node answers at 127.0.0.1:${dead} (connection refused), ` +
-          `127.0.0.1:${http} (speaks no client RPC of Holdfast: the RPC port is another, 7081 unless it is set), ` +
+          `127.0.0.1:${http} (is not a Holdfast RPC port; the default RPC port is 7081), ` +
           `127.0.0.1:${closing} (ended the connection), ` +
           `127.0.0.1:${newer} (speaks version 2 of the client RPC, and this is version 1)`
       )

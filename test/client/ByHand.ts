@@ -19,7 +19,7 @@ import type { RaftNode } from "../../src/node/RaftNode.ts"
 import { Draining } from "../../src/server/cluster/Draining.ts"
 import { makePerform } from "../../src/server/cluster/Performing.ts"
 import { hashOf } from "../../src/server/cluster/SessionIds.ts"
-import { outcomeOf } from "../../src/server/rpc/Outcomes.ts"
+import { outcomeOf } from "../../src/server/rpc/ClientStream.ts"
 
 /** One operation that has left the client. */
 export interface Sent {

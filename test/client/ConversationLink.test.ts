@@ -7,9 +7,8 @@ import { Effect, Exit, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
 import { createServer, type Server, type Socket } from "node:net"
 import type * as Conversation from "../../src/api/rpc/Conversation.ts"
-import { framed } from "../../src/api/rpc/Frames.ts"
 import * as Packed from "../../src/api/rpc/Packed.ts"
-import { preamble } from "../../src/api/rpc/Wire.ts"
+import { framed, preamble } from "../../src/api/rpc/Wire.ts"
 import * as ConversationLink from "../../src/client/transport/ConversationLink.ts"
 import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
 
@@ -51,7 +50,7 @@ layer(RpcTestServer.layer(), { excludeTestServices: true })("A conversation with
   it.effect("begins with what is known of the leader, and settles what is asked", () =>
     Effect.gen(function*() {
       const link = yield* open(yield* RpcTestServer.port)
-      yield* link.begun
+      yield* link.ready
       yield* link.send([ping(1), ping(2)])
       yield* link.send([ping(3)])
       yield* link.until(4)
@@ -67,12 +66,15 @@ layer(RpcTestServer.layer(), { excludeTestServices: true })("A conversation with
 describe("A conversation with what is no node of this release", () => {
   const whyNot = Effect.fnUntraced(function*(come: (socket: Socket) => void) {
     const link = yield* open(yield* serve(come))
-    return yield* Effect.flip(link.begun)
+    return yield* Effect.flip(link.ready)
   })
 
   it.live("says what it is", () =>
     Effect.gen(function*() {
-      assert.match(yield* whyNot((socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")), /no client RPC/)
+      assert.match(
+        yield* whyNot((socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")),
+        /not a Holdfast RPC port/
+      )
       const later = Uint8Array.of(...preamble.subarray(0, 7), 9)
       assert.match(yield* whyNot((socket) => socket.write(later)), /speaks version 9 of the client RPC/)
       const garbage = Buffer.concat([preamble, framed(Buffer.from("garbage"))])
@@ -84,7 +86,7 @@ describe("A conversation with what is no node of this release", () => {
     Effect.gen(function*() {
       const port = yield* Effect.scoped(serve(() => {}))
       const link = yield* open(port)
-      assert.strictEqual(yield* Effect.flip(link.begun), "connection refused")
+      assert.strictEqual(yield* Effect.flip(link.ready), "connection refused")
       assert.strictEqual(yield* Effect.flip(link.send([ping(1)])), "connection refused")
     }))
 })
@@ -97,7 +99,7 @@ describe("A conversation in which nothing is said", () => {
       socket.on("error", () => socket.destroy())
     })
     const link = yield* open(port)
-    yield* link.begun
+    yield* link.ready
     const ended = yield* Effect.forkChild(Effect.flip(link.ended), { startImmediately: true })
     return { link, ended }
   })

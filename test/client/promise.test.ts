@@ -91,7 +91,7 @@ for (const transport of ["rpc", "http"] as const) {
           const error = await rejection(client.acquire("report", { wait: 1000 }))
           assert.instanceOf(error, Unavailable)
           const why = transport === "rpc"
-            ? "speaks no client RPC of Holdfast: the RPC port is another, 7081 unless it is set"
+            ? "is not a Holdfast RPC port; the default RPC port is 7081"
             : "speaks no HTTP: the HTTP port is another, 8081 unless it is set"
           assert.strictEqual(
             error.message,

@@ -4,11 +4,9 @@
  */
 import { Effect, Redacted, Result } from "effect"
 import * as AccessKey from "../../src/access/AccessKey.ts"
-import { framed } from "../../src/api/rpc/Frames.ts"
-import { encodeKey } from "../../src/api/rpc/KeyPreamble.ts"
 import { NodeRpcs } from "../../src/api/rpc/NodeRpcs.ts"
 import * as Packed from "../../src/api/rpc/Packed.ts"
-import { conversationPreamble, layerSerialization, preamble } from "../../src/api/rpc/Wire.ts"
+import { conversationPreamble, encodeKey, framed, layerSerialization, preamble } from "../../src/api/rpc/Wire.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import * as FoundedClosed from "../../src/node/keys/FoundedClosed.ts"
 import { LockStore } from "../../src/node/LockStore.ts"

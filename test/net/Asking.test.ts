@@ -5,8 +5,8 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { connect } from "node:tls"
 import { dialProven } from "../../src/client/transport/Proving.ts"
 import * as Entrance from "../../src/net/Entrance.ts"
+import { IdleConnections } from "../../src/net/Places.ts"
 import { provenBy } from "../../src/net/Proven.ts"
-import { Silent } from "../../src/net/Silent.ts"
 import { authorityFiles } from "../../src/node/keys/Authority.ts"
 import { a, authority, e, files, intermediate, type Pair, web } from "../node/keys/Pki.ts"
 
@@ -30,7 +30,7 @@ const entrance = Effect.fnUntraced(function*(signer: string) {
         void server.once("connection", (net) => resume(Effect.succeed(net)))
       )
       yield* Effect.forkScoped(Effect.ignore(dial((server.address() as AddressInfo).port)))
-      const entered = yield* Effect.flatMap(came, (net) => enter(net, new Silent()))
+      const entered = yield* Effect.flatMap(came, (net) => enter(net, new IdleConnections()))
       assert.isNotNull(entered)
       yield* Effect.addFinalizer(() => Effect.sync(() => entered!.destroy()))
       return provenBy(entered!).isOperator

@@ -3,17 +3,19 @@
  * their turn. `test/server/http/inLine.test.ts` has the same for HTTP.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Stream } from "effect"
 import type { Socket } from "node:net"
+import { defaults } from "../../src/api/Limits.ts"
 import type { Group, Operation } from "../../src/api/rpc/Conversation.ts"
-import { empty, framed } from "../../src/api/rpc/Frames.ts"
 import * as Packed from "../../src/api/rpc/Packed.ts"
-import { conversationPreamble } from "../../src/api/rpc/Wire.ts"
+import { framed, keepAliveFrame } from "../../src/api/rpc/Wire.ts"
 import * as Turns from "../../src/net/Turns.ts"
 import { makeTraffic } from "../../src/server/metrics/Traffic.ts"
 import { Connection } from "../../src/server/redis/Connection.ts"
 import { ok } from "../../src/server/redis/Reply.ts"
-import * as RpcConnection from "../../src/server/rpc/RpcConnection.ts"
+import type { StartBatch } from "../../src/server/rpc/Conversations.ts"
+import { batchSchema } from "../../src/server/rpc/OperationCheck.ts"
+import { RpcConnection } from "../../src/server/rpc/RpcConnection.ts"
 
 /** Counts what begins between two turns. */
 class Pace {
@@ -36,6 +38,12 @@ const limits = { handshakeMillisMax: 1e4, silenceMillisMax: 1e4, requestsMax: 1e
 const socketOf = (pace: Pace) =>
   ({ writable: true, writableLength: 0, remoteAddress: "127.0.0.1", write: () => pace.begin() }) as unknown as Socket
 
+/** A connection whose `effect/rpc` parser returns `requests` for every chunk. */
+const rpcConnection = (pace: Pace, requests: ReadonlyArray<unknown> = []) => {
+  const serialization = { makeUnsafe: () => ({ encode: () => undefined, decode: () => requests }) } as never
+  return new RpcConnection(socketOf(pace), { limits, serialization, traffic: makeTraffic(), turn: pace.turn })
+}
+
 const ping = (id: number): Operation => ({ _tag: "Ping", id })
 const pings = Array.from({ length: 10_000 }, (_, id) => ping(id))
 const packed = (groups: ReadonlyArray<Group>) => framed(Packed.batch.encode(groups))
@@ -44,7 +52,7 @@ const conversations: ReadonlyArray<readonly [what: string, frames: ReadonlyArray
   ["small batches", pings.map((one) => packed([{ operations: [one] }]))],
   ["one long batch", [packed([{ operations: pings }])]],
   ["a batch for very many sessions", [packed(pings.map((one) => ({ operations: [one] })))]],
-  ["empty frames", pings.map(() => empty)]
+  ["empty frames", pings.map(() => keepAliveFrame)]
 ]
 
 describe("A client that sends 10,000 things at once", () => {
@@ -53,15 +61,12 @@ describe("A client that sends 10,000 things at once", () => {
     ([, frames]) =>
       Effect.gen(function*() {
         const pace = new Pace()
-        const parser = { encode: () => undefined, decode: () => [] }
-        const connection = RpcConnection.make(1, socketOf(pace), parser, limits, makeTraffic(), pace.turn)
-        const open = () =>
-          Effect.succeed((batch: Uint8Array | ReadonlyArray<Group>) => {
-            const groups = batch instanceof Uint8Array ? Packed.batch.decode(batch) : batch
-            for (const { operations } of groups) pace.begin(operations.length)
-          })
-        const bytes = Buffer.concat([conversationPreamble(2), ...frames])
-        yield* Effect.scoped(RpcConnection.converse(connection, bytes, Effect.fail("ended"), open))
+        const start: StartBatch = (batch) => {
+          if (batch instanceof Uint8Array) return assert.fail("the connection decodes each batch")
+          for (const { operations } of batch) pace.begin(operations.length)
+        }
+        const streams = { Batch: batchSchema(defaults), open: () => Effect.succeed(start), end: Effect.void }
+        yield* rpcConnection(pace).serveStream(Stream.make(Buffer.concat(frames)), 2, streams)
         assert.strictEqual(pace.total, 10_000)
         assert.isAtMost(pace.most, 256)
       })
@@ -77,10 +82,8 @@ describe("A client that sends 10,000 things at once", () => {
         payload: null,
         headers: []
       }))
-      const parser = { encode: () => undefined, decode: () => calls }
-      const connection = RpcConnection.make(1, socketOf(pace), parser, limits, makeTraffic(), pace.turn)
-      const take = () => Effect.sync(() => pace.begin())
-      yield* RpcConnection.read(connection, new Uint8Array(1), Effect.fail("ended"), take)
+      const handle = () => Effect.sync(() => pace.begin())
+      yield* rpcConnection(pace, calls).serveRequests(Stream.make(new Uint8Array(1)), handle)
       assert.strictEqual(pace.total, 10_000)
       assert.isAtMost(pace.most, 256)
     }))

@@ -59,7 +59,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "nodes accept only the newest cluster key of their file",
-    file: "node/transport/Terms.ts",
+    file: "node/transport/Handshake.ts",
     from: "  const common = pins.find((pin) => others.has(pin))\n",
     to: "  const common = pins.slice(0, 1).find((pin) => others.has(pin))\n",
     drive: "node",

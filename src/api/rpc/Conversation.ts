@@ -1,10 +1,9 @@
 /**
- * The protocol between the client library and a node: batches of operations go one way, batches of outcomes the
- * other. Each outcome has the id of its operation. The node answers each operation as soon as it is decided, so a
- * wait delays no other answer.
+ * The stream protocol between the client library and a node. The client sends batches of operations, and the node sends
+ * batches of outcomes. Each outcome has the ID of its operation and is sent as soon as it is known, so a waiting
+ * acquire delays no other response. Each batch is one frame, on a connection that carries nothing else.
  *
- * Both kinds of batch are packed (`Packed.ts`), each in a frame of its own (`Frames.ts`), on a connection that
- * carries nothing else.
+ * Field names are part of the wire format.
  */
 import { Schema } from "effect"
 import { later } from "../../lock/Wish.ts"
@@ -26,21 +25,21 @@ import {
   WaitTimeout
 } from "../Problems.ts"
 
-/** The fields of an acquire that an older node may not know. */
+/** The fields of an acquire that an older node may not support. */
 export { laterFields } from "../../lock/Wish.ts"
 
-/** Chosen by the client, and unique in the conversation. */
+/** Chosen by the client, and unique within the stream. */
 const id = Schema.Natural
 
 export const Operation = Schema.TaggedUnion({
-  /** Is the node still there? Answered at once. */
+  /** A liveness check. The node responds immediately. */
   Ping: { id },
-  /** With `notices` the client understands notices that one of its locks is taken back. */
+  /** `notices` declares that the client handles revocation notices. */
   OpenSession: { id, ttlMs: Schema.Int, label: Schema.String, notices: Schema.optionalKey(Schema.Literal(true)) },
   /**
-   * With `ttlMs` the session gets another TTL. A shorter one counts only while it has one lock. With `leaves` the
-   * client has done its work, and the locks stay taken until the TTL has run. A late copy, which its `seq` shows, only
-   * renews.
+   * `ttlMs` changes the session's TTL; a shorter TTL applies only while the session holds one lock. `leaves` declares
+   * that the client has finished, and its locks stay held until the TTL expires. A late duplicate, detected by `seq`,
+   * only renews the session.
    */
   RenewSession: {
     id,
@@ -49,7 +48,7 @@ export const Operation = Schema.TaggedUnion({
     seq: Schema.optionalKey(Schema.Natural)
   },
   EndSession: { id },
-  /** As an acquire over HTTP with a session. */
+  /** Equivalent to an HTTP acquire with a session. */
   Acquire: {
     id,
     seq: Schema.Natural,
@@ -68,9 +67,9 @@ export const Operation = Schema.TaggedUnion({
   Release: { id, seq: Schema.Natural, lock: Schema.String, owner: Schema.String, token: Schema.Natural },
   /** A linearizable read of a lock. */
   Look: { id, lock: Schema.String },
-  /** Is this the token of a present holder? */
+  /** Checks whether the token belongs to a current holder. */
   Check: { id, lock: Schema.String, token: Schema.Natural },
-  /** As over HTTP: takes a lock back from its holder. */
+  /** Revokes a lock from its holder, as over HTTP. */
   Free: {
     id,
     lock: Schema.String,
@@ -86,19 +85,19 @@ export type Acquire = typeof Operation.cases.Acquire.Type
 export type Free = typeof Operation.cases.Free.Type
 export type Release = typeof Operation.cases.Release.Type
 
-/** What an acquire asks for. Missing fields have the node's defaults. */
+/** The options of an acquire. Missing fields have the node's defaults. */
 export type Wish = Omit<Acquire, "_tag" | "id" | "seq" | "lock" | "owner" | "waitMs" | "traceparent">
 
-/** Operations of one session, in order. Operations that open a session or only read are in a group without one. */
+/** Operations of one session, in order. A group without a session has the operations that open one or only read. */
 export const Group = Schema.Struct({
   session: Schema.optionalKey(SessionId),
-  /** The client has the outcomes of all requests up to this `seq`. */
+  /** The client has received the outcomes of all requests up to this `seq`. */
   seqDone: Schema.optionalKey(Schema.Natural),
   operations: Schema.Array(Operation)
 })
 export type Group = typeof Group.Type
 
-/** Why an operation was not done, or that its outcome is unknown. */
+/** Why an operation failed, or that its outcome is unknown. */
 export const Problem = Schema.Union([
   InvalidRequest,
   LockHeld,
@@ -117,13 +116,13 @@ export const Problem = Schema.Union([
 ])
 export type Problem = typeof Problem.Type
 
-/** A lock of the session is taken back. */
+/** A revocation notice for one of the session's locks. */
 export const Notice = Schema.Struct({
   lock: Schema.String,
   token: Schema.Natural,
-  /** Until the grant ends, even if it is renewed. */
+  /** The time until the grant ends. Renewals do not extend it. */
   endsInMs: Schema.Natural,
-  /** The caller that takes it back. */
+  /** The caller that revokes the lock. */
   by: Schema.String,
   reason: Schema.optionalKey(Schema.String)
 })
@@ -132,14 +131,14 @@ export type Notice = typeof Notice.Type
 export const Outcome = Schema.TaggedUnion({
   Pong: { id },
   SessionOpened: { id, session: SessionId },
-  /** `ttlMs` answers a renewal that asked for one, and is what counts. Earlier nodes leave it out. */
+  /** `ttlMs` is the effective TTL, in response to a renewal that requested one. Older nodes omit it. */
   SessionRenewed: {
     id,
     notices: Schema.optionalKey(Schema.Array(Notice)),
     ttlMs: Schema.optionalKey(Schema.Natural)
   },
   SessionEnded: { id },
-  /** `expiresInMs` is 0 if a repeated `seq` had a grant that is over. */
+  /** `expiresInMs` is 0 if this is a retry of a `seq` whose grant has already ended. */
   Granted: {
     id,
     token: Schema.Natural,
@@ -151,9 +150,9 @@ export const Outcome = Schema.TaggedUnion({
   Checked: { id, valid: Schema.Boolean },
   Freed: { id, endsInMs: Schema.Natural, alsoEnds: Schema.Array(Schema.NullOr(Schema.String)) },
   Failed: { id, problem: Problem },
-  /** Answers no operation: the present address of the leader's client RPC, as far as the node knows. */
+  /** Unsolicited: the RPC address of the current leader, as far as the node knows. */
   Leader: { address: Schema.NullOr(Schema.String) },
-  /** Answers no operation: the answer to the next renewal has a notice, so the client should renew now. */
+  /** Unsolicited: the next renewal will return a revocation notice, so the client should renew now. */
   RenewNow: {}
 })
 export type Outcome = typeof Outcome.Type

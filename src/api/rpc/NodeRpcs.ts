@@ -1,9 +1,97 @@
 /**
- * All requests that a node answers over client RPC, besides conversations.
+ * The `effect/rpc` requests that a node serves on its RPC port: administration, reads and watches. Each has the same
+ * responses and errors as its HTTP counterpart. Lock operations use the stream protocol instead.
  */
-import { AdminRpcs } from "./AdminRpcs.ts"
-import { Identified } from "./Identified.ts"
-import { LookRpcs } from "./LookRpcs.ts"
-import { WatchRpcs } from "./WatchRpcs.ts"
+import { Schema } from "effect"
+import { Headers } from "effect/http"
+import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
+import { latestWords } from "../../older/api/KnownWords.ts"
+import { Address } from "../Address.ts"
+import { Leadership, Members, SnapshotTaken, Status } from "../Cluster.ts"
+import { WatchEvent } from "../Events.ts"
+import { Consistency, EventId, NodeId } from "../Fields.ts"
+import { Forbidden, Unauthenticated } from "../LaterProblems.ts"
+import { Explanation, History } from "../LockInsight.ts"
+import { LockPage } from "../Locks.ts"
+import {
+  ChangeInProgress,
+  ChangeRefused,
+  NoLeader,
+  NotFound,
+  OutcomeUnknown,
+  Overloaded,
+  SnapshotFailed
+} from "../Problems.ts"
+import { SessionPage } from "../Sessions.ts"
 
-export const NodeRpcs = AdminRpcs.merge(LookRpcs, WatchRpcs).middleware(Identified)
+const changeErrors = [ChangeInProgress, ChangeRefused, NoLeader, OutcomeUnknown, Overloaded] as const
+
+/** Equivalent to `/cluster/…`. */
+export class AdminRpcs extends RpcGroup.make(
+  Rpc.make("status", { success: Status }),
+  // The oldest release to which the cluster can be downgraded, or null. Nodes of that release lack this request.
+  Rpc.make("goesBackTo", { success: Schema.NullOr(Schema.String) }),
+  Rpc.make("members", { success: Members }),
+  Rpc.make("addMember", {
+    payload: { nodeId: NodeId, raft: Address },
+    error: Schema.Union(changeErrors)
+  }),
+  Rpc.make("removeMember", {
+    payload: { nodeId: NodeId },
+    error: Schema.Union([NotFound, ...changeErrors])
+  }),
+  Rpc.make("transferLeadership", {
+    payload: { to: Schema.optionalKey(NodeId) },
+    success: Leadership,
+    error: Schema.Union([NotFound, ...changeErrors])
+  }),
+  Rpc.make("takeSnapshot", { success: SnapshotTaken, error: SnapshotFailed }),
+  // Takes a snapshot and streams its file.
+  Rpc.make("downloadSnapshot", { success: Schema.Uint8Array, error: SnapshotFailed, stream: true })
+) {}
+
+const error = Schema.Union([NoLeader, Overloaded])
+const oneLock = { name: Schema.String, consistency: Consistency }
+/** A node also applies its own page size limit. */
+const limit = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 }))
+
+/** Equivalent to the GET requests for locks and sessions. */
+export class ReadRpcs extends RpcGroup.make(
+  Rpc.make("explainLock", { payload: oneLock, success: Explanation, error }),
+  Rpc.make("lockHistory", { payload: oneLock, success: History, error }),
+  Rpc.make("listLocks", {
+    payload: { prefix: Schema.String, limit, cursor: Schema.optionalKey(Schema.String), consistency: Consistency },
+    success: LockPage,
+    error
+  }),
+  Rpc.make("listSessions", {
+    payload: { limit, cursor: Schema.optionalKey(Schema.Natural), consistency: Consistency },
+    success: SessionPage,
+    error
+  })
+) {}
+
+/** Equivalent to `GET /v1/events`. After a disconnect, a watcher resumes after its last event, on any node. */
+export class WatchRpcs extends RpcGroup.make(
+  Rpc.make("watch", {
+    payload: { prefix: Schema.String, after: Schema.optionalKey(EventId) },
+    success: WatchEvent,
+    error: Overloaded,
+    stream: true
+  })
+) {}
+
+/**
+ * Identifies the account behind each request, so any request can fail with these errors. Older clients cannot decode
+ * them, so a client declares the enum values that it supports in a header.
+ */
+export class RpcAuthentication extends RpcMiddleware.Service<RpcAuthentication>()("api/rpc/RpcAuthentication", {
+  error: Schema.Union([Unauthenticated, Forbidden])
+}) {
+  static readonly layerClient = RpcMiddleware.layerClient(
+    RpcAuthentication,
+    ({ next, request }) => next({ ...request, headers: { ...Headers.fromInput(latestWords), ...request.headers } })
+  )
+}
+
+export const NodeRpcs = AdminRpcs.merge(ReadRpcs, WatchRpcs).middleware(RpcAuthentication)

@@ -1,45 +1,71 @@
 /**
- * The byte layout of batches and outcomes. The few frequent kinds have a layout of their own, because reading a
- * single acquire by its schema would take longer than deciding it. All other kinds are written by their schemas.
+ * The Schemas that decode the batches of the stream protocol, and their byte layout. The frequent operations and
+ * outcomes have a fixed layout, because decoding a single acquire with `SchemaBinary` takes longer than executing it.
+ * All other kinds are embedded as `SchemaBinary`.
+ *
+ * Numbers and strings are encoded by `ByteWriter`, and numbers are non-negative integers. A flags byte marks which
+ * optional fields are present, in layout order.
+ *
+ *     batch      group count, groups
+ *     group      flags, [session], [seqDone], operation count, operations
+ *     Acquire    1, id, flags, seq, lock, owner, waitMs,
+ *                [mode: 1 is shared], [permits], [lockDelayMs], [maxHoldMs], [value]
+ *     Release    2, id, seq, lock, owner, token
+ *     others     3 RenewSession, 4 Ping: id; 0: length, `SchemaBinary` bytes
+ *
+ *     outcomes   count, outcomes
+ *     Granted    1, id, flags, token, expiresInMs, [holdEndsInMs]
+ *     others     2 Released, 3 SessionRenewed, 4 Pong: id; 0: length, `SchemaBinary` bytes
  */
-import { Redacted } from "effect"
+import { Redacted, Schema } from "effect"
 import { bySchema, kindBySchema, type Mutable } from "../../data/BySchema.ts"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
 import { laterFields } from "../../lock/Wish.ts"
-import { type Acquire, type Group, Operation, Outcome } from "./Conversation.ts"
+import { fromBytes, type Layout } from "../../net/WireSchema.ts"
+import { type Acquire, Group, Operation, Outcome } from "./Conversation.ts"
 
-/**
- * Numbers and texts are as `ByteWriter` writes them; numbers are whole and not negative. Any other bytes make the
- * reader throw. A byte of flags says which optional fields are there, in the order of the layout.
- *
- *     batch      count of groups, groups
- *     a group    flags, [session], [seqDone], count of operations, operations
- *     Acquire    1, id, flags, seq, lock, owner, waitMs,
- *                [mode: 1 is shared], [permits], [lockDelayMs], [maxHoldMs], [value]
- *     Release    2, id, seq, lock, owner, token
- *     others     3 RenewSession, 4 Ping: id; 0: length, bytes of the schema
- *
- *     outcomes   count, outcomes
- *     Granted    1, id, flags, token, expiresInMs, [holdEndsInMs]
- *     others     2 Released, 3 SessionRenewed, 4 Pong: id; 0: length, bytes of the schema
- */
+// The `encode` functions share one buffer: each call overwrites the result of the previous one.
+
+export const batchLayout: Layout<ReadonlyArray<Group>> = {
+  encode: (groups) => writeAll(groups, writeGroup),
+  decode: (bytes) => readAll(bytes, readGroup)
+}
+
+const outcomesLayout: Layout<ReadonlyArray<Outcome>> = {
+  encode: (all) => writeAll(all, writeOutcome),
+  decode: (bytes) => readAll(bytes, readOutcome)
+}
+
+/** A node uses a stricter Schema, which also applies its request limits. */
+const BatchFromBytes = fromBytes(Schema.toType(Schema.Array(Group)), batchLayout)
+
+export const OutcomesFromBytes = fromBytes(Schema.toType(Schema.Array(Outcome)), outcomesLayout)
+
+/** Outgoing values are well typed, so `encode` skips validation. `decode` throws if the Schema rejects the bytes. */
+export const batch: Layout<ReadonlyArray<Group>> = {
+  encode: batchLayout.encode,
+  decode: Schema.decodeSync(BatchFromBytes)
+}
+
+export const outcomes: Layout<ReadonlyArray<Outcome>> = {
+  encode: outcomesLayout.encode,
+  decode: Schema.decodeSync(OutcomesFromBytes)
+}
 
 const kinds = { acquire: 1, release: 2, renew: 3, ping: 4, granted: 1, released: 2, renewed: 3, pong: 4 }
 
 const operationBySchema = bySchema(Operation)
 const outcomeBySchema = bySchema(Outcome)
 
-/** Reads the whole buffer. */
 const readAll = <A>(bytes: Uint8Array, read: (from: ByteReader) => A): ReadonlyArray<A> => {
   const from = new ByteReader(bytes)
   const all: Array<A> = []
   for (let left = from.count(); left > 0; left--) all.push(read(from))
-  if (!from.isAtEnd) throw new Error("bytes are left over")
+  if (!from.isAtEnd) throw new Error("trailing bytes after the batch")
   return all
 }
 
-// One writer for all. Its bytes are overwritten by the next call.
 const writer = new ByteWriter()
 
 const writeAll = <A>(all: ReadonlyArray<A>, write: (to: ByteWriter, one: A) => void): Uint8Array => {
@@ -47,23 +73,6 @@ const writeAll = <A>(all: ReadonlyArray<A>, write: (to: ByteWriter, one: A) => v
   writer.number(all.length)
   for (const one of all) write(writer, one)
   return writer.since(0)
-}
-
-interface Codec<A> {
-  /** The returned bytes are overwritten by the next call of any `encode`. */
-  readonly encode: (value: A) => Uint8Array
-  /** Throws if the bytes are invalid. */
-  readonly decode: (bytes: Uint8Array) => A
-}
-
-export const batch: Codec<ReadonlyArray<Group>> = {
-  encode: (groups) => writeAll(groups, writeGroup),
-  decode: (bytes) => readAll(bytes, readGroup)
-}
-
-export const outcomes: Codec<ReadonlyArray<Outcome>> = {
-  encode: (all) => writeAll(all, writeOutcome),
-  decode: (bytes) => readAll(bytes, readOutcome)
 }
 
 const writeGroup = (to: ByteWriter, { operations, seqDone, session }: Group): void => {
@@ -90,7 +99,7 @@ const readGroup = (from: ByteReader): Group => {
 const writeOperation = (to: ByteWriter, operation: Operation): void => {
   switch (operation._tag) {
     case "Acquire":
-      return isPlain(operation) ? writeAcquire(to, operation) : operationBySchema.write(to, operation)
+      return fitsLayout(operation) ? writeAcquire(to, operation) : operationBySchema.write(to, operation)
     case "Release":
       to.byte(kinds.release)
       to.number(operation.id)
@@ -130,21 +139,21 @@ const readOperation = (from: ByteReader): Operation => {
     case kinds.ping:
       return { _tag: "Ping", id: from.count() }
     default:
-      throw new Error("no operation of a conversation")
+      throw new Error("unknown operation kind")
   }
 }
 
 /**
- * An acquire with invalid values is sent by its schema, and the node says what is wrong. So is one with fields for
- * which the layout has no room: a trace context, and those that came after it.
+ * The fixed layout cannot represent a trace context, the fields that were added later, or an invalid number. Such an
+ * acquire is sent as `SchemaBinary`, and the node reports any invalid value.
  */
-const isPlain = (acquire: Acquire): boolean => {
+const fitsLayout = (acquire: Acquire): boolean => {
   const { lockDelayMs = 0, maxHoldMs = 0, permits = 0, traceparent, waitMs } = acquire
-  return traceparent === undefined && isWhole(waitMs) && isWhole(permits) && isWhole(lockDelayMs) &&
-    isWhole(maxHoldMs) && laterFields.every((field) => acquire[field] === undefined)
+  return traceparent === undefined && isNatural(waitMs) && isNatural(permits) && isNatural(lockDelayMs) &&
+    isNatural(maxHoldMs) && laterFields.every((field) => acquire[field] === undefined)
 }
 
-const isWhole = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
+const isNatural = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
 
 const writeAcquire = (to: ByteWriter, acquire: Acquire): void => {
   const { lockDelayMs, maxHoldMs, mode, permits, value } = acquire
@@ -226,6 +235,6 @@ const readOutcome = (from: ByteReader): Outcome => {
     case kinds.pong:
       return { _tag: "Pong", id: from.count() }
     default:
-      throw new Error("no outcome of a conversation")
+      throw new Error("unknown outcome kind")
   }
 }

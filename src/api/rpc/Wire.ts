@@ -1,47 +1,50 @@
 /**
- * Client RPC over TCP. Each side begins with eight bytes that say who it is and which version it speaks. Then come
- * binary frames of bounded length: those of `effect/rpc`, or those of a conversation if the client has begun one. A
- * peer that is no client or node of Holdfast is recognised by its first bytes.
+ * The preambles and frames of a client RPC connection. One port carries two protocols, and the client's preamble
+ * selects one:
+ *
+ *     node     "hold-rp" 1                    then frames of the selected protocol
+ *     client   [key preamble] "hold-rp" 1     then `effect/rpc` frames
+ *     client   [key preamble] "hold-cv" 1|2   then stream frames: a 4-byte big-endian length, and a batch
+ *
+ * The key preamble is "hold-au" 1, a 2-byte length and the access key. It is sent only over TLS. An empty stream frame
+ * is a keep-alive, which the node echoes. Any other protocol is recognized by its first bytes.
  */
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Result, Schema, Stream } from "effect"
 import { RpcSerialization } from "effect/rpc"
+import { Buffer } from "node:buffer"
+import * as Framing from "../../net/Framing.ts"
 
-/** Increase it if an older side could misread a newer one. Additions that the older side ignores do not need that. */
+const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
+
+/** Whether the bytes received so far agree with `expected`, as far as both go. */
+const mayStartWith = (bytes: Uint8Array, expected: Uint8Array): boolean =>
+  expected.every((byte, at) => at >= bytes.length || bytes[at] === byte)
+
+/** Increase it if an older side could misread a newer one. An addition that older sides ignore does not need that. */
 const protocolVersion = 1
 
-const magic = new TextEncoder().encode("hold-rp")
+const rpcMagic = ascii("hold-rp")
 
-/** The first bytes of each side. */
-export const preamble = Uint8Array.of(...magic, protocolVersion)
+/** The first bytes from a node, and from an `effect/rpc` client. */
+export const preamble = Uint8Array.of(...rpcMagic, protocolVersion)
 
-/**
- * The versions of a conversation. Both have the same frames, and in version 1 a node sends only old words
- * (see `src/older/`). A node closes the connection if it does not know the version; then the client tries an older one.
- */
-export type ConversationVersion = 1 | 2
+/** The remote side is not Holdfast, or uses another protocol version. */
+export class ProtocolMismatch extends Schema.TaggedError<ProtocolMismatch>()("ProtocolMismatch", {
+  message: Schema.String
+}) {}
 
-const conversation = new TextEncoder().encode("hold-cv")
-
-/** What a client sends instead of `preamble` to begin a conversation. */
-export const conversationPreamble = (version: ConversationVersion): Uint8Array =>
-  Uint8Array.of(...conversation, version)
-
-/** Whether these may be the first bytes of such a client. */
-export const mayConverse = (bytes: Uint8Array): boolean => {
-  const version = bytes[conversation.length]
-  return conversation.every((byte, at) => at >= bytes.length || bytes[at] === byte) &&
-    (version === undefined || version === 1 || version === 2)
+/** Fails at the first byte that differs from `preamble`. */
+export const preambleFormat: Framing.FrameFormat<ProtocolMismatch> = (bytes) => {
+  if (mayStartWith(bytes, preamble)) return Result.succeed(preamble.length)
+  const message = mayStartWith(bytes, rpcMagic)
+    ? `speaks version ${bytes[rpcMagic.length]} of the client RPC, and this is version ${protocolVersion}`
+    : "is not a Holdfast RPC port; the default RPC port is 7081"
+  return Result.fail(new ProtocolMismatch({ message }))
 }
 
-/** The version in the first bytes of such a client. */
-export const versionOf = (bytes: Uint8Array): ConversationVersion => bytes[conversation.length] === 1 ? 1 : 2
-
-/** The other side is no Holdfast, or has another version. */
-export class NotOurs extends Schema.TaggedError<NotOurs>()("NotOurs", { message: Schema.String }) {}
-
 /**
- * Binary frames after the preamble of the other side. Decoding fails if a frame is malformed or longer than
- * `frameBytesMax`. The code that opens a connection sends its own preamble first.
+ * The `effect/rpc` serialization: the remote side's preamble, and then binary frames. Decoding throws if a frame is
+ * malformed or longer than `frameBytesMax`. The code that opens the connection sends the local preamble.
  */
 export const layerSerialization = (frameBytesMax: number): Layer.Layer<RpcSerialization.RpcSerialization> =>
   Layer.effect(
@@ -53,36 +56,87 @@ export const layerSerialization = (frameBytesMax: number): Layer.Layer<RpcSerial
     )
   ).pipe(Layer.provide(RpcSerialization.layerSchemaBinary({ maxFrameSize: frameBytesMax })))
 
-/** A parser belongs to one connection. */
-const afterPreamble = (frames: RpcSerialization.Parser): RpcSerialization.Parser => {
-  const behind = makeBehindPreamble()
+/** Each connection has its own parser. */
+const afterPreamble = (parser: RpcSerialization.Parser): RpcSerialization.Parser => {
+  let received: Uint8Array = new Uint8Array(0)
   return {
-    encode: frames.encode,
+    encode: parser.encode,
     decode: (data) => {
-      const rest = behind(asBytes(data))
-      return rest.length > 0 ? frames.decode(rest) : []
+      if (received.length === preamble.length) return parser.decode(data)
+      const bytes = Buffer.concat([received, typeof data === "string" ? Buffer.from(data) : data])
+      Result.getOrThrow(preambleFormat(bytes))
+      received = Uint8Array.from(bytes.subarray(0, preamble.length))
+      return bytes.length > preamble.length ? parser.decode(bytes.subarray(preamble.length)) : []
     }
   }
 }
 
-/** Takes the bytes of one connection, and returns those after the other side's preamble. Throws `NotOurs`. */
-export const makeBehindPreamble = (): (bytes: Uint8Array) => Uint8Array => {
-  let heard = 0
-  return (bytes) => {
-    if (heard === preamble.length) return bytes
-    const awaited = Math.min(preamble.length - heard, bytes.length)
-    for (let i = 0; i < awaited; i++) check(bytes[i], heard + i)
-    heard += awaited
-    return bytes.subarray(awaited)
-  }
+/**
+ * The versions of the stream protocol. They have the same frames, but in version 1 a node sends only the enum values of
+ * the first release (see `src/older/`). A node closes the connection on an unknown version, and the client then retries
+ * with an older one.
+ */
+export type ConversationVersion = 1 | 2
+
+const streamMagic = ascii("hold-cv")
+
+/** What a client sends instead of `preamble` to select the stream protocol. */
+export const conversationPreamble = (version: ConversationVersion): Uint8Array => Uint8Array.of(...streamMagic, version)
+
+/** Matches a stream preamble of a supported version. Any other input yields an empty frame and is not consumed. */
+export const streamPreambleFormat: Framing.FrameFormat<never> = (bytes) => {
+  const version = bytes[streamMagic.length] ?? 1
+  const matches = mayStartWith(bytes, streamMagic) && (version === 1 || version === 2)
+  return Result.succeed(matches ? streamMagic.length + 1 : 0)
 }
 
-const asBytes = (data: Uint8Array | string): Uint8Array => typeof data === "string" ? Buffer.from(data) : data
+/** Decodes a frame of `streamPreambleFormat`. Null if the client did not select the stream protocol. */
+export const decodeStreamVersion = (frame: Uint8Array): ConversationVersion | null =>
+  frame.length === 0 ? null : frame[streamMagic.length] === 1 ? 1 : 2
 
-const check = (byte: number | undefined, position: number): void => {
-  if (byte === preamble[position]) return
-  const message = position < magic.length
-    ? "speaks no client RPC of Holdfast: the RPC port is another, 7081 unless it is set"
-    : `speaks version ${byte} of the client RPC, and this is version ${protocolVersion}`
-  throw new NotOurs({ message })
+const keyMagic = Uint8Array.of(...ascii("hold-au"), 1)
+const keyHeaderBytes = keyMagic.length + 2
+
+/** Far longer than any key, but little memory for an unauthenticated client. */
+const keyBytesMax = 4096
+
+export const encodeKey = (key: string): Uint8Array => {
+  const length = Buffer.alloc(2)
+  length.writeUInt16BE(key.length)
+  return Buffer.concat([keyMagic, length, Buffer.from(key, "latin1")])
 }
+
+/** Matches a key preamble. Any other input yields an empty frame and is not consumed. */
+export const keyPreambleFormat: Framing.FrameFormat<Framing.FramingError> = (bytes) => {
+  if (!mayStartWith(bytes, keyMagic)) return Result.succeed(0)
+  if (bytes.length < keyHeaderBytes) return Result.succeed(keyHeaderBytes)
+  const keyBytes = bytes[keyMagic.length]! << 8 | bytes[keyMagic.length + 1]!
+  return keyBytes > keyBytesMax
+    ? Result.fail(new Framing.FramingError({ reason: "too-long" }))
+    : Result.succeed(keyHeaderBytes + keyBytes)
+}
+
+/** Decodes a frame of `keyPreambleFormat`. Null if the client sent no key. */
+export const decodeKey = (frame: Uint8Array): string | null =>
+  frame.length === 0 ? null : Buffer.from(frame.subarray(keyHeaderBytes)).toString("latin1")
+
+const lengthBytes = 4
+
+/** Builds a stream frame. It copies `body`, whose buffer the encoder reuses. */
+export const framed = (body: Uint8Array): Uint8Array => {
+  const frame = new Uint8Array(lengthBytes + body.length)
+  new DataView(frame.buffer).setUint32(0, body.length)
+  frame.set(body, lengthBytes)
+  return frame
+}
+
+export const keepAliveFrame = framed(new Uint8Array(0))
+
+/** Splits the bytes after the preambles into the bodies of stream frames. */
+export const frameBodies =
+  (bodyBytesMax: number) =>
+  <E>(bytes: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8Array, E | Framing.FramingError> =>
+    bytes.pipe(
+      Framing.frames(Framing.lengthPrefixed({ headerBytes: lengthBytes, bodyBytesMax })),
+      Stream.map((frame) => frame.subarray(lengthBytes))
+    )

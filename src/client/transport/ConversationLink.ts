@@ -1,136 +1,166 @@
 /**
- * One conversation with a node over TCP. Batches leave as they are made, and outcomes are handled in the event that
- * brings them. It ends once, with a reason. If the node does not answer, that is a reason too.
+ * The client's side of the stream protocol, over one TCP connection. Batches are written immediately. Incoming bytes
+ * flow through a Stream that decodes them with a Schema, and the outcomes are handled as their bytes arrive. Reading
+ * uses no timer, so it also works under a frozen test clock.
+ *
+ * The link ends once, with a reason. A node that stops responding also ends it.
  */
-import { Deferred, Effect, type Scope } from "effect"
+import { type Cause, Deferred, Effect, Schema, type Scope, Stream } from "effect"
+import type { Socket as EffectSocket } from "effect/socket"
 import type { Socket } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
-import type * as Conversation from "../../api/rpc/Conversation.ts"
-import { empty, framed, Frames } from "../../api/rpc/Frames.ts"
+import type { Group, Outcome } from "../../api/rpc/Conversation.ts"
 import * as Packed from "../../api/rpc/Packed.ts"
-import { conversationPreamble, type ConversationVersion, makeBehindPreamble, NotOurs } from "../../api/rpc/Wire.ts"
+import * as Wire from "../../api/rpc/Wire.ts"
+import { type BytePull, FrameReader, type FramingError } from "../../net/Framing.ts"
+import { causeOf, readSocket } from "../../net/SocketReader.ts"
 import { notInTime, whyUnreachable } from "../ClientErrors.ts"
-import { dial, whenMade } from "./Dial.ts"
+import { dial, whenConnected } from "./Dial.ts"
 
+/** Each error is the reason why the link ended. */
 export interface ConversationLink {
-  /** Succeeds when the node can take another batch. Fails when the conversation has ended, with the reason. */
-  readonly send: (groups: ReadonlyArray<Conversation.Group>) => Effect.Effect<void, string>
+  /** Succeeds when the socket can take another batch. */
+  readonly send: (groups: ReadonlyArray<Group>) => Effect.Effect<void, string>
   /** Succeeds when the node has sent its first outcomes. */
-  readonly begun: Effect.Effect<void, string>
+  readonly ready: Effect.Effect<void, string>
   readonly ended: Effect.Effect<never, string>
-  /**
-   * Whether the node sent its preamble and then closed the connection without anything else: it may know only older
-   * versions.
-   */
-  readonly isRefused: () => boolean
+  /** Whether the node sent its preamble and no frame, as a node does that supports only older versions. */
+  readonly isVersionRejected: () => boolean
 }
 
-/** A refusal may list many holders with long values. */
+type OnOutcomes = (outcomes: ReadonlyArray<Outcome>) => void
+
+/** An error response may list many holders with long values. */
 const frameBytesMax = 16 * 1024 * 1024
 
-/** How often the client asks whether the node is still there. The node has to answer before the next time. */
-const askMillis = 5_000
+/** The interval between keep-alives. The node must send something within each interval. */
+const keepAliveMillis = 5_000
 
 interface State {
   readonly net: Socket
+  readonly ready: Deferred.Deferred<void, string>
   readonly ended: Deferred.Deferred<never, string>
-  readonly version: ConversationVersion
-  isConnected: boolean
-  /** Whether the node has sent its preamble, and whether it has sent anything after it. */
-  isNode: boolean
-  isBegun: boolean
-  /** Whether anything has arrived since the client asked last. */
-  isHeard: boolean
+  /** What the link is waiting for. */
+  phase: "connect" | "preamble" | "first-frame" | "next-frame"
+  /** Whether any bytes have arrived since the last keep-alive. */
+  isActive: boolean
 }
 
-/** Opens a conversation, which ends with the scope. */
+/** Opens a link, which ends with the scope. */
 export const open = Effect.fnUntraced(function*(
   to: HostAndPort,
-  hear: (outcomes: ReadonlyArray<Conversation.Outcome>) => void,
-  version: ConversationVersion = 2
+  onOutcomes: OnOutcomes,
+  version: Wire.ConversationVersion = 2
 ): Effect.fn.Return<ConversationLink, string, Scope.Scope> {
   const net = yield* Effect.mapError(dial(to), whyUnreachable)
+  const pull = yield* readSocket(net)
   const state: State = {
     net,
-    version,
+    ready: Deferred.makeUnsafe(),
     ended: Deferred.makeUnsafe(),
-    isConnected: false,
-    isNode: false,
-    isBegun: false,
-    isHeard: true
+    phase: "connect",
+    isActive: true
   }
-  const begun = Deferred.makeUnsafe<void, string>()
-  const end = (why: string): void => {
-    Deferred.doneUnsafe(state.ended, Effect.fail(why))
-    Deferred.doneUnsafe(begun, Effect.fail(why))
-    net.destroy()
-  }
-  listen(state, end, (outcomes) => {
-    state.isBegun = true
-    Deferred.doneUnsafe(begun, Effect.void)
-    hear(outcomes)
+  whenConnected(net, () => {
+    state.phase = "preamble"
+    net.write(Wire.conversationPreamble(version))
   })
-  yield* Effect.forkScoped(ask(state, end))
+  yield* receive(state, pull, onOutcomes).pipe(
+    Effect.catch((error) => Effect.sync(() => end(state, reasonFor(state, error)))),
+    Effect.catchDefect(() => Effect.sync(() => end(state, incompatible))),
+    Effect.ensuring(Effect.sync(() => end(state, disconnected))),
+    Effect.forkScoped({ startImmediately: true })
+  )
+  yield* Effect.forkScoped(keepAlive(state))
   return {
     send: (groups) => send(state, groups),
-    begun: Deferred.await(begun),
+    ready: Deferred.await(state.ready),
     ended: Deferred.await(state.ended),
-    isRefused: () => state.isNode && !state.isBegun
+    isVersionRejected: () => state.phase === "first-frame"
   }
 })
 
-type Hear = (outcomes: ReadonlyArray<Conversation.Outcome>) => void
+const decodeOutcomes = Schema.decodeEffect(Packed.OutcomesFromBytes)
 
-const listen = (state: State, end: (why: string) => void, hear: Hear): void => {
-  const { net } = state
-  const behind = makeBehindPreamble()
-  const frames = new Frames({ bytesMax: frameBytesMax })
-  whenMade(net, () => {
-    state.isConnected = true
-    net.write(conversationPreamble(state.version))
-  })
-  net.on("data", (chunk: Uint8Array) => {
-    state.isHeard = true
-    try {
-      for (const body of frames.push(behind(chunk))) if (body.length > 0) hear(Packed.outcomes.decode(body))
-      state.isNode = true
-    } catch (error) {
-      end(error instanceof NotOurs ? error.message : notOurs)
-    }
-  })
-  net.on("error", (cause) => end(state.isConnected ? lost : whyUnreachable(cause)))
-  net.on("end", () => end(lost))
-  net.on("close", () => end(lost))
+/** Socket → Stream → Schema → the client's engine. */
+const receive = Effect.fnUntraced(function*(
+  state: State,
+  pull: BytePull<EffectSocket.SocketError>,
+  onOutcomes: OnOutcomes
+) {
+  const reader = new FrameReader<EffectSocket.SocketError>(Effect.map(pull, (chunks) => {
+    state.isActive = true
+    return chunks
+  }))
+  yield* reader.next(Wire.preambleFormat)
+  state.phase = "first-frame"
+  yield* reader.remaining.pipe(
+    Wire.frameBodies(frameBytesMax),
+    Stream.filter((body) => body.length > 0),
+    Stream.mapEffect((body) => {
+      state.phase = "next-frame"
+      return decodeOutcomes(body)
+    }),
+    Stream.takeWhile(() => !Deferred.isDoneUnsafe(state.ended)),
+    Stream.runForEach((outcomes) =>
+      Effect.sync(() => {
+        Deferred.doneUnsafe(state.ready, Effect.void)
+        onOutcomes(outcomes)
+      })
+    )
+  )
+})
+
+type ReceiveError = EffectSocket.SocketError | Wire.ProtocolMismatch | FramingError | Schema.SchemaError | Cause.Done
+
+const reasonFor = ({ phase }: State, error: ReceiveError): string => {
+  switch (error._tag) {
+    case "SocketError":
+      return phase === "connect" ? whyUnreachable(causeOf(error)) : disconnected
+    case "ProtocolMismatch":
+      return error.message
+    case "FramingError":
+      return error.reason === "truncated" ? disconnected : incompatible
+    case "SchemaError":
+      return incompatible
+    case "Done":
+      return disconnected
+  }
 }
 
-const lost = "ended the connection"
+const disconnected = "ended the connection"
 
-const notOurs = "speaks no client RPC of this release"
+const incompatible = "speaks no client RPC of this release"
 
-const send = ({ ended, net }: State, groups: ReadonlyArray<Conversation.Group>): Effect.Effect<void, string> =>
+/** Only the first reason is kept. */
+const end = ({ ended, net, ready }: State, reason: string): void => {
+  Deferred.doneUnsafe(ended, Effect.fail(reason))
+  Deferred.doneUnsafe(ready, Effect.fail(reason))
+  net.destroy()
+}
+
+const send = ({ ended, net }: State, groups: ReadonlyArray<Group>): Effect.Effect<void, string> =>
   Effect.suspend(() => {
     if (!net.writable) return Deferred.await(ended)
-    return net.write(framed(Packed.batch.encode(groups))) ? Effect.void : drained(net, ended)
+    const hasCapacity = net.write(Wire.framed(Packed.batch.encode(groups)))
+    return hasCapacity ? Effect.void : Effect.raceFirst(drained(net), Deferred.await(ended))
   })
 
-const drained = (net: Socket, ended: Deferred.Deferred<never, string>): Effect.Effect<void, string> =>
-  Effect.raceFirst(
-    Effect.callback<void>((resume) => {
-      const flows = () => resume(Effect.void)
-      net.once("drain", flows)
-      return Effect.sync(() => net.off("drain", flows))
-    }),
-    Deferred.await(ended)
-  )
+const drained = (net: Socket): Effect.Effect<void> =>
+  Effect.callback((resume) => {
+    const onDrain = () => resume(Effect.void)
+    net.once("drain", onDrain)
+    return Effect.sync(() => net.off("drain", onDrain))
+  })
 
-/** Shows the node that this client is still there, and notices when the node is not. */
-const ask = (state: State, end: (why: string) => void): Effect.Effect<void> =>
-  Effect.sleep(askMillis).pipe(
+/** Keeps the node from closing an idle connection, and detects a node that has stopped responding. */
+const keepAlive = (state: State): Effect.Effect<void> =>
+  Effect.sleep(keepAliveMillis).pipe(
     Effect.andThen(Effect.sync(() => {
-      if (!state.isConnected) return end(notInTime)
-      if (!state.isHeard) return end("went silent")
-      state.isHeard = false
-      state.net.write(empty)
+      if (state.phase === "connect") return end(state, notInTime)
+      if (!state.isActive) return end(state, "went silent")
+      state.isActive = false
+      state.net.write(Wire.keepAliveFrame)
     })),
     Effect.repeat({ until: () => state.net.destroyed }),
     Effect.asVoid

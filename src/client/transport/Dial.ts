@@ -1,26 +1,26 @@
 /**
- * Opens a connection to the client RPC of a node, which ends with the scope. With a proof, such as an access key, the
- * connection is encrypted; without one it is not.
+ * Opens a connection to a node's RPC port, which is closed with the scope. The connection uses TLS if and only if the
+ * client has credentials, such as an access key.
  */
 import { Effect, type Scope, Semaphore } from "effect"
 import { createConnection, type Socket } from "node:net"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
-import { encodeKey } from "../../api/rpc/KeyPreamble.ts"
+import { encodeKey } from "../../api/rpc/Wire.ts"
 import { NotProven } from "../ClientErrors.ts"
 import { Proofs } from "./Proof.ts"
 import { dialProven, find, type Found, waysTo } from "./Proving.ts"
 
-/** The host has been found, but the socket may still be connecting: see `whenMade`. */
+/** Returns once the host name is resolved. The socket may still be connecting: see `whenConnected`. */
 export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Return<Socket, Error, Scope.Scope> {
   const [first, ...others] = yield* yield* Proofs
   const found = yield* find(node)
-  if (first === undefined) return yield* plain(found)
+  if (first === undefined) return yield* dialPlaintext(found)
   const dialed = Effect.timeoutOrElse(dialProven(found, [first, ...others]), {
     duration: handshakeMillisMax,
     orElse: () => Effect.fail(new NotProven(`no answer within ${handshakeMillisMax / 1000} s`))
   })
   const { proof, tls } = yield* Effect.acquireRelease(
-    paceOf(node).withPermits(1)(dialed),
+    throttleOf(node).withPermits(1)(dialed),
     ({ tls }) => Effect.sync(() => tls.destroy()),
     { interruptible: true }
   )
@@ -31,30 +31,30 @@ export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Re
 const handshakeMillisMax = 3_000
 
 /**
- * How many handshakes with one node a process has under way. If thousands of its clients lose their node together, all
- * their handshakes at once would take so long that none is done in time. A node that hangs delays only its own.
+ * The limit on concurrent handshakes from this process to one node. If thousands of clients reconnected at once, all
+ * their handshakes would time out. The limit is per node, so a hung node does not delay connections to the others.
  */
 const handshakesMax = 16
 
-const paces = new Map<string, Semaphore.Semaphore>()
+const throttles = new Map<string, Semaphore.Semaphore>()
 
-const paceOf = (node: HostAndPort): Semaphore.Semaphore => {
+const throttleOf = (node: HostAndPort): Semaphore.Semaphore => {
   const address = formatAddress(node)
-  const known = paces.get(address)
+  const known = throttles.get(address)
   if (known !== undefined) return known
-  const pace = Semaphore.makeUnsafe(handshakesMax)
-  paces.set(address, pace)
-  return pace
+  const throttle = Semaphore.makeUnsafe(handshakesMax)
+  throttles.set(address, throttle)
+  return throttle
 }
 
-const plain = (found: Found) =>
+const dialPlaintext = (found: Found) =>
   Effect.acquireRelease(
     Effect.sync(() => createConnection({ ...waysTo(found), noDelay: true })),
     (net) => Effect.sync(() => net.destroy())
   )
 
-/** Calls `then` when the socket is connected. An encrypted one is connected from the start. */
-export const whenMade = (net: Socket, then: () => void): void => {
-  if (net.connecting) net.once("connect", then)
-  else then()
+/** Calls `callback` once the socket is connected. `dial` returns a TLS socket already connected. */
+export const whenConnected = (net: Socket, callback: () => void): void => {
+  if (net.connecting) net.once("connect", callback)
+  else callback()
 }

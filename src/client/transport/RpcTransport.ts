@@ -1,5 +1,5 @@
 /**
- * Reaches the nodes over their client RPC: each link is one TCP connection with one conversation on it.
+ * The `ClientTransport` layer for client RPC. Each link is one TCP connection that runs the stream protocol.
  */
 import { Effect, Layer, Option, Queue, Stream } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
@@ -12,12 +12,12 @@ import { ClientTransport, type Link } from "./ClientTransport.ts"
 import * as ConversationLink from "./ConversationLink.ts"
 import { nodesBehind } from "./Names.ts"
 
-/** If a node has not answered within this time, the client gives it up. */
-const answerMillisMax = 3_000
+/** The timeout for a node's first response. */
+const responseMillisMax = 3_000
 
 export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTransport> =>
   Layer.sync(ClientTransport, () => {
-    /** With the names behind which they are. */
+    /** The resolved addresses, each with the host name that it came from. */
     let found: ReadonlyMap<string, HostAndPort> = new Map()
     return {
       nodes: nodes.map(formatAddress),
@@ -26,7 +26,8 @@ export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTran
         return [...found.keys()]
       }),
       followsLeader: true,
-      connect: (address, hear) => connect(found.get(address) ?? Option.getOrNull(parseAddress(address)), address, hear),
+      connect: (address, onOutcomes) =>
+        connect(found.get(address) ?? Option.getOrNull(parseAddress(address)), address, onOutcomes),
       watch: (prefix) => watch(nodes, prefix)
     }
   })
@@ -36,39 +37,39 @@ const watch = (nodes: ReadonlyArray<HostAndPort>, prefix: string) =>
     watchEvents({
       nodes,
       prefix,
-      // If a program reads its events too slowly, the connection waits. After a while the node ends the watch.
-      tell: (watched) => isOfLink(watched) ? Effect.void : Effect.asVoid(Queue.offer(queue, watched))
+      // A slow consumer applies backpressure to the connection, and the node eventually ends the watch.
+      tell: (watched) => isConnectionEvent(watched) ? Effect.void : Effect.asVoid(Queue.offer(queue, watched))
     }), { bufferSize: 256 })
 
-const isOfLink = (watched: Watched): watched is Exclude<Watched, WatchEvent> =>
+const isConnectionEvent = (watched: Watched): watched is Exclude<Watched, WatchEvent> =>
   watched.event === "watching" || watched.event === "lost"
 
-type Hear = Parameters<ClientTransport["Service"]["connect"]>[1]
+type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 
-const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: string, hear: Hear) {
+const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: string, onOutcomes: OnOutcomes) {
   const noAnswer = (why: string) => new NoAnswer({ address, why })
-  // The address of the leader comes from a node, and may be malformed.
+  // The leader's address comes from a node and may be malformed.
   if (to === null) return yield* noAnswer("no address")
-  const latest = yield* Effect.mapError(ConversationLink.open(to, hear), noAnswer)
-  const isOlder = yield* begun(latest).pipe(
+  const latest = yield* Effect.mapError(ConversationLink.open(to, onOutcomes), noAnswer)
+  const isOlder = yield* awaitReady(latest).pipe(
     Effect.as(false),
-    Effect.catch((why) => latest.isRefused() ? Effect.succeed(true) : Effect.fail(noAnswer(why)))
+    Effect.catch((why) => latest.isVersionRejected() ? Effect.succeed(true) : Effect.fail(noAnswer(why)))
   )
-  if (!isOlder) return linkOver(latest, address, noAnswer)
-  const older = yield* Effect.mapError(ConversationLink.open(to, hear, 1), noAnswer)
-  yield* Effect.mapError(begun(older), noAnswer)
-  const link = linkOver(older, address, noAnswer)
-  return { ...link, send: (groups) => Effect.suspend(() => link.send(inOlderWords(groups, address, hear))) }
+  if (!isOlder) return toLink(latest, address, noAnswer)
+  const older = yield* Effect.mapError(ConversationLink.open(to, onOutcomes, 1), noAnswer)
+  yield* Effect.mapError(awaitReady(older), noAnswer)
+  const link = toLink(older, address, noAnswer)
+  return { ...link, send: (groups) => Effect.suspend(() => link.send(inOlderWords(groups, address, onOutcomes))) }
 })
 
-/** A node begins by reporting the leader. */
-const begun = (link: ConversationLink.ConversationLink): Effect.Effect<void, string> =>
-  Effect.timeoutOrElse(link.begun, {
-    duration: answerMillisMax,
-    orElse: () => Effect.fail(`no answer within ${answerMillisMax / 1000} s`)
+/** A node's first frame reports the leader. */
+const awaitReady = (link: ConversationLink.ConversationLink): Effect.Effect<void, string> =>
+  Effect.timeoutOrElse(link.ready, {
+    duration: responseMillisMax,
+    orElse: () => Effect.fail(`no answer within ${responseMillisMax / 1000} s`)
   })
 
-const linkOver = (
+const toLink = (
   link: ConversationLink.ConversationLink,
   address: string,
   noAnswer: (why: string) => NoAnswer

@@ -1,26 +1,26 @@
 /**
- * Logs repeated warnings only once: when they first appear, and when they change. It remembers few subjects, and
- * forgets all of them when there are more, so that unknown peers cannot fill the memory.
+ * Suppresses duplicate warnings: a warning is logged when it first occurs and when it changes. At most 64 subjects are
+ * tracked, and all are cleared on overflow, so unknown peers cannot exhaust memory.
  */
 import { Effect } from "effect"
 
 const subjectsMax = 64
 
 export interface Complaints {
-  /** Logs unless the last warning about the same subject was the same. */
-  readonly about: (subject: string, complaint: string, log: Effect.Effect<void>) => Effect.Effect<void>
-  /** Everything works again: the next warning is logged as new. */
+  /** Runs `log` unless the previous warning about `subject` was the same. */
+  readonly about: (subject: string, warning: string, log: Effect.Effect<void>) => Effect.Effect<void>
+  /** Call after recovery, so that the next warning is logged again. */
   readonly forget: () => void
 }
 
 export const makeComplaints = (): Complaints => {
   const last = new Map<string, string>()
   return {
-    about: (subject, complaint, log) =>
+    about: (subject, warning, log) =>
       Effect.suspend(() => {
-        if (last.get(subject) === complaint) return Effect.void
+        if (last.get(subject) === warning) return Effect.void
         if (last.size >= subjectsMax) last.clear()
-        last.set(subject, complaint)
+        last.set(subject, warning)
         return log
       }),
     forget: () => last.clear()

@@ -1,89 +1,109 @@
 /**
- * Keeps a connection to one peer, on which this node sends. It dials, introduces this node, and dials again when the
- * connection ends or fails. The pause in between grows, and has a random part so that nodes rarely dial together.
+ * Maintains the outbound connection to one peer, and reconnects when it ends or fails. Retries use exponential backoff
+ * with jitter, so that nodes rarely dial at the same moment. A repeated failure is logged only when its reason changes.
  */
-import { Effect, Random } from "effect"
-import * as Connection from "./Connection.ts"
-import { ConnectionEnded } from "./ConnectionEnded.ts"
+import { Effect, Random, Stream } from "effect"
+import { formatAddress } from "../config/Peers.ts"
+import { Connection } from "./Connection.ts"
 import { Frame, smallBodyBytesMax } from "./Frame.ts"
-import { asDialer, inTime, type Introduction, type LinkOptions, outOfPlace } from "./Handshake.ts"
-import type { Peer } from "./Peer.ts"
-import * as Report from "./Report.ts"
-import type { Place, Whereabouts } from "./Whereabouts.ts"
-import type { Medium, Opening } from "./Wire.ts"
+import { asDialer, type HandshakeResult, type LinkOptions, unexpectedFrame, withHandshakeTimeout } from "./Handshake.ts"
+import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./Medium.ts"
+import type { Peer, PeerAddress } from "./Peer.ts"
 
-const pauseMillisMin = 20
-const pauseMillisMax = 500
-/** The look-up of the peer's name comes before. */
-const dialMillisMax = 500
-/** A peer that has admitted this node connects to it within this time, if it can. */
-const answerMillisMax = 5_000
+const backoffMillisMin = 20
+const backoffMillisMax = 500
+/** Does not include the DNS lookup. */
+const connectMillisMax = 500
+/** A peer that has admitted this node dials back within this time, if it can. */
+const dialBackMillisMax = 5_000
 
-/** Dials a peer, and never stops. */
 export const keepDialing = Effect.fnUntraced(function*(
   medium: Medium,
   peer: Peer,
-  where: Whereabouts,
   options: LinkOptions
 ): Effect.fn.Return<never> {
-  let pauseMillis = pauseMillisMin
+  let backoffMillis = backoffMillisMin
   while (true) {
-    peer.reached.closeUnsafe()
-    if (yield* search(medium, peer, where, options)) {
-      // An earlier contact says nothing about the present.
-      peer.reached.closeUnsafe()
-      pauseMillis = pauseMillisMin
+    peer.hasDialedIn.closeUnsafe()
+    if (yield* connectToAny(medium, peer, options)) {
+      // An inbound connection from the link that just ended does not show that the peer is reachable now.
+      peer.hasDialedIn.closeUnsafe()
+      backoffMillis = backoffMillisMin
     }
-    yield* Effect.raceFirst(peer.reached.await, Effect.sleep(pauseMillis * (yield* Random.nextBetween(0.5, 1))))
-    pauseMillis = Math.min(2 * pauseMillis, pauseMillisMax)
+    yield* Effect.raceFirst(peer.hasDialedIn.await, Effect.sleep(backoffMillis * (yield* Random.nextBetween(0.5, 1))))
+    backoffMillis = Math.min(2 * backoffMillis, backoffMillisMax)
   }
 })
 
-/** Tries each address until it finds the peer. Ends with that connection, and returns whether there was one. */
-const search = Effect.fnUntraced(function*(medium: Medium, peer: Peer, where: Whereabouts, options: LinkOptions) {
-  for (const place of where.places()) {
-    if (yield* attempt(medium, peer, place, options, () => where.found(place))) return true
-  }
+/** Tries each address. Returns true after an established connection has ended, and false if none was established. */
+const connectToAny = Effect.fnUntraced(function*(medium: Medium, peer: Peer, options: LinkOptions) {
+  for (const target of peer.addresses.candidates) if (yield* connect(medium, peer, target, options)) return true
   return false
 })
 
-const attempt = Effect.fnUntraced(
-  function*(medium: Medium, peer: Peer, { address }: Place, options: LinkOptions, found: () => void) {
-    const connection = yield* Connection.make(answered(yield* medium.dial(peer.id, address)))
-    const introduction = yield* inTime(asDialer(connection, options, peer.id))
-    found()
-    yield* Effect.forkScoped(Effect.delay(Report.unanswered(peer, options), answerMillisMax))
-    yield* speak(peer, connection, introduction)
+const connect = Effect.fnUntraced(
+  function*(medium: Medium, peer: Peer, target: PeerAddress, options: LinkOptions) {
+    const connection = yield* Connection.open(withConnectTimeout(yield* medium.dial(peer.id, target.address)))
+    const handshake = yield* withHandshakeTimeout(asDialer(connection, options, peer.id))
+    peer.addresses.markReached(target)
+    yield* Effect.forkScoped(Effect.delay(warnUnlessLinked(peer, options), dialBackMillisMax))
+    yield* serve(peer, connection, handshake)
     return true
   },
   Effect.scoped,
-  (effect, _, peer, place) =>
+  (effect, _, peer, target) =>
     Effect.catchTags(effect, {
-      ConnectionEnded: (why) => Effect.as(Report.unreachable(peer, place, why), false),
-      TurnedAway: (refused) => Effect.as(Report.turnedAway(refused, peer, peer.complaints, Report.placed(place)), false)
+      ConnectionEnded: (ended) => Effect.as(logUnreachable(peer, target, ended), false),
+      HandshakeRejected: (rejected) => Effect.as(peer.reportRejection(rejected, annotationsOf(target)), false)
     }),
-  // If one connection reveals a bug, the peer must still be dialed again.
-  Effect.catchDefect((defect) => Effect.as(Effect.logError("Speaking to a peer has failed", defect), false))
+  // A bug that one connection triggers must not stop the dialer.
+  Effect.catchDefect((defect) => Effect.as(Effect.logError("Internal error while dialing a peer", defect), false))
 )
 
-const answered = (opening: Opening): Opening =>
-  Effect.timeoutOrElse(opening, {
-    duration: dialMillisMax,
-    orElse: () => Effect.fail(new ConnectionEnded({ reason: "unreachable", code: "no answer" }))
+const withConnectTimeout = (openWire: OpenWire): OpenWire =>
+  Effect.timeoutOrElse(openWire, {
+    duration: connectMillisMax,
+    orElse: () => Effect.fail(new ConnectionEnded({ reason: "unreachable", code: "timed out" }))
   })
 
-// On this connection the peer only shows that it is alive. By reading, this node notices its death at once.
-const speak = Effect.fnUntraced(function*(
-  peer: Peer,
-  connection: Connection.Connection,
-  introduction: Introduction
-) {
-  yield* Effect.forkScoped(connection.keepAlive)
-  peer.stand("outbound", connection, introduction, () => connection.say(Frame.Ready()))
-  const why = yield* Effect.flip(connection.frames(
-    smallBodyBytesMax,
-    (frame) => frame._tag === "KeepAlive" ? Effect.void : Effect.fail(outOfPlace)
-  ))
-  peer.fall("outbound", connection, why)
-  yield* Report.ended(why, { peer: peer.id, remote: connection.remote })
+/** The peer sends only keep-alives on this connection. Reading them detects its failure immediately. */
+const serve = Effect.fnUntraced(function*(peer: Peer, connection: Connection, handshake: HandshakeResult) {
+  yield* Effect.forkScoped(connection.keepAlive())
+  peer.attach("outbound", connection, handshake, () => connection.send(Frame.Ready()))
+  const ended = yield* connection.untilEnded(
+    Stream.runForEach(
+      connection.frames(smallBodyBytesMax),
+      (frame) => frame._tag === "KeepAlive" ? Effect.void : Effect.fail(unexpectedFrame)
+    )
+  )
+  peer.detach("outbound", connection, ended)
+  yield* logEnded(ended, { peer: peer.id, remote: connection.remote })
 })
+
+const logUnreachable = (peer: Peer, target: PeerAddress, ended: ConnectionEnded): Effect.Effect<void> => {
+  const log = ended.isViolation
+    ? Effect.logWarning("Cannot connect to a peer: protocol violation")
+    : Effect.logInfo("Cannot reach a peer")
+  const annotations = { peer: peer.id, ...annotationsOf(target), reason: ended.message }
+  return peer.warnings.about(`dial ${annotations.address}`, ended.message, Effect.annotateLogs(log, annotations))
+}
+
+/** A peer that has admitted this node but does not dial back is probably using a wrong address. */
+const warnUnlessLinked = (peer: Peer, { hello }: LinkOptions): Effect.Effect<void> =>
+  Effect.flatMap(hello, ({ raft: address }) => {
+    if (peer.link !== null) return Effect.void
+    const log = Effect.logWarning("A peer cannot reach this node at its announced address")
+    const annotations = { peer: peer.id, address, source: sources.announced }
+    return peer.warnings.about("no dial-back", address, Effect.annotateLogs(log, annotations))
+  })
+
+/** The source shows the operator where to correct the address. */
+const annotationsOf = ({ address, source }: PeerAddress) => ({
+  address: formatAddress(address),
+  source: sources[source]
+})
+
+const sources: Record<PeerAddress["source"], string> = {
+  announced: "announced by that node: its own entry in `peers`, or else its `host` and `raftPort`",
+  configured: "this node's `peers`, or else the member list"
+}

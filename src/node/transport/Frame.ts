@@ -1,141 +1,156 @@
 /**
- * What follows the preamble: frames, each with its length, a checksum and a kind, and a body in the
- * version agreed on. A frame is whole or an error, never a guess. It has a checksum of its own because
- * the sixteen bits of TCP's let some damage pass, and a damaged entry would be synced and kept.
+ * The frames that follow the preamble on a peer connection, and the Schema that decodes and validates them.
  *
  *     4 bytes  length of the body, big-endian
  *     4 bytes  CRC-32 of kind and body
  *     1 byte   kind
- *     n bytes  body: SchemaBinary, or nothing
+ *     n bytes  body, as the protocol version defines it
+ *
+ * Frames have their own checksum because TCP's 16-bit checksum misses some corruption, and a corrupt entry would be
+ * synced to disk and kept.
  */
-import { Data, identity, Result } from "effect"
+import { Data, Result, Schema } from "effect"
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
-import type { PeerMessage } from "../peers/PeerMessage.ts"
-import type { Hello, Refusal } from "../Transport.ts"
-import { ConnectionEnded } from "./ConnectionEnded.ts"
-import type { Version } from "./versions/Version.ts"
+import * as Framing from "../../net/Framing.ts"
+import { fromBytes, type Layout } from "../../net/WireSchema.ts"
+import { PeerMessage } from "../peers/PeerMessage.ts"
+import { Hello, Refusal } from "../Transport.ts"
+import { ConnectionEnded } from "./Medium.ts"
 
-export type Frame = Data.TaggedEnum<{
-  /** The speaker's cluster keys. From version 3 on this comes before everything else, once from each side. */
-  Keys: KeysNamed
-  /** The speaker's identity. Each side sends it once, the dialer first. */
-  Hello: { readonly hello: Hello }
-  /** Why the other side is refused. It is the last frame. */
-  Refusal: { readonly refusal: Refusal }
-  /** The dialer has admitted the other side as well, and messages may follow. */
-  Ready: {}
-  /** Sent if there is nothing else to send. */
-  KeepAlive: {}
-  Messages: { readonly messages: ReadonlyArray<PeerMessage> }
-}>
+const KeyOffer = Schema.Struct({
+  /** The pins of the sender's cluster keys, the current key first. Empty if the sender has no key. */
+  pins: Schema.Array(Schema.String),
+  /** Whether the sender requires encryption. */
+  isStrict: Schema.Boolean
+})
+export type KeyOffer = typeof KeyOffer.Type
 
-/** What a node reports about its cluster keys. */
-export interface KeysNamed {
-  /** The pins of its keys, the present one first; none if it has no key. */
-  readonly pins: ReadonlyArray<string>
-  /** Whether it refuses to continue without encryption. */
-  readonly isStrict: boolean
-}
+const FrameSchema = Schema.TaggedUnion({
+  /** The first frame from each side, since version 3. */
+  Keys: KeyOffer.fields,
+  /** The sender's identity. Each side sends it once, the dialer first. */
+  Hello: { hello: Hello },
+  /** Why the sender rejects the receiver. It is the last frame. */
+  Refusal: { refusal: Refusal },
+  /** The dialer has admitted the acceptor. Messages may follow. */
+  Ready: {},
+  /** Sent on an otherwise idle connection. */
+  KeepAlive: {},
+  Messages: { messages: Schema.Array(PeerMessage) }
+})
 
+export type Frame = typeof FrameSchema.Type
 export const Frame = Data.taggedEnum<Frame>()
 
 export const frameHeaderBytes = 9
+const checksumOffset = 4
+const kindOffset = 8
 
-/** The longest body, with one message or with many. */
+/** The size limit for the body of a `Messages` frame. */
 export const bodyBytesMax = 16 * 1024 * 1024
 
-/** The longest body of a frame that introduces, refuses or keeps alive. */
+/** The size limit during the handshake, and on a connection that only receives keep-alives. */
 export const smallBodyBytesMax = 4096
+
+export const frameFormat = (bodyBytesMax: number): Framing.FrameFormat<Framing.FramingError> =>
+  Framing.lengthPrefixed({ headerBytes: frameHeaderBytes, bodyBytesMax })
 
 const kinds = { Hello: 1, Refusal: 2, Ready: 3, KeepAlive: 4, Messages: 5, Keys: 6 } as const
 
-export const encodeFrame = (frame: Frame, version: Version): Uint8Array => {
-  switch (frame._tag) {
-    case "Keys":
-      return seal(kinds.Keys, encodeKeys(frame))
-    case "Hello":
-      return seal(kinds.Hello, version.hello.encode(frame.hello))
-    case "Refusal":
-      return seal(kinds.Refusal, version.refusal.encode(frame.refusal))
-    case "Messages":
-      return seal(kinds.Messages, version.messages.encode(frame.messages))
-    case "Ready":
-    case "KeepAlive":
-      return seal(kinds[frame._tag], nothing)
-  }
+/** The parts of a frame that depend on the protocol version. `encode` may reuse its buffer on the next call. */
+export interface BodyLayouts {
+  readonly hello: Layout<Hello>
+  readonly refusal: Layout<Refusal>
+  readonly messages: Layout<ReadonlyArray<PeerMessage>>
+  /** Whether the version has the `Keys` frame. */
+  readonly exchangesKeys: boolean
 }
 
-/** The length of the body after a header. */
-export const bodyLength = (header: Uint8Array): number => viewOf(header).getUint32(0)
+export interface FrameCodec extends BodyLayouts {
+  readonly decode: (bytes: Uint8Array) => Result.Result<Frame, Schema.SchemaError>
+}
 
-/** Decodes one frame, which must be all of `bytes`. */
-export const decodeFrame = (bytes: Uint8Array, version: Version): Result.Result<Frame, ConnectionEnded> => {
-  const sealed = bytes.subarray(kindAt)
-  if (crc32(sealed) !== viewOf(bytes).getUint32(checksumAt)) return ended("garbled")
-  const decoded = Result.try({
-    try: () => decodeBody(sealed[0], sealed.subarray(1), version),
-    // A decoder may throw any error for bytes from outside. All of them mean the same.
-    catch: () => new ConnectionEnded({ reason: "garbled" })
+export const frameCodec = (bodies: BodyLayouts): FrameCodec => {
+  const FrameFromBytes = fromBytes(Schema.toType(FrameSchema), {
+    encode: (frame) => encodeFrame(frame, bodies),
+    decode: (bytes) => parseBody(bytes[kindOffset], bytes.subarray(frameHeaderBytes), bodies)
   })
-  return Result.flatMap(decoded, identity)
+  return { ...bodies, decode: Schema.decodeResult(FrameFromBytes) }
 }
 
-const checksumAt = 4
-const kindAt = 8
+/** Verifies the checksum and the kind of one complete frame, and then decodes it with the Schema. */
+export const decodeFrame = (bytes: Uint8Array, codec: FrameCodec): Result.Result<Frame, ConnectionEnded> => {
+  if (crc32(bytes.subarray(kindOffset)) !== Framing.uint32At(bytes, checksumOffset)) return Result.fail(malformed())
+  const kind = bytes[kindOffset]!
+  if (kind < kinds.Hello || kind > (codec.exchangesKeys ? kinds.Keys : kinds.Messages)) {
+    return Result.fail(new ConnectionEnded({ reason: "unknown-kind" }))
+  }
+  return Result.mapError(codec.decode(bytes), malformed)
+}
 
-const decodeBody = (
-  kind: number | undefined,
-  body: Uint8Array,
-  version: Version
-): Result.Result<Frame, ConnectionEnded> => {
+const malformed = () => new ConnectionEnded({ reason: "malformed" })
+
+const parseBody = (kind: number | undefined, body: Uint8Array, bodies: BodyLayouts): Frame => {
   switch (kind) {
-    case kinds.Hello:
-      return Result.succeed(Frame.Hello({ hello: version.hello.decode(body) }))
-    case kinds.Refusal:
-      return Result.succeed(Frame.Refusal({ refusal: version.refusal.decode(body) }))
     case kinds.Messages:
-      return Result.succeed({ _tag: "Messages", messages: version.messages.decode(body) })
+      return { _tag: "Messages", messages: bodies.messages.decode(body) }
+    case kinds.Hello:
+      return { _tag: "Hello", hello: bodies.hello.decode(body) }
+    case kinds.Refusal:
+      return { _tag: "Refusal", refusal: bodies.refusal.decode(body) }
     case kinds.Keys:
-      return version.namesKeys ? Result.succeed(Frame.Keys(decodeKeys(body))) : ended("unknown-kind")
-    case kinds.Ready:
-      return body.length === 0 ? Result.succeed(Frame.Ready()) : ended("garbled")
-    case kinds.KeepAlive:
-      return body.length === 0 ? Result.succeed(Frame.KeepAlive()) : ended("garbled")
+      return { _tag: "Keys", ...keyOfferLayout.decode(body) }
     default:
-      return ended("unknown-kind")
+      if (body.length > 0) throw new Error("unexpected frame body")
+      return { _tag: kind === kinds.Ready ? "Ready" : "KeepAlive" }
   }
 }
 
-const pinBytes = 32
-const strict = 1
-
-// One byte of flags, of which later releases may use more, followed by the pins.
-const encodeKeys = ({ isStrict, pins }: KeysNamed): Uint8Array =>
-  Buffer.concat([Buffer.of(isStrict ? strict : 0), ...pins.map((pin) => Buffer.from(pin, "hex"))])
-
-const decodeKeys = (body: Uint8Array): KeysNamed => {
-  const count = (body.length - 1) / pinBytes
-  if (!Number.isInteger(count) || body.length === 0) throw new Error("a pin is not whole")
-  const pins = Buffer.from(body.subarray(1))
-  return {
-    isStrict: (body[0]! & strict) !== 0,
-    pins: Array.from({ length: count }, (_, at) => pins.toString("hex", at * pinBytes, (at + 1) * pinBytes))
-  }
-}
-
-// One piece of memory, so that a frame is one write to the socket: the copy costs less than a second call.
-const seal = (kind: number, body: Uint8Array): Uint8Array => {
+/** Outgoing frames are well typed, so they skip validation. */
+export const encodeFrame = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
+  const body = encodeBody(frame, bodies)
+  // One buffer makes the frame one write. The copy costs less than a second system call.
   const bytes = Buffer.allocUnsafe(frameHeaderBytes + body.length)
   bytes.set(body, frameHeaderBytes)
-  bytes[kindAt] = kind
+  bytes[kindOffset] = kinds[frame._tag]
   bytes.writeUInt32BE(body.length, 0)
-  bytes.writeUInt32BE(crc32(bytes.subarray(kindAt)), checksumAt)
+  bytes.writeUInt32BE(crc32(bytes.subarray(kindOffset)), checksumOffset)
   return bytes
 }
 
-const nothing = new Uint8Array(0)
+const encodeBody = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
+  switch (frame._tag) {
+    case "Messages":
+      return bodies.messages.encode(frame.messages)
+    case "Hello":
+      return bodies.hello.encode(frame.hello)
+    case "Refusal":
+      return bodies.refusal.encode(frame.refusal)
+    case "Keys":
+      return keyOfferLayout.encode(frame)
+    case "Ready":
+    case "KeepAlive":
+      return emptyBody
+  }
+}
 
-const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+const emptyBody = new Uint8Array(0)
 
-const ended = (reason: ConnectionEnded["reason"]) => Result.fail(new ConnectionEnded({ reason }))
+const pinBytes = 32
+const strictFlag = 1
+
+/** One byte of flags, then the pins. Unknown flags are ignored, so that later releases can add some. */
+const keyOfferLayout: Layout<KeyOffer> = {
+  encode: ({ isStrict, pins }) =>
+    Buffer.concat([Buffer.of(isStrict ? strictFlag : 0), ...pins.map((pin) => Buffer.from(pin, "hex"))]),
+  decode: (body) => {
+    const count = (body.length - 1) / pinBytes
+    if (!Number.isInteger(count)) throw new Error("truncated pin")
+    const pins = Buffer.from(body.subarray(1))
+    return {
+      isStrict: (body[0]! & strictFlag) !== 0,
+      pins: Array.from({ length: count }, (_, at) => pins.toString("hex", at * pinBytes, (at + 1) * pinBytes))
+    }
+  }
+}

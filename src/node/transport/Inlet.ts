@@ -4,11 +4,10 @@
  */
 import { Effect } from "effect"
 import type { Socket } from "node:net"
-import { ConnectionEnded } from "./ConnectionEnded.ts"
-import type { Wire } from "./Wire.ts"
+import { ConnectionEnded } from "./Medium.ts"
 
 /** For a socket that was not read yet. */
-export const makeInlet = (socket: Socket): Wire["pull"] => {
+export const makeInlet = (socket: Socket): Taken => {
   const inlet: Inlet = { chunks: [], ended: null, wake: null }
   socket.pause()
   socket.on("data", (chunk: Uint8Array) => {

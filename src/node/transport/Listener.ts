@@ -1,125 +1,157 @@
 /**
- * Accepts connections, and delivers the messages of admitted peers. A connection that is not admitted yet gets little
- * memory, little time, and one of few places. If there is no place left, the oldest of these ends, so that silent
- * strangers cannot keep a peer out.
+ * Accepts inbound connections and runs each one's stream of validated frames into the node's inbox.
+ *
+ * Until its handshake completes, a connection has a small frame limit, a short timeout and one of a few slots. When the
+ * slots are full the oldest handshake is evicted, so idle connections cannot lock a peer out.
  */
-import { Effect, FiberSet } from "effect"
+import { Effect, FiberSet, Stream } from "effect"
 import type { Hello, Refusal } from "../Transport.ts"
 import { type Complaints, makeComplaints } from "./Complaints.ts"
-import * as Connection from "./Connection.ts"
-import { ConnectionEnded } from "./ConnectionEnded.ts"
-import { bodyBytesMax, type Frame } from "./Frame.ts"
-import { asAcceptor, inTime, type Introduction, type LinkOptions, outOfPlace } from "./Handshake.ts"
-import type { Peer } from "./Peer.ts"
+import { Connection } from "./Connection.ts"
+import { bodyBytesMax } from "./Frame.ts"
+import {
+  asAcceptor,
+  type HandshakeResult,
+  type LinkOptions,
+  unexpectedFrame,
+  withHandshakeTimeout
+} from "./Handshake.ts"
+import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./Medium.ts"
+import { isSameProcess, logRejection, type Peer } from "./Peer.ts"
 import type { Peers } from "./Peers.ts"
-import * as Report from "./Report.ts"
-import { makeTwins, type Twins } from "./Twins.ts"
-import type { Medium, Opening } from "./Wire.ts"
 
-/** How many connections may wait to be admitted at the same time. */
-const strangersMax = 64
+/** Socket → Stream → Schema → inbox. A full inbox suspends the stream, and TCP then slows the peer down. */
+const receiveMessages = (peer: Peer, connection: Connection): Effect.Effect<void, ConnectionEnded> =>
+  Stream.runForEach(connection.frames(bodyBytesMax), (frame) => {
+    if (frame._tag === "Messages") return peer.receive(connection, frame.messages)
+    return frame._tag === "KeepAlive" ? Effect.void : Effect.fail(unexpectedFrame)
+  })
+
+const handshakesMax = 64
+
+interface Listener {
+  readonly options: LinkOptions
+  readonly peers: Peers
+  /** The connections whose handshake is in progress, the oldest first. */
+  readonly handshaking: Set<Connection>
+  /** For nodes that are not peers. */
+  readonly warnings: Complaints
+  /** For clone detection: a connection's read count when it was last found to be alive. */
+  readonly aliveAt: WeakMap<Connection, number>
+}
 
 /** Listens until the scope closes. */
 export const listen = Effect.fnUntraced(function*(medium: Medium, options: LinkOptions, peers: Peers) {
-  const reception: Reception = {
+  const listener: Listener = {
     options,
     peers,
-    strangers: new Set(),
-    complaints: makeComplaints(),
-    twins: makeTwins()
+    handshaking: new Set(),
+    warnings: makeComplaints(),
+    aliveAt: new WeakMap()
   }
-  const run = yield* FiberSet.makeRuntime()
-  yield* medium.listen((opening) => run(receive(reception, opening)))
+  const fork = yield* FiberSet.makeRuntime()
+  yield* medium.listen((openWire) => fork(accept(listener, openWire)))
 })
 
-interface Reception {
-  readonly options: LinkOptions
-  readonly peers: Peers
-  /** The oldest comes first. */
-  readonly strangers: Set<Connection.Connection>
-  readonly complaints: Complaints
-  readonly twins: Twins
-}
-
-const receive = Effect.fnUntraced(
-  function*(reception: Reception, opening: Opening) {
-    const connection = yield* Connection.make(opening)
+const accept = Effect.fnUntraced(
+  function*(listener: Listener, openWire: OpenWire) {
+    const connection = yield* Connection.open(openWire)
     const { remote } = connection
-    yield* Effect.catchTags(serve(reception, connection), {
-      ConnectionEnded: (why) => Report.ended(why, { remote }),
-      TurnedAway: (refused) => {
-        const peer = refused.peer === null ? undefined : reception.peers.get(refused.peer)
-        return Report.turnedAway(refused, peer, reception.complaints, { remote })
+    yield* Effect.catchTags(serve(listener, connection), {
+      ConnectionEnded: (ended) => logEnded(ended, { remote }),
+      HandshakeRejected: (rejected) => {
+        const peer = rejected.peer === null ? undefined : listener.peers.get(rejected.peer)
+        return peer?.reportRejection(rejected, { remote }) ?? logRejection(rejected, listener.warnings, { remote })
       }
     })
   },
   Effect.scoped,
-  // It ended before anything could be sent.
+  // The connection ended before it could be opened.
   Effect.catchTag("ConnectionEnded", () => Effect.void),
-  Effect.catchDefect((defect) => Effect.logError("Hearing a peer has failed", defect))
+  Effect.catchDefect((defect) => Effect.logError("Internal error while receiving from a peer", defect))
 )
 
-const serve = Effect.fnUntraced(function*(reception: Reception, connection: Connection.Connection) {
-  const introduction = yield* welcome(reception, connection)
-  const { hello } = introduction
-  if (reception.peers.get(hello.nodeId) === undefined) yield* judgeAgain(reception, hello)
-  const peer = reception.peers.meet(hello)
-  yield* Effect.ensuring(
-    hear(peer, connection, introduction),
-    Effect.sync(() => reception.peers.leave(peer))
-  )
+const serve = Effect.fnUntraced(function*(listener: Listener, connection: Connection) {
+  const { peers } = listener
+  const handshake = yield* runHandshake(listener, connection)
+  const { hello } = handshake
+  // The node may have been removed since it was admitted.
+  if (peers.get(hello.nodeId) === undefined && (yield* checkAdmission(listener, hello)) !== null) {
+    return yield* new ConnectionEnded({ reason: "removed" })
+  }
+  const peer = peers.register(hello)
+  return yield* Effect.ensuring(servePeer(peer, connection, handshake), Effect.sync(() => peers.release(peer)))
 })
 
-const welcome = (reception: Reception, connection: Connection.Connection) =>
-  Effect.acquireUseRelease(
-    Effect.sync(() => enter(reception.strangers, connection)),
-    () =>
-      inTime(
-        asAcceptor(connection, { ...reception.options, admit: (hello) => admitOne(reception, connection, hello) })
-      ),
-    () => Effect.sync(() => reception.strangers.delete(connection))
-  )
+const servePeer = Effect.fnUntraced(function*(peer: Peer, connection: Connection, handshake: HandshakeResult) {
+  yield* Effect.forkScoped(connection.keepAlive())
+  peer.attach("inbound", connection, handshake)
+  const ended = yield* connection.untilEnded(receiveMessages(peer, connection))
+  peer.detach("inbound", connection, ended)
+  return yield* ended
+})
 
-const enter = (strangers: Set<Connection.Connection>, connection: Connection.Connection): void => {
-  strangers.add(connection)
-  const [oldest] = strangers
-  if (strangers.size <= strangersMax || oldest === undefined) return
-  strangers.delete(oldest)
-  oldest.close("crowded-out")
+const runHandshake = (listener: Listener, connection: Connection) => {
+  const admit = Effect.fnUntraced(function*(hello: Hello) {
+    const peer = listener.peers.get(hello.nodeId)
+    return (yield* checkAdmission(listener, hello)) ??
+      (peer === undefined ? null : yield* checkClone(listener, peer, hello, connection))
+  })
+  return Effect.acquireUseRelease(
+    Effect.sync(() => takeSlot(listener.handshaking, connection)),
+    () => withHandshakeTimeout(asAcceptor(connection, { ...listener.options, admit })),
+    () => Effect.sync(() => listener.handshaking.delete(connection))
+  )
 }
 
-/** A node that cannot be dialed is refused, even if the node itself would admit it, because no link could be made. */
-const admit = ({ options, peers }: Reception, hello: Hello): Effect.Effect<Refusal | null> =>
-  Effect.map(options.admit(hello), (refusal) => refusal ?? peers.obstacle(hello))
-
-const admitOne = Effect.fnUntraced(function*(reception: Reception, connection: Connection.Connection, hello: Hello) {
-  const peer = reception.peers.get(hello.nodeId)
-  return (yield* admit(reception, hello)) ??
-    (peer === undefined ? null : yield* reception.twins.judge(peer, hello, connection))
-})
-
-/** The node may have lost its place as a peer since it was admitted. */
-const judgeAgain = Effect.fnUntraced(function*(reception: Reception, hello: Hello) {
-  if ((yield* admit(reception, hello)) !== null) return yield* new ConnectionEnded({ reason: "let-go" })
-})
-
-const hear = Effect.fnUntraced(function*(
-  peer: Peer,
-  connection: Connection.Connection,
-  introduction: Introduction
-) {
-  yield* Effect.forkScoped(connection.keepAlive)
-  peer.stand("inbound", connection, introduction)
-  const why = yield* Effect.flip(connection.frames(bodyBytesMax, (frame) => take(peer, connection, frame)))
-  peer.fall("inbound", connection, why)
-  return yield* why
-})
-
-const take = (
-  peer: Peer,
-  connection: Connection.Connection,
-  frame: Frame
-): Effect.Effect<void, ConnectionEnded> => {
-  if (frame._tag === "Messages") return peer.receive(connection, frame.messages)
-  return frame._tag === "KeepAlive" ? Effect.void : Effect.fail(outOfPlace)
+const takeSlot = (handshaking: Set<Connection>, connection: Connection): void => {
+  handshaking.add(connection)
+  const [oldest] = handshaking
+  if (handshaking.size <= handshakesMax || oldest === undefined) return
+  handshaking.delete(oldest)
+  oldest.close("evicted")
 }
+
+/** A link needs both directions, so a node that cannot be dialed is rejected even if this node would admit it. */
+const checkAdmission = ({ options, peers }: Listener, hello: Hello): Effect.Effect<Refusal | null> =>
+  Effect.map(options.admit(hello), (refusal) => refusal ?? peers.refusalFor(hello))
+
+/**
+ * Detects two processes on copies of one data directory, as after a machine was cloned. They have the same node ID and
+ * store ID, so they would replace each other forever. The connected process keeps its link, and the newcomer is
+ * rejected while that process is alive. An idle connection is left over from a restart or a network failure, and the
+ * newcomer replaces it.
+ */
+const checkClone = Effect.fnUntraced(function*(
+  { aliveAt }: Listener,
+  peer: Peer,
+  hello: Hello,
+  { remote }: Connection
+): Effect.fn.Return<Refusal | null> {
+  const direction = peer.remoteProcess("inbound") === null ? "outbound" : "inbound"
+  const existing = peer.remoteProcess(direction)
+  if (existing === null || existing.hello.storeId !== hello.storeId) return null
+  // The process that this node dialed is dialing back.
+  if (direction === "outbound" && isSameProcess(existing.hello, hello)) return null
+  const { connection } = existing
+  const isAttached = () => peer.remoteProcess(direction)?.connection === connection
+  const readCount = aliveAt.get(connection) ?? connection.readCount
+  if (connection.readCount === readCount) yield* awaitKeepAlive(isAttached)
+  if (!isAttached() || connection.readCount === readCount) return null
+  aliveAt.set(connection, connection.readCount)
+  const [first, second] = [locationOf(existing.hello, connection.remote), locationOf(hello, remote)]
+  return {
+    reason: "name-in-use",
+    message: `the name ${hello.nodeId} is in use: two processes run on copies of one data directory, one at ${first} ` +
+      `and this one at ${second}. Stop one of them. To run a copy as a separate node, give it a different --node-id ` +
+      "and an empty data directory"
+  }
+})
+
+/** A live peer sends something at least every 500 ms. The last bytes of a dead peer may still be in flight. */
+const awaitKeepAlive = Effect.fnUntraced(function*(isAttached: () => boolean) {
+  for (let millis = 0; millis < 600 && isAttached(); millis += 50) yield* Effect.sleep(50)
+})
+
+/** Omits the source port, which changes with every connection. */
+const locationOf = ({ raft }: Hello, remote: string): string => `${raft} (seen at ${remote.replace(/:\d+$/, "")})`

@@ -1,79 +1,87 @@
 /**
- * A network in memory for the nodes of one process, with methods to disturb it. It depends only on Effect's clock, so
- * it is as deterministic as its users. Like TCP it neither loses nor reorders the bytes of a living connection. So a
- * fault in one direction is a silence, which ends the connection when one side notices it.
+ * An in-memory network for the nodes of one process, with fault injection. It depends only on Effect's clock, so it is
+ * as deterministic as its users. Like TCP, it never loses or reorders the bytes of an open connection. A fault in one
+ * direction therefore appears as silence, and ends the connection when one side times out.
  */
-import { Clock, Context, Duration, Effect, Layer } from "effect"
+import { Cause, Clock, Context, Duration, Effect, Latch, Layer } from "effect"
+import type { BytePull } from "../../net/Framing.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { type Address, TransportError } from "../Transport.ts"
-import { ConnectionEnded } from "./ConnectionEnded.ts"
-import { makePipe, type Pipe, type Way } from "./Pipe.ts"
-import type { Medium, Opening, Wire } from "./Wire.ts"
+import { ConnectionEnded, type Medium, type OpenWire, type Wire } from "./Medium.ts"
 
 export interface PartitionOptions {
-  /** The connections look alive until their ends notice the silence. Without this option they break at once. */
+  /** Connections appear open until they time out. By default they are reset immediately. */
   readonly silent?: boolean
 }
 
 export interface CrashOptions {
-  /** What the node has sent and what is still on its way is lost, like the unsent data of a kernel. */
+  /** Drops the node's bytes that are still in flight, like unsent data in a kernel. */
   readonly loses?: boolean
 }
 
 export class Network extends Context.Service<Network, {
-  /** Cuts two nodes off from each other. */
   readonly partition: (a: NodeId, b: NodeId, options?: PartitionOptions) => Effect.Effect<void>
-  /** Cuts a node off from all others. */
+  /** Partitions a node from all others. */
   readonly isolate: (node: NodeId, options?: PartitionOptions) => Effect.Effect<void>
-  /** Ends a partition, holds and delays between two nodes. */
+  /** Removes any partition, hold and delay between two nodes. */
   readonly repair: (a: NodeId, b: NodeId) => Effect.Effect<void>
-  /** Holds back everything that one node sends to another. */
+  /** Suspends delivery in one direction. */
   readonly hold: (from: NodeId, to: NodeId) => Effect.Effect<void>
-  /** Delivers what was held back, in order. */
+  /** Resumes delivery, in order. */
   readonly release: (from: NodeId, to: NodeId) => Effect.Effect<void>
-  /** Delays everything that two nodes send to each other from now on. */
+  /** Delays all bytes that the two nodes send to each other from now on. */
   readonly delay: (a: NodeId, b: NodeId, time: Duration.Input) => Effect.Effect<void>
   /**
-   * Ends a node as in a power cut: its peers notice it at once, and the node itself notices nothing. It is back when
-   * it listens again.
+   * Simulates a power failure. The node's peers detect it immediately, and the node itself observes nothing. The node
+   * is reachable again once it listens again.
    */
   readonly crash: (node: NodeId, options?: CrashOptions) => Effect.Effect<void>
-  /** The network as one node uses it. It is reached at this address, or at every one if there is none. */
+  /** The medium for one node, which is reachable at `address`, or at every address if none is given. */
   readonly medium: (self: NodeId, address?: Address) => Medium
 }>()("node/transport/Network") {
-  /** One network without any fault. */
+  /** A network that starts without faults. */
   static readonly layer: Layer.Layer<Network> = Layer.effect(Network, Effect.suspend(() => make))
 }
 
 interface State {
   readonly clock: Clock.Clock
   readonly listeners: Map<NodeId, Listener>
-  readonly ways: Map<string, Way>
-  /** Pairs of nodes between which no connection is possible. */
-  readonly broken: Set<string>
-  readonly lines: Set<Line>
+  readonly routes: Map<string, Route>
+  /** Pairs of nodes that cannot connect. */
+  readonly partitions: Set<string>
+  readonly connections: Set<MemoryConnection>
 }
 
 interface Listener {
-  readonly accept: (opening: Opening) => void
+  readonly accept: (open: OpenWire) => void
   readonly address: Address | undefined
 }
 
-/** An open connection. */
-interface Line {
+/** The current faults in one direction between two nodes. */
+interface Route {
+  /** Nothing is delivered, as if the cable were unplugged. */
+  held: boolean
+  delayMillis: number
+}
+
+interface MemoryConnection {
   readonly dialer: NodeId
   readonly acceptor: NodeId
-  readonly there: Pipe
-  readonly back: Pipe
-  /** How many of its two ends are still open. */
-  ends: number
+  readonly toAcceptor: Pipe
+  readonly toDialer: Pipe
+  openEnds: number
 }
 
 const make = Effect.gen(function*() {
-  const clock = yield* Clock.Clock
-  const state: State = { clock, listeners: new Map(), ways: new Map(), broken: new Set(), lines: new Set() }
+  const state: State = {
+    clock: yield* Clock.Clock,
+    listeners: new Map(),
+    routes: new Map(),
+    partitions: new Set(),
+    connections: new Set()
+  }
   const partition = (a: NodeId, b: NodeId, options: PartitionOptions = {}) =>
-    options.silent === true ? change(state, a, b, { held: true }) : breakAll(state, a, b)
+    options.silent === true ? updateRoutes(state, a, b, { held: true }) : resetConnections(state, a, b)
   return Network.of({
     partition: (a, b, options) => Effect.sync(() => partition(a, b, options)),
     isolate: (node, options) =>
@@ -82,12 +90,12 @@ const make = Effect.gen(function*() {
       }),
     repair: (a, b) =>
       Effect.sync(() => {
-        state.broken.delete(pairOf(a, b))
-        change(state, a, b, { held: false, delayMillis: 0 })
+        state.partitions.delete(pairOf(a, b))
+        updateRoutes(state, a, b, { held: false, delayMillis: 0 })
       }),
-    hold: (from, to) => Effect.sync(() => changeWay(state, from, to, { held: true })),
-    release: (from, to) => Effect.sync(() => changeWay(state, from, to, { held: false })),
-    delay: (a, b, time) => Effect.sync(() => change(state, a, b, { delayMillis: Duration.toMillis(time) })),
+    hold: (from, to) => Effect.sync(() => updateRoute(state, from, to, { held: true })),
+    release: (from, to) => Effect.sync(() => updateRoute(state, from, to, { held: false })),
+    delay: (a, b, time) => Effect.sync(() => updateRoutes(state, a, b, { delayMillis: Duration.toMillis(time) })),
     crash: (node, options) => Effect.sync(() => crash(state, node, options)),
     medium: (self, address) => ({
       dial: (peer, at) => Effect.succeed(dial(state, self, peer, at)),
@@ -99,7 +107,7 @@ const make = Effect.gen(function*() {
 const listen = (state: State, self: NodeId, listener: Listener) =>
   Effect.acquireRelease(
     Effect.suspend(() => {
-      if (state.listeners.has(self)) return Effect.fail(new TransportError({ message: `${self} is on the network` }))
+      if (state.listeners.has(self)) return Effect.fail(new TransportError({ message: `${self} is already listening` }))
       state.listeners.set(self, listener)
       return Effect.void
     }),
@@ -110,91 +118,182 @@ const listen = (state: State, self: NodeId, listener: Listener) =>
   )
 
 const dial = Effect.fnUntraced(function*(state: State, self: NodeId, peer: NodeId, at: Address) {
-  const [there, back] = waysOf(state, self, peer)
-  // Without a cable or a living peer there is no answer. The dialer has a time limit.
-  if (there.held || back.held || !state.listeners.has(self)) return yield* Effect.never
-  if (there.delayMillis + back.delayMillis > 0) yield* Effect.sleep(there.delayMillis + back.delayMillis)
+  const [forward, back] = [routeOf(state, self, peer), routeOf(state, peer, self)]
+  // On a held route, or from a crashed node, a dial never completes. The dialer has a timeout.
+  if (forward.held || back.held || !state.listeners.has(self)) return yield* Effect.never
+  if (forward.delayMillis + back.delayMillis > 0) yield* Effect.sleep(forward.delayMillis + back.delayMillis)
   const listener = state.listeners.get(peer)
-  if (listener === undefined || !isAt(listener, at) || state.broken.has(pairOf(self, peer))) {
+  if (listener === undefined || !listensAt(listener, at) || state.partitions.has(pairOf(self, peer))) {
     return yield* new ConnectionEnded({ reason: "unreachable" })
   }
-  const [out, home] = [makePipe(there, state.clock), makePipe(back, state.clock)]
-  const line: Line = { dialer: self, acceptor: peer, there: out, back: home, ends: 2 }
-  state.lines.add(line)
-  listener.accept(endOf(state, line, self, out, home))
-  return yield* endOf(state, line, peer, home, out)
+  const [toAcceptor, toDialer] = [new Pipe(forward, state.clock), new Pipe(back, state.clock)]
+  const connection: MemoryConnection = { dialer: self, acceptor: peer, toAcceptor, toDialer, openEnds: 2 }
+  state.connections.add(connection)
+  listener.accept(openWire(state, connection, self, toAcceptor, toDialer))
+  return yield* openWire(state, connection, peer, toDialer, toAcceptor)
 })
 
-const isAt = ({ address }: Listener, { host, port }: Address): boolean =>
+const listensAt = ({ address }: Listener, { host, port }: Address): boolean =>
   address === undefined || (address.host === host && address.port === port)
 
-/** One end of a line: bytes arrive from `incoming`, and leave for `remote`. */
-const endOf = (state: State, line: Line, remote: NodeId, incoming: Pipe, outgoing: Pipe): Opening => {
+const openWire = (
+  state: State,
+  connection: MemoryConnection,
+  remote: NodeId,
+  incoming: Pipe,
+  outgoing: Pipe
+): OpenWire => {
   const wire: Wire = {
     remote,
-    pull: incoming.pull,
-    write: outgoing.push,
-    backlogBytes: outgoing.backlogBytes,
-    isCongested: () => outgoing.backlogBytes() > 0,
-    drained: outgoing.drained,
+    pull: incoming.pull(),
+    write: (bytes) => outgoing.push(bytes),
+    backlogBytes: () => outgoing.backlogBytes,
+    isCongested: () => outgoing.backlogBytes > 0,
+    drained: outgoing.drained(),
     destroy: () => {
       outgoing.finish()
       incoming.reset()
     },
-    secure: null
+    startTls: null
   }
-  const letGo = Effect.sync(() => {
+  const close = Effect.sync(() => {
     wire.destroy()
-    line.ends -= 1
-    if (line.ends === 0) state.lines.delete(line)
+    connection.openEnds -= 1
+    if (connection.openEnds === 0) state.connections.delete(connection)
   })
-  return Effect.acquireRelease(Effect.succeed(wire), () => letGo)
+  return Effect.acquireRelease(Effect.succeed(wire), () => close)
 }
 
-const breakAll = (state: State, a: NodeId, b: NodeId): void => {
-  state.broken.add(pairOf(a, b))
-  for (const line of state.lines) {
-    if (pairOf(line.dialer, line.acceptor) !== pairOf(a, b)) continue
-    line.there.reset()
-    line.back.reset()
-    state.lines.delete(line)
+const resetConnections = (state: State, a: NodeId, b: NodeId): void => {
+  state.partitions.add(pairOf(a, b))
+  for (const connection of state.connections) {
+    if (pairOf(connection.dialer, connection.acceptor) !== pairOf(a, b)) continue
+    connection.toAcceptor.reset()
+    connection.toDialer.reset()
+    state.connections.delete(connection)
   }
 }
 
 const crash = (state: State, node: NodeId, { loses = false }: CrashOptions = {}): void => {
   state.listeners.delete(node)
-  for (const { acceptor, back, dialer, there } of state.lines) {
+  for (const { acceptor, dialer, toAcceptor, toDialer } of state.connections) {
     if (dialer !== node && acceptor !== node) continue
-    const [incoming, outgoing] = dialer === node ? [back, there] : [there, back]
+    const [incoming, outgoing] = dialer === node ? [toDialer, toAcceptor] : [toAcceptor, toDialer]
     incoming.freeze()
     if (loses) outgoing.reset()
     else outgoing.finish()
   }
 }
 
-const change = (state: State, a: NodeId, b: NodeId, news: Partial<Way>): void => {
-  changeWay(state, a, b, news)
-  changeWay(state, b, a, news)
+const updateRoutes = (state: State, a: NodeId, b: NodeId, update: Partial<Route>): void => {
+  updateRoute(state, a, b, update)
+  updateRoute(state, b, a, update)
 }
 
-const changeWay = (state: State, from: NodeId, to: NodeId, news: Partial<Way>): void => {
-  Object.assign(wayOf(state, from, to), news)
-  for (const { acceptor, back, dialer, there } of state.lines) {
-    if (dialer === from && acceptor === to) there.look()
-    if (dialer === to && acceptor === from) back.look()
+const updateRoute = (state: State, from: NodeId, to: NodeId, update: Partial<Route>): void => {
+  Object.assign(routeOf(state, from, to), update)
+  for (const { acceptor, dialer, toAcceptor, toDialer } of state.connections) {
+    if (dialer === from && acceptor === to) toAcceptor.wake()
+    if (dialer === to && acceptor === from) toDialer.wake()
   }
 }
 
-const waysOf = (state: State, self: NodeId, peer: NodeId) =>
-  [wayOf(state, self, peer), wayOf(state, peer, self)] as const
-
-const wayOf = ({ ways }: State, from: NodeId, to: NodeId): Way => {
+const routeOf = ({ routes }: State, from: NodeId, to: NodeId): Route => {
   const key = `${from} > ${to}`
-  const known = ways.get(key)
-  if (known !== undefined) return known
-  const way: Way = { held: false, delayMillis: 0 }
-  ways.set(key, way)
-  return way
+  const route = routes.get(key) ?? { held: false, delayMillis: 0 }
+  routes.set(key, route)
+  return route
 }
 
 const pairOf = (a: NodeId, b: NodeId): string => a < b ? `${a} ${b}` : `${b} ${a}`
+
+/** How much a sender can write before it has a backlog, like a kernel's socket buffers. */
+const bufferBytes = 256 * 1024
+
+/** Floating-point sums can leave a shorter remainder. Sleeping for it would not advance the clock, and would loop. */
+const sleepMillisMin = 0.001
+
+/** One direction of a connection: the chunks in flight, in order, each with its delivery time. */
+export class Pipe {
+  readonly #route: Route
+  readonly #clock: Clock.Clock
+  /** Null bytes mark the end of the stream. */
+  readonly #chunks: Array<{ readonly bytes: Uint8Array | null; readonly dueMillis: number }> = []
+  #byteCount = 0
+  #state: "open" | "finished" | "reset" | "frozen" = "open"
+  readonly #changed = Latch.makeUnsafe()
+  readonly #writable = Latch.makeUnsafe(true)
+
+  constructor(route: Route, clock: Clock.Clock) {
+    this.#route = route
+    this.#clock = clock
+  }
+
+  /** Returns one chunk, so unread chunks still count as in flight. A chunk never overtakes an earlier one. */
+  pull(): BytePull<ConnectionEnded> {
+    return Effect.gen({ self: this }, function*() {
+      while (true) {
+        if (this.#state === "frozen") return yield* Effect.never
+        if (this.#state === "reset") return yield* new ConnectionEnded({ reason: "reset" })
+        const head = this.#route.held ? undefined : this.#chunks[0]
+        const waitMillis = head === undefined ? Infinity : head.dueMillis - this.#clock.currentTimeMillisUnsafe()
+        if (head !== undefined && waitMillis < sleepMillisMin) {
+          if (head.bytes === null) return yield* Cause.done()
+          this.#chunks.shift()
+          this.#byteCount -= head.bytes.length
+          if (this.#byteCount <= bufferBytes) this.#writable.openUnsafe()
+          return [head.bytes] as const
+        }
+        this.#changed.closeUnsafe()
+        const due = head === undefined ? Effect.never : this.#clock.sleep(Duration.millis(waitMillis))
+        yield* Effect.raceFirst(awaitThenYield(this.#changed), due)
+      }
+    })
+  }
+
+  push(bytes: Uint8Array | null): void {
+    if (this.#state !== "open") return
+    this.#chunks.push({ bytes, dueMillis: this.#clock.currentTimeMillisUnsafe() + this.#route.delayMillis })
+    this.#byteCount += bytes?.length ?? 0
+    if (this.#byteCount > bufferBytes) this.#writable.closeUnsafe()
+    this.wake()
+  }
+
+  get backlogBytes(): number {
+    return this.#state === "open" ? Math.max(0, this.#byteCount - bufferBytes) : 0
+  }
+
+  drained(): Effect.Effect<void> {
+    return awaitThenYield(this.#writable)
+  }
+
+  /** Ends the stream after the bytes in flight. */
+  finish(): void {
+    this.push(null)
+    if (this.#state === "open") this.#stop("finished")
+  }
+
+  /** Drops the bytes in flight and fails the reader immediately. */
+  reset(): void {
+    this.#stop("reset")
+  }
+
+  /** Drops the bytes in flight and leaves the reader waiting forever. */
+  freeze(): void {
+    this.#stop("frozen")
+  }
+
+  /** Makes a waiting reader check the route and the queue again. */
+  wake(): void {
+    this.#changed.openUnsafe()
+  }
+
+  #stop(state: "finished" | "reset" | "frozen"): void {
+    this.#state = state
+    this.#writable.openUnsafe()
+    this.wake()
+  }
+}
+
+// Opening a latch resumes its waiters synchronously. A write must not run the other node's code, so the waiter yields.
+const awaitThenYield = (latch: Latch.Latch): Effect.Effect<void> => Effect.andThen(latch.await, Effect.yieldNow)

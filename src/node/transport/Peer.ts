@@ -1,228 +1,264 @@
 /**
- * One peer, as this node sees it. A link to it consists of two connections, one in each direction, which live and die
- * together, and lead to the same process. If one ends, the other is closed, so no message of an old link arrives on a
- * new one. The node gets one event after the other, so `Connected` and `Disconnected` always come in pairs, even if
- * links change quickly.
+ * This node's state for one peer: its addresses and its link.
+ *
+ * A link is two connections to the same process, one in each direction. If one ends, the other is closed, so no message
+ * from an old link arrives on a new one. Events are delivered to the node one at a time, so `Connected` and
+ * `Disconnected` always alternate, even if the link flaps.
  */
-import { Effect, Latch, Semaphore } from "effect"
+import { Effect, Latch, Option, Semaphore } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
+import { formatAddress, parseAddress } from "../config/Peers.ts"
 import type { PeerMessage } from "../peers/PeerMessage.ts"
-import { type Hello, type OpenOptions, TransportEvent } from "../Transport.ts"
+import { type Address, type Hello, type OpenOptions, TransportEvent } from "../Transport.ts"
 import { type Complaints, makeComplaints } from "./Complaints.ts"
 import type { Connection } from "./Connection.ts"
-import { ConnectionEnded } from "./ConnectionEnded.ts"
-import type { Introduction } from "./Handshake.ts"
-import type { Whereabouts } from "./Whereabouts.ts"
+import type { HandshakeRejected, HandshakeResult } from "./Handshake.ts"
+import { ConnectionEnded } from "./Medium.ts"
 
-/** This node has dialed `outbound` and sends on it; on `inbound` it receives. */
+/** This node dials the `outbound` connection and sends on it. It receives on the `inbound` connection. */
 export type Direction = "inbound" | "outbound"
 
-export interface Link extends Readonly<Record<Direction, Connection>>, Introduction {}
+export interface Link extends Readonly<Record<Direction, Connection>>, HandshakeResult {}
 
-/** The process to which a direction leads. */
-export interface Partner {
+/** An established connection, and the hello of the process at its other end. */
+export interface RemoteProcess {
   readonly connection: Connection
   readonly hello: Hello
 }
 
-export interface Peer {
-  readonly id: NodeId
-  readonly complaints: Complaints
-  /**
-   * Opens when the peer has connected to this node: then this node can probably reach the peer too, and need not
-   * wait.
-   */
-  readonly reached: Latch.Latch
-  /** The present link, or null. */
-  readonly link: () => Link | null
-  /** Null if this direction does not stand. If both do, they lead to the same process. */
-  readonly partner: (direction: Direction) => Partner | null
-  /**
-   * One direction is established, and both sides have admitted each other. `greet` runs before anything else is sent.
-   */
-  readonly stand: (
-    direction: Direction,
-    connection: Connection,
-    introduction: Introduction,
-    greet?: () => void
-  ) => void
-  readonly fall: (direction: Direction, connection: Connection, why: ConnectionEnded) => void
-  /** Delivers the messages of a connection, if it is part of the link. Call it when the effect is to run. */
-  readonly receive: (inbound: Connection, messages: ReadonlyArray<PeerMessage>) => Effect.Effect<void>
-  /** Delivers an event outside of any link. */
-  readonly tell: (event: TransportEvent) => Effect.Effect<void>
-  /** Ends the present connections. After `let-go` there will be no new ones until the peer is taken back. */
-  readonly hangUp: (why: "let-go" | "keyless") => void
-  readonly takeBack: () => void
-}
-
 export interface PeerOptions {
   readonly deliver: OpenOptions["deliver"]
+  /** Forks the fiber that reports link changes. It outlives the dialer and the listener, so no event is lost. */
+  readonly fork: (effect: Effect.Effect<void>) => void
+  /** Called once the peer has been removed and the node has received its last event. */
+  readonly onRemoved: () => void
+}
+
+export class Peer {
+  readonly id: NodeId
+  readonly addresses = new PeerAddresses()
+  readonly warnings: Complaints = makeComplaints()
+  /** Opens when the peer connects to this node. The peer is then probably reachable, so the dialer stops waiting. */
+  readonly hasDialedIn: Latch.Latch = Latch.makeUnsafe()
+  readonly #options: PeerOptions
+  readonly #connections: Record<Direction, Connection | null> = { inbound: null, outbound: null }
+  /** The latest hello, from either direction. */
+  #hello: Hello | null = null
+  #link: Link | null = null
+  /** The link that was last reported as connected and not yet as disconnected. */
+  #reportedLink: Link | null = null
+  #lastEnd: ConnectionEnded | null = null
+  #isRemoved = false
+  readonly #deliveryLock = Semaphore.makeUnsafe(1)
+  /** The number of fibers that hold or wait for the delivery lock. */
+  #pendingDeliveries = 0
+  #isReportScheduled = false
+
+  constructor(id: NodeId, options: PeerOptions) {
+    this.id = id
+    this.#options = options
+  }
+
+  /** Null unless both directions are established. */
+  get link(): Link | null {
+    return this.#link
+  }
+
+  /** Null if this direction is not established. If both are, they lead to the same process. */
+  remoteProcess(direction: Direction): RemoteProcess | null {
+    const connection = this.#connections[direction]
+    return connection && this.#hello && { connection, hello: this.#hello }
+  }
+
   /**
-   * Runs the fiber that reports to the node. It outlives the dialer and the listener, so that no event is lost with
-   * them.
+   * Adds a connection that has passed the handshake. It replaces the previous connection in that direction, and also
+   * the opposite one if that leads to another process. `onAttached` runs before any message can be sent.
    */
-  readonly run: (telling: Effect.Effect<void>) => void
-  /** Called when the peer was dropped and the node knows it. */
-  readonly forget: () => void
-  readonly where: Pick<Whereabouts, "last">
-}
-
-export const makePeer = (id: NodeId, options: PeerOptions): Peer => {
-  const standing = nothingStands()
-  const complaints = makeComplaints()
-  const reached = Latch.makeUnsafe()
-  const { isFree, turn } = makeTurns()
-  const tellChanges = tellChangesOf(id, standing, options)
-  const pass = (inbound: Connection, messages: ReadonlyArray<PeerMessage>): Effect.Effect<void> =>
-    standing.link?.inbound === inbound
-      ? options.deliver({ _tag: "Received", peer: id, messages })
-      : Effect.void
-  const announce = announcer((telling) => options.run(turn(telling)), tellChanges)
-  return {
-    id,
-    complaints,
-    reached,
-    link: () => standing.link,
-    partner: (direction) => {
-      const { [direction]: connection, hello } = standing
-      return connection && hello && { connection, hello }
-    },
-    stand: (direction, connection, introduction, greet) => {
-      if (standing.isGone) return connection.close("let-go")
-      makeRoom(standing, direction, introduction.hello)
-      standing.hello = introduction.hello
-      standing[direction] = connection
-      const { inbound, outbound } = standing
-      if (inbound !== null && outbound !== null) {
-        standing.link = { inbound, outbound, ...introduction }
-        complaints.forget()
-      }
-      greet?.()
-      if (direction === "inbound") reached.openUnsafe()
-      announce()
-    },
-    fall: (direction, connection, why) => {
-      if (standing[direction] === connection) end(standing, direction, why)
-      announce()
-    },
-    // The fiber that reports the link may not have run yet. As a rule there is nothing to report.
-    receive: (inbound, messages) =>
-      isFree() && standing.told === standing.link
-        ? pass(inbound, messages)
-        : turn(Effect.andThen(tellChanges, Effect.suspend(() => pass(inbound, messages)))),
-    tell: (event) => turn(options.deliver(event)),
-    hangUp: (reason) => {
-      const why = new ConnectionEnded({ reason })
-      standing.isGone = reason === "let-go"
-      end(standing, "inbound", why)
-      end(standing, "outbound", why)
-      announce()
-    },
-    takeBack: () => {
-      standing.isGone = false
+  attach(direction: Direction, connection: Connection, handshake: HandshakeResult, onAttached?: () => void): void {
+    if (this.#isRemoved) return connection.close("removed")
+    this.#end(direction, replaced)
+    if (this.#hello && !isSameProcess(this.#hello, handshake.hello)) this.#end(opposite(direction), replaced)
+    this.#hello = handshake.hello
+    this.#connections[direction] = connection
+    const { inbound, outbound } = this.#connections
+    if (inbound !== null && outbound !== null) {
+      this.#link = { inbound, outbound, ...handshake }
+      this.warnings.forget()
     }
+    onAttached?.()
+    if (direction === "inbound") this.hasDialedIn.openUnsafe()
+    this.#scheduleReport()
+  }
+
+  detach(direction: Direction, connection: Connection, ended: ConnectionEnded): void {
+    if (this.#connections[direction] === connection) this.#end(direction, ended)
+    this.#scheduleReport()
+  }
+
+  /** Closes both connections. After `removed`, new connections are closed too, until `reinstate` is called. */
+  disconnect(reason: "removed" | "key-required"): void {
+    const ended = new ConnectionEnded({ reason })
+    this.#isRemoved = reason === "removed"
+    this.#end("inbound", ended)
+    this.#end("outbound", ended)
+    this.#scheduleReport()
+  }
+
+  reinstate(): void {
+    this.#isRemoved = false
+  }
+
+  /** Delivers messages to the node if their connection belongs to the current link. Run the effect immediately. */
+  receive(inbound: Connection, messages: ReadonlyArray<PeerMessage>): Effect.Effect<void> {
+    const deliver = () =>
+      this.#link?.inbound === inbound
+        ? this.#options.deliver({ _tag: "Received", peer: this.id, messages })
+        : Effect.void
+    // `Connected` must precede the messages, and the fiber that reports it may not have run yet.
+    return this.#pendingDeliveries === 0 && this.#reportedLink === this.#link
+      ? deliver()
+      : this.#inOrder(Effect.andThen(this.#reportChanges(), Effect.suspend(deliver)))
+  }
+
+  /** Logs a rejected handshake. If the peer rejected this node, the node also receives a `Refused` event. */
+  reportRejection(rejected: HandshakeRejected, annotations: Annotations): Effect.Effect<void> {
+    const log = logRejection(rejected, this.warnings, annotations)
+    if (rejected.by === "us") return log
+    const event = TransportEvent.Refused({ peer: this.id, refusal: rejected.refusal })
+    return Effect.andThen(log, this.#inOrder(this.#options.deliver(event)))
+  }
+
+  #end(direction: Direction, ended: ConnectionEnded): void {
+    this.#connections[direction]?.close(ended.reason)
+    this.#connections[direction] = null
+    if (this.#link === null) return
+    this.#link[opposite(direction)].close("other-direction")
+    this.#connections[opposite(direction)] = null
+    this.#link = null
+    this.#lastEnd = ended
+  }
+
+  #inOrder(delivery: Effect.Effect<void>): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      this.#pendingDeliveries += 1
+      return Effect.ensuring(this.#deliveryLock.withPermit(delivery), Effect.sync(() => this.#pendingDeliveries -= 1))
+    })
+  }
+
+  /** A scheduled report covers every change until it runs, so one is enough. */
+  #scheduleReport(): void {
+    if (this.#isReportScheduled) return
+    this.#isReportScheduled = true
+    this.#options.fork(this.#inOrder(Effect.suspend(() => {
+      this.#isReportScheduled = false
+      return this.#reportChanges()
+    })))
+  }
+
+  #reportChanges(): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      while (this.#reportedLink !== this.#link) {
+        const link = this.#reportedLink === null ? this.#link : null
+        this.#reportedLink = link
+        yield* link === null ? this.#reportDisconnected() : this.#reportConnected(link)
+      }
+      if (this.#isRemoved) this.#options.onRemoved()
+    })
+  }
+
+  #reportConnected(link: Link): Effect.Effect<void> {
+    const { hello, version } = link
+    const [peer, address, isEncrypted] = [this.id, this.addresses.lastReached, isLinkEncrypted(link)]
+    return Effect.logInfo("Linked to a peer").pipe(
+      Effect.annotateLogs({ peer, address, version: hello.version, ...isEncrypted && { encrypted: true } }),
+      Effect.andThen(() =>
+        this.#options.deliver(TransportEvent.Connected({ peer, address, hello, version, isEncrypted }))
+      )
+    )
+  }
+
+  #reportDisconnected(): Effect.Effect<void> {
+    return Effect.logInfo("Lost the link to a peer").pipe(
+      Effect.annotateLogs({ peer: this.id, reason: this.#lastEnd?.message }),
+      Effect.andThen(() => this.#options.deliver(TransportEvent.Disconnected({ peer: this.id })))
+    )
   }
 }
-
-/** Reports to the node run one after the other. */
-const makeTurns = () => {
-  const { withPermit } = Semaphore.makeUnsafe(1)
-  let taken = 0
-  const give = Effect.sync(() => {
-    taken -= 1
-  })
-  return {
-    isFree: () => taken === 0,
-    turn: (telling: Effect.Effect<void>): Effect.Effect<void> =>
-      Effect.suspend(() => {
-        taken += 1
-        return Effect.ensuring(withPermit(telling), give)
-      })
-  }
-}
-
-interface Standing extends Record<Direction, Connection | null> {
-  /** What the peer said last, in either direction. */
-  hello: Hello | null
-  link: Link | null
-  /** The link that was reported to the node last, and whose end was not reported yet. */
-  told: Link | null
-  /** Why the last link has ended. */
-  why: ConnectionEnded | null
-  isGone: boolean
-}
-
-const nothingStands = (): Standing => ({
-  hello: null,
-  inbound: null,
-  outbound: null,
-  link: null,
-  told: null,
-  why: null,
-  isGone: false
-})
-
-/**
- * Whether two hellos come from one process, and not from copies of one node, or from before and after a restart. Older
- * releases report no process. Their copies differ at least if they have addresses of their own.
- */
-export const isSameProcess = (one: Hello, other: Hello): boolean =>
-  constants.every((constant) => one[constant] === other[constant])
-
-const constants = ["processId", "storeId", "boots", "raft", "http", "rpc"] as const
-
-const otherThan = (direction: Direction): Direction => direction === "inbound" ? "outbound" : "inbound"
 
 const replaced = new ConnectionEnded({ reason: "replaced" })
 
-/** Ends what a new connection replaces. That is also the other direction, if it leads to another process. */
-const makeRoom = (standing: Standing, direction: Direction, hello: Hello): void => {
-  end(standing, direction, replaced)
-  if (standing.hello && !isSameProcess(standing.hello, hello)) end(standing, otherThan(direction), replaced)
-}
+const opposite = (direction: Direction): Direction => direction === "inbound" ? "outbound" : "inbound"
 
-const end = (standing: Standing, direction: Direction, why: ConnectionEnded): void => {
-  standing[direction]?.close(why.reason)
-  standing[direction] = null
-  if (standing.link === null) return
-  const other = otherThan(direction)
-  standing.link[other].close("halved")
-  standing[other] = null
-  standing.link = null
-  standing.why = why
-}
+export const isLinkEncrypted = ({ inbound, outbound }: Link): boolean => inbound.isEncrypted && outbound.isEncrypted
 
-/** A waiting report includes everything that happens until its turn, so at most one has to wait. */
-const announcer = (run: PeerOptions["run"], tellChanges: Effect.Effect<void>): () => void => {
-  let isWaiting = false
-  const started = Effect.sync(() => {
-    isWaiting = false
+/**
+ * Whether two hellos come from the same process, rather than from clones of a node or from before and after a restart.
+ * Older releases send no process ID; their clones can be distinguished only if they have different addresses.
+ */
+export const isSameProcess = (a: Hello, b: Hello): boolean => processFields.every((field) => a[field] === b[field])
+
+const processFields = ["processId", "storeId", "boots", "raft", "http", "rpc"] as const
+
+type Annotations = Readonly<Record<string, unknown>>
+
+/** Logs a rejected handshake once per reason. The line quotes only the remote node's ID and its stated reason. */
+export const logRejection = (
+  { by, peer, refusal: { message: detail, reason } }: HandshakeRejected,
+  warnings: Complaints,
+  annotations: Annotations
+): Effect.Effect<void> => {
+  const log = Effect.logWarning(by === "us" ? "Rejected a node" : "A peer rejected this node")
+  return Effect.annotateLogs(warnings.about(`${by} ${peer}`, `${reason}: ${detail}`, log), {
+    ...annotations,
+    peer,
+    reason,
+    detail
   })
-  return () => {
-    if (isWaiting) return
-    isWaiting = true
-    run(Effect.andThen(started, tellChanges))
+}
+
+export interface PeerAddress {
+  readonly address: Address
+  readonly source: "announced" | "configured"
+}
+
+/**
+ * The two addresses of a peer: the one that it announces in its hello, and the one from this node's settings or log.
+ * Either can be wrong: the peer may have moved, or may announce an address that works only on its own machine. The
+ * dialer tries both, starting with the one that was most recently announced or reached.
+ */
+class PeerAddresses {
+  readonly #known: Partial<Record<PeerAddress["source"], Address>> = {}
+  #preferred: PeerAddress["source"] = "announced"
+  #lastReached = ""
+
+  /** The addresses to dial, in order. */
+  get candidates(): ReadonlyArray<PeerAddress> {
+    const order = [this.#preferred, this.#preferred === "announced" ? "configured" : "announced"] as const
+    const all = order.flatMap((source) => this.#known[source] ? [{ address: this.#known[source], source }] : [])
+    return all.filter(({ address }, at) => at === 0 || !isSameAddress(address, all[0]!.address))
+  }
+
+  /** The `host:port` at which the peer last completed a handshake. */
+  get lastReached(): string {
+    return this.#lastReached
+  }
+
+  configure(address: Address): void {
+    this.#known.configured = address
+  }
+
+  /** Records the address in the hello of an admitted peer. */
+  announce(text: string): void {
+    const address = Option.getOrUndefined(parseAddress(text))
+    if (address === undefined || (this.#known.announced && isSameAddress(address, this.#known.announced))) return
+    this.#known.announced = address
+    this.#preferred = "announced"
+  }
+
+  markReached({ address, source }: PeerAddress): void {
+    this.#preferred = source
+    this.#lastReached = formatAddress(address)
   }
 }
 
-const tellChangesOf = Effect.fnUntraced(function*(id: NodeId, standing: Standing, options: PeerOptions) {
-  const { deliver, forget, where } = options
-  while (standing.told !== standing.link) {
-    const { link, told, why } = standing
-    standing.told = told === null ? link : null
-    if (told !== null) {
-      yield* Effect.annotateLogs(Effect.logInfo("Lost the link to a peer"), { peer: id, reason: why?.message })
-      yield* deliver(TransportEvent.Disconnected({ peer: id }))
-    } else if (link !== null) {
-      const { hello, inbound, outbound, version } = link
-      const isEncrypted = inbound.isEncrypted() && outbound.isEncrypted()
-      const encrypted = isEncrypted ? { encrypted: true } : {}
-      const address = where.last()
-      const about = { peer: id, address, version: hello.version, ...encrypted }
-      yield* Effect.annotateLogs(Effect.logInfo("Linked to a peer"), about)
-      yield* deliver(TransportEvent.Connected({ peer: id, address, hello, version, isEncrypted }))
-    }
-  }
-  if (standing.isGone) forget()
-})
+const isSameAddress = (a: Address, b: Address): boolean => formatAddress(a) === formatAddress(b)

@@ -1,115 +1,125 @@
 /**
- * The peers of a node: those that the node has named, and a few others that were admitted because they ask to join.
- * Each peer is dialed. A dropped one is remembered until the node knows of the end of its link, so that a peer that
- * comes back at once is the same object, and its events stay in order.
+ * The set of peers, with one dialer fiber for each. It contains the peers that the node has listed, and a few unlisted
+ * nodes that were admitted because they want to join.
+ *
+ * A removed peer is kept until the node has received its last event. If it is added again before that, it is the same
+ * object, so its events stay in order.
  */
-import { Effect, type Fiber, FiberSet, Option } from "effect"
+import { Effect, type Fiber, FiberSet, Option, type Scope } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
 import { parseAddress } from "../config/Peers.ts"
 import type { Address, Hello, Refusal } from "../Transport.ts"
 import { keepDialing } from "./Dialer.ts"
 import type { LinkOptions } from "./Handshake.ts"
-import { makePeer, type Peer } from "./Peer.ts"
-import { makeWhereabouts, type Whereabouts } from "./Whereabouts.ts"
-import type { Medium } from "./Wire.ts"
+import type { Medium } from "./Medium.ts"
+import { isLinkEncrypted, Peer } from "./Peer.ts"
 
-export interface Peers {
-  /** A peer, unless it was dropped. */
-  readonly get: (id: NodeId) => Peer | undefined
-  /** Sets the named peers from now on. */
-  readonly set: (named: ReadonlyMap<NodeId, Address>) => void
-  /** Why the sender of this hello is no peer and cannot become one; null if it can. */
-  readonly obstacle: (hello: Hello) => Refusal | null
-  /**
-   * The peer that has sent this hello and was admitted; from now on it is dialed where it says it is. An unnamed node
-   * becomes a peer: ask for an obstacle first.
-   */
-  readonly meet: (hello: Hello) => Peer
-  /** Ends every link that is not encrypted. Its peer is dialed anew. */
-  readonly endPlain: () => void
-  /** A connection from a peer has ended. An unnamed peer is dropped, unless it has a newer one. */
-  readonly leave: (peer: Peer) => void
-}
-
-/** How many nodes may ask to join at the same time. They are admitted one by one, and each costs a fiber that dials. */
-const unnamedMax = 16
+/** How many unlisted nodes may be connected at once. They join one at a time, and each costs a dialer fiber. */
+const unlistedMax = 16
 
 interface Entry {
   readonly peer: Peer
-  readonly where: Whereabouts
-  isNamed: boolean
-  /** Null once it was dropped. */
-  dialing: Fiber.Fiber<unknown> | null
+  isListed: boolean
+  /** Null once the peer is removed. */
+  dialer: Fiber.Fiber<unknown> | null
 }
 
-export const makePeers = Effect.fnUntraced(function*(medium: Medium, options: LinkOptions) {
-  const run = yield* FiberSet.makeRuntime<never>()
-  const entries = new Map<NodeId, Entry>()
-  const entryOf = (id: NodeId): Entry => entries.get(id) ?? add(id)
-  const add = (id: NodeId): Entry => {
-    const forget = () => {
-      if (entries.get(id) === entry) entries.delete(id)
+type Fork = (effect: Effect.Effect<void>) => Fiber.Fiber<unknown>
+
+export class Peers {
+  readonly #entries = new Map<NodeId, Entry>()
+  readonly #medium: Medium
+  readonly #options: LinkOptions
+  readonly #fork: Fork
+
+  /** The dialers run until the scope closes. */
+  static make(medium: Medium, options: LinkOptions): Effect.Effect<Peers, never, Scope.Scope> {
+    return Effect.map(FiberSet.makeRuntime<never>(), (fork) => new Peers(medium, options, fork))
+  }
+
+  private constructor(medium: Medium, options: LinkOptions, fork: Fork) {
+    this.#medium = medium
+    this.#options = options
+    this.#fork = fork
+  }
+
+  /** Undefined if the node is unknown or was removed. */
+  get(id: NodeId): Peer | undefined {
+    const entry = this.#entries.get(id)
+    return entry?.dialer ? entry.peer : undefined
+  }
+
+  /** Replaces the listed peers. */
+  setListed(listed: ReadonlyMap<NodeId, Address>): void {
+    for (const [id, entry] of this.#entries) if (entry.isListed && !listed.has(id)) remove(entry)
+    for (const [id, address] of listed) {
+      if (id === this.#options.self) continue
+      const entry = this.#entryOf(id)
+      entry.isListed = true
+      entry.peer.addresses.configure(address)
+      this.#startDialer(entry)
     }
-    const where = makeWhereabouts()
-    const peer = makePeer(id, { deliver: options.deliver, run, forget, where })
-    const entry: Entry = { peer, where, isNamed: false, dialing: null }
-    entries.set(id, entry)
+  }
+
+  /** Why the sender of this hello cannot become a peer. Null if it can, or already is one. */
+  refusalFor({ nodeId, raft }: Hello): Refusal | null {
+    if (this.get(nodeId) !== undefined) return null
+    // Usually this node has dialed itself, at an address such as 127.0.0.1.
+    if (nodeId === this.#options.self) {
+      return { reason: "wrong-node", message: `${nodeId} dialed a node with the same name` }
+    }
+    if (Option.isNone(parseAddress(raft))) return unknown(`${nodeId} is not a peer of this node and sent no address`)
+    const unlisted = [...this.#entries.values()].filter(({ isListed }) => !isListed)
+    return unlisted.length < unlistedMax
+      ? null
+      : unknown(`${nodeId} is not a peer of this node, and too many nodes are waiting to join`)
+  }
+
+  /** Returns the peer that sent this hello, adding it if necessary. Check `refusalFor` first. */
+  register(hello: Hello): Peer {
+    const entry = this.#entryOf(hello.nodeId)
+    entry.peer.addresses.announce(hello.raft)
+    this.#startDialer(entry)
+    return entry.peer
+  }
+
+  /** Called when an inbound connection ends. Removes an unlisted peer unless it has a newer connection. */
+  release(peer: Peer): void {
+    const entry = this.#entries.get(peer.id)
+    if (entry?.peer === peer && !entry.isListed && peer.remoteProcess("inbound") === null) remove(entry)
+  }
+
+  /** Closes every unencrypted link. The dialers then reconnect. */
+  disconnectUnencrypted(): void {
+    for (const { peer } of this.#entries.values()) {
+      if (peer.link !== null && !isLinkEncrypted(peer.link)) peer.disconnect("key-required")
+    }
+  }
+
+  #entryOf(id: NodeId): Entry {
+    const known = this.#entries.get(id)
+    if (known !== undefined) return known
+    const onRemoved = () => {
+      if (this.#entries.get(id) === entry) this.#entries.delete(id)
+    }
+    const peer = new Peer(id, { deliver: this.#options.deliver, fork: this.#fork, onRemoved })
+    const entry: Entry = { peer, isListed: false, dialer: null }
+    this.#entries.set(id, entry)
     return entry
   }
-  const dial = (entry: Entry): void => {
-    if (entry.dialing !== null) return
-    entry.peer.takeBack()
-    entry.dialing = run(keepDialing(medium, entry.peer, entry.where, options))
-  }
-  const get = (id: NodeId): Peer | undefined => {
-    const entry = entries.get(id)
-    return entry?.dialing ? entry.peer : undefined
-  }
-  return {
-    get,
-    set: (named) => {
-      for (const [id, entry] of entries) if (entry.isNamed && !named.has(id)) letGo(entry)
-      for (const [id, address] of named) {
-        if (id === options.self) continue
-        const entry = entryOf(id)
-        entry.isNamed = true
-        entry.where.give(address)
-        dial(entry)
-      }
-    },
-    obstacle: (hello) => get(hello.nodeId) === undefined ? obstacleTo(options.self, hello, entries) : null,
-    meet: (hello) => {
-      const entry = entryOf(hello.nodeId)
-      entry.where.announce(hello.raft)
-      dial(entry)
-      return entry.peer
-    },
-    endPlain: () => {
-      for (const { peer } of entries.values()) {
-        const link = peer.link()
-        if (link !== null && !(link.inbound.isEncrypted() && link.outbound.isEncrypted())) peer.hangUp("keyless")
-      }
-    },
-    leave: (peer) => {
-      const entry = entries.get(peer.id)
-      if (entry?.peer === peer && !entry.isNamed && peer.partner("inbound") === null) letGo(entry)
-    }
-  } satisfies Peers as Peers
-})
 
-const letGo = (entry: Entry): void => {
-  entry.isNamed = false
-  entry.dialing?.interruptUnsafe()
-  entry.dialing = null
-  entry.peer.hangUp("let-go")
+  #startDialer(entry: Entry): void {
+    if (entry.dialer !== null) return
+    entry.peer.reinstate()
+    entry.dialer = this.#fork(keepDialing(this.#medium, entry.peer, this.#options))
+  }
 }
 
-const obstacleTo = (self: NodeId, { nodeId, raft }: Hello, entries: ReadonlyMap<NodeId, Entry>): Refusal | null => {
-  const unnamed = [...entries.values()].filter(({ isNamed }) => !isNamed)
-  // Most often it is this node itself, which was sent here by an address such as 127.0.0.1.
-  if (nodeId === self) return { reason: "wrong-node", message: `${nodeId} is the name of the node that it has dialed` }
-  if (Option.isNone(parseAddress(raft))) return unknown(`${nodeId} is no peer of this node, and gives no address`)
-  return unnamed.length < unnamedMax ? null : unknown(`${nodeId} is no peer of this node, and too many ask to join`)
+const remove = (entry: Entry): void => {
+  entry.isListed = false
+  entry.dialer?.interruptUnsafe()
+  entry.dialer = null
+  entry.peer.disconnect("removed")
 }
 
 const unknown = (message: string): Refusal => ({ reason: "unknown-node", message })

@@ -1,30 +1,29 @@
 /**
- * A `Transport` over a network in memory, for tests and simulators. It is the whole TCP transport, with handshakes,
- * frames and keep-alives, on another wire. `Network` can disturb it.
+ * The `Transport` layer for tests and simulators. It runs the same handshakes, frames and keep-alives as TCP, over the
+ * in-memory `Network`, which can inject faults.
  */
 import { Effect, Layer } from "effect"
 import { type Address, Transport } from "../Transport.ts"
 import type { LinkOptions } from "./Handshake.ts"
-import { open } from "./Linking.ts"
+import { openLinks } from "./Links.ts"
 import { Network } from "./Network.ts"
 import type { Versions } from "./Preamble.ts"
 import { ourVersions } from "./Protocol.ts"
 
 interface Options {
-  /** Where its peers reach this node. Default: at every address. */
+  /** The address at which peers reach this node. Default: every address. */
   readonly listen?: Address
   readonly versions?: Versions
+  /** Keys are negotiated as over TCP, but nothing is encrypted. */
   readonly keys?: LinkOptions["keys"]
 }
 
-/**
- * All nodes that share a `Network` reach each other by their ids, at the addresses where they listen. The options are
- * those of TCP. With keys the nodes compare them as over TCP, and then encrypt nothing.
- */
+/** Nodes that share a `Network` reach each other by node ID, at their listen addresses. */
 export const layer = ({ keys, listen, versions = ourVersions }: Options = {}): Layer.Layer<Transport, never, Network> =>
   Layer.effect(
     Transport,
     Effect.map(Network, (network) => ({
-      open: (options) => open(network.medium(options.self, listen), { ...options, versions, ...(keys && { keys }) })
+      open: (options) =>
+        openLinks(network.medium(options.self, listen), { ...options, versions, ...(keys && { keys }) })
     }))
   )

@@ -1,78 +1,82 @@
 /**
- * Checks whether the operations of a conversation keep the limits of this node. The messages are the same as over
- * HTTP.
+ * The Schema with which a node decodes a client's batches. It applies the node's request limits, using the same field
+ * Schemas and error messages as the HTTP API.
+ *
+ * A malformed batch fails to decode. A well-formed operation that exceeds a limit decodes to `Rejected`, so its client
+ * gets an error response and the rest of the batch proceeds.
  */
-import { Schema } from "effect"
+import { Result, Schema, SchemaGetter, SchemaIssue, SchemaParser, Struct } from "effect"
 import { type Field, makeFields, makeSentences } from "../../api/Fields.ts"
 import type { Limits } from "../../api/Limits.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
-import type { Acquire, Free, Operation } from "../../api/rpc/Conversation.ts"
-import { laterFields } from "../../lock/Wish.ts"
+import { type Acquire, Group, laterFields, Operation } from "../../api/rpc/Conversation.ts"
+import { batchLayout } from "../../api/rpc/Packed.ts"
+import { fromBytes } from "../../net/WireSchema.ts"
 
-export type Check = (operation: Operation) => InvalidRequest | null
+const Rejected = Schema.TaggedStruct("Rejected", { id: Schema.Natural, problem: InvalidRequest })
 
-export const make = (limits: Limits): Check => {
+export type CheckedOperation = Operation | typeof Rejected.Type
+
+export interface CheckedGroup extends Omit<Group, "operations"> {
+  readonly operations: ReadonlyArray<CheckedOperation>
+}
+
+export const batchSchema = (limits: Limits): Schema.Codec<ReadonlyArray<CheckedGroup>, Uint8Array> => {
+  const check = make(limits)
+  const OverLimit = Schema.toType(Operation).pipe(Schema.decodeTo(Schema.toType(Rejected), {
+    decode: SchemaGetter.transform((operation) => Rejected.make({ id: operation.id, problem: check(operation)! })),
+    encode: SchemaGetter.forbidden(() => "a rejected operation is never sent")
+  }))
+  const CheckedGroup = Schema.Struct({
+    session: Schema.optionalKey(Schema.toType(Group.fields.session.schema)),
+    seqDone: Group.fields.seqDone,
+    operations: Schema.Array(Schema.Union([withinLimits(limits), OverLimit]))
+  })
+  return fromBytes(Schema.Array(CheckedGroup), batchLayout)
+}
+
+/** `Operation`, with each limited field replaced by its Schema from the API. */
+const withinLimits = (limits: Limits): Schema.Codec<Operation> => {
   const fields = makeFields(limits)
-  const sentences = makeSentences(limits)
-  const isLabel = Schema.is(fields.label)
-  const isTtl = Schema.is(fields.ttlMs)
-  const isOwner = ofText(fields.owner, limits.ownerBytesMax)
-  const isValue = ofText(fields.value, limits.valueBytesMax)
-  const isName = ofText(fields.name, limits.nameBytesMax)
-  const refuse = (field: Field) => new InvalidRequest({ field, detail: `\`${field}\` must be ${sentences[field]}.` })
+  const { label, name: lock, owner, token, ttlMs, waitMs, withinMs } = fields
+  const optional = <Key extends keyof typeof fields>(...keys: ReadonlyArray<Key>) =>
+    Struct.map(Struct.pick(fields, keys), Schema.optionalKey)
+  const acquireOptions = optional("permits", "lockDelayMs", "maxHoldMs", "value", ...laterFields)
+  const { Acquire, Check, EndSession, Free, Look, OpenSession, Ping, Release, RenewSession } = Operation.cases
+  return Schema.toType(Schema.Union([
+    Schema.Struct({ ...Acquire.fields, lock, owner, waitMs, ...acquireOptions }).check(hasValidPermits),
+    Schema.Struct({ ...Release.fields, lock, owner, token }),
+    Schema.Struct({ ...RenewSession.fields, ...optional("ttlMs") }),
+    Schema.Struct({ ...OpenSession.fields, ttlMs, label }),
+    Schema.Struct({ ...Look.fields, lock }),
+    Schema.Struct({ ...Check.fields, lock, token }),
+    Schema.Struct({ ...Free.fields, lock, withinMs, label, ...optional("token", "reason") }),
+    EndSession,
+    Ping
+  ]))
+}
 
-  const wrongInAcquire = (acquire: Acquire): Field | null => {
-    const { lock, lockDelayMs = 0, maxHoldMs = limits.maxHoldMillisMin, owner, value, waitMs } = acquire
-    const { mode = "exclusive", permits = 1 } = acquire
-    if (!isName(lock)) return "name"
-    if (!isOwner(owner)) return "owner"
-    if (!isWithin(waitMs, 0, limits.waitMillisMax)) return "waitMs"
-    if (!isWithin(permits, 1, mode === "shared" ? 1 : limits.permitsMax)) return "permits"
-    if ((acquire.take ?? 1) > permits) return "take"
-    if (!isWithin(lockDelayMs, 0, limits.lockDelayMillisMax)) return "lockDelayMs"
-    if (!isWithin(maxHoldMs, limits.maxHoldMillisMin, limits.maxHoldMillisMax)) return "maxHoldMs"
-    if (value !== undefined && !isValue(value)) return "value"
-    return laterFields.find((field) => acquire[field] !== undefined && !Schema.is(fields[field])(acquire[field])) ??
-      null
-  }
-  const wrongInFree = ({ label, lock, reason, token, withinMs }: Free): Field | null => {
-    if (!isName(lock)) return "name"
-    if (token !== undefined && token < 1) return "token"
-    if (!Schema.is(fields.withinMs)(withinMs)) return "withinMs"
-    if (reason !== undefined && !Schema.is(fields.reason)(reason)) return "reason"
-    return isLabel(label) ? null : "label"
-  }
-  const wrong = (operation: Operation): Field | null => {
-    switch (operation._tag) {
-      case "Acquire":
-        return wrongInAcquire(operation)
-      case "Look":
-        return isName(operation.lock) ? null : "name"
-      case "Check":
-        if (!isName(operation.lock)) return "name"
-        return operation.token < 1 ? "token" : null
-      case "Free":
-        return wrongInFree(operation)
-      case "Release":
-        if (!isName(operation.lock)) return "name"
-        if (!isOwner(operation.owner)) return "owner"
-        return operation.token < 1 ? "token" : null
-      case "RenewSession":
-        return isTtl(operation.ttlMs ?? limits.ttlMillisMin) ? null : "ttlMs"
-      case "OpenSession":
-        if (!isTtl(operation.ttlMs)) return "ttlMs"
-        return isLabel(operation.label) ? null : "label"
-      default:
-        return null
-    }
-  }
+const hasValidPermits = Schema.makeFilter(({ mode, permits = 1, take = 1 }: Acquire) => {
+  if (mode === "shared" && permits > 1) return { path: ["permits"], issue: "must be 1 for a shared lock" }
+  return take > permits ? { path: ["take"], issue: "exceeds permits" } : undefined
+})
+
+/** Returns the error for the first field of an operation that exceeds a limit, or null. */
+export const make = (limits: Limits): (operation: Operation) => InvalidRequest | null => {
+  const validate = SchemaParser.decodeResult(withinLimits(limits))
+  const sentences = makeSentences(limits)
   return (operation) => {
-    const field = wrong(operation)
-    return field === null ? null : refuse(field)
+    const result = validate(operation)
+    if (Result.isSuccess(result)) return null
+    const key = formatIssue(result.failure).issues[0]?.path?.[0]
+    const field = (key === "lock" ? "name" : key) as Field
+    return new InvalidRequest({ field, detail: `\`${field}\` must be ${sentences[field]}.` })
   }
 }
 
-/** What clients of other systems choose for a lock: a name, and perhaps a value and a time. */
+const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1()
+
+/** The values that a Redis or etcd client supplies for a lock. */
 export interface Chosen {
   readonly lock: string
   readonly value?: string | undefined
@@ -85,23 +89,3 @@ export const makeForChosen = (limits: Limits): (chosen: Chosen) => InvalidReques
     check({ _tag: "Acquire", id: 0, seq: 0, lock, owner: "", waitMs: 0, ...(value !== undefined && { value }) }) ??
       (ttlMs === undefined ? null : check({ _tag: "OpenSession", id: 0, ttlMs, label: "" }))
 }
-
-/** The same result as the schema of a text. Most texts are short and plain, and a quick check is enough for them. */
-const ofText = (schema: Schema.Codec<string>, bytesMax: number): (text: string) => boolean => {
-  const isValid = Schema.is(schema)
-  // Most owners are empty.
-  const mayBeEmpty = isValid("")
-  return (text) => text === "" ? mayBeEmpty : isPlain(text, bytesMax) || isValid(text)
-}
-
-/** Three or more visible ASCII characters, within the length limit: every rule for texts accepts that. */
-const isPlain = (text: string, lengthMax: number): boolean => {
-  if (text.length < 3 || text.length > lengthMax) return false
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at)
-    if (unit < 0x20 || unit > 0x7e) return false
-  }
-  return true
-}
-
-const isWithin = (value: number, minimum: number, maximum: number): boolean => value >= minimum && value <= maximum

@@ -1,211 +1,213 @@
 /**
- * One connection of a client, with its limits: unread answers, open requests, and silence. If a client exceeds a
- * limit or does not follow the protocol, its connection is closed. There is no other effect.
+ * One client connection on the RPC port. Its bytes flow through a Stream that decodes them with a Schema and passes the
+ * operations to the lock service, or the requests to the `effect/rpc` server.
  *
- * Nothing here waits for the client to read.
+ * A client that violates the protocol, or exceeds the limit on unread responses, open requests or idle time, is
+ * disconnected. Nothing else is affected, and nothing here waits for a client to read.
  */
-import { Effect, type Scope } from "effect"
+import { Data, Effect, Schema, type Scope, Stream } from "effect"
 import type { RpcMessage, RpcSerialization } from "effect/rpc"
-import type { Socket as NetSocket } from "node:net"
-import type { Group } from "../../api/rpc/Conversation.ts"
-import { empty, framed, Frames } from "../../api/rpc/Frames.ts"
-import * as Packed from "../../api/rpc/Packed.ts"
-import { preamble, versionOf } from "../../api/rpc/Wire.ts"
+import type { Socket } from "node:net"
+import { type ConversationVersion, frameBodies, framed, keepAliveFrame } from "../../api/rpc/Wire.ts"
+import type { FramingError } from "../../net/Framing.ts"
 import { end } from "../../net/Places.ts"
 import { type Proven, provenBy } from "../../net/Proven.ts"
 import { type Caller, callerOf, strangersBytesMax } from "../access/Caller.ts"
 import type { Traffic } from "../metrics/Traffic.ts"
-import type { Conversations } from "./Conversations.ts"
-import { countOf, portionsOf } from "./Pieces.ts"
+import type { Conversations, StartBatch } from "./Conversations.ts"
+import type { CheckedGroup } from "./OperationCheck.ts"
 
 export interface ConnectionLimits {
-  /** The time in which a client has to send its first message. After that it sends pings. */
+  /** The timeout for a client's first message. */
   readonly handshakeMillisMax: number
+  /** The timeout between later messages. An idle client sends pings. */
   readonly silenceMillisMax: number
-  /** Requests that are not answered yet. */
+  /** The limit on `effect/rpc` requests in flight. */
   readonly requestsMax: number
-  /** Answers that the client has not read. */
+  /** The limit on response bytes that the client has not read. */
   readonly unreadBytesMax: number
 }
 
-export interface RpcConnection {
-  readonly id: number
-  readonly net: NetSocket
-  readonly parser: RpcSerialization.Parser
+export interface RpcConnectionOptions {
   readonly limits: ConnectionLimits
-  readonly proven: Proven
-  /** The hash of the access key that the client has shown. */
-  keyHash: string | null
-  requests: number
+  readonly serialization: RpcSerialization.RpcSerialization["Service"]
   readonly traffic: Traffic
-  /** Waits until all others have had their turn. */
+  /** Waits until the other busy clients have had their turn. */
   readonly turn: Effect.Effect<void>
-  /** How many requests or operations have begun since then. */
-  begun: number
-  /** Whether the cluster refuses its client everything. */
-  isStranger: boolean
-  /** Whether a message has arrived since the last check of `watch`. */
-  heard: boolean
 }
 
-export const make = (
-  id: number,
-  net: NetSocket,
-  parser: RpcSerialization.Parser,
-  limits: ConnectionLimits,
-  traffic: Traffic,
-  turn: Effect.Effect<void>
-): RpcConnection => ({
-  id,
-  net,
-  parser,
-  limits,
-  traffic,
-  turn,
-  begun: 0,
-  proven: provenBy(net),
-  keyHash: null,
-  requests: 0,
-  isStranger: false,
-  heard: false
-})
+/** Far more than any batch or request needs, but small enough that many clients together cannot exhaust memory. */
+export const frameBytesMax = 1024 * 1024
 
-/** Who is at the other end. */
-export const callerOn = ({ keyHash, proven }: RpcConnection): Caller => callerOf(proven, keyHash)
+class ProtocolViolation extends Data.TaggedError("ProtocolViolation") {}
 
-type Pull = Effect.Effect<ReadonlyArray<Uint8Array>, unknown>
+type Request = RpcMessage.FromClientEncoded
 
-/** Passes on the messages until the connection ends or has to be closed. */
-export const read = (
-  connection: RpcConnection,
-  first: Uint8Array,
-  pull: Pull,
-  take: (message: RpcMessage.FromClientEncoded) => Effect.Effect<void>
-): Effect.Effect<void> =>
-  Effect.gen(function*() {
-    let chunks: ReadonlyArray<Uint8Array> = [first]
-    let pending = 0
-    while (true) {
-      for (const bytes of chunks) {
-        const messages = decode(connection, bytes)
-        if (messages === null) return
-        pending = messages.length === 0 ? pending + bytes.length : 0
-        if (connection.isStranger && pending > strangersBytesMax) return
-        for (const message of messages) {
-          if (message._tag === "Request" && !begin(connection)) return
-          yield* take(message)
-          if (isAhead(connection, 1)) yield* connection.turn
-        }
+export class RpcConnection {
+  readonly #net: Socket
+  readonly #options: RpcConnectionOptions
+  readonly #parser: RpcSerialization.Parser
+  readonly #identity: Proven
+  #keyHash: string | null = null
+  #isUnauthorized = false
+  #requestsInFlight = 0
+  /** Bytes received since the last complete `effect/rpc` message. */
+  #partialBytes = 0
+  /** Requests or operations started since this client last yielded. */
+  #startedInTurn = 0
+  /** Whether a message has arrived since the last idle check. */
+  #isActive = false
+
+  constructor(net: Socket, options: RpcConnectionOptions) {
+    this.#net = net
+    this.#options = options
+    this.#parser = options.serialization.makeUnsafe()
+    this.#identity = provenBy(net)
+  }
+
+  /** Serves the stream protocol: Socket → Stream → Schema → lock service. Operations start as their bytes arrive. */
+  serveStream<E>(
+    bytes: Stream.Stream<Uint8Array, E>,
+    version: ConversationVersion,
+    { Batch, open }: Conversations["Service"]
+  ): Effect.Effect<void, E | FramingError | Schema.SchemaError, Scope.Scope> {
+    const tell = (outcomes: Uint8Array) => this.#write(framed(outcomes))
+    const decode = Schema.decodeEffect(Batch)
+    return Effect.flatMap(
+      open({ caller: this.caller, tell, ended: () => this.close() }, version),
+      (start) =>
+        bytes.pipe(
+          frameBodies(this.#isUnauthorized ? strangersBytesMax : frameBytesMax),
+          Stream.mapEffect((body) => this.#isKeepAlive(body) ? noOperations : decode(body)),
+          Stream.runForEach((batch) => this.#startFairly(batch, start))
+        )
+    )
+  }
+
+  /** Serves `effect/rpc`. Its parser splits the frames, and its server decodes each payload with the RPC's Schema. */
+  serveRequests<E>(
+    bytes: Stream.Stream<Uint8Array, E>,
+    handle: (message: Request) => Effect.Effect<void>
+  ): Effect.Effect<void, E | ProtocolViolation> {
+    return bytes.pipe(
+      Stream.mapEffect((chunk) => this.#parse(chunk)),
+      Stream.flattenIterable,
+      Stream.runForEach((message) =>
+        message._tag === "Request" && !this.#countRequest()
+          ? Effect.fail(new ProtocolViolation())
+          : Effect.flatMap(handle(message), () => this.#yieldAfter(1))
+      )
+    )
+  }
+
+  respond(message: RpcMessage.FromServerEncoded): void {
+    if (message._tag === "Exit") this.#requestsInFlight -= 1
+    if (!this.#net.writable) return
+    const bytes = this.#parser.encode(message)
+    if (bytes !== undefined) this.#write(bytes)
+  }
+
+  /** Destroys the connection when no message arrives within the timeout. */
+  closeWhenIdle(): Effect.Effect<void> {
+    const { handshakeMillisMax, silenceMillisMax } = this.#options.limits
+    return Effect.gen({ self: this }, function*() {
+      yield* Effect.sleep(handshakeMillisMax)
+      while (this.#isActive) {
+        this.#isActive = false
+        yield* Effect.sleep(silenceMillisMax)
       }
-      chunks = yield* pull
-    }
-  }).pipe(Effect.ignore)
-
-/** The same for a conversation: its operations start in the same event that brings their bytes. */
-export const converse = (
-  connection: RpcConnection,
-  first: Uint8Array,
-  pull: Pull,
-  open: Conversations["Service"]["open"]
-): Effect.Effect<void, never, Scope.Scope> =>
-  Effect.gen(function*() {
-    const operate = yield* open({
-      caller: callerOn(connection),
-      tell: (outcomes) => write(connection, framed(outcomes)),
-      ended: () => end(connection.net)
-    }, versionOf(first))
-    const frames = new Frames({ bytesMax: connection.isStranger ? strangersBytesMax : batchBytesMax })
-    let chunks: ReadonlyArray<Uint8Array> = [first.subarray(preamble.length)]
-    while (true) {
-      for (const chunk of chunks) {
-        const bodies = orNull(() => frames.push(chunk))
-        if (bodies === null) return
-        for (const body of bodies) {
-          const groups = orNull(() => heard(connection, body))
-          if (groups === null) return
-          for (const portion of portionsOf(groups, inOneTurn(connection))) {
-            operate(portion)
-            if (isAhead(connection, countOf(portion))) yield* connection.turn
-          }
-        }
-      }
-      chunks = yield* pull
-    }
-  }).pipe(Effect.ignore)
-
-/** Far longer than any batch, and short enough that many strangers cannot fill the memory. */
-const batchBytesMax = 1024 * 1024
-
-/** Null if the bytes are not those of a conversation. */
-const orNull = <A>(read: () => A): A | null => {
-  try {
-    return read()
-  } catch {
-    return null
-  }
-}
-
-/** The operations in a frame. An empty one is answered by another. */
-const heard = (connection: RpcConnection, body: Uint8Array): ReadonlyArray<Group> => {
-  connection.heard = true
-  if (body.length > 0) {
-    connection.traffic.rpcRequests += 1
-    return Packed.batch.decode(body)
-  }
-  write(connection, empty)
-  return []
-}
-
-/**
- * How many requests or operations of a client begin before all others have their turn. A client that may do nothing
- * needs few.
- */
-const inOneTurn = ({ isStranger }: RpcConnection): number => isStranger ? 16 : 256
-
-const isAhead = (connection: RpcConnection, count: number): boolean => {
-  connection.begun += Math.max(1, count)
-  if (connection.begun < inOneTurn(connection)) return false
-  connection.begun = 0
-  return true
-}
-
-const begin = (connection: RpcConnection): boolean => {
-  connection.requests += 1
-  connection.traffic.rpcRequests += 1
-  return connection.requests <= connection.limits.requestsMax
-}
-
-/** Null if the bytes are not messages. */
-const decode = (connection: RpcConnection, bytes: Uint8Array): ReadonlyArray<RpcMessage.FromClientEncoded> | null => {
-  try {
-    const messages = connection.parser.decode(bytes) as ReadonlyArray<RpcMessage.FromClientEncoded>
-    connection.heard ||= messages.length > 0
-    return messages
-  } catch {
-    return null
-  }
-}
-
-export const send = (connection: RpcConnection, message: RpcMessage.FromServerEncoded): void => {
-  if (message._tag === "Exit") connection.requests -= 1
-  if (!connection.net.writable) return
-  const bytes = connection.parser.encode(message)
-  if (bytes !== undefined) write(connection, bytes)
-}
-
-const write = ({ limits, net }: RpcConnection, bytes: Uint8Array | string): void => {
-  if (!net.writable) return
-  net.write(bytes)
-  if (net.writableLength > limits.unreadBytesMax) net.destroy()
-}
-
-/** Closes the connection if no message comes for too long. */
-export const watch = (connection: RpcConnection): Effect.Effect<void> => {
-  const turn = (millis: number): Effect.Effect<void> =>
-    Effect.flatMap(Effect.sleep(millis), () => {
-      if (!connection.heard) return Effect.sync(() => connection.net.destroy())
-      connection.heard = false
-      return turn(connection.limits.silenceMillisMax)
+      this.#net.destroy()
     })
-  return turn(connection.limits.handshakeMillisMax)
+  }
+
+  /** Closes the connection after its pending writes. */
+  close(): void {
+    end(this.#net)
+  }
+
+  get caller(): Caller {
+    return callerOf(this.#identity, this.#keyHash)
+  }
+
+  get hasRequestsInFlight(): boolean {
+    return this.#requestsInFlight !== 0
+  }
+
+  /** Records the hash of the access key that the client sent. */
+  setKeyHash(keyHash: string): void {
+    this.#keyHash = keyHash
+  }
+
+  /** Applies the lower limits for a caller without any permission. */
+  markUnauthorized(): void {
+    this.#isUnauthorized = true
+  }
+
+  /** Records a stream frame as activity, and echoes it if it is a keep-alive. */
+  #isKeepAlive(body: Uint8Array): boolean {
+    this.#isActive = true
+    if (body.length === 0) this.#write(keepAliveFrame)
+    else this.#options.traffic.rpcRequests += 1
+    return body.length === 0
+  }
+
+  #startFairly(batch: ReadonlyArray<CheckedGroup>, start: StartBatch): Effect.Effect<void> {
+    const startPart = (part: ReadonlyArray<CheckedGroup>) => {
+      start(part)
+      return this.#yieldAfter(operationCount(part))
+    }
+    return operationCount(batch) <= this.#perTurn
+      ? startPart(batch)
+      : Effect.forEach(splitBatch(batch, this.#perTurn), startPart, { discard: true })
+  }
+
+  /** How many requests or operations may start before the other clients get a turn. */
+  get #perTurn(): number {
+    return this.#isUnauthorized ? 16 : 256
+  }
+
+  #yieldAfter(started: number): Effect.Effect<void> {
+    this.#startedInTurn += Math.max(1, started)
+    if (this.#startedInTurn < this.#perTurn) return Effect.void
+    this.#startedInTurn = 0
+    return this.#options.turn
+  }
+
+  #parse(chunk: Uint8Array): Effect.Effect<ReadonlyArray<Request>, ProtocolViolation> {
+    try {
+      const messages = this.#parser.decode(chunk) as ReadonlyArray<Request>
+      this.#isActive ||= messages.length > 0
+      this.#partialBytes = messages.length === 0 ? this.#partialBytes + chunk.length : 0
+      const isOversized = this.#isUnauthorized && this.#partialBytes > strangersBytesMax
+      return isOversized ? Effect.fail(new ProtocolViolation()) : Effect.succeed(messages)
+    } catch {
+      return Effect.fail(new ProtocolViolation())
+    }
+  }
+
+  /** Returns false if the request exceeds the limit on requests in flight. */
+  #countRequest(): boolean {
+    this.#requestsInFlight += 1
+    this.#options.traffic.rpcRequests += 1
+    return this.#requestsInFlight <= this.#options.limits.requestsMax
+  }
+
+  #write(bytes: Uint8Array | string): void {
+    if (!this.#net.writable) return
+    this.#net.write(bytes)
+    if (this.#net.writableLength > this.#options.limits.unreadBytesMax) this.#net.destroy()
+  }
 }
+
+const noOperations: Effect.Effect<ReadonlyArray<CheckedGroup>> = Effect.succeed([])
+
+const operationCount = (groups: ReadonlyArray<CheckedGroup>): number =>
+  groups.reduce((count, { operations }) => count + operations.length, 0)
+
+/** Splits a batch into parts that each have one group with at most `max` operations. */
+const splitBatch = (groups: ReadonlyArray<CheckedGroup>, max: number): ReadonlyArray<ReadonlyArray<CheckedGroup>> =>
+  groups.flatMap((group) =>
+    Array.from({ length: Math.ceil(group.operations.length / max) }, (_, at) => [
+      { ...group, operations: group.operations.slice(at * max, (at + 1) * max) }
+    ])
+  )

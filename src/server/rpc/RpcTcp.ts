@@ -1,44 +1,43 @@
 /**
- * Client RPC over TCP. It accepts a bounded number of connections, and passes their messages to the server of
- * `effect/rpc` or to a conversation. It stops in bounded time, even if clients do not react.
+ * The TCP listener for client RPC. It accepts a bounded number of connections, authenticates each from its preambles,
+ * and serves the protocol that the client selects. It shuts down in bounded time, even if clients do not respond.
  */
-import { Context, Effect, Layer, Queue } from "effect"
+import { Context, Effect, Layer, Queue, Schema, SchemaGetter, type Scope } from "effect"
 import { RpcSerialization, RpcServer } from "effect/rpc"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
 import * as AccessKey from "../../access/AccessKey.ts"
-import { type Begun, decodeKey } from "../../api/rpc/KeyPreamble.ts"
-import { mayConverse, preamble } from "../../api/rpc/Wire.ts"
-import { end, type Places } from "../../net/Places.ts"
+import { WatchEvent } from "../../api/Events.ts"
+import * as Wire from "../../api/rpc/Wire.ts"
+import { FrameReader } from "../../net/Framing.ts"
+import type { Places } from "../../net/Places.ts"
+import { readSocket } from "../../net/SocketReader.ts"
 import * as Turns from "../../net/Turns.ts"
-import { makeInlet } from "../../node/transport/Inlet.ts"
 import { type Caller, nobody } from "../access/Caller.ts"
 import { Guard, untilRefused } from "../access/Guard.ts"
 import { Traffic } from "../metrics/Traffic.ts"
 import * as Port from "../Port.ts"
 import { Conversations } from "./Conversations.ts"
-import * as RpcConnection from "./RpcConnection.ts"
-import { sharing } from "./SharedLists.ts"
+import { type ConnectionLimits, RpcConnection, type RpcConnectionOptions } from "./RpcConnection.ts"
 
-export interface Options extends Partial<RpcConnection.ConnectionLimits> {
+export interface Options extends Partial<ConnectionLimits> {
   readonly host: string
-  /** 0 chooses a free port; `RpcPort` has its number. */
+  /** 0 selects a free port, which `RpcPort` reports. */
   readonly port: number
-  /** Further connections are closed at once. Default: 10,000. */
+  /** Connections beyond this number are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
-  /** How long a stop lets requests finish before it ends their connections. Default: 2,000. */
-  readonly letGoMillisMax?: number | undefined
+  /** How long a shutdown waits for requests in flight before it closes their connections. Default: 2,000. */
+  readonly drainMillisMax?: number | undefined
 }
 
 export class RpcPort extends Context.Service<RpcPort, {
   readonly port: number
-  /** Refuses new connections, lets requests finish for a while, and then ends all connections. */
-  readonly letGo: Effect.Effect<void>
-  /** The caller at the other end of a connection. */
-  readonly callerOf: (id: number) => Caller
-  readonly end: (id: number) => Effect.Effect<void>
+  /** Stops accepting connections, waits a bounded time for requests in flight, and then closes all connections. */
+  readonly drain: Effect.Effect<void>
+  readonly callerOf: (connectionId: number) => Caller
+  readonly disconnect: (connectionId: number) => Effect.Effect<void>
 }>()("server/rpc/RpcPort") {}
 
-const defaultLimits: RpcConnection.ConnectionLimits = {
+const defaultLimits: ConnectionLimits = {
   handshakeMillisMax: 10_000,
   // A client pings every five seconds.
   silenceMillisMax: 30_000,
@@ -48,76 +47,59 @@ const defaultLimits: RpcConnection.ConnectionLimits = {
 
 export const layer = (options: Options) =>
   Layer.effectContext(Effect.gen(function*() {
-    const reception = yield* makeReception(options)
-    const { connections, places } = reception
+    const listener = yield* makeListener(options)
+    const { connections, places } = listener
     const server = createServer()
-    const protocol = yield* makeProtocol(reception, server)
+    const protocol = yield* makeProtocol(listener, server)
     yield* Port.listen(server, "RPC", options)
-    const isIdle = () => [...connections.values()].every(({ requests }) => requests === 0)
-    const letGo = Effect.andThen(
-      places.letGo(isIdle, options.letGoMillisMax ?? 2000),
-      Effect.sync(() => connections.forEach(({ net }) => end(net)))
-    )
-    const of = (id: number) => reception.connections.get(id)
+    const isIdle = () => [...connections.values()].every(({ hasRequestsInFlight }) => !hasRequestsInFlight)
     return Context.make(RpcServer.Protocol, protocol).pipe(Context.add(RpcPort, {
       port: (server.address() as AddressInfo).port,
-      letGo,
-      callerOf: (id) => {
-        const connection = of(id)
-        return connection === undefined ? nobody : RpcConnection.callerOn(connection)
-      },
-      end: (id) =>
-        Effect.sync(() => {
-          const connection = of(id)
-          if (connection !== undefined) end(connection.net)
-        })
+      drain: Effect.andThen(
+        places.letGo(isIdle, options.drainMillisMax ?? 2000),
+        Effect.sync(() => connections.forEach((connection) => connection.close()))
+      ),
+      callerOf: (id) => connections.get(id)?.caller ?? nobody,
+      disconnect: (id) => Effect.sync(() => connections.get(id)?.close())
     }))
   }))
 
-interface Reception {
-  readonly limits: RpcConnection.ConnectionLimits
-  readonly traffic: Traffic
-  readonly serialization: RpcSerialization.RpcSerialization["Service"]
-  readonly conversations: Conversations["Service"]
+interface Listener extends RpcConnectionOptions {
+  readonly streams: Conversations["Service"]
   readonly guard: Guard["Service"]
-  /** All connections until they are closed, including those that still write their last answers. */
-  readonly connections: Map<number, RpcConnection.RpcConnection>
-  /** Those that are not accepted yet have one too. */
+  /** The connections that are being served, or are still writing their last responses. */
+  readonly connections: Map<number, RpcConnection>
+  /** Also counts the connections that are still in the TLS handshake. */
   readonly places: Places
-  /** Clients that send very much wait in it. */
-  readonly turn: Effect.Effect<void>
   readonly disconnects: Queue.Queue<number>
-  count: number
+  nextId: number
 }
 
-const makeReception = Effect.fnUntraced(function*(options: Options) {
-  const { connectionsMax, handshakeMillisMax: entryMillisMax } = options
-  const reception: Reception = {
+const makeListener = Effect.fnUntraced(function*(options: Options) {
+  const { connectionsMax, handshakeMillisMax } = options
+  const listener: Listener = {
     limits: { ...defaultLimits, ...options },
     traffic: yield* Traffic,
     serialization: yield* RpcSerialization.RpcSerialization,
-    conversations: yield* Conversations,
+    streams: yield* Conversations,
     guard: yield* Guard,
     connections: new Map(),
-    places: yield* Port.makePlaces({ asksForKey: true, connectionsMax, entryMillisMax }),
+    places: yield* Port.makePlaces({ asksForKey: true, connectionsMax, entryMillisMax: handshakeMillisMax }),
     turn: Turns.turn(yield* Turns.make),
     disconnects: yield* Queue.make<number>(),
-    count: 0
+    nextId: 0
   }
-  return reception
+  return listener
 })
 
-const makeProtocol = (reception: Reception, server: Server) =>
-  RpcServer.Protocol.make(Effect.fnUntraced(function*(take) {
-    const { connections, disconnects, places, serialization } = reception
-    yield* places.serve(server, (socket) => Effect.scoped(hear(reception, socket, take)))
+const makeProtocol = (listener: Listener, server: Server) =>
+  RpcServer.Protocol.make(Effect.fnUntraced(function*(handle) {
+    const { connections, disconnects, places, serialization } = listener
+    // Every failure is the client's, and only closes its connection.
+    yield* places.serve(server, (socket) => Effect.ignore(Effect.scoped(serve(listener, socket, handle))))
     return {
       disconnects,
-      send: (id, message) =>
-        Effect.sync(() => {
-          const connection = connections.get(id)
-          if (connection !== undefined) RpcConnection.send(connection, message)
-        }),
+      send: (id, message) => Effect.sync(() => connections.get(id)?.respond(message)),
       end: () => Effect.void,
       clientIds: Effect.sync(() => new Set(connections.keys())),
       initialMessage: Effect.succeedNone,
@@ -125,67 +107,65 @@ const makeProtocol = (reception: Reception, server: Server) =>
       supportsTransferables: false,
       supportsSpanPropagation: false,
       supportsNotifications: false,
-      codecFor: sharing(serialization.codecFor)
+      codecFor: shareEventEncoding(serialization.codecFor)
     }
   }))
 
-type Take = Parameters<Parameters<typeof RpcServer.Protocol.make>[0]>[0]
+type Handle = Parameters<Parameters<typeof RpcServer.Protocol.make>[0]>[0]
 
-const hear = Effect.fnUntraced(function*(reception: Reception, net: Socket, take: Take) {
-  const pull = makeInlet(net)
-  net.write(preamble)
-  const id = reception.count++
-  const { conversations, guard, limits, serialization, traffic, turn } = reception
-  const connection = RpcConnection.make(id, net, serialization.makeUnsafe(), limits, traffic, turn)
-  reception.connections.set(id, connection)
+const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handle: Handle) {
+  const { guard, places } = listener
+  const reader = new FrameReader(yield* readSocket(net))
+  net.write(Wire.preamble)
+  const { connection, id } = yield* register(listener, net)
+  yield* Effect.forkScoped(connection.closeWhenIdle())
+  const key = Wire.decodeKey(yield* places.silent.during(net, reader.next(Wire.keyPreambleFormat)))
+  if (key !== null) connection.setKeyHash(AccessKey.hashOf(yield* Effect.fromResult(AccessKey.parse(key))))
+  const { caller } = connection
+  yield* guard.meet(caller)
+  const isUnauthorized = guard.refusalOf(caller, "whoAmI") !== null
+  if (isUnauthorized) connection.markUnauthorized()
+  places.setStranger(net, isUnauthorized)
+  const streamVersion = Wire.decodeStreamVersion(yield* reader.next(Wire.streamPreambleFormat))
+  if (streamVersion === null) yield* Effect.addFinalizer(() => Queue.offer(listener.disconnects, id))
+  const served: Effect.Effect<void, unknown, Scope.Scope> = streamVersion === null
+    ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
+    : connection.serveStream(reader.remaining, streamVersion, listener.streams)
+  // A caller without any permission stays connected and gets an error for each call. It would reconnect immediately.
+  yield* Effect.raceFirst(served, isUnauthorized ? Effect.never : untilRefused(guard, caller, "whoAmI"))
+})
+
+/** The connection is closed with the scope, and stays registered until its socket has closed. */
+const register = Effect.fnUntraced(function*(listener: Listener, net: Socket) {
+  const { connections, traffic } = listener
+  const id = listener.nextId++
+  const connection = new RpcConnection(net, listener)
+  connections.set(id, connection)
   traffic.rpcConnections += 1
   net.once("close", () => {
-    reception.connections.delete(id)
+    connections.delete(id)
     traffic.rpcConnections -= 1
   })
-  yield* Effect.addFinalizer(() => Effect.sync(() => end(net)))
-  yield* Effect.forkScoped(RpcConnection.watch(connection))
-  const begun = yield* Effect.orElseSucceed(reception.places.silent.during(net, begin(pull)), () => null)
-  if (begun === null) return
-  connection.keyHash = begun.keyHash
-  const caller = RpcConnection.callerOn(connection)
-  if (yield* Effect.isFailure(guard.meet(caller))) return
-  connection.isStranger = guard.refusalOf(caller, "whoAmI") !== null
-  reception.places.setStranger(net, connection.isStranger)
-  const first = yield* Effect.orElseSucceed(firstBytes(pull, begun.rest), () => nothing)
-  const served = first.length >= preamble.length && mayConverse(first)
-    ? RpcConnection.converse(connection, first, pull, conversations.open)
-    : Effect.andThen(
-      Effect.addFinalizer(() => Queue.offer(reception.disconnects, id)),
-      RpcConnection.read(connection, first, pull, (message) => take(id, message))
-    )
-  // A caller without any right is refused at each call. If its connection ended, it would connect again at once.
-  const stays = connection.isStranger ? Effect.never : untilRefused(guard, caller, "whoAmI")
-  yield* Effect.ignore(Effect.raceFirst(served, stays))
+  yield* Effect.addFinalizer(() => Effect.sync(() => connection.close()))
+  return { id, connection }
 })
 
-type Pull = ReturnType<typeof makeInlet>
+/** Encodes a list of watch events once for all its recipients. `effect/rpc` would encode it for each client. */
+export const shareEventEncoding = (codecFor: RpcSerialization.CodecFor): RpcSerialization.CodecFor => (schema) =>
+  "value" in schema && schema.value === WatchEvent ? memoized(codecFor(schema)) : codecFor(schema)
 
-/** Reads the client's key, if the client sends one first. Fails if the key is malformed. */
-const begin = Effect.fnUntraced(function*(pull: Pull) {
-  let heard: Uint8Array = nothing
-  let begun: Begun | null | false = null
-  while (begun === null) {
-    heard = Buffer.concat([heard, ...(yield* pull)])
-    begun = decodeKey(heard)
+/** Caches each list's encoding for as long as the list is referenced. Clients never send events, so it only encodes. */
+const memoized = <Codec extends Schema.Top>(codec: Codec): Codec => {
+  const encode = Schema.encodeSync(codec as unknown as Schema.Codec<object, unknown>)
+  const cache = new WeakMap<object, unknown>()
+  const encodeOnce = (list: object) => {
+    const encoded = cache.get(list) ?? encode(list)
+    cache.set(list, encoded)
+    return encoded
   }
-  if (begun === false) return yield* Effect.fail("no key")
-  const { key, rest } = begun
-  return { rest, keyHash: key === null ? null : AccessKey.hashOf(yield* Effect.fromResult(AccessKey.parse(key))) }
-})
-
-/** As many bytes as are needed to recognise a conversation. */
-const firstBytes = Effect.fnUntraced(function*(pull: Pull, begun: Uint8Array) {
-  let first = begun
-  while (first.length < preamble.length && mayConverse(first)) {
-    first = Buffer.concat([first, ...(yield* pull)])
+  const getters = {
+    decode: SchemaGetter.forbidden(() => "clients do not send events"),
+    encode: SchemaGetter.transform(encodeOnce)
   }
-  return first
-})
-
-const nothing = new Uint8Array(0)
+  return Schema.decodeTo(Schema.Any, getters)(Schema.Unknown) as unknown as Codec
+}

@@ -9,7 +9,7 @@ import { newKey } from "../../../src/cli/NewKey.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
 import { proves } from "../../../src/net/Proven.ts"
 import { authorityFiles } from "../../../src/node/keys/Authority.ts"
-import { secured } from "../../../src/node/transport/Securing.ts"
+import { startTls } from "../../../src/node/transport/TransportTcp.ts"
 import { a, authority, b, e, ended, files, foreign, intermediate, type Pair, web } from "./Pki.ts"
 
 const nodeWith = ({ certificate, privateKey }: Pair, by = authority): ClusterKey =>
@@ -41,8 +41,8 @@ const link = Effect.fnUntraced(function*(one: Pair, other: Pair, by = authority)
   const [dialer, acceptor] = yield* ends
   const nothing = new Uint8Array(0)
   const [dialed, accepted] = yield* Effect.all([
-    Effect.result(secured(dialer, "dialer", nodeWith(one, by), nothing)),
-    Effect.result(secured(acceptor, "acceptor", nodeWith(other, by), nothing))
+    Effect.result(startTls(dialer, "dialer", nodeWith(one, by), nothing)),
+    Effect.result(startTls(acceptor, "acceptor", nodeWith(other, by), nothing))
   ], { concurrency: 2 })
   return [dialed, accepted].map((end) => Result.isSuccess(end) ? "linked" : end.failure.message)
 }, Effect.scoped)
@@ -52,9 +52,9 @@ describe("Nodes with certificates of one authority", () => {
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* link(a, b), ["linked", "linked"])
       const reasons: ReadonlyArray<readonly [Pair, string]> = [
-        [web, "shows a certificate without a name of `peerNames` (DNS:www.test, URI:spiffe://test/ann)"],
-        [foreign, "shows a certificate that `tlsCaFile` does not vouch for (UNABLE_TO_GET_ISSUER_CERT_LOCALLY)"],
-        [ended, "shows a certificate that has ended or not begun, by the clock of this machine"]
+        [web, "the certificate has no name from `peerNames` (DNS:www.test, URI:spiffe://test/ann)"],
+        [foreign, "the certificate is not signed by a CA in `tlsCaFile` (UNABLE_TO_GET_ISSUER_CERT_LOCALLY)"],
+        [ended, "the certificate has expired or is not yet valid, according to this machine's clock"]
       ]
       for (const [other, reason] of reasons) {
         assert.strictEqual((yield* link(other, a))[1], reason)

@@ -55,16 +55,16 @@ describe("A cluster key", () => {
   })
 
   it.each([
-    ["", "holds no key: make one with `holdfast cluster-key new`"],
+    ["", "contains no key: create one with `holdfast cluster-key new`"],
     [
       Buffer.from(whole).toString("base64"),
-      "is in base64, as a Secret of Kubernetes shows it: decode it with `base64 -d`"
+      "is base64-encoded, as in a Kubernetes Secret: decode it with `base64 -d`"
     ],
-    [whole.slice(0, -40), "is not whole: copy it once more"],
-    [first.privateKey, "is not whole: copy it once more"],
-    [first.privateKey + second.certificate, "is damaged, or no file of `holdfast cluster-key`"],
-    [first.certificate + first.privateKey, "is damaged, or no file of `holdfast cluster-key`"],
-    [format(Array(9).fill(first)), "holds more than 8 keys"]
+    [whole.slice(0, -40), "is truncated: copy it again"],
+    [first.privateKey, "is truncated: copy it again"],
+    [first.privateKey + second.certificate, "is corrupt, or was not created by `holdfast cluster-key`"],
+    [first.certificate + first.privateKey, "is corrupt, or was not created by `holdfast cluster-key`"],
+    [format(Array(9).fill(first)), "contains more than 8 keys"]
   ])("is nothing else: %#", (text, fault) => {
     assert.deepStrictEqual(parse(text), Result.fail(fault))
   })
@@ -86,7 +86,7 @@ describe("A node whose key file", () => {
       rmSync(file)
       assert.deepStrictEqual(yield* pins, [first.pin, second.pin])
       assert.deepStrictEqual(logs.lines.map(({ annotations }) => annotations["reason"]), [
-        `the cluster key file ${file} is not whole: copy it once more`,
+        `the cluster key file ${file} is truncated: copy it again`,
         `the cluster key file ${file} cannot be read: ENOENT: no such file or directory, open '${file}'`
       ])
     }))

@@ -3,34 +3,47 @@
  * comes from outside is taken for a frame unless it is one.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Result, Schema } from "effect"
+import { Effect, Result, Scheduler, Schema, Stream } from "effect"
 import { crc32 } from "node:zlib"
 import { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
 import { Hello, Refusal } from "../../../src/node/Transport.ts"
-import type { EndReason } from "../../../src/node/transport/ConnectionEnded.ts"
+import { Connection } from "../../../src/node/transport/Connection.ts"
 import { bodyBytesMax, Frame, frameHeaderBytes, smallBodyBytesMax } from "../../../src/node/transport/Frame.ts"
-import { type Inflow, makeInflow } from "../../../src/node/transport/Inflow.ts"
+import type { EndReason } from "../../../src/node/transport/Medium.ts"
 import { agree, encodePreamble, type Versions } from "../../../src/node/transport/Preamble.ts"
-import { bytesOf, newest } from "./Bytes.ts"
+import { ourVersions } from "../../../src/node/transport/Protocol.ts"
+import { bytesOf } from "./Bytes.ts"
 
 const vote = PeerMessage.cases.Raft.make({
   message: { _tag: "Vote", term: 3, preVote: false, granted: true } as never
 })
 const votes = Frame.Messages({ messages: [vote] })
 
-/** All frames of some bytes that come in pieces, and why it ended, if it did. */
-const readAll = (pieces: Iterable<Uint8Array>, inflow: Inflow = makeInflow(), longest = bodyBytesMax) => {
+/** A connection that receives these chunks and then nothing more. */
+const connectionOf = (chunks: Iterable<Uint8Array>): Connection => {
+  const iterator = chunks[Symbol.iterator]()
+  const pull = Effect.suspend(() => {
+    const next = iterator.next()
+    return next.done ? Effect.never : Effect.succeed([next.value])
+  })
+  const connection = Effect.runSync(Effect.scoped(Connection.open(Effect.succeed({ pull } as never))))
+  connection.setVersion(ourVersions.newest)
+  return connection
+}
+
+/** Runs an effect synchronously. Returns null if it waits for more input. */
+const poll = <A, E>(effect: Effect.Effect<A, E>): Result.Result<A, E> | null => {
+  const fiber = Effect.runFork(Effect.provideService(Effect.result(effect), Scheduler.PreventSchedulerYield, true))
+  const exit = fiber.pollUnsafe()
+  return exit === undefined ? null : Effect.runSync(exit)
+}
+
+/** The frames that a connection emits for these chunks, and the reason if it ended. */
+const readAll = (chunks: Iterable<Uint8Array>, longest = bodyBytesMax) => {
   const frames: Array<Frame> = []
-  for (const piece of pieces) {
-    inflow.push(piece)
-    while (true) {
-      const head = inflow.frame(longest, newest)
-      if (Result.isFailure(head)) return { frames, end: head.failure.reason }
-      if (head.success === null) break
-      frames.push(head.success)
-    }
-  }
-  return { frames, end: null }
+  const stream = connectionOf(chunks).frames(longest)
+  const result = poll(Stream.runForEach(stream, (frame) => Effect.sync(() => frames.push(frame))))
+  return { frames, end: result !== null && Result.isFailure(result) ? result.failure.reason : null }
 }
 
 const framesOf = (pieces: Iterable<Uint8Array>) => {
@@ -113,7 +126,7 @@ describe("a frame", () => {
       const { end, frames } = readAll([damaged])
       assert.deepStrictEqual(frames, [], `bit ${bit}`)
       // A longer length is waited for.
-      assert.oneOf(end, bit < 32 ? ["garbled", "too-long", null] : ["garbled"], `bit ${bit}`)
+      assert.oneOf(end, bit < 32 ? ["malformed", "too-long", null] : ["malformed"], `bit ${bit}`)
     }
   })
 })
@@ -123,14 +136,14 @@ describe("what is no frame", () => {
     ["a length of 4 GiB", forge(5, new Uint8Array(0), 0xffff_ffff), "too-long"],
     ["a body one byte too long", forge(5, new Uint8Array(0), bodyBytesMax + 1), "too-long"],
     ["a kind that nobody knows", forge(7, new Uint8Array(0)), "unknown-kind"],
-    ["half a pin of a key", forge(6, new Uint8Array(17)), "garbled"],
+    ["half a pin of a key", forge(6, new Uint8Array(17)), "malformed"],
     ["kind 0", forge(0, new Uint8Array(0)), "unknown-kind"],
-    ["a hello of noise", forge(1, new Uint8Array([0x20, 1, 2, 3])), "garbled"],
-    ["messages of noise", forge(5, new Uint8Array(40).fill(0xee)), "garbled"],
-    ["messages of nothing", forge(5, new Uint8Array(0)), "garbled"],
-    ["a keep-alive with luggage", forge(4, new Uint8Array(1)), "garbled"],
-    ["a ready with luggage", forge(3, new Uint8Array(1)), "garbled"],
-    ["a hello in place of messages", forge(5, bytesOf(Frame.Ready())), "garbled"]
+    ["a hello of noise", forge(1, new Uint8Array([0x20, 1, 2, 3])), "malformed"],
+    ["messages of noise", forge(5, new Uint8Array(40).fill(0xee)), "malformed"],
+    ["messages of nothing", forge(5, new Uint8Array(0)), "malformed"],
+    ["a keep-alive with luggage", forge(4, new Uint8Array(1)), "malformed"],
+    ["a ready with luggage", forge(3, new Uint8Array(1)), "malformed"],
+    ["a hello in place of messages", forge(5, bytesOf(Frame.Ready())), "malformed"]
   ]
 
   it.each(cases)("%s", (_, bytes, reason) => {
@@ -144,7 +157,7 @@ describe("what is no frame", () => {
 
   it("is refused by the limit of the reader: a stranger may send no more than a hello needs", () => {
     const length = forge(1, new Uint8Array(0), smallBodyBytesMax + 1)
-    assert.strictEqual(readAll([length], makeInflow(), smallBodyBytesMax).end, "too-long")
+    assert.strictEqual(readAll([length], smallBodyBytesMax).end, "too-long")
     assert.isNull(readAll([length]).end)
   })
 
@@ -154,7 +167,7 @@ describe("what is no frame", () => {
     ({ bytes }) => {
       const { end, frames } = readAll([bytes])
       assert.deepStrictEqual(frames, [])
-      assert.oneOf(end, ["too-long", "garbled", "unknown-kind", null])
+      assert.oneOf(end, ["too-long", "malformed", "unknown-kind", null])
     },
     { arbitrary: { runs: 500 } }
   )
@@ -164,7 +177,7 @@ describe("what is no frame", () => {
     { kind: Schema.Int, body: Schema.Uint8Array },
     ({ body, kind }) => {
       const { end, frames } = readAll([forge(1 + Math.abs(kind) % 5, body)])
-      assert.oneOf(end, ["garbled", null])
+      assert.oneOf(end, ["malformed", null])
       for (const frame of frames) assert.isAbove(bytesOf(frame).length, 0)
     }
   )
@@ -191,7 +204,7 @@ describe("what is no frame", () => {
       for (const value of [0, 0x7f, 0xff]) {
         const damaged = Uint8Array.from(body)
         damaged[at] = value
-        assert.oneOf(readAll([forge(5, damaged)]).end, ["garbled", null], `byte ${at} = ${value}`)
+        assert.oneOf(readAll([forge(5, damaged)]).end, ["malformed", null], `byte ${at} = ${value}`)
       }
     }
   })
@@ -200,37 +213,28 @@ describe("what is no frame", () => {
 describe("what is held of a frame that has not come whole", () => {
   it("is in proportion to what has come, not to what was announced", () => {
     const before = process.memoryUsage().arrayBuffers
-    const inflows = Array.from({ length: 200 }, () => {
-      const inflow = makeInflow()
-      const beginning = forge(5, new Uint8Array(100), bodyBytesMax)
-      readAll([beginning.subarray(0, 50), beginning.subarray(50)], inflow)
-      return inflow
+    const start = forge(5, new Uint8Array(100), bodyBytesMax)
+    const readers = Array.from({ length: 200 }, () => {
+      const connection = connectionOf([start.subarray(0, 50), start.subarray(50)])
+      return Effect.runFork(Stream.runDrain(connection.frames(bodyBytesMax)))
     })
     assert.isBelow(process.memoryUsage().arrayBuffers - before, bodyBytesMax)
-    assert.isFalse(inflows.some((inflow) => inflow.isEmpty()))
+    assert.isTrue(readers.every((reader) => reader.pollUnsafe() === undefined))
   })
 
   it("is put together in time in proportion to its length, though it comes byte by byte", () => {
     const messages = [PeerMessage.cases.Propose.make({ request: "r", command: new Uint8Array(512 * 1024) })]
     const bytes = bytesOf(Frame.Messages({ messages }))
-    const inflow = makeInflow()
-    const { frames } = readAll(
-      function*() {
-        for (let at = 0; at < bytes.length; at++) yield bytes.subarray(at, at + 1)
-      }(),
-      inflow
-    )
-    assert.lengthOf(frames, 1)
-    assert.isTrue(inflow.isEmpty())
+    const byteByByte = function*() {
+      for (let at = 0; at < bytes.length; at++) yield bytes.subarray(at, at + 1)
+    }
+    assert.lengthOf(framesOf(byteByByte()), 1)
   })
 })
 
 describe("the preamble", () => {
-  const preamble = (versions: Versions) => {
-    const inflow = makeInflow()
-    inflow.push(encodePreamble(versions))
-    return inflow.preamble()
-  }
+  const read = (...chunks: ReadonlyArray<Uint8Array>) => poll(connectionOf(chunks).readPreamble())
+  const preamble = (versions: Versions) => read(encodePreamble(versions))!
 
   it("has a layout that will never change", () => {
     const hex = Buffer.from(encodePreamble({ oldest: 1, newest: 258 })).toString("hex")
@@ -247,17 +251,10 @@ describe("the preamble", () => {
   })
 
   it("is waited for byte by byte, and left as soon as it cannot be one", () => {
-    const bytes = encodePreamble({ oldest: 1, newest: 1 })
-    const inflow = makeInflow()
-    for (const byte of bytes.subarray(0, -1)) {
-      inflow.push(Uint8Array.of(byte))
-      assert.deepStrictEqual(inflow.preamble(), Result.succeed(null))
-    }
-    inflow.push(bytes.subarray(-1))
-    assert.deepStrictEqual(inflow.preamble(), Result.succeed({ oldest: 1, newest: 1 }))
-    const other = makeInflow()
-    other.push(new TextEncoder().encode("G"))
-    const head = other.preamble()
+    const bytes = [...encodePreamble({ oldest: 1, newest: 1 })].map((byte) => Uint8Array.of(byte))
+    for (let count = 1; count < bytes.length; count++) assert.isNull(read(...bytes.slice(0, count)))
+    assert.deepStrictEqual(read(...bytes), Result.succeed({ oldest: 1, newest: 1 }))
+    const head = read(new TextEncoder().encode("G"))!
     assert.strictEqual(Result.isFailure(head) && head.failure.reason, "not-holdfast")
   })
 

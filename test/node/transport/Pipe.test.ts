@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Duration, Effect } from "effect"
-import { makePipe } from "../../../src/node/transport/Pipe.ts"
+import { Pipe } from "../../../src/node/transport/Network.ts"
 
 /** Ends a reader that sleeps without end. */
 const makeClock = Effect.map(Clock.Clock, (clock) => {
@@ -22,11 +22,11 @@ describe("Bytes that are under way", () => {
     Effect.gen(function*() {
       for (let part = 0; part < 1000; part++) {
         const { clock, time } = yield* makeClock
-        const pipe = makePipe({ held: false, delayMillis: 17 }, clock)
+        const pipe = new Pipe({ held: false, delayMillis: 17 }, clock)
         time.millis = 123 + part / 997
         pipe.push(new Uint8Array([1]))
         time.millis += part / 499
-        assert.deepStrictEqual(yield* pipe.pull, [new Uint8Array([1])])
+        assert.deepStrictEqual(yield* pipe.pull(), [new Uint8Array([1])])
       }
     }))
 })

@@ -2,10 +2,11 @@
  * The plain layout of replication: it carries exactly what it takes, and takes nothing that it cannot carry.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Schema } from "effect"
+import { Result, Schema } from "effect"
 import { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
+import { decodeFrame, encodeFrame } from "../../../src/node/transport/Frame.ts"
 import { versionOf } from "../../../src/node/transport/Protocol.ts"
-import * as Replication from "../../../src/node/transport/versions/Replication.ts"
+import * as ReplicationLayout from "../../../src/node/transport/ReplicationLayout.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { RaftMessage } from "../../../src/raft/RaftMessage.ts"
 
@@ -28,7 +29,7 @@ const Replicated = Schema.Union([RaftMessage.cases.AppendEntries, RaftMessage.ca
 describe("what replication sends", () => {
   it.prop("is read as it was written", { all: Schema.Array(Replicated) }, ({ all }) => {
     const messages = all.map(replicated)
-    assert.isNotNull(Replication.sizeOf(messages))
+    assert.isNotNull(ReplicationLayout.sizeOf(messages))
     assert.deepStrictEqual(codec.decode(bytesOf(messages)), messages)
   })
 
@@ -39,11 +40,13 @@ describe("what replication sends", () => {
   })
 
   it("holds no number that is no safe integer", () => {
-    const appended = { _tag: "Appended", term: 1, matchIndex: Number.MAX_SAFE_INTEGER, round: 0 } as never
-    const bytes = bytesOf([{ _tag: "Raft", message: appended }])
-    // The first byte says how the message is written, the second what it is.
-    bytes[2 + 8] = 0x20
-    assert.throws(() => codec.decode(bytes), /safe integer/)
+    const roundTrip = (matchIndex: number) => {
+      const message = { _tag: "Appended", term: 1, matchIndex, round: 0 } as never
+      const bytes = encodeFrame({ _tag: "Messages", messages: [{ _tag: "Raft", message }] }, versionOf(2))
+      return decodeFrame(bytes, versionOf(2))
+    }
+    assert.isTrue(Result.isSuccess(roundTrip(Number.MAX_SAFE_INTEGER)))
+    assert.isTrue(Result.isFailure(roundTrip(Number.MAX_SAFE_INTEGER + 1)))
   })
 })
 
@@ -69,7 +72,7 @@ describe("what replication does not take", () => {
     ["another message", PeerMessage.cases.Refuse.make({ request: "r", reason: "overloaded" })]
   ])("is written by its schema: %s", (_, message) => {
     const messages = [append([entry]), message]
-    assert.isNull(Replication.sizeOf(messages))
+    assert.isNull(ReplicationLayout.sizeOf(messages))
     assert.deepStrictEqual(codec.decode(bytesOf(messages)), messages)
   })
 })

@@ -5,9 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
 import { connect } from "node:net"
 import { newKey } from "../../../src/cli/NewKey.ts"
-import type { ConnectionEnded } from "../../../src/node/transport/ConnectionEnded.ts"
-import { tcp } from "../../../src/node/transport/Tcp.ts"
-import type { Opening, Side } from "../../../src/node/transport/Wire.ts"
+import type { ConnectionEnded, OpenWire, Side } from "../../../src/node/transport/Medium.ts"
+import { tcpMedium } from "../../../src/node/transport/TransportTcp.ts"
 import { freePort, host } from "./TcpGround.ts"
 
 const [right, wrong] = [newKey([]), newKey([])]
@@ -18,13 +17,13 @@ const pretended = { ...wrong, pin: right.pin }
 /** How the honest side ends. */
 const meet = Effect.fnUntraced(function*(honest: Side, other: typeof right) {
   const address = { host, port: yield* freePort }
-  const medium = tcp(address)
+  const medium = tcpMedium(address)
   const outcome = yield* Deferred.make<string>()
-  const secure = (side: Side, opening: Opening) =>
+  const secure = (side: Side, opening: OpenWire) =>
     Effect.gen(function*() {
       const wire = yield* opening
       const isHonest = side === honest
-      const end = yield* wire.secure!(side, isHonest ? right : other, new Uint8Array(0)).pipe(
+      const end = yield* wire.startTls!(side, isHonest ? right : other, new Uint8Array(0)).pipe(
         Effect.match({ onSuccess: () => "secured", onFailure: ({ reason }: ConnectionEnded) => reason })
       )
       if (isHonest) yield* Deferred.succeed(outcome, end)
@@ -39,25 +38,25 @@ describe.each(["dialer", "acceptor"] as const)("A %s", (side) => {
   it.live("goes on with a peer that has the key, and with no other", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* meet(side, right), "secured")
-      assert.strictEqual(yield* meet(side, pretended), "unproven")
+      assert.strictEqual(yield* meet(side, pretended), "unauthenticated")
     }))
 })
 
 describe("An encrypted connection", () => {
   it.live("says when a write waits for the event loop, and one turn of that sends it", () =>
     Effect.gen(function*() {
-      const medium = tcp({ host, port: yield* freePort })
+      const medium = tcpMedium({ host, port: yield* freePort })
       const ports = { host, port: yield* freePort }
-      const listener = tcp(ports)
+      const listener = tcpMedium(ports)
       const heard: Array<number> = []
-      const hear = Effect.fnUntraced(function*(opening: Opening) {
+      const hear = Effect.fnUntraced(function*(opening: OpenWire) {
         const wire = yield* opening
-        yield* wire.secure!("acceptor", right, new Uint8Array(0))
+        yield* wire.startTls!("acceptor", right, new Uint8Array(0))
         while (true) for (const bytes of yield* wire.pull) heard.push(...bytes)
       }, Effect.scoped)
       yield* listener.listen((opening) => void Effect.runFork(Effect.ignore(hear(opening))))
       const wire = yield* yield* medium.dial("n2" as never, ports)
-      yield* wire.secure!("dialer", right, new Uint8Array(0))
+      yield* wire.startTls!("dialer", right, new Uint8Array(0))
       wire.write(Uint8Array.of(1))
       assert.isFalse(medium.holdsBack?.())
       wire.write(Uint8Array.of(2))
@@ -75,15 +74,15 @@ describe("A node that is to speak TLS with a peer", () => {
     Effect.gen(function*() {
       const address = { host, port: yield* freePort }
       const outcome = yield* Deferred.make<string>()
-      const answer = Effect.fnUntraced(function*(opening: Opening) {
+      const answer = Effect.fnUntraced(function*(opening: OpenWire) {
         const wire = yield* opening
         yield* wire.pull
         // The connection ends while the node does something else, such as reading its key file.
         yield* Effect.sleep("100 millis")
-        const { reason } = yield* Effect.flip(wire.secure!("acceptor", right, new Uint8Array(1)))
+        const { reason } = yield* Effect.flip(wire.startTls!("acceptor", right, new Uint8Array(1)))
         yield* Deferred.succeed(outcome, reason)
       }, Effect.scoped)
-      yield* tcp(address).listen((opening) => void Effect.runFork(Effect.ignore(answer(opening))))
+      yield* tcpMedium(address).listen((opening) => void Effect.runFork(Effect.ignore(answer(opening))))
       const peer = connect(address, () => peer.end("x")).on("error", () => {})
       assert.strictEqual(yield* Effect.timeout(Deferred.await(outcome), "3 seconds"), "closed")
     }))

@@ -6,9 +6,8 @@ import { assert } from "@effect/vitest"
 import { Effect, Queue, type Scope } from "effect"
 import type { TransportEvent } from "../../../src/node/Transport.ts"
 import type { Connection } from "../../../src/node/transport/Connection.ts"
-import type { ConnectionEnded } from "../../../src/node/transport/ConnectionEnded.ts"
 import { bodyBytesMax } from "../../../src/node/transport/Frame.ts"
-import type { Medium, Wire } from "../../../src/node/transport/Wire.ts"
+import type { ConnectionEnded, Medium, Wire } from "../../../src/node/transport/Medium.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { type Logs, makeLogs } from "./Logs.ts"
 import { type MemoryGround, memoryGround, pass, until } from "./MemoryGround.ts"
@@ -64,10 +63,10 @@ export const link = Effect.fnUntraced(function*({ dialed, medium, node }: Stage)
 
 /** Why the puppet's end of a connection is over. */
 export const endOf = (wire: Wire) =>
-  until(Effect.flip(Effect.forever(wire.pull))).pipe(Effect.map(({ reason }) => reason))
+  until(Effect.flip(Effect.forever(wire.pull))).pipe(Effect.map((end) => end._tag === "Done" ? "closed" : end.reason))
 
 export const endOfLink = (connection: Connection) =>
-  until(Effect.flip(Effect.forever(connection.next(bodyBytesMax)))).pipe(Effect.map(({ reason }) => reason))
+  until(Effect.flip(Effect.forever(connection.readFrame(bodyBytesMax)))).pipe(Effect.map(({ reason }) => reason))
 
 /** The other link of the node carries on in both directions, and has never been told anything. */
 export const expectUndisturbed = Effect.fnUntraced(function*({ bystander, node }: Stage) {

@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { newKey } from "../../../src/cli/NewKey.ts"
-import * as Connection from "../../../src/node/transport/Connection.ts"
+import { Connection } from "../../../src/node/transport/Connection.ts"
 import { Frame } from "../../../src/node/transport/Frame.ts"
 import { asAcceptor, asDialer } from "../../../src/node/transport/Handshake.ts"
 import { ourVersions } from "../../../src/node/transport/Protocol.ts"
@@ -36,28 +36,28 @@ const meet = (dialer: Party, acceptor: Party) =>
     const arriving = yield* answer(network.medium(n2), n1)
     yield* answer(network.medium(n1), n2)
     const saying = Effect.gen(function*() {
-      const connection = yield* Connection.make(dial(network.medium(n1), n2))
+      const connection = yield* Connection.open(dial(network.medium(n1), n2))
       yield* asDialer(connection, dialer, n2)
-      connection.say(Frame.Ready())
-      return connection.isEncrypted()
+      connection.send(Frame.Ready())
+      return connection.isEncrypted
     })
     const hearing = Effect.gen(function*() {
       const connection = yield* arriving
       yield* asAcceptor(connection, acceptor)
-      return connection.isEncrypted()
+      return connection.isEncrypted
     })
     const ends = yield* until(Effect.all([Effect.result(saying), Effect.result(hearing)], { concurrency: 2 }))
     return ends.map(Result.match({
       onSuccess: (isEncrypted) => isEncrypted ? "encrypted" : "plain",
-      onFailure: (why) => why._tag === "TurnedAway" ? `${why.by}: ${why.refusal.message}` : why.message
+      onFailure: (why) => why._tag === "HandshakeRejected" ? `${why.by}: ${why.refusal.message}` : why.message
     }))
   })
 
 const old = { oldest: 2, newest: 2 }
-const start = (id: string) => `the cluster takes only nodes that have its key: start ${id} with --cluster-key-file`
-const other = "it has another cluster key than this node: give both the same file"
-const upgrade = "its release knows no cluster key, and this node takes only nodes that have it: upgrade that one first"
-const range = "it speaks versions 3 to 4 of the protocol, this node version 2"
+const start = (id: string) => `the cluster requires the cluster key: start ${id} with --cluster-key-file`
+const other = "the peer has a different cluster key: give both nodes the same key file"
+const upgrade = "this node requires the cluster key, which the peer's release does not support: upgrade the peer first"
+const range = "no common protocol version: the peer supports versions 3 to 4, this node version 2"
 
 const cases: Readonly<Record<string, readonly [Party, Party, string, string]>> = {
   "both with the key": [party(n1, [present], true), party(n2, [present], true), "encrypted", "encrypted"],
@@ -86,7 +86,7 @@ const cases: Readonly<Record<string, readonly [Party, Party, string, string]>> =
     party(n1, [], true),
     party(n2, [present], false),
     `peer: ${start("n1")}`,
-    `us: ${start("it")}`
+    `us: ${start("the peer")}`
   ],
   "a new one with the key, and release 0.1.0": [
     party(n1, [present], false),
@@ -104,7 +104,7 @@ const cases: Readonly<Record<string, readonly [Party, Party, string, string]>> =
     party(n1, [], true),
     closed(party(n2, [present], true)),
     `peer: ${start("n1")}`,
-    `us: ${start("it")}`
+    `us: ${start("the peer")}`
   ],
   "a closed cluster that dials one without": [
     closed(party(n1, [present], true)),
@@ -116,7 +116,7 @@ const cases: Readonly<Record<string, readonly [Party, Party, string, string]>> =
     closed(party(n1, [], true)),
     party(n2, [present], true),
     `peer: ${start("n1")}`,
-    `us: ${start("it")}`
+    `us: ${start("the peer")}`
   ],
   "a closed cluster, and release 0.1.0": [
     closed(party(n1, [present], true)),

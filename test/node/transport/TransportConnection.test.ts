@@ -4,11 +4,11 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, FiberSet, Scheduler } from "effect"
-import { make } from "../../../src/node/transport/Connection.ts"
+import { Connection } from "../../../src/node/transport/Connection.ts"
 import { Frame, smallBodyBytesMax } from "../../../src/node/transport/Frame.ts"
-import { makePeer } from "../../../src/node/transport/Peer.ts"
+import type { Wire } from "../../../src/node/transport/Medium.ts"
+import { Peer } from "../../../src/node/transport/Peer.ts"
 import { ourVersions } from "../../../src/node/transport/Protocol.ts"
-import type { Wire } from "../../../src/node/transport/Wire.ts"
 import { bytesOf } from "./Bytes.ts"
 import { pass, until } from "./MemoryGround.ts"
 import { helloOf, numbered } from "./Node.ts"
@@ -22,16 +22,19 @@ const connectionOf = (bytes: Uint8Array) => {
     pull: Effect.suspend(() => {
       if (hasCome) return Effect.never
       hasCome = true
-      return Effect.succeed([bytes])
+      return Effect.succeed([bytes] as const)
     }),
     write: () => {},
     backlogBytes: () => 0,
     isCongested: () => false,
     drained: Effect.void,
     destroy: () => {},
-    secure: null
+    startTls: null
   }
-  return Effect.tap(make(Effect.succeed(wire)), ({ agreeOn }) => Effect.sync(() => agreeOn(ourVersions.newest)))
+  return Effect.tap(
+    Connection.open(Effect.succeed(wire)),
+    (connection) => Effect.sync(() => connection.setVersion(ourVersions.newest))
+  )
 }
 
 describe("a connection", () => {
@@ -39,9 +42,9 @@ describe("a connection", () => {
     Effect.gen(function*() {
       const frames = [Frame.KeepAlive(), Frame.Ready()].map(bytesOf)
       const connection = yield* connectionOf(Buffer.concat(frames))
-      assert.strictEqual((yield* until(connection.next(smallBodyBytesMax)))._tag, "KeepAlive")
+      assert.strictEqual((yield* until(connection.readFrame(smallBodyBytesMax)))._tag, "KeepAlive")
       connection.close("replaced")
-      const ended = yield* Effect.flip(connection.next(smallBodyBytesMax))
+      const ended = yield* Effect.flip(connection.readFrame(smallBodyBytesMax))
       assert.strictEqual(ended.reason, "replaced")
     }))
 })
@@ -52,16 +55,15 @@ describe("a message that comes at the moment of linking", () => {
       for (let ops = 3; ops < 40; ops++) {
         const told: Array<string> = []
         const run = yield* FiberSet.makeRuntime<never>()
-        const peer = makePeer(n2, {
+        const peer = new Peer(n2, {
           deliver: ({ _tag }) => Effect.sync(() => told.push(_tag)),
-          run: (telling) => run(Effect.provideService(telling, Scheduler.MaxOpsBeforeYield, ops)),
-          forget: () => assert.fail("it has not been let go"),
-          where: { last: () => "" }
+          fork: (report) => run(Effect.provideService(report, Scheduler.MaxOpsBeforeYield, ops)),
+          onRemoved: () => assert.fail("the peer was not removed")
         })
         const [inbound, outbound] = [yield* connectionOf(new Uint8Array()), yield* connectionOf(new Uint8Array())]
         const introduction = { hello: helloOf(n2, "x"), version: 1 }
-        peer.stand("outbound", outbound, introduction)
-        peer.stand("inbound", inbound, introduction)
+        peer.attach("outbound", outbound, introduction)
+        peer.attach("inbound", inbound, introduction)
         yield* peer.receive(inbound, [numbered(1)])
         yield* pass(0)
         assert.deepStrictEqual(told, ["Connected", "Received"], `pause after ${ops}`)

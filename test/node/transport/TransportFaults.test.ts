@@ -40,28 +40,28 @@ describe("a stranger", () => {
     [
       "speaks another protocol",
       [new TextEncoder().encode("GET / HTTP/1.1\r\n\r\n")],
-      "does not begin as a Holdfast node does"
+      "not the Holdfast peer protocol"
     ],
-    ["gets the first letter wrong", [Uint8Array.of(0x47)], "does not begin as a Holdfast node does"],
-    ["sends messages before its hello", [preamble, votes], "sent a frame that has no place there"],
-    ["keeps alive before its hello", [preamble, keepAlive], "sent a frame that has no place there"],
-    ["is ready before its hello", [preamble, ready], "sent a frame that has no place there"],
-    ["refuses before anybody has spoken", [preamble, refusal], "sent a frame that has no place there"],
-    ["says hello twice", [preamble, hello(n2), hello(n2)], "sent a frame that has no place there"],
-    ["sends messages before it is ready", [preamble, hello(n2), votes], "sent a frame that has no place there"],
-    ["announces 4 GiB", [preamble, giant], "announced a frame longer than allowed"],
+    ["gets the first letter wrong", [Uint8Array.of(0x47)], "not the Holdfast peer protocol"],
+    ["sends messages before its hello", [preamble, votes], "unexpected frame"],
+    ["keeps alive before its hello", [preamble, keepAlive], "unexpected frame"],
+    ["is ready before its hello", [preamble, ready], "unexpected frame"],
+    ["refuses before anybody has spoken", [preamble, refusal], "unexpected frame"],
+    ["says hello twice", [preamble, hello(n2), hello(n2)], "unexpected frame"],
+    ["sends messages before it is ready", [preamble, hello(n2), votes], "unexpected frame"],
+    ["announces 4 GiB", [preamble, giant], "frame exceeds the size limit"],
     [
       "announces more than a hello takes",
       [preamble, changed(hello(n2), 2, 0x11)],
-      "announced a frame longer than allowed"
+      "frame exceeds the size limit"
     ],
     [
       "announces more once it has said hello",
       [preamble, hello(n2), changed(ready, 2, 0x11)],
-      "announced a frame longer than allowed"
+      "frame exceeds the size limit"
     ],
-    ["sends a garbled frame", [preamble, garbled], "sent a frame that does not decode"],
-    ["sends a frame of an unknown kind", [preamble, noKind], "sent a frame of an unknown kind"]
+    ["sends a garbled frame", [preamble, garbled], "malformed frame"],
+    ["sends a frame of an unknown kind", [preamble, noKind], "unknown frame kind"]
   ]
 
   it.effect.each(cases)("%s", ([, sent, reason]) =>
@@ -103,12 +103,12 @@ describe("a stranger that closes", () => {
 
 describe("an admitted peer", () => {
   const cases: ReadonlyArray<readonly [string, Uint8Array, string]> = [
-    ["says hello again", hello(n2), "sent a frame that has no place there"],
-    ["refuses what it has admitted", refusal, "sent a frame that has no place there"],
-    ["is ready again", ready, "sent a frame that has no place there"],
-    ["sends a frame of an unknown kind", noKind, "sent a frame of an unknown kind"],
-    ["sends a garbled frame", garbled, "sent a frame that does not decode"],
-    ["announces 4 GiB", giant, "announced a frame longer than allowed"]
+    ["says hello again", hello(n2), "unexpected frame"],
+    ["refuses what it has admitted", refusal, "unexpected frame"],
+    ["is ready again", ready, "unexpected frame"],
+    ["sends a frame of an unknown kind", noKind, "unknown frame kind"],
+    ["sends a garbled frame", garbled, "malformed frame"],
+    ["announces 4 GiB", giant, "frame exceeds the size limit"]
   ]
 
   it.effect.each(cases)("%s", ([, bytes, reason]) =>
@@ -134,7 +134,7 @@ describe("an admitted peer", () => {
       heard.write(votes)
       assert.strictEqual(yield* endOfLink(heard), "closed")
       assert.deepStrictEqual(yield* tags(stages.node), ["Disconnected"])
-      assert.deepStrictEqual(stages.logs.warnings(), ["Closed a connection: sent a frame that has no place there"])
+      assert.deepStrictEqual(stages.logs.warnings(), ["Closed a connection: unexpected frame"])
       yield* expectUndisturbed(stages)
     }))
 

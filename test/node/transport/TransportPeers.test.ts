@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import type { Hello, Refusal } from "../../../src/node/Transport.ts"
-import { type Connection, make } from "../../../src/node/transport/Connection.ts"
+import { Connection } from "../../../src/node/transport/Connection.ts"
 import { Frame, smallBodyBytesMax } from "../../../src/node/transport/Frame.ts"
 import { encodePreamble, type Versions } from "../../../src/node/transport/Preamble.ts"
 import { ourVersions } from "../../../src/node/transport/Protocol.ts"
@@ -17,17 +17,17 @@ import { dial, speakTo } from "./Puppet.ts"
 import { endOfLink, expectUndisturbed, link, n1, n2, n3, type Stage, stage, tags } from "./Stage.ts"
 
 const say = (connection: Connection, ...frames: ReadonlyArray<Frame>) => {
-  for (const frame of frames) connection.say(frame)
+  for (const frame of frames) connection.send(frame)
 }
 
-const next = (connection: Connection) => until(connection.next(smallBodyBytesMax))
+const next = (connection: Connection) => until(connection.readFrame(smallBodyBytesMax))
 
 /** Answers a dial of the node, up to its hello. */
 const greeted = Effect.fnUntraced(function*({ dialed }: Stage) {
   const connection = yield* until(dialed)
-  yield* until(connection.preamble)
+  yield* until(connection.readPreamble())
   connection.write(opening)
-  connection.agreeOn(ourVersions.newest)
+  connection.setVersion(ourVersions.newest)
   assert.deepStrictEqual(yield* next(connection), noKeys)
   assert.strictEqual((yield* next(connection))._tag, "Hello")
   return connection
@@ -35,11 +35,11 @@ const greeted = Effect.fnUntraced(function*({ dialed }: Stage) {
 
 /** Dials the node, and says a hello. */
 const greet = Effect.fnUntraced(function*({ medium }: Stage, hello: Hello) {
-  const connection = yield* make(dial(medium, n1))
+  const connection = yield* Connection.open(dial(medium, n1))
   connection.write(opening)
-  connection.agreeOn(ourVersions.newest)
+  connection.setVersion(ourVersions.newest)
   say(connection, Frame.Hello({ hello }))
-  yield* until(connection.preamble)
+  yield* until(connection.readPreamble())
   assert.deepStrictEqual(yield* next(connection), noKeys)
   return connection
 })
@@ -54,10 +54,10 @@ describe("another node at the address of a peer", () => {
       const stages = yield* stage
       const connection = yield* greeted(stages)
       say(connection, Frame.Hello({ hello: helloOf(n3, "elsewhere") }))
-      expectRefusal(yield* next(connection), "wrong-node", "n3 answers at the address of n2")
+      expectRefusal(yield* next(connection), "wrong-node", "n3 responded at the address of n2")
       assert.strictEqual(yield* endOfLink(connection), "closed")
       yield* stages.node.offer(n2, [numbered(1)])
-      assert.deepStrictEqual(stages.logs.warnings(), ["Turned a node away: wrong-node"])
+      assert.deepStrictEqual(stages.logs.warnings(), ["Rejected a node: wrong-node"])
       yield* expectUndisturbed(stages)
     }))
 })
@@ -67,7 +67,7 @@ describe("a node that is no peer", () => {
     Effect.gen(function*() {
       const stages = yield* stage
       const connection = yield* greet(stages, helloOf(NodeId.make("n9"), "unknown"))
-      expectRefusal(yield* next(connection), "unknown-node", "n9 is no peer of this node, and gives no address")
+      expectRefusal(yield* next(connection), "unknown-node", "n9 is not a peer of this node and sent no address")
       assert.strictEqual(yield* endOfLink(connection), "closed")
       yield* expectUndisturbed(stages)
     }))
@@ -81,12 +81,12 @@ describe("a node that is no peer", () => {
         expectRefusal(yield* next(connection), "wrong-cluster", "another cluster")
       }
       yield* pass(0)
-      assert.deepStrictEqual(stages.logs.warnings(), ["Turned a node away: wrong-cluster"])
+      assert.deepStrictEqual(stages.logs.warnings(), ["Rejected a node: wrong-cluster"])
       stages.node.admit = () => ({ reason: "disk-replaced", message: "another disk" })
       const connection = yield* greet(stages, helloOf(n2, "foreign"))
       expectRefusal(yield* next(connection), "disk-replaced", "another disk")
       yield* pass(0)
-      assert.deepStrictEqual(stages.logs.warnings().slice(1), ["Turned a node away: disk-replaced"])
+      assert.deepStrictEqual(stages.logs.warnings().slice(1), ["Rejected a node: disk-replaced"])
     }))
 })
 
@@ -114,7 +114,7 @@ describe("a peer that turns this node away", () => {
         const told = yield* until(Queue.take(stages.node.events))
         assert.deepStrictEqual(told, { _tag: "Refused", peer: n2, refusal } as never)
       }
-      assert.deepStrictEqual(stages.logs.warnings(), Array(2).fill("A peer turns this node away: disk-replaced"))
+      assert.deepStrictEqual(stages.logs.warnings(), Array(2).fill("A peer rejected this node: disk-replaced"))
       const details = stages.logs.lines.map(({ annotations }) => annotations["detail"])
       assert.includeMembers(details, ["start with --rejoin", "again"])
     }))
@@ -137,13 +137,16 @@ describe("a node of another version", () => {
   it.effect("that dials is shown this node's versions, and the log names both", () =>
     Effect.gen(function*() {
       const stages = yield* stage
-      const connection = yield* make(dial(stages.medium, n1))
+      const connection = yield* Connection.open(dial(stages.medium, n1))
       connection.write(encodePreamble(newer))
-      assert.deepStrictEqual(yield* until(connection.preamble), ourVersions)
-      assert.strictEqual((yield* until(Effect.flip(connection.preamble))).reason, "closed")
-      assert.deepStrictEqual(stages.logs.warnings(), ["Turned a node away: version"])
+      assert.deepStrictEqual(yield* until(connection.readPreamble()), ourVersions)
+      assert.strictEqual((yield* until(Effect.flip(connection.readPreamble()))).reason, "closed")
+      assert.deepStrictEqual(stages.logs.warnings(), ["Rejected a node: version"])
       const { annotations } = stages.logs.lines.find(({ level }) => level === "WARN")!
-      assert.strictEqual(annotations["detail"], "it speaks versions 5 to 6 of the protocol, this node versions 2 to 4")
+      assert.strictEqual(
+        annotations["detail"],
+        "no common protocol version: the peer supports versions 5 to 6, this node versions 2 to 4"
+      )
       yield* expectUndisturbed(stages)
     }))
 
@@ -151,7 +154,7 @@ describe("a node of another version", () => {
     Effect.gen(function*() {
       const stages = yield* stage
       const connection = yield* until(stages.dialed)
-      yield* until(connection.preamble)
+      yield* until(connection.readPreamble())
       connection.write(encodePreamble(newer))
       const told = yield* until(Queue.take(stages.node.events))
       assert.strictEqual(told._tag === "Refused" && told.refusal.reason, "version")
@@ -160,10 +163,10 @@ describe("a node of another version", () => {
   it.effect("that speaks this one too is spoken to", () =>
     Effect.gen(function*() {
       const stages = yield* stage
-      const connection = yield* make(dial(stages.medium, n1))
+      const connection = yield* Connection.open(dial(stages.medium, n1))
       connection.write(encodePreamble({ oldest: 1, newest: 7 }))
-      connection.agreeOn(ourVersions.newest)
-      yield* until(connection.preamble)
+      connection.setVersion(ourVersions.newest)
+      yield* until(connection.readPreamble())
       say(connection, noKeys)
       say(connection, Frame.Hello({ hello: helloOf(n2, "newer") }))
       assert.deepStrictEqual(yield* next(connection), noKeys)

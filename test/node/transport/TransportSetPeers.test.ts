@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Metric, Queue, Random } from "effect"
 import type { TransportEvent } from "../../../src/node/Transport.ts"
-import { make } from "../../../src/node/transport/Connection.ts"
+import { Connection } from "../../../src/node/transport/Connection.ts"
 import { Frame, smallBodyBytesMax } from "../../../src/node/transport/Frame.ts"
 import { encodePreamble } from "../../../src/node/transport/Preamble.ts"
 import { ourVersions } from "../../../src/node/transport/Protocol.ts"
@@ -93,17 +93,17 @@ describe("a handshake that is under way when the peer is let go", () => {
   it.effect("comes to nothing, though the peer had been admitted", () =>
     Effect.gen(function*() {
       const { ground, medium, node } = yield* stage
-      const connection = yield* make(dial(medium, n1))
+      const connection = yield* Connection.open(dial(medium, n1))
       connection.write(encodePreamble(ourVersions))
-      connection.agreeOn(ourVersions.newest)
-      connection.say(noKeys)
-      connection.say(Frame.Hello({ hello: helloOf(n2, "puppet", "memory:1") }))
-      yield* until(connection.preamble)
-      assert.deepStrictEqual(yield* until(connection.next(smallBodyBytesMax)), noKeys)
-      assert.strictEqual((yield* until(connection.next(smallBodyBytesMax)))._tag, "Hello")
+      connection.setVersion(ourVersions.newest)
+      connection.send(noKeys)
+      connection.send(Frame.Hello({ hello: helloOf(n2, "puppet", "memory:1") }))
+      yield* until(connection.readPreamble())
+      assert.deepStrictEqual(yield* until(connection.readFrame(smallBodyBytesMax)), noKeys)
+      assert.strictEqual((yield* until(connection.readFrame(smallBodyBytesMax)))._tag, "Hello")
       node.admit = ({ nodeId }) => nodeId === n2 ? stranger : null
       yield* name(ground, node, n3)
-      connection.say(Frame.Ready())
+      connection.send(Frame.Ready())
       assert.strictEqual(yield* endOfLink(connection), "closed")
       assert.deepStrictEqual(yield* tags(node), [])
     }))
@@ -141,6 +141,6 @@ describe("nodes that are in no list of peers", () => {
       yield* ground.open(n1, [])
       yield* answer(ground.network.medium(n2), n1)
       const failure = yield* until(Effect.flip(speakTo(ground.network.medium(n2), n1, n1, { raft: "memory:1" })))
-      assert.strictEqual(failure._tag === "TurnedAway" && failure.refusal.reason, "wrong-node")
+      assert.strictEqual(failure._tag === "HandshakeRejected" && failure.refusal.reason, "wrong-node")
     }))
 })

@@ -82,14 +82,14 @@ describe("bytes on the port of a node", () => {
   giant.fill(0xff, 0, 4)
   const garbled = Uint8Array.from(hello)
   garbled[20]! ^= 1
-  const notHoldfast = "does not begin as a Holdfast node does"
+  const notHoldfast = "not the Holdfast peer protocol"
   const cases: ReadonlyArray<readonly [string, ReadonlyArray<Uint8Array>, string]> = [
     ["of another protocol", [http], notHoldfast],
     ["of none", [noise], notHoldfast],
-    ["of no protocol after a preamble", [preamble, noise], "announced a frame longer than allowed"],
-    ["that announce 4 GiB", [preamble, giant], "announced a frame longer than allowed"],
-    ["of a garbled hello", [preamble, garbled], "sent a frame that does not decode"],
-    ["of messages before a hello", [preamble, votes], "sent a frame that has no place there"]
+    ["of no protocol after a preamble", [preamble, noise], "frame exceeds the size limit"],
+    ["that announce 4 GiB", [preamble, giant], "frame exceeds the size limit"],
+    ["of a garbled hello", [preamble, garbled], "malformed frame"],
+    ["of messages before a hello", [preamble, votes], "unexpected frame"]
   ]
 
   it.live.each(cases)(
@@ -166,7 +166,10 @@ describe("a peer on real sockets", () => {
         assert.strictEqual((yield* take(node))._tag, "Disconnected")
         // Not by its silence, which would take long.
         const lost = logs.lines.find(({ message }) => message === "Lost the link to a peer")
-        assert.match(String(lost?.annotations["reason"]), /^(closed|reset) by the other side|^its other direction/)
+        assert.match(
+          String(lost?.annotations["reason"]),
+          /^(closed|reset) by the remote side|^the connection in the other direction/
+        )
       }),
     120_000
   )
@@ -179,7 +182,7 @@ describe("a peer on real sockets", () => {
       const told = yield* take(c)
       assert.deepStrictEqual(told._tag === "Refused" && told.refusal, {
         reason: "wrong-node",
-        message: "n3 answers at the address of n2"
+        message: "n3 responded at the address of n2"
       })
     }).pipe(Effect.provide(Logger.layer([]))))
 })

@@ -6,7 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, FiberSet, Latch, Random } from "effect"
 import { TestClock } from "effect/testing"
 import { Frame, smallBodyBytesMax } from "../../../src/node/transport/Frame.ts"
-import type { Opening, Wire } from "../../../src/node/transport/Wire.ts"
+import type { OpenWire, Wire } from "../../../src/node/transport/Medium.ts"
 import { bytesOf, opening } from "./Bytes.ts"
 import { memoryGround, pass } from "./MemoryGround.ts"
 import { helloOf, numbered } from "./Node.ts"
@@ -31,7 +31,7 @@ describe("a stranger", () => {
       assert.isFalse(isClosed())
       yield* pass("1 millis")
       assert.isTrue(isClosed())
-      assert.include(logs.warnings(), "Closed a connection: did not introduce itself in time")
+      assert.include(logs.warnings(), "Closed a connection: handshake timed out")
     }))
 
   it.effect("who introduces itself byte by byte gets no more time", () =>
@@ -68,7 +68,7 @@ const dials = Effect.fnUntraced(function*(millis: number, answer: (wire: Wire) =
   const ground = yield* memoryGround
   const run = yield* FiberSet.makeRuntime()
   const times: Array<number> = []
-  const receive = Effect.fnUntraced(function*(opening: Opening) {
+  const receive = Effect.fnUntraced(function*(opening: OpenWire) {
     times.push(yield* Clock.currentTimeMillis)
     yield* answer(yield* opening)
   }, Effect.scoped)
@@ -147,10 +147,10 @@ describe("keep-alives", () => {
       const frames: Array<Frame["_tag"]> = []
       for (const connection of [heard, spoken]) {
         yield* Effect.forkChild(Effect.forever(Effect.tap(
-          connection.next(smallBodyBytesMax),
+          connection.readFrame(smallBodyBytesMax),
           ({ _tag }) => Effect.sync(() => frames.push(_tag))
         )))
-        yield* Effect.forkScoped(connection.keepAlive)
+        yield* Effect.forkScoped(connection.keepAlive())
       }
       yield* pass("249 millis")
       assert.deepStrictEqual(frames, [])
@@ -166,7 +166,7 @@ describe("keep-alives", () => {
       const { heard } = yield* link(stages)
       const frames: Array<Frame["_tag"]> = []
       yield* Effect.forkChild(Effect.forever(Effect.tap(
-        heard.next(smallBodyBytesMax),
+        heard.readFrame(smallBodyBytesMax),
         ({ _tag }) => Effect.sync(() => frames.push(_tag))
       )))
       for (let n = 0; n < 5; n++) {
@@ -189,7 +189,7 @@ describe("keep-alives", () => {
       yield* pass("251 millis")
       assert.deepStrictEqual(yield* tags(stages.node), ["Disconnected"])
       const lost = stages.logs.lines.find(({ message }) => message === "Lost the link to a peer")
-      assert.strictEqual(lost?.annotations["reason"], "nothing heard for too long")
+      assert.strictEqual(lost?.annotations["reason"], "no data received within the keep-alive timeout")
     }))
 
   it.effect("are not missed by a node that has no time to listen", () =>
@@ -199,7 +199,7 @@ describe("keep-alives", () => {
       const gate = yield* Latch.make()
       stages.node.gate = gate.await
       spoken.write(bytesOf(Frame.Messages({ messages: [numbered(1)] })))
-      yield* Effect.forkScoped(heard.keepAlive)
+      yield* Effect.forkScoped(heard.keepAlive())
       yield* pass("10 seconds")
       assert.deepStrictEqual(yield* tags(stages.node), [])
       yield* gate.open

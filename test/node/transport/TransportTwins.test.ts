@@ -14,7 +14,7 @@ const insist = Effect.fnUntraced(function*({ medium }: Stage, times: number, say
   const refusals: Array<string> = []
   for (let n = 0; n < times; n++) {
     const outcome = yield* until(Effect.flip(speakTo(medium, n2, n1, says)))
-    if (outcome._tag === "TurnedAway") refusals.push(`${outcome.refusal.reason}: ${outcome.refusal.message}`)
+    if (outcome._tag === "HandshakeRejected") refusals.push(`${outcome.refusal.reason}: ${outcome.refusal.message}`)
   }
   return refusals
 })
@@ -26,7 +26,7 @@ describe("a copy of a node that is connected", () => {
     Effect.gen(function*() {
       const stages = yield* stage
       const { heard, spoken } = yield* link(stages)
-      for (const connection of [heard, spoken]) yield* Effect.forkScoped(connection.keepAlive)
+      for (const connection of [heard, spoken]) yield* Effect.forkScoped(connection.keepAlive())
       const refusals = yield* insist(stages, 20)
       assert.lengthOf(refusals, 20)
       assert.include(
@@ -35,7 +35,7 @@ describe("a copy of a node that is connected", () => {
       )
       assert.include(refusals[0], "this one at copy:1 (seen at n2)")
       assert.deepStrictEqual(yield* tags(stages.node), [])
-      assert.deepStrictEqual(stages.logs.warnings(), ["Turned a node away: name-in-use"])
+      assert.deepStrictEqual(stages.logs.warnings(), ["Rejected a node: name-in-use"])
       yield* expectUndisturbed(stages)
     }))
 
@@ -43,7 +43,7 @@ describe("a copy of a node that is connected", () => {
     Effect.gen(function*() {
       const stages = yield* stage
       const { heard, spoken } = yield* link(stages)
-      for (const connection of [heard, spoken]) yield* Effect.forkScoped(connection.keepAlive)
+      for (const connection of [heard, spoken]) yield* Effect.forkScoped(connection.keepAlive())
       assert.lengthOf(yield* insist(stages, 1), 1)
       spoken.close("closed")
       yield* pass(0)
@@ -71,7 +71,7 @@ describe("two copies that start together", () => {
 
   const answerAs = Effect.fnUntraced(function*({ dialed }: Stage, says: Partial<Hello>) {
     const heard = yield* until(Effect.retry(Effect.tap(dialed, (one) => listenTo(n2, one, says)), { times: 2 }))
-    yield* Effect.forkScoped(heard.keepAlive)
+    yield* Effect.forkScoped(heard.keepAlive())
     return heard
   })
 
@@ -86,7 +86,7 @@ describe("two copies that start together", () => {
     Effect.gen(function*() {
       const stages = yield* stage
       const spoken = yield* until(speakTo(stages.medium, n2, n1, hidden))
-      yield* Effect.forkScoped(spoken.keepAlive)
+      yield* Effect.forkScoped(spoken.keepAlive())
       yield* answerAs(stages, reached)
       assert.strictEqual(yield* endOfLink(spoken), "closed")
       yield* expectLinkWithReached(stages)

@@ -4,8 +4,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue, Result } from "effect"
 import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
-import { ConnectionEnded } from "../../../src/node/transport/ConnectionEnded.ts"
 import { decodeFrame, encodeFrame, Frame } from "../../../src/node/transport/Frame.ts"
+import { ConnectionEnded } from "../../../src/node/transport/Medium.ts"
 import { ourVersions, versionOf } from "../../../src/node/transport/Protocol.ts"
 import { noKeys } from "./Bytes.ts"
 import { makeLogs } from "./Logs.ts"
@@ -60,7 +60,7 @@ describe("a message that an older peer does not know", () => {
       assert.deepStrictEqual(heard, [[numbered(1), numbered(2)], [numbered(3)]])
       assert.deepStrictEqual(
         logs.lines.map(({ annotations, message }) => [message, annotations]),
-        [["Leaving out messages that a peer of an older version does not know", { peer: n2, kind: "Tomorrow" }]]
+        [["Omitting messages that a peer's protocol version does not support", { peer: n2, kind: "Tomorrow" }]]
       )
     }))
 })

@@ -3,14 +3,14 @@
  * nothing that the node does not know, and reports what the program cannot use there.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Stream } from "effect"
 import { createServer, type Server } from "node:net"
 import type { Acquire, Group, Outcome } from "../../../src/api/rpc/Conversation.ts"
-import { framed, Frames } from "../../../src/api/rpc/Frames.ts"
 import * as Packed from "../../../src/api/rpc/Packed.ts"
-import { conversationPreamble, preamble } from "../../../src/api/rpc/Wire.ts"
+import { conversationPreamble, frameBodies, framed, preamble } from "../../../src/api/rpc/Wire.ts"
 import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../../src/client/transport/RpcTransport.ts"
+import { readSocket } from "../../../src/net/SocketReader.ts"
 import { until } from "../../server/http/RawHttp.ts"
 
 const leader = framed(Packed.outcomes.encode([{ _tag: "Leader", address: null }]))
@@ -22,13 +22,12 @@ const olderNode = Effect.gen(function*() {
     Effect.callback<Server>((resume) => {
       const server = createServer((socket) => {
         socket.write(preamble)
-        const frames = new Frames({ bytesMax: 1_000_000 })
         socket.once("data", (first) => {
           if (Buffer.compare(first.subarray(0, 8), conversationPreamble(1)) !== 0) return socket.destroySoon()
           socket.write(leader)
-          socket.on("data", (chunk) => {
-            for (const body of frames.push(chunk)) heard.push(...Packed.batch.decode(body))
-          })
+          const bodies = frameBodies(1_000_000)(Stream.scoped(Stream.fromPull(readSocket(socket))))
+          const record = (body: Uint8Array) => Effect.sync(() => heard.push(...Packed.batch.decode(body)))
+          Effect.runFork(Stream.runForEach(bodies, record))
         }).on("error", () => {})
       })
       server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))

@@ -31,12 +31,12 @@ export const overConversations = (node: ClosedNode["Service"], version: Conversa
       const asked = Effect.gen(function*() {
         const heard: Array<Conversation.Outcome> = []
         const answered = yield* Deferred.make<Conversation.Outcome>()
-        const { begun, ended, send } = yield* open(node.rpc, (outcomes) => {
+        const { ready, ended, send } = yield* open(node.rpc, (outcomes) => {
           heard.push(...outcomes)
           const answer = outcomes.find((outcome) => "id" in outcome)
           if (answer !== undefined) Deferred.doneUnsafe(answered, Effect.succeed(answer))
         }, version)
-        yield* begun
+        yield* ready
         yield* send([{ session: Redacted.make(node.session) as SessionId, operations: [operation] }])
         const answer = yield* Effect.raceFirst(Deferred.await(answered), ended)
         return answerTo([answer._tag === "Failed" ? answer.problem._tag : answer._tag, JSON.stringify(heard)])

@@ -1,8 +1,7 @@
 /** A request for each call of client RPC. A call that is missing here is a type error. */
 import { Cause, Effect, Exit, Stream } from "effect"
 import { RpcClient, type RpcGroup, RpcMiddleware } from "effect/rpc"
-import { Identified } from "../../../src/api/rpc/Identified.ts"
-import { NodeRpcs } from "../../../src/api/rpc/NodeRpcs.ts"
+import { NodeRpcs, RpcAuthentication } from "../../../src/api/rpc/NodeRpcs.ts"
 import { protocolTo, type RpcNode } from "../../../src/client/RpcNode.ts"
 import type { Operation } from "../../../src/server/access/Required.ts"
 import { answerTo, type ClosedNode, proofsBy, type Questions } from "./ClosedNode.ts"
@@ -32,9 +31,9 @@ const calls: Readonly<Record<Call, Asked>> = {
 }
 
 /** A client of release 0.1.0, which does not say that it knows later words. */
-export const old = RpcMiddleware.layerClient(Identified, ({ next, request }) => next(request))
+export const old = RpcMiddleware.layerClient(RpcAuthentication, ({ next, request }) => next(request))
 
-export const overRpc = (node: ClosedNode["Service"], identified = Identified.layerClient): Questions =>
+export const overRpc = (node: ClosedNode["Service"], identified = RpcAuthentication.layerClient): Questions =>
   Object.fromEntries(
     Object.entries(calls).map(([call, [does, ask]]) => {
       const asked = Effect.gen(function*() {

@@ -4,8 +4,7 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer } from "effect"
-import { framed } from "../../../src/api/rpc/Frames.ts"
-import { conversationPreamble, mayConverse, preamble } from "../../../src/api/rpc/Wire.ts"
+import { conversationPreamble, framed, preamble } from "../../../src/api/rpc/Wire.ts"
 import { AdminClient } from "../../../src/client/AdminClient.ts"
 import { until } from "../http/RawHttp.ts"
 import { open, openAsClient } from "./RawRpc.ts"
@@ -47,7 +46,7 @@ layer(RpcTestServer.layer(), live)("The port", (it) => {
       // nothing more.
       const heard = new Uint8Array(stranger.received())
       assert.deepEqual(heard.subarray(0, preamble.length), preamble)
-      if (!mayConverse(bytes)) assert.lengthOf(heard, preamble.length)
+      if (!Buffer.from(bytes).includes("hold-cv")) assert.lengthOf(heard, preamble.length)
       assert.strictEqual((yield* before.members).leaderId, "node2")
       yield* assertServed
     }))

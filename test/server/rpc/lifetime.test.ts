@@ -10,7 +10,7 @@ import { open, openAsClient } from "./RawRpc.ts"
 import * as RpcTestServer from "./RpcTestServer.ts"
 
 /** How long a stop may wait for clients: far longer than anything takes that does not wait for them. */
-const letGoMillisMax = 60_000
+const drainMillisMax = 60_000
 
 /** A server of its own scope, a client of it, and how long its stop takes. */
 const start = Effect.fnUntraced(function*(options: RpcTestServer.Options) {
@@ -25,9 +25,9 @@ const start = Effect.fnUntraced(function*(options: RpcTestServer.Options) {
 describe("A node that stops", () => {
   it.live("stops at once when there are no requests", () =>
     Effect.gen(function*() {
-      const { admin, port, stop } = yield* start({ letGoMillisMax })
+      const { admin, port, stop } = yield* start({ drainMillisMax })
       const idle = yield* open(port)
-      assert.isBelow(yield* stop, letGoMillisMax)
+      assert.isBelow(yield* stop, drainMillisMax)
       yield* until(idle.isEnded)
       assert.strictEqual((yield* Effect.flip(admin.members))._tag, "NodeLost")
     }))
@@ -38,10 +38,10 @@ describe("A node that stops", () => {
       const takeSnapshot = Effect.sync(() => {
         begun = true
       }).pipe(Effect.andThen(Effect.sleep("200 millis")), Effect.as({ index: 3, bytes: 4 }))
-      const { admin, stop } = yield* start({ letGoMillisMax, admin: { takeSnapshot } })
+      const { admin, stop } = yield* start({ drainMillisMax, admin: { takeSnapshot } })
       const asked = yield* Effect.forkChild(admin.takeSnapshot)
       yield* until(() => begun)
-      assert.isBelow(yield* stop, letGoMillisMax)
+      assert.isBelow(yield* stop, drainMillisMax)
       assert.deepStrictEqual(yield* Fiber.join(asked), { index: 3, bytes: 4 })
     }))
 
@@ -49,7 +49,7 @@ describe("A node that stops", () => {
     Effect.gen(function*() {
       let begun = false
       const transferLeadership = () => Effect.andThen(Effect.sync(() => void (begun = true)), Effect.never)
-      const { admin, stop } = yield* start({ letGoMillisMax: 200, admin: { transferLeadership } })
+      const { admin, stop } = yield* start({ drainMillisMax: 200, admin: { transferLeadership } })
       const asked = yield* Effect.forkChild(Effect.flip(admin.transferLeadership(null)))
       yield* until(() => begun)
       // Node's timers go by whole milliseconds of their own.
@@ -61,12 +61,12 @@ describe("A node that stops", () => {
     Effect.gen(function*() {
       const piece = new Uint8Array(256 * 1024)
       const downloadSnapshot = Effect.succeed(Stream.forever(Stream.make(piece)))
-      const { port, stop } = yield* start({ letGoMillisMax: 200, admin: { downloadSnapshot } })
+      const { port, stop } = yield* start({ drainMillisMax: 200, admin: { downloadSnapshot } })
       const deaf = yield* openAsClient(port)
       deaf.socket.pause()
       deaf.ask(...Array.from({ length: 40 }, () => "downloadSnapshot"))
       yield* Effect.sleep("200 millis")
-      assert.isBelow(yield* stop, letGoMillisMax)
+      assert.isBelow(yield* stop, drainMillisMax)
       yield* until(() => deaf.socket.resume().destroyed)
     }))
 })

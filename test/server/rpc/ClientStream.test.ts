@@ -8,7 +8,7 @@ import { SessionId } from "../../../src/api/Fields.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/Conversation.ts"
 import { nobody } from "../../../src/server/access/Caller.ts"
 import type { Locks } from "../../../src/server/Locks.ts"
-import { Talk } from "../../../src/server/rpc/Talk.ts"
+import { ClientStream } from "../../../src/server/rpc/ClientStream.ts"
 
 const session = SessionId.make(Redacted.make("s".repeat(22)))
 
@@ -24,7 +24,7 @@ const acquire = (id: number, waitMs: number): Operation => ({
 const release = (id: number): Operation => ({ _tag: "Release", id, seq: id, lock: "a", owner: "", token: 1 })
 
 /** Nothing that is begun comes to an end. */
-const makeTalk = () => {
+const makeStream = () => {
   const begun: Array<number> = []
   const locks = {
     sessionOf: () => ({ session: "" }),
@@ -33,20 +33,19 @@ const makeTalk = () => {
       return () => {}
     }
   } as unknown as Locks["Service"]
-  const talk = new Talk({
+  const stream = new ClientStream({
     version: 2,
     caller: nobody,
     locks,
-    check: () => null,
     waitMillisMax: 3_600_000,
     fork: () => {},
-    onTold: () => {}
+    onOutcomes: () => {}
   })
   return {
     begun,
     operate: (operations: ReadonlyArray<Operation>): ReadonlyArray<Outcome> => {
-      talk.operate([{ session, operations }])
-      return talk.take()
+      stream.start([{ session, operations }])
+      return stream.takeOutcomes()
     }
   }
 }
@@ -56,7 +55,7 @@ const tagsOf = (outcomes: ReadonlyArray<Outcome>) =>
 
 describe("A conversation with more under way than a node has room for", () => {
   it("goes on: waits above the limit are refused, and operations that end a wait are accepted", () => {
-    const { begun, operate } = makeTalk()
+    const { begun, operate } = makeStream()
     const waiting = Array.from({ length: 131_072 }, (_, at) => acquire(at, 1000))
     assert.deepStrictEqual(operate(waiting), [])
     const outcomes = operate([acquire(200_001, 1000), acquire(200_002, 0), release(200_003), acquire(200_004, 1000)])
@@ -65,7 +64,7 @@ describe("A conversation with more under way than a node has room for", () => {
   })
 
   it("has a bound for everything", () => {
-    const { operate } = makeTalk()
+    const { operate } = makeStream()
     operate(Array.from({ length: 262_144 }, (_, at) => release(at)))
     assert.deepStrictEqual(tagsOf(operate([release(300_001)])), [[300_001, "Overloaded"]])
     const asking = (id: number): Operation => ({ _tag: "Look", id, lock: "a" })

@@ -6,7 +6,7 @@ import { Effect, Schema } from "effect"
 import { RpcSchema, RpcSerialization } from "effect/rpc"
 import type { WatchEvent } from "../../../src/api/Events.ts"
 import { NodeRpcs } from "../../../src/api/rpc/NodeRpcs.ts"
-import { sharing } from "../../../src/server/rpc/SharedLists.ts"
+import { shareEventEncoding } from "../../../src/server/rpc/RpcTcp.ts"
 
 it.effect("a list of events is encoded once, however many clients get it", () =>
   Effect.gen(function*() {
@@ -27,7 +27,7 @@ it.effect("a list of events is encoded once, however many clients get it", () =>
     const list = [event] as const
     const expected = yield* Schema.encodeEffect(codecFor(schema))(list)
     const readsForOne = reads
-    const encode = Schema.encodeEffect(sharing(codecFor)(schema))
+    const encode = Schema.encodeEffect(shareEventEncoding(codecFor)(schema))
     for (let client = 0; client < 100; client++) assert.deepStrictEqual(yield* encode(list), expected)
     assert.isAbove(readsForOne, 0)
     assert.strictEqual(reads, 2 * readsForOne)

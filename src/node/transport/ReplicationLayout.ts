@@ -1,15 +1,15 @@
 /**
- * The few messages that nodes exchange for every batch of commands, as bytes of a plain layout: what each turn encodes
- * and decodes should not cost more than what is in it. Everything else that nodes say is left to the schemas. Numbers
- * are eight bytes, big-endian, and no greater than a safe integer; what is not exactly so throws.
+ * The byte layout of `AppendEntries` and `Appended`. Nodes exchange these two messages for every batch of commands, so
+ * they have a fixed layout that is cheaper than `SchemaBinary`. Numbers are 8 bytes, big-endian. The decoder throws on
+ * an unknown kind or missing bytes; the frame's Schema then validates the values.
  *
  *     AppendEntries   1, term, prevLogIndex, prevLogTerm, leaderCommit, round, count (4 bytes), entries
- *     an entry        term, time, kind (1 byte: 0 Noop, 1 Command), for a command its length (4 bytes) and its bytes
+ *     entry           term, time, kind (1 byte: 0 Noop, 1 Command); for a command, its length (4 bytes) and bytes
  *     Appended        2, term, matchIndex, round
  */
-import type { Entry, LogIndex, Payload, Term } from "../../../raft/Entry.ts"
-import type { RaftMessage } from "../../../raft/RaftMessage.ts"
-import type { PeerMessage } from "../../peers/PeerMessage.ts"
+import type { Entry, LogIndex, Payload, Term } from "../../raft/Entry.ts"
+import type { RaftMessage } from "../../raft/RaftMessage.ts"
+import type { PeerMessage } from "../peers/PeerMessage.ts"
 
 type AppendEntries = Extract<RaftMessage, { _tag: "AppendEntries" }>
 type Appended = Extract<RaftMessage, { _tag: "Appended" }>
@@ -17,7 +17,7 @@ type Appended = Extract<RaftMessage, { _tag: "Appended" }>
 const [appendEntriesBytes, appendedBytes, entryBytes, commandBytes] = [45, 25, 17, 4]
 const kinds = { appendEntries: 1, appended: 2, noop: 0, command: 1 } as const
 
-/** The number of bytes that the messages take; null if one of them needs another encoding. */
+/** The encoded size of the messages, or null if this layout cannot represent one of them. */
 export const sizeOf = (messages: ReadonlyArray<PeerMessage>): number | null => {
   let size = 0
   for (const message of messages) {
@@ -34,14 +34,14 @@ const sizeOfOne = (message: RaftMessage): number | null => {
   let size = appendEntriesBytes
   let index: number = message.prevLogIndex
   for (const entry of message.entries) {
-    // Its index is not written, because it follows from its place.
+    // An entry's index is not encoded: it follows from the entry's position.
     if (entry.payload._tag === "Config" || entry.index !== ++index) return null
     size += entryBytes + (entry.payload._tag === "Command" ? commandBytes + entry.payload.bytes.length : 0)
   }
   return size
 }
 
-/** Writes what `sizeOf` has measured into `bytes`, from `start` on. */
+/** Writes messages that `sizeOf` accepted into `bytes`, at offset `start`. */
 export const encode = (messages: ReadonlyArray<PeerMessage>, bytes: Uint8Array, start: number): void => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let at = start
@@ -87,7 +87,7 @@ const writeAppendEntries = (view: DataView, bytes: Uint8Array, start: number, me
   return at
 }
 
-/** Reads everything from `start` on. */
+/** Reads all messages from offset `start` to the end. */
 export const decode = (bytes: Uint8Array, start: number): ReadonlyArray<PeerMessage> => {
   const reader = new Reader(bytes, start)
   const messages: Array<PeerMessage> = []
@@ -107,7 +107,7 @@ const readOne = (reader: Reader): RaftMessage => {
         round: reader.natural()
       }
     default:
-      throw new Error("no message of replication")
+      throw new Error("unknown replication message kind")
   }
 }
 
@@ -118,9 +118,8 @@ const readAppendEntries = (reader: Reader): AppendEntries => {
   const leaderCommit = reader.natural() as LogIndex
   const round = reader.natural()
   const entries: Array<Entry> = []
-  for (let left = reader.length(); left > 0; left--) {
+  for (let left = reader.uint32(); left > 0; left--) {
     const index = (prevLogIndex + entries.length + 1) as LogIndex
-    if (!Number.isSafeInteger(index)) throw new Error("an index is no safe integer")
     entries.push({ index, term: reader.natural() as Term, time: reader.natural(), payload: readPayload(reader) })
   }
   return { _tag: "AppendEntries", term, prevLogIndex, prevLogTerm, entries, leaderCommit, round }
@@ -133,13 +132,13 @@ const readPayload = (reader: Reader): Payload => {
     case kinds.noop:
       return noop
     case kinds.command:
-      return { _tag: "Command", bytes: reader.copy(reader.length()) }
+      return { _tag: "Command", bytes: reader.copy(reader.uint32()) }
     default:
-      throw new Error("no payload of replication")
+      throw new Error("unknown entry payload kind")
   }
 }
 
-/** Throws if bytes are missing. */
+/** Throws when it reads past the end. */
 class Reader {
   readonly #bytes: Uint8Array
   readonly #view: DataView
@@ -159,20 +158,18 @@ class Reader {
     return this.#view.getUint8(this.#at++)
   }
 
-  length(): number {
+  uint32(): number {
     this.#at += 4
     return this.#view.getUint32(this.#at - 4)
   }
 
   natural(): number {
-    const high = this.length()
-    if (high >= 2 ** 21) throw new Error("a number is no safe integer")
-    return high * 2 ** 32 + this.length()
+    return this.uint32() * 2 ** 32 + this.uint32()
   }
 
-  /** A copy, because the buffer may be overwritten, and is much longer than the part that is kept. */
+  /** Copies, because an entry outlives the receive buffer and must not keep that much larger buffer in memory. */
   copy(length: number): Uint8Array<ArrayBuffer> {
-    if (length > this.#bytes.length - this.#at) throw new RangeError("bytes are missing")
+    if (length > this.#bytes.length - this.#at) throw new RangeError("truncated command")
     this.#at += length
     const copied = new Uint8Array(length)
     copied.set(this.#bytes.subarray(this.#at - length, this.#at))

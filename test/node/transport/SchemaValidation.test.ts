@@ -1,0 +1,47 @@
+/**
+ * Socket → Stream → Schema → inbox, for peers: a message that its Schema rejects never reaches the inbox. Each invalid
+ * frame here has a correct length, checksum and byte layout, so only the Schema can reject it.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Queue } from "effect"
+import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
+import { Frame, frameHeaderBytes } from "../../../src/node/transport/Frame.ts"
+import { bytesOf, newest } from "./Bytes.ts"
+import { numbered } from "./Node.ts"
+import { endOfLink, expectUndisturbed, link, stage } from "./Stage.ts"
+
+const unsafe = Number.MAX_SAFE_INTEGER + 1
+
+const raft = (message: object): PeerMessage => ({ _tag: "Raft", message: message as never })
+
+const append = { _tag: "AppendEntries", term: 1, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 0 }
+const entry = { index: 1, term: 1, time: 0, payload: { _tag: "Noop" } }
+
+const invalid: ReadonlyArray<readonly [string, PeerMessage]> = [
+  ["an Appended with an unsafe index", raft({ _tag: "Appended", term: 1, matchIndex: unsafe, round: 0 })],
+  ["a heartbeat with an unsafe term", raft({ ...append, term: unsafe, entries: [] })],
+  ["an entry with an unsafe time", raft({ ...append, entries: [{ ...entry, time: unsafe }] })],
+  [
+    "an entry whose implied index is unsafe",
+    raft({ ...append, prevLogIndex: unsafe - 1, entries: [{ ...entry, index: unsafe }] })
+  ]
+]
+
+describe("a peer message that its Schema rejects", () => {
+  it.effect.each(invalid)("never reaches the inbox, and closes the link: %s", ([, message]) =>
+    Effect.gen(function*() {
+      const stages = yield* stage
+      const { spoken } = yield* link(stages)
+      const frames = [numbered(1), message, numbered(2)].map((one) => bytesOf(Frame.Messages({ messages: [one] })))
+      assert.deepStrictEqual(newest.messages.decode(frames[1]!.subarray(frameHeaderBytes)), [message])
+      spoken.write(Buffer.concat(frames))
+      assert.strictEqual(yield* endOfLink(spoken), "closed")
+      const inbox = yield* Queue.clear(stages.node.events)
+      assert.deepStrictEqual(inbox.map((event) => event._tag === "Received" ? event.messages : event._tag), [
+        [numbered(1)],
+        "Disconnected"
+      ])
+      assert.deepStrictEqual(stages.logs.warnings(), ["Closed a connection: malformed frame"])
+      yield* expectUndisturbed(stages)
+    }))
+})
