@@ -1,7 +1,6 @@
 /**
- * How the bundles come to `node:http`. `@effect/platform-node` asks `createRequire` for it, by the URL or the name of
- * its own file. Where a program is bundled once more, as for AWS Lambda, neither may be there. Node itself is,
- * everywhere.
+ * Makes the bundles load `node:http` through `getBuiltinModule`. `@effect/platform-node` uses `createRequire` with its
+ * own file's URL or name, and neither may exist once a program is bundled again, as for AWS Lambda.
  */
 import type { Plugin } from "rolldown"
 

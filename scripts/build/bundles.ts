@@ -1,11 +1,11 @@
 /**
- * The JavaScript of the package.
+ * Bundles the package's JavaScript.
  *
- * - `dist/effect/own/`: the command line, the nodes, `holdfast/promise` with its tests, and `holdfast/fencing` where no
- *   `effect` is installed. Everything is inside, as it was tested. `holdfast/promise` is there twice: as CommonJS for
- *   `require`, and as modules for `import`, which bundlers can put into modules of their own.
- * - `dist/effect/shared/`: what Effect programs import. It shares the program's `effect`, and of that only what is
- *   marked as stable.
+ * - `dist/effect/own/`: the CLI, the server, `holdfast/promise` with its testing entry, and `holdfast/fencing` for
+ *   programs without `effect`. These bundles are self-contained, with the tested dependency versions.
+ *   `holdfast/promise` is built twice: as CommonJS for `require`, and as ES modules for `import` and for bundlers.
+ * - `dist/effect/shared/`: the entries for Effect programs. They import the program's own `effect`, but only its
+ *   stable API.
  */
 import { join } from "node:path"
 import { type OutputChunk, type Plugin, rolldown } from "rolldown"
@@ -15,7 +15,7 @@ import { stableOutside } from "./stable.ts"
 
 const root = join(import.meta.dirname, "../..")
 
-/** Writes both, and returns their chunks. They lie three folders deep, as do the sources that look for `bin/`. */
+/** Returns the chunks. They are three directories deep, like the sources that locate `bin/` by a relative path. */
 export const writeBundles = async (): Promise<ReadonlyArray<OutputChunk>> => {
   const promises = { promise: "src/promise.ts", "promise-testing": "src/promise/testing.ts" }
   const own = { cli: "src/cli/main.ts", ...promises, fencing: "src/fencing.ts" }
@@ -27,7 +27,7 @@ export const writeBundles = async (): Promise<ReadonlyArray<OutputChunk>> => {
   ]
 }
 
-/** Writes the command line alone, to a directory that becomes like the package. */
+/** Writes only the CLI, into a directory that is laid out like the package. */
 export const writeCommand = (packageDirectory: string): Promise<ReadonlyArray<OutputChunk>> =>
   write("cjs", { cli: "src/cli/main.ts" }, join(packageDirectory, "dist/effect/own"), filesInside(root))
 
@@ -43,7 +43,7 @@ const write = async (
     platform: "node",
     tsconfig: false,
     plugins: [builtinHttp, plugin],
-    // What only bundlers for browsers set.
+    // Only bundlers for browsers define this.
     transform: { define: { "import.meta.env": "undefined" } }
   })
   const ending = format === "cjs" ? "cjs" : "js"
@@ -52,7 +52,7 @@ const write = async (
     format,
     entryFileNames: `[name].${ending}`,
     chunkFileNames: `[name]-[hash].${ending}`,
-    // Not minified: Node prints the line in which an error was thrown.
+    // Not minified, because Node prints the source line of an uncaught error.
     comments: { legal: false, jsdoc: false },
     sourcemap: true,
     sourcemapExcludeSources: true

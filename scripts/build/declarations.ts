@@ -1,6 +1,6 @@
 /**
- * The declarations of the package. Those of the Effect face are as the compiler writes them, and import `effect`.
- * Those of `holdfast/promise`, and of its tests, are one file that imports nothing: their users need no `effect`.
+ * Writes the package's type declarations. The Effect entries use the compiler's output, which imports `effect`.
+ * `holdfast/promise` and its testing entry each get one file without imports, so their users do not need `effect`.
  */
 import { execFileSync } from "node:child_process"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
@@ -9,7 +9,7 @@ import { flatten } from "./flatten.ts"
 
 const effectFaces = ["index.d.ts", "testing.d.ts", "fencing.d.ts"]
 
-/** Where tsconfig.build.json puts all of them. The compiler writes only those anew that have changed. */
+/** The output directory of tsconfig.build.json. The build is incremental. */
 const written = "node_modules/.cache/tsc/declarations"
 
 export const writeDeclarations = (root: string): void => {
@@ -21,10 +21,10 @@ export const writeDeclarations = (root: string): void => {
     mkdirSync(dirname(target), { recursive: true })
     writeFileSync(target, path.startsWith("fencing") ? withoutOthers(read(path)) : read(path))
   }
-  // The same for those who use `require`. Some settings of the compiler refuse a module there, though Node loads it.
+  // For `require`. Some compiler settings reject importing an ES module here, although Node can load it.
   writeFileSync(join(root, "dist/types/fencing.d.cts"), ignoring(/^export .*from ".*$/gm, read("fencing.d.ts")))
   const standIns = readFileSync(join(import.meta.dirname, "effect.d.ts"), "utf8")
-  // Not every project has the types of `await using` in its `lib`.
+  // Not every project includes the types for `await using` in its `lib`.
   for (const [name, entry] of Object.entries({ promise: "promise.d.ts", "promise-testing": "promise/testing.d.ts" })) {
     const declarations = `/// <reference lib="esnext.disposable" />\n${flatten(entry, read)}\n${standIns}`
     for (const ending of ["ts", "cts"]) writeFileSync(join(root, `dist/${name}.d.${ending}`), declarations)
@@ -32,16 +32,16 @@ export const writeDeclarations = (root: string): void => {
 }
 
 /**
- * A program that uses only the parts for PostgreSQL, Redis and node:http needs no `effect`. Where other packages are
- * not installed, their types are `any`, and the compiler does not complain.
+ * A program that uses only the PostgreSQL, Redis and node:http adapters does not need `effect`. Types from packages
+ * that are not installed become `any` instead of causing errors.
  */
 const withoutOthers = (declarations: string): string =>
   ignoring(/^(?! \*).*(?:from |import\()"(?!\.).*$/gm, declarations)
 
-/** The compiler does not complain about these lines. The types that it finds there are as they are. */
+/** Suppresses errors on the matching lines. Types that do resolve are unaffected. */
 const ignoring = (lines: RegExp, declarations: string): string => declarations.replaceAll(lines, "// @ts-ignore\n$&")
 
-/** The files themselves, and all that they import of ours. */
+/** The given files and their transitive relative imports. */
 const reachable = (paths: ReadonlyArray<string>, read: (path: string) => string): ReadonlySet<string> => {
   const found = new Set(paths)
   for (const path of found) {

@@ -1,4 +1,4 @@
-/** What the errors above are declared with: so much of the types of `effect` as says what an error holds. */
+/** Minimal stand-ins for the `effect` types that the error classes above are declared with. */
 declare namespace Schema {
   interface Of<T> {
     readonly Type: T
@@ -24,13 +24,13 @@ declare namespace Schema {
     readonly tag: Tag
     readonly fields: Fields
   }
-  /** What an instance holds. */
+  /** The fields of an instance. */
   type Held<Fields extends Record<string, Of<unknown>>> =
     & { readonly [Name in keyof Fields as Fields[Name] extends Optional<unknown> ? never : Name]: Fields[Name]["Type"] }
     & {
       readonly [Name in keyof Fields as Fields[Name] extends Optional<unknown> ? Name : never]?: Fields[Name]["Type"]
     }
-  /** What it is made with. */
+  /** The argument of the constructor. */
   type Given<Fields extends Record<string, Of<unknown>>> =
     & {
       readonly [Name in keyof Fields as Fields[Name] extends Optional<unknown> | Defaulted<unknown> ? never : Name]:
@@ -48,7 +48,7 @@ declare namespace Cause {
   type YieldableError = Error
 }
 declare namespace HttpApiError {
-  /** An error that a node tells as an RFC 9457 problem. */
+  /** An error that a node reports as an RFC 9457 problem. */
   interface ProblemClass<_Self, Tag, Type, Status, Fields extends Record<string, Schema.Of<unknown>>, _Brand> {
     new(given: Schema.Given<Fields>):
       & Error

@@ -1,6 +1,6 @@
 /**
- * The files that `exports` in package.json names: each hands on what one of the bundles exports. `import` and `require`
- * of `holdfast/fencing` give the same objects.
+ * Writes the entry points that `exports` in package.json names. Each re-exports one bundle. `import` and `require` of
+ * `holdfast/fencing` return the same objects.
  */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
@@ -21,25 +21,25 @@ export const writeFaces = (dist: string, chunks: ReadonlyArray<OutputChunk>): vo
     write(`${name}.cjs`, `module.exports = require("./effect/own/${name}.cjs")`)
   }
   write("fencing.js", handOn("fencing", "./fencing.cjs"))
-  write("fencing.cjs", chooseFencing, ...namesOf("fencing").map((name) => `exports.${name} = face.${name}`))
+  write("fencing.cjs", chooseFencing, ...namesOf("fencing").map((name) => `exports.${name} = entry.${name}`))
 }
 
 /**
- * Loaded first, and it imports what only `effect` 4 has. Where that is missing nothing of ours can run, but every
- * runtime and bundler names the file that asked for it: "Cannot find package 'effect' imported from …". So its path is
- * the advice.
+ * Loaded first, this file imports a module that only `effect` 4 has. If that fails, no Holdfast code can run to report
+ * it, but every runtime and bundler names the importing file: "Cannot find package 'effect' imported from …". The path
+ * therefore serves as the error message.
  */
 const needsEffect = "needs-effect-4.1--else-import-holdfast/promise.js"
 
-/** It is CommonJS, because only `require` can ask for a package that may not be there without a promise. */
+/** CommonJS, because only `require` can load an optional package synchronously. */
 const chooseFencing =
-  `// With the program's effect where it has one, for the names that are for Effect programs; else with our own.
+  `// Prefer the program's own effect, which the exports for Effect programs need. Otherwise use the bundled copy.
 const load = () => {
   try {
     if (/^4\\./.test(require("effect/package.json").version)) return require("./effect/shared/fencing.js")
   } catch {
-    // Not installed, or the tool that runs this cannot load it.
+    // effect is not installed, or this runtime cannot load it.
   }
   return require("./effect/own/fencing.cjs")
 }
-const face = load()`
+const entry = load()`

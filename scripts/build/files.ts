@@ -1,6 +1,6 @@
 /**
- * Puts into the bundle what a node serves to browsers. The modules below read those files where the sources are; in the
- * bundle each of their functions returns what it returns now.
+ * Inlines the static assets into the bundle. The modules below read them from the source tree; in the bundle, each of
+ * their functions returns its build-time result.
  */
 import { join } from "node:path"
 import type { Plugin } from "rolldown"
@@ -8,7 +8,7 @@ import type { Plugin } from "rolldown"
 const readers = ["src/server/http/DashboardFiles.ts", "src/server/http/LearnFile.ts"]
 
 export const filesInside = (root: string): Plugin => ({
-  name: "files-inside",
+  name: "inline-assets",
   async load(id) {
     if (!readers.some((path) => join(root, path) === id)) return null
     const functions: Record<string, () => unknown> = await import(id)

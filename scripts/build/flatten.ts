@@ -1,22 +1,22 @@
 /**
- * One file of declarations out of several: what an entry exports, and what that is made of. Imports of packages are
- * left out: the caller declares what they would have brought.
+ * Merges declaration files into one that contains an entry's exports and everything they reference. Package imports
+ * are omitted; the caller supplies stand-ins for them.
  */
 import { posix } from "node:path"
 import { parse } from "../tidy/Source.ts"
 
 interface Elsewhere {
   readonly path: string
-  /** What it is called there. */
+  /** The name in that file. */
   readonly name: string
 }
 
 interface File {
-  /** Each with its comment, and without `export`. */
+  /** Declarations by name, each with its comment and without `export`. */
   readonly declared: ReadonlyMap<string, string>
-  /** Imported or exported from other files of ours. */
+  /** Names imported or re-exported from other files of the package. */
   readonly elsewhere: ReadonlyMap<string, Elsewhere>
-  /** Files that are imported as a whole. */
+  /** Files imported as a namespace. */
   readonly wholes: ReadonlyArray<string>
 }
 
@@ -27,7 +27,7 @@ export const flatten = (entry: string, read: (path: string) => string): string =
     files.set(path, file)
     return file
   }
-  /** Where a name that a file uses is declared; null if we do not declare it. */
+  /** Finds the declaration of a name that a file uses. Null if it is not declared in the package. */
   const find = (path: string, name: string): Elsewhere | null => {
     const { declared, elsewhere, wholes } = fileOf(path)
     const other = elsewhere.get(name)
@@ -36,7 +36,7 @@ export const flatten = (entry: string, read: (path: string) => string): string =
     return wholes.map((whole) => find(whole, name)).find((found) => found !== null) ?? null
   }
   const taken = new Map<string, { readonly as: string; text: string }>()
-  /** Takes it with all that it uses, and returns what it is called in the one file. */
+  /** Includes a declaration and its dependencies. Returns its name in the merged file. */
   const take = ({ name, path }: Elsewhere): string => {
     const key = `${path} ${name}`
     const before = taken.get(key)
@@ -54,7 +54,7 @@ export const flatten = (entry: string, read: (path: string) => string): string =
   return `${[...taken.values()].map(({ text }) => text).join("\n")}\nexport { ${exported.join(", ")} }\n`
 }
 
-/** Comments, so that they stay as they are, and what may be the name of a type or a function. */
+/** Matches comments, so that they are left unchanged, and possible names of types or functions. */
 const words = /\/\*[^]*?\*\/|(?<![.\w"'])[A-Za-z]\w*(?!\w|["']|\??:)/g
 
 const fileFrom = (path: string, text: string): File => {

@@ -1,8 +1,8 @@
-/** The licences of the packages that a bundle contains, as their authors ask for. */
+/** Collects the license texts of the bundled packages, as those licenses require. */
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
-/** Not imported, but served to browsers out of the bundle. */
+/** Embedded as static assets for browsers, rather than imported. */
 const served = ["htm", "preact", "uplot"]
 
 export const licencesOf = (root: string, modules: ReadonlyArray<string>): string => {
@@ -11,7 +11,7 @@ export const licencesOf = (root: string, modules: ReadonlyArray<string>): string
   const texts = [...directories].toSorted().map((directory) => {
     const { license, name, version } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"))
     const file = readdirSync(directory).find((file) => /^licen[cs]e/i.test(file))
-    if (file === undefined) throw new Error(`${name} has no file with its licence`)
+    if (file === undefined) throw new Error(`${name} has no license file`)
     return `${name} ${version} (${license})\n\n${readFileSync(join(directory, file), "utf8").trim()}\n`
   })
   return ["Holdfast contains these packages.\n", ...texts].join(`\n${"-".repeat(80)}\n\n`)

@@ -1,6 +1,6 @@
 /**
- * Builds the package into `dist/`: the bundles, what `exports` in package.json names, the declarations, and the
- * licences of all that is inside. `npm run build` does it, and npm by itself before it packs.
+ * Builds the package into `dist/`: bundles, entry points, type declarations and third-party licenses. It runs for
+ * `npm run build`, and automatically before npm packs.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"

@@ -1,14 +1,13 @@
 /**
- * Builds `dist/` when npm packs, or installs from a git URL or a folder: npm calls this then, and after each `npm ci`
- * too.
+ * Builds `dist/` when npm packs, or installs from a git URL or a directory. npm also runs this after every `npm ci`.
  *
- * A clone runs `src/` and needs no build, so `npm ci` and `npx holdfast` get none there. Nor does an install without
- * the tools for it, as with `--omit=dev`, or in a folder that is read-only. Who packs is told.
+ * A clone runs from `src/`, so `npm ci` and `npx holdfast` skip the build there. So does an install without the build
+ * tools, as with `--omit=dev`, or in a read-only directory. Packing under those conditions fails with an error.
  *
- * The packed package.json names no `prepare`: there is nothing to build any more, and npm would warn of it at each
- * install of the file. So it has another name from here until npm has packed, and then calls this as `postpack`.
+ * The packed package.json must have no `prepare` script: nothing is left to build, and npm would warn about it on every
+ * install of the tarball. The script is therefore renamed during packing, and restored when this runs as `postpack`.
  *
- * It is JavaScript, because it may run on a Node that strips no types.
+ * This file is JavaScript because it may run on a Node version that cannot strip types.
  */
 import { spawnSync } from "node:child_process"
 import { accessSync, constants, existsSync, readFileSync, renameSync, writeFileSync } from "node:fs"
@@ -19,7 +18,7 @@ const root = fileURLToPath(new URL("../../", import.meta.url))
 const command = process.env["npm_command"] ?? ""
 const isPacking = command === "pack" || command === "publish"
 
-/** `npx` installs the folder that it is called in, if that has the command. */
+/** `npx` installs the current directory if that provides the command. */
 const isForOwnClone = command === "exec" && resolve(process.env["npm_config_local_prefix"] ?? "") === resolve(root)
 
 const isWritable = () => {
@@ -31,7 +30,7 @@ const isWritable = () => {
   }
 }
 
-/** Renames a script in package.json. Others may read that file meanwhile, and always find a whole one. */
+/** Renames a script in package.json. The file is replaced atomically, because others may be reading it. */
 const renameScript = (/** @type {string} */ from, /** @type {string} */ to) => {
   const path = `${root}package.json`
   const text = readFileSync(path, "utf8")
@@ -45,6 +44,6 @@ if (process.env["npm_lifecycle_event"] === "postpack") {
   process.exitCode = spawnSync(process.execPath, [`${root}scripts/build/main.ts`], { stdio: "inherit" }).status ?? 1
   if (isPacking && process.exitCode === 0) renameScript("prepare", "prepared")
 } else if (isPacking) {
-  console.error("The package is built before it is packed. Run `npm ci` first, in a folder that can be written to.")
+  console.error("Packing requires a build. Run `npm ci` first, in a writable directory.")
   process.exitCode = 1
 }

@@ -1,34 +1,34 @@
 /**
- * What a bundle takes from the program's `effect`, and what it has inside: `effect` marks each name as stable or not.
- * The stable ones are the program's. All others may change with any release, so they are inside, and use the program's
- * stable names in their turn.
+ * Splits `effect` between the program and the bundle, by the stability annotation of each export. Stable exports are
+ * imported from the program's `effect`. Unstable ones may change in any release, so they are bundled, and import their
+ * own stable dependencies from the program.
  */
 import { readFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import type { Plugin } from "rolldown"
 import { parse } from "../tidy/Source.ts"
 
-/** `effect` is the folder of the installed package. */
+/** `effect` is the directory of the installed package. */
 export const stableOutside = (effect: string): Plugin => {
   const dist = join(effect, "dist")
   return {
-    name: "stable-outside",
+    name: "externalize-stable",
     resolveId: (source, importer) =>
       importer?.startsWith(dist) === true && source.startsWith("effect/") ? { id: source, external: true } : null,
     load(id) {
       const module = relative(dist, id).replace(/\.js$/, "")
-      // Internal modules cannot be imported. Those called index only export the names of others.
+      // Internal modules cannot be imported, and index modules only re-export.
       return module.startsWith("..") || /(^|\/)(internal\/.*|index)$/.test(module) ? null : unstableOf(id, module)
     }
   }
 }
 
-// How `SchemaBinary` tells the parser of schemas that a value came as it should be: by an object that only the parser
-// it was released with knows. That the value succeeds is the same, and every parser knows it.
+// `SchemaBinary` signals an unchanged value with a sentinel that only the schema parser of the same release recognizes.
+// An ordinary success is equivalent, and works with every release.
 const unchanged = "accept(input, options) ? InternalParserProtocol.sameExit :"
 const succeeded = "accept(input, options) ? InternalParserProtocol.succeed(input) :"
 
-/** The module without what it declares as stable, which it takes from the program instead. */
+/** The module's source, with its stable exports replaced by imports from the program's `effect`. */
 const unstableOf = (path: string, module: string): string => {
   const text = readFileSync(path, "utf8").replace(unchanged, succeeded)
   const { comments, module: { staticExports } } = parse(path, text)
@@ -38,7 +38,7 @@ const unstableOf = (path: string, module: string): string => {
   const used: Array<string | null> = []
   let rest = text
   for (const { end, entries, start } of staticExports.toReversed()) {
-    // In braces, each name has its comment.
+    // In an export list, each name has its own comment.
     const isList = text.startsWith("export {", start)
     const stable = entries.filter((entry) => isStable(isList ? entry.start : start))
     if (stable.length === 0) continue

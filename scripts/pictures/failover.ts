@@ -1,16 +1,16 @@
 /**
- * Ten seconds of a cluster as one SVG that moves by itself: its leader dies, another takes over, the lock is kept; a
- * holder that hangs loses it, and its late write is refused. It needs no script, so README.md can show it.
+ * A ten-second animated SVG: the leader dies and the lock survives the failover; then a stalled holder loses the lock
+ * and its late write is rejected. It uses no script, so README.md can embed it.
  */
 
-/** A moment in seconds, and what holds from then on. */
+/** Styles, each with the time in seconds from which it applies. */
 type Track = ReadonlyArray<readonly [at: number, style: string]>
 
 const seconds = 10
 
 const percent = (at: number): string => `${Number(((at / seconds) * 100).toFixed(2))}%`
 
-/** Each change takes a fifth of a second; before it the last style stays. */
+/** Each transition takes 0.2 seconds. Until then the previous style applies. */
 const keyframes = (name: string, track: Track): string => {
   const frames = track.flatMap(([at, style], index) => {
     const before = track[index - 1]
@@ -23,7 +23,7 @@ const keyframes = (name: string, track: Track): string => {
 const shown = "opacity:1"
 const hidden = "opacity:0"
 
-/** Seen only in this part of the ten seconds. */
+/** Visible only in this interval. */
 const during = (from: number, to: number): Track => [
   ...(from === 0 ? [] : [[0, hidden] as const]),
   [from, shown],
@@ -32,10 +32,10 @@ const during = (from: number, to: number): Track => [
 
 const captions = [
   [0, 2, "Three nodes agree on who holds a lock."],
-  [2, 3.6, "Their leader dies."],
-  [3.6, 5.6, "Another takes over. Nobody has lost the lock."],
-  [5.6, 7.6, "A holder that hangs loses it: the next one has a higher token."],
-  [7.6, 10, "When it wakes up and writes, its old token is refused."]
+  [2, 3.6, "The leader dies."],
+  [3.6, 5.6, "Another node takes over. The lock is still held."],
+  [5.6, 7.6, "A stalled holder loses the lock. The next holder gets a higher token."],
+  [7.6, 10, "When the old holder resumes and writes, its token is rejected."]
 ] as const
 
 const places = { node1: [150, 70], node2: [70, 190], node3: [230, 190], A: [410, 75], B: [410, 190], data: [630, 132] }
@@ -53,7 +53,7 @@ const tracks: Readonly<Record<string, Track>> = {
   ...Object.fromEntries(captions.map(([from, to], index) => [`say${index}`, during(from, to)]))
 }
 
-/** Dots that go from one place to another, at their moment. */
+/** Messages, drawn as moving dots, with their departure times. */
 const dots: ReadonlyArray<readonly [from: Place, to: Place, at: number, kind: string]> = [
   ...[0.2, 1.1].flatMap((at) => [["node1", "node2", at, ""], ["node1", "node3", at, ""]] as const),
   ["node2", "node3", 2.8, "ask"],
@@ -118,17 +118,17 @@ export const failover = (): string => {
     ...dots.map(([, , , kind], index) => `<circle class="dot ${kind}" r="6" style="animation-name:dot${index}"/>`),
     ...(["node1", "node2", "node3"] as const).map(node),
     group("lead1", "node1", leads("node1")),
-    group("dead1", "node1", `<circle class="dead" r="35"/><text class="bad" y="5">dead</text>`),
+    group("dead1", "node1", `<circle class="dead" r="35"/><text class="bad" y="5">down</text>`),
     group("lead2", "node2", leads("node2")),
     worker("A"),
     worker("B"),
-    group("hangs", "A", `<text class="small" y="42">hangs</text>`),
+    group("hangs", "A", `<text class="small" y="42">stalled</text>`),
     group("token1", "A", token(41)),
     group("old1", "A", `<g class="old">${token(41)}</g>`),
     group("token2", "B", token(42)),
     `<g transform="translate(${places.data})"><rect class="box" x="-55" y="-36" width="110" height="72" rx="8"/>` +
     `<text y="5">your data</text></g>`,
-    group("refused", "data", `<text class="bad" y="58">41 refused</text>`),
+    group("refused", "data", `<text class="bad" y="58">41 rejected</text>`),
     ...captions.map(([, , text], index) => `<text class="caption moves t-say${index}" x="360" y="282">${text}</text>`)
   ]
   const moves = [
@@ -136,7 +136,7 @@ export const failover = (): string => {
     ...dots.map(flight)
   ]
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 304" role="img">
-<title>A lock outlives the leader of its cluster, and a holder that hangs is kept from writing.</title>
+<title>A lock survives a leader failover, and a fencing token keeps a stalled holder from writing.</title>
 <style>${style}
 @media(prefers-reduced-motion:no-preference){.moves,.dot{animation:${seconds}s linear infinite}
 ${moves.join("\n")}}

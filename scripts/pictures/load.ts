@@ -1,6 +1,6 @@
 /**
- * Seven programs that want four locks, so that a dashboard has something to show; and one lock that is stuck, for which
- * others wait, one of them with a lock that somebody wants.
+ * The workload for the screenshots: seven workers that contend for four locks, and one stuck lock with a long queue.
+ * One of its waiters holds another lock that a further client is waiting for.
  */
 import { setTimeout } from "node:timers/promises"
 import { type Client, createClient } from "../../src/promise.ts"
@@ -8,14 +8,14 @@ import { type Client, createClient } from "../../src/promise.ts"
 const names = ["jobs/invoices", "jobs/mail", "index/rebuild", "reports/nightly"]
 const workerCount = 7
 
-/** Until the clients are closed. */
+/** The lock stays stuck until the returned clients are closed. */
 export const getStuck = async (nodes: ReadonlyArray<string>): Promise<ReadonlyArray<Client>> => {
   const labels = ["ci-runner-7 job 4711", "nightly-report on db-2", "ci-runner-8 job 4712", "mailer on web-2"]
   const clients = await Promise.all(labels.map((label) => createClient({ nodes, label })))
   const [runner, report, next, mailer] = clients
   await runner!.acquire("deploy/production", { value: "https://ci.example/jobs/4711" })
   await report!.acquire("reports/weekly")
-  // They end when their clients are closed.
+  // These requests are canceled when their clients close.
   const wait = (client: Client, name: string, owner?: string) =>
     void client.acquire(name, owner === undefined ? {} : { owner }).catch(() => {})
   for (let step = 1; step <= 40; step++) wait(next!, "deploy/production", `step ${step}`)
@@ -32,7 +32,7 @@ const workAs = async (index: number, nodes: ReadonlyArray<string>, isOver: Abort
   await using client = await createClient({ nodes, label: `worker-${index + 1}` })
   const go = async (turn: number): Promise<void> => {
     if (isOver.aborted) return
-    // What the death of a leader interrupts is simply tried again.
+    // A request that fails during the failover is skipped.
     await client.withLock(names[turn % names.length]!, () => setTimeout(100 + 70 * ((turn * 5) % 7))).catch(() => {})
     await setTimeout(40 * ((turn * 3) % 7))
     return go(turn + 1)

@@ -1,6 +1,6 @@
 /**
- * `npm run pictures`: makes the pictures of the documents anew, in `docs/images`. It takes some three minutes, needs
- * `chromium`, and starts a cluster of its own on the ports from 28081 on.
+ * `npm run pictures`: regenerates the images in `docs/images`. It takes about three minutes, needs `chromium`, and
+ * starts its own cluster on ports from 28081 up.
  */
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -16,12 +16,12 @@ const root = join(import.meta.dirname, "../..")
 const [port = "28081"] = process.argv.slice(2)
 const http = Number(port)
 
-/** How long there is load before the leader is killed, and after that. */
+/** How long the workload runs before and after the leader is killed. */
 const [before, after] = [90_000, 60_000]
 
 const url = (node: number) => `http://127.0.0.1:${http + node}`
 
-/** Does what the dashboard does, at another node than the one that it is done to. */
+/** Sends a dashboard action through node `at`, which must differ from its target. */
 const act = (at: number, nodeId: string, action: string) =>
   fetch(`${url(at)}/dev/nodes`, {
     method: "POST",
@@ -36,7 +36,7 @@ const leaderNow = async (at: number): Promise<number> => {
 
 const nameOf = (node: number) => `node${node + 1}`
 
-/** Kills the leader, and starts it again. Returns a node that was only looking on. */
+/** Kills and restarts the leader. Returns a node that stayed up. */
 const killLeader = async (): Promise<number> => {
   const leader = await leaderNow(0)
   const witness = (leader + 1) % 3
@@ -46,7 +46,7 @@ const killLeader = async (): Promise<number> => {
   return witness
 }
 
-/** A follower is down for a while. */
+/** Kills a follower other than the witness, and leaves it down. */
 const lose = async (witness: number): Promise<void> => {
   const leader = await leaderNow(witness)
   const lost = [0, 1, 2].find((node) => node !== leader && node !== witness) ?? 0

@@ -1,4 +1,4 @@
-/** Takes the pictures of a node's pages, with the `chromium` of the machine. */
+/** Takes screenshots of a node's pages with the system's `chromium`. */
 import { join } from "node:path"
 import { chromium, type Page } from "playwright-core"
 
@@ -20,7 +20,7 @@ const withPage = async (url: string, use: (page: Page) => Promise<void>): Promis
   }
 }
 
-/** The dashboard while all nodes answer. */
+/** The dashboard of a healthy cluster. */
 export const photographDay = (url: string, directory: string): Promise<void> =>
   withPage(url, async (page) => {
     await page.locator(".band.good").waitFor()
@@ -29,7 +29,7 @@ export const photographDay = (url: string, directory: string): Promise<void> =>
     await take(page, "dark", join(directory, "dashboard-dark.png"))
   })
 
-/** The same while a node is down, also on a phone. */
+/** The dashboard while a node is down, on a desktop and on a phone. */
 export const photographNight = (url: string, directory: string): Promise<void> =>
   withPage(url, async (page) => {
     await page.locator(".band.bad").waitFor()
@@ -42,7 +42,7 @@ export const photographNight = (url: string, directory: string): Promise<void> =
 export const photographLearn = (url: string, directory: string): Promise<void> =>
   withPage(`${url}/learn#cut-off`, async (page) => {
     await page.getByRole("button", { name: "Show me" }).click()
-    await page.getByText("It has written her request into its log").waitFor()
+    await page.getByText("two leaders at once").waitFor()
     await page.locator("footer").getByRole("button", { name: "Pause" }).click()
     await page.screenshot({ path: join(directory, "learn.png") })
   })

@@ -1,5 +1,5 @@
 /**
- * The answers of a node to its clients, after it has applied their requests.
+ * A node's responses to its clients, sent once their requests have been applied.
  */
 import type { LockEvent } from "../lock/LockEvent.ts"
 import type { LockReply } from "../lock/LockReply.ts"
@@ -23,7 +23,7 @@ export const settle = (
     if (client !== undefined && message !== null) send(draft, { from: id, to: client, message })
   }
   changeNode(draft, id, { asked: waiting })
-  // A request without an answer waits in the queue of the lock, and its client learns that.
+  // An applied request without a reply is waiting in the lock's queue.
   for (const request of applied) {
     const client = waiting.get(request)
     if (client !== undefined) send(draft, { from: id, to: client, message: { _tag: "Queued" } })
@@ -48,18 +48,18 @@ const messageOf = (reply: LockReply): ClientMessage | null => {
 const wordsOf = ({ kind, label, queueLength, reason, token }: LockEvent): string => {
   switch (kind) {
     case "granted":
-      return `${label} gets the lock with token ${token}`
+      return `${label} acquires the lock with token ${token}`
     case "released":
-      return `${label} gives the lock back`
+      return `${label} releases the lock`
     case "expired":
-      return `the session of ${label} is over: ${reason === "max-hold" ? "it held too long" : "it did not renew"}`
+      return `${label}’s session expires: ${reason === "max-hold" ? "maximum hold time exceeded" : "not renewed"}`
     case "queued":
-      return `${label} waits for the lock, ${queueLength === 1 ? "first" : `number ${queueLength}`} in the queue`
+      return `${label} joins the queue at position ${queueLength}`
     case "left":
-      return `${label} waits no more`
+      return `${label} leaves the queue`
     case "notice":
-      return `${label} is asked to give the lock back`
+      return `${label} is asked to release the lock`
     case "changed":
-      return `${label} changes its value`
+      return `${label} changes the lock’s value`
   }
 }

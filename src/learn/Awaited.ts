@@ -1,8 +1,8 @@
 /**
- * What the cluster waits for, in words, and how fast time passes meanwhile.
+ * Describes what the cluster is waiting for, and sets the playback speed accordingly.
  *
- * A visitor sees every new message go its way. What only repeats, such as the messages by which a leader is heard,
- * passes faster while there is something to wait for.
+ * Notable messages play slowly enough to follow. Routine ones, such as heartbeats, play faster while the cluster waits
+ * for a timer.
  */
 import * as LeaderClock from "../node/time/LeaderClock.ts"
 import { type Entry, logIndex } from "../raft/Entry.ts"
@@ -12,15 +12,15 @@ import { endsAt } from "./Network.ts"
 import { isAble, leaderOf, leadersOf, learnersOf, lockOf, reach } from "./Seen.ts"
 import { type Arrival, clientOf, type Due, type Node, timings, type World } from "./World.ts"
 
-/** Why nothing can be decided until the visitor does something, or null. */
+/** Why the cluster cannot make progress until the user acts, or null. */
 export const lacking = (world: World): string | null => {
   const reached = world.nodes.filter(isAble).map((node) => reach(world, node)).toSorted(([a], [b]) => b - a)[0]
-  if (reached === undefined) return "No node runs."
+  if (reached === undefined) return "No node is running."
   const [most, needed] = reached
-  return most < needed ? `It takes ${needed} nodes to decide, and only ${most} can reach each other.` : null
+  return most < needed ? `A quorum needs ${needed} nodes, but only ${most} can reach each other.` : null
 }
 
-/** What time alone will bring, or null. */
+/** What will happen next without any user action, or null. */
 export const awaited = (world: World): string | null => {
   const leader = leadersOf(world).find((node) => isAble(node) && hasMajority(world, node))
   return leader === undefined ? awaitedWithout(world) : awaitedUnder(world, leader)
@@ -31,66 +31,66 @@ const hasMajority = (world: World, node: Node): boolean => {
   return reached >= needed
 }
 
-/** Nobody leads, or the leader reaches no majority. */
+/** There is no leader that can reach a quorum. */
 const awaitedWithout = (world: World): string => {
   const able = world.nodes.filter((node) => isAble(node) && hasMajority(world, node))
   const candidate = able.find(({ state: { role } }) => role._tag === "Candidate" || role._tag === "PreCandidate")
-  if (candidate !== undefined) return `${candidate.id} asks for votes.`
+  if (candidate !== undefined) return `${candidate.id} is requesting votes.`
   const next = able.filter(({ state }) => state.role._tag !== "Leader")
     .toSorted((one, other) => one.electionTimer.to - other.electionTimer.to)[0]
   return next === undefined
-    ? "The leader finds out that nobody answers."
-    : `The timer of ${next.id} runs out ${inMillis(next.electionTimer.to - world.now)}.`
+    ? "The leader is about to detect that it has lost its quorum."
+    : `${next.id}’s election timer expires ${inMillis(next.electionTimer.to - world.now)}.`
 }
 
 const awaitedUnder = (world: World, leader: Node): string | null => {
   const { clock, id, machine, state } = leader
   const old = leadersOf(world).find((node) => node !== leader && isAble(node))
-  if (old !== undefined) return `${old.id} checks ${inMillis(leftUntil(world, old, "QuorumCheckDue"))} who answers it.`
+  if (old !== undefined) return `${old.id} checks its quorum ${inMillis(leftUntil(world, old, "QuorumCheckDue"))}.`
   const holder = lockOf(world)?.view.holders[0]?.label ?? ""
   if (clientOf(world, holder)?.isFrozen === true && machine.deadline !== null) {
     const present = LeaderClock.advance(clock, world.now, timings.electionMin)
-    return `The session of ${holder} ends ${inMillis(LeaderClock.millisUntil(present, machine.deadline + 1))}.`
+    return `${holder}’s session expires ${inMillis(LeaderClock.millisUntil(present, machine.deadline + 1))}.`
   }
   const [learner] = learnersOf(world)
   if (learner !== undefined) {
-    return `${learner} may vote soon: ${id} looks ${inMillis(leftUntil(world, leader, "QuorumCheckDue"))}.`
+    return `${id} checks whether to promote ${learner} ${inMillis(leftUntil(world, leader, "QuorumCheckDue"))}.`
   }
   const unlink = world.due.find(({ what }) => what._tag === "Unlink" && what.to === id && state.links.has(what.peer))
   return unlink?.what._tag === "Unlink"
-    ? `${id} gives ${unlink.what.peer} up ${inMillis(unlink.at - world.now)}.`
+    ? `${id} drops its connection to ${unlink.what.peer} ${inMillis(unlink.at - world.now)}.`
     : null
 }
 
 const leftUntil = ({ due, now }: World, { id }: Node, event: string): number =>
   (due.find(({ what }) => what._tag === "Timer" && what.to === id && what.event._tag === event)?.at ?? now) - now
 
-/** In steps of ten, because a number that changes with every frame cannot be read. */
+/** Rounded up to 10 ms, because a number that changes on every frame is unreadable. */
 const inMillis = (left: number): string => `in ${Math.max(10, Math.ceil(left / 10) * 10)} ms`
 
-/** Milliseconds of the cluster in one of the page. */
-const rates = { new: 0.014, known: 0.025, quiet: 0.075, awaited: 0.11 }
+/** Simulated milliseconds per real millisecond. */
+const rates = { notable: 0.014, routine: 0.025, idle: 0.075, waiting: 0.11 }
 
-/** `isCalm` while the visitor may want to do more at this moment. */
-export const rateOf = (world: World, isCalm = false): number => {
-  if (isCalm) return rates.new
+/** `isSlowed` right after a user action, when another one may follow. */
+export const rateOf = (world: World, isSlowed = false): number => {
+  if (isSlowed) return rates.notable
   const arrivals = world.due.filter((due): due is Due & { readonly what: Arrival } =>
     due.what._tag === "Arrival" && endsAt(world, due.what) === null
   )
-  if (arrivals.some(({ what }) => isNew(world, what))) return rates.new
-  // Two leaders at once are worth a look.
-  if (lacking(world) === null && awaited(world) !== null && leadersOf(world).length < 2) return rates.awaited
-  return arrivals.length > 0 ? rates.known : rates.quiet
+  if (arrivals.some(({ what }) => isNotableMessage(world, what))) return rates.notable
+  // Two simultaneous leaders are worth watching, so they are not fast-forwarded.
+  if (lacking(world) === null && awaited(world) !== null && leadersOf(world).length < 2) return rates.waiting
+  return arrivals.length > 0 ? rates.routine : rates.idle
 }
 
-const isNew = (world: World, { message }: Arrival): boolean => {
+const isNotableMessage = (world: World, { message }: Arrival): boolean => {
   switch (message._tag) {
     case "AppendEntries":
       return message.entries.some(isNews)
     case "Appended":
       return hasOpenNews(world)
     case "Ask":
-      return message.what !== "renew"
+      return message.op !== "renew"
     case "Leads":
     case "Renewed":
       return false
@@ -101,14 +101,14 @@ const isNew = (world: World, { message }: Arrival): boolean => {
 
 const known = new WeakMap<Entry, boolean>()
 
-/** Everything but the renewals of sessions and the time of the log. */
+/** Every entry except session renewals and clock ticks. */
 const isNews = (entry: Entry): boolean => {
   const before = known.get(entry)
   if (before !== undefined) return before
   const commands = commandsOf(entry)
-  const isNew = commands.length === 0 || commands.some(({ _tag }) => _tag !== "RenewSession" && _tag !== "Tick")
-  known.set(entry, isNew)
-  return isNew
+  const result = commands.length === 0 || commands.some(({ _tag }) => _tag !== "RenewSession" && _tag !== "Tick")
+  known.set(entry, result)
+  return result
 }
 
 const hasOpenNews = (world: World): boolean => {

@@ -1,5 +1,5 @@
 /**
- * The chapters, in the order in which a visitor meets them. Each explains the words that it is the first to use.
+ * The chapters in reading order. Each one defines the terms that it introduces.
  */
 import type { Chapter } from "./chapters/Chapter.ts"
 import { cutOffLeader } from "./chapters/CutOff.ts"

@@ -1,9 +1,9 @@
 /**
- * Three programs that want the same lock, and the storage that it protects. Each program renews its session while it
- * wants the lock, and writes with its token. The storage refuses a token that is older than the highest one it has
- * seen.
+ * Three clients that contend for one lock, and the storage that it protects. A client renews its session while it
+ * holds or awaits the lock, and sends its fencing token with each write. The storage rejects a token lower than the
+ * highest one it has seen.
  *
- * They ask the leader, and whoever is elected tells them. So who asks first is first in the queue.
+ * Each new leader announces itself to the clients, so the queue order matches the order of their requests.
  */
 import { send } from "./Network.ts"
 import {
@@ -56,34 +56,34 @@ export const write = (draft: Draft, name: string): void => {
   if (token > 0) send(draft, { from: name, to: storageName, message: { _tag: "Write", token } })
 }
 
-/** The connection to a dead node is closed, so the client does not ask it, and waits until it hears of a new leader. */
-const ask = (draft: Draft, name: string, what: "acquire" | "renew" | "release"): void => {
+/** If its node is down, the connection is closed: the client sends nothing until a new leader announces itself. */
+const ask = (draft: Draft, name: string, op: "acquire" | "renew" | "release"): void => {
   const { contact, isAnswered, sessions, silentSince, token } = clientOf(draft, name)!
   const { now } = draft
   changeClient(draft, name, { askedAt: now, isAnswered: false, silentSince: isAnswered ? now : silentSince })
   schedule(draft, now + timings.patience, { _tag: "Look", to: name, askedAt: now })
   if (contact === null || nodeOf(draft, contact)?.isUp !== true) return changeClient(draft, name, { contact: null })
-  send(draft, { from: name, to: contact, message: { _tag: "Ask", what, session: `${name}-${sessions}`, token } })
+  send(draft, { from: name, to: contact, message: { _tag: "Ask", op, session: `${name}-${sessions}`, token } })
 }
 
-/** If the client had an answer, it renews its session in time. If not, it asks again. */
+/** Renews the session when it is due, or retries a request that got no response. */
 export const look = (draft: Draft, name: string, askedAt: number): void => {
   const client = clientOf(draft, name)!
   if (!client.wantsLock || client.askedAt !== askedAt) return
   const left = askedAt + timings.renewal - draft.now
-  // Times are rounded: a shorter delay would be the same moment again.
+  // Times are rounded, so a shorter delay would schedule the same instant again.
   if (client.isAnswered && left >= 0.1) return schedule(draft, draft.now + left, { _tag: "Look", to: name, askedAt })
   ask(draft, name, client.isAnswered || client.token > 0 ? "renew" : "acquire")
 }
 
-/** Tells all clients who leads, first those that have waited longest. */
+/** Announces a new leader to all clients, longest-waiting first. */
 export const announce = (draft: Draft, id: string, term: number): void => {
   for (const { name } of draft.clients.toSorted((one, other) => one.wantsSince - other.wantsSince)) {
     send(draft, { from: id, to: name, message: { _tag: "Leads", term } })
   }
 }
 
-/** Asks this node from now on, and at once if there is something to ask. */
+/** Directs future requests to this node, and resends the current one. */
 const turnTo = (draft: Draft, { name, token, wantsLock }: Client, contact: string | null): void => {
   changeClient(draft, name, { contact })
   if (contact !== null && wantsLock) ask(draft, name, token > 0 ? "renew" : "acquire")
@@ -107,7 +107,7 @@ export const hear = (draft: Draft, { from, to: name }: Arrival, message: ClientM
     case "Renewed":
       return changeClient(draft, name, { isAnswered: true })
     case "Lost":
-      if (token > 0) tell(draft, "lock", `${name} learns that its session is over`)
+      if (token > 0) tell(draft, "lock", `${name} learns that its session has expired`)
       return changeClient(draft, name, { isAnswered: true, token: 0, wantsLock: false })
     case "Refused":
       return changeClient(draft, name, message.token === token ? { token: 0, wantsLock: false } : {})
@@ -115,7 +115,7 @@ export const hear = (draft: Draft, { from, to: name }: Arrival, message: ClientM
   }
 }
 
-/** The whole rule of fencing: remember one number and compare it. */
+/** Fencing only needs to store one number and compare against it. */
 const fence = ({ highest, writes }: Storage, at: number, by: string, token: number): Storage => {
   const isRefused = token < highest
   return { highest: Math.max(highest, token), writes: [...writes, { at, by, token, isRefused }].slice(-6) }
@@ -126,9 +126,9 @@ export const store = (draft: Draft, { from, message }: Arrival): void => {
   const { token } = message
   draft.storage = fence(draft.storage, draft.now, from, token)
   const isRefused = draft.storage.writes.at(-1)!.isRefused
-  const why = isRefused
-    ? `refuses ${from}: token ${token} is older than ${draft.storage.highest}`
-    : `takes what ${from}`
-  tell(draft, "lock", isRefused ? `the storage ${why}` : `the storage ${why} writes with token ${token}`)
+  const outcome = isRefused
+    ? `rejects ${from}’s write: token ${token} is lower than ${draft.storage.highest}`
+    : `accepts ${from}’s write with token ${token}`
+  tell(draft, "lock", `the storage ${outcome}`)
   send(draft, { from: storageName, to: from, message: { _tag: isRefused ? "Refused" : "Written", token } })
 }

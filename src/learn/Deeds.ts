@@ -1,6 +1,6 @@
 /**
- * The steps that a visitor can do. Each is a few words, so that a link can contain them. Unknown words, as in a link
- * that was changed by hand, have no effect.
+ * The actions that a user can perform. Each is a verb with its targets, so that a permalink can encode it; the verbs
+ * are therefore part of the URL format. Unknown actions, as in an edited link, have no effect.
  */
 import * as Changes from "../raft/Changes.ts"
 import * as Compaction from "../raft/Compaction.ts"
@@ -26,7 +26,7 @@ import {
   type World
 } from "./World.ts"
 
-/** The kind of step, and the nodes or clients that it affects. */
+/** A verb, and the nodes or clients that it applies to. */
 export type Deed = readonly [verb: string, ...to: ReadonlyArray<string>]
 
 export const nodesMax = 7
@@ -41,7 +41,7 @@ const toNode: Readonly<Record<string, (draft: Draft, node: Node) => void>> = {
   },
   start: (draft, node) => {
     if (node.isUp || isRemoved(node.state)) return
-    tell(draft, "fault", `${node.id} starts again, and knows what its disk knows`)
+    tell(draft, "fault", `${node.id} restarts with the state on its disk`)
     draft.nodes = draft.nodes.map((one) => one === node ? restarted(node, draft.now) : one)
     join(draft, node.id)
   },
@@ -52,35 +52,33 @@ const toNode: Readonly<Record<string, (draft: Draft, node: Node) => void>> = {
   },
   thaw: (draft, node) => {
     if (!node.isFrozen) return
-    tell(draft, "fault", `${node.id} goes on, and does not know that it stood still`)
+    tell(draft, "fault", `${node.id} resumes, unaware that it was frozen`)
     changeNode(draft, node.id, { isFrozen: false })
     schedule(draft, draft.now + timings.gap, { _tag: "CatchUp", to: node.id })
   },
   isolate: (draft, node) => {
-    tell(draft, "fault", `${node.id} is cut off from all others`)
+    tell(draft, "fault", `${node.id} is partitioned from all other nodes`)
     for (const { id } of draft.nodes) if (id !== node.id) cut(draft, id, node.id)
   },
   timeout: (draft, { id, isFrozen, isUp, state: { arming } }) => {
     if (!isUp || isFrozen) return
-    tell(draft, "election", `the election timer of ${id} runs out`)
+    tell(draft, "election", `${id}’s election timer expires`)
     step(draft, id, Event.LeaderSilent({ arming }))
     step(draft, id, Event.ElectionTimedOut({ arming }))
   },
   snapshot: (draft, { id, isUp, machine, state }) => {
     if (!isUp || machine.index <= (state.snapshot?.index ?? 0)) return
     const snapshot = Compaction.snapshotAt(state, logIndex(machine.index))
-    tell(draft, "log", `${id} takes a snapshot up to entry ${machine.index}, and forgets what it covers`)
+    tell(draft, "log", `${id} takes a snapshot up to entry ${machine.index} and compacts its log`)
     changeNode(draft, id, { stored: { snapshot, machine } })
     step(draft, id, Event.SnapshotTaken({ snapshot }))
   },
   remove: (draft, { id }) => {
     const change = { _tag: "Remove", nodeId: id } as const
     for (const node of draft.nodes.filter((one) => one.isUp && !one.isFrozen && isLeading(one.state))) {
-      const refusal = Changes.refusal(node.state, change)
-      const answer = refusal === null
-        ? `${node.id} begins to remove ${id}`
-        : `${node.id} does not remove ${id}: ${refusal}`
-      tell(draft, "log", answer)
+      const reason = Changes.refusal(node.state, change)
+      const outcome = reason === null ? `starts removing ${id}` : `cannot remove ${id}: ${reason}`
+      tell(draft, "log", `${node.id} ${outcome}`)
       step(draft, node.id, Event.ChangeRequested({ change }))
     }
   }
@@ -92,12 +90,12 @@ const toClient: Readonly<Record<string, (draft: Draft, client: Client) => void>>
   write: (draft, { isFrozen, name }) => isFrozen ? undefined : Clients.write(draft, name),
   pause: (draft, { isFrozen, name }) => {
     if (isFrozen) return
-    tell(draft, "fault", `${name} stands still, just before it writes`)
+    tell(draft, "fault", `${name} pauses just before a write`)
     changeClient(draft, name, { isFrozen: true })
   },
   resume: (draft, { backlog, isFrozen, name }) => {
     if (!isFrozen) return
-    tell(draft, "fault", `${name} goes on, and writes`)
+    tell(draft, "fault", `${name} resumes and writes`)
     changeClient(draft, name, { isFrozen: false, backlog: [] })
     Clients.write(draft, name)
     for (const what of backlog) happen(draft, what)
@@ -110,7 +108,7 @@ const toLink: Readonly<Record<string, (draft: Draft, a: string, b: string) => vo
     cut(draft, a, b)
   },
   heal: (draft, a, b) => {
-    tell(draft, "fault", `the link between ${a} and ${b} is whole again`)
+    tell(draft, "fault", `the link between ${a} and ${b} is healed`)
     heal(draft, a, b)
   },
   slow: (draft, a, b) => {
@@ -121,7 +119,7 @@ const toLink: Readonly<Record<string, (draft: Draft, a: string, b: string) => vo
 
 const toAll: Readonly<Record<string, (draft: Draft, word: string) => void>> = {
   mend: (draft) => {
-    tell(draft, "fault", "all links are whole again")
+    tell(draft, "fault", "all links are healed")
     for (const link of draft.cuts) heal(draft, ...link.split(" ") as [string, string])
     draft.slow = []
     draft.lossPercent = 0
@@ -132,22 +130,19 @@ const toAll: Readonly<Record<string, (draft: Draft, word: string) => void>> = {
   add: (draft) => {
     if (draft.nodes.length >= nodesMax) return
     const id = NodeId.make(`node${draft.nodes.length + 1}`)
-    tell(draft, "log", `${id} starts on an empty disk, and asks to be let in`)
+    tell(draft, "log", `${id} starts with an empty disk and asks to join`)
     draft.nodes = [...draft.nodes, makeNode(id, [], draft.now)]
     join(draft, id)
   },
-  /**
-   * Two election timers run out at the same moment. Messages of a dead leader that are still on their way would
-   * restart them.
-   */
+  /** Expires two election timers at once. In-flight messages from a dead leader would reset them, so they are dropped. */
   tie: (draft) => {
     draft.due = draft.due.filter(({ what }) => what._tag !== "Arrival" || nodeOf(draft, what.from)?.isUp !== false)
     const able = draft.nodes.filter(({ isFrozen, isUp, state }) => isUp && !isFrozen && !isLeading(state))
     for (const { id, state: { arming } } of able) step(draft, id, Event.LeaderSilent({ arming }))
     for (const { id, state: { arming } } of able.slice(0, 2)) step(draft, id, Event.ElectionTimedOut({ arming }))
-    if (able.length > 1) tell(draft, "election", `the timers of ${able[0]!.id} and ${able[1]!.id} run out at once`)
+    if (able.length > 1) tell(draft, "election", `${able[0]!.id} and ${able[1]!.id} time out simultaneously`)
   },
-  /** Loses the nth message that was sent. */
+  /** Drops the in-flight message with this sequence number. */
   lose: (draft, word) => {
     draft.due = draft.due.map((one) =>
       String(one.order) === word && one.what._tag === "Arrival" ? { ...one, what: { ...one.what, isLost: true } } : one
@@ -170,7 +165,7 @@ export const perform = (world: World, [verb, first = "", second = ""]: Deed): Wo
   return draft
 }
 
-/** Connects a node that was just started with the others. */
+/** Connects a newly started node to its peers. */
 const join = (draft: Draft, id: NodeId): void => {
   armElection(draft, id, nodeOf(draft, id)!.state.arming, "timeout")
   for (const other of draft.nodes) {

@@ -1,6 +1,6 @@
 /**
- * A situation as text in an address: the seed, the moment, and the steps with their times. Everybody who opens it
- * sees the same.
+ * Encodes a scenario in a URL fragment: the seed, the current time, and the timed user actions. The simulation is
+ * deterministic, so the link reproduces the same state for everyone.
  */
 import type { Deed } from "./Deeds.ts"
 import type { Done } from "./Story.ts"
@@ -14,7 +14,7 @@ export interface Situation {
 export const encode = ({ done, seed, time }: Situation): string =>
   [seed, time, done.map(({ at, deed }) => [at, ...deed].join("-")).join("_")].join("/")
 
-/** Null if the text is not a situation. Longer stories take too long to replay. */
+/** Null if the text is malformed, or describes a scenario that would take too long to replay. */
 export const decode = (text: string): Situation | null => {
   const [seed = "", time = "", done = ""] = text.split("/")
   if (!/^\d{1,9}$/.test(seed) || !isTime(time)) return null

@@ -1,6 +1,6 @@
 /**
- * The lock table of a node as a value: the bytes of its snapshot. To apply entries, it is restored from the bytes,
- * changed, and written as bytes again. That would be slow with a million locks, but here there are three.
+ * A node's lock table as an immutable value: the bytes of its snapshot. Applying entries deserializes the table,
+ * updates it and serializes it again. That would be slow for a million locks, but is fine for a tutorial.
  */
 import type { LockCommand } from "../lock/LockCommand.ts"
 import type { LockEvent } from "../lock/LockEvent.ts"
@@ -9,10 +9,10 @@ import { type LockTable, makeLockTable, restoreLockTable } from "../lock/LockTab
 import type { Entry } from "../raft/Entry.ts"
 
 export interface Machine {
-  /** The last entry that was applied. */
+  /** The index of the last applied entry. */
   readonly index: number
   readonly bytes: Uint8Array
-  /** When the next lease or wait ends, in the time of the log. */
+  /** When the next lease or wait expires, in log time. */
   readonly deadline: number | null
 }
 
@@ -39,7 +39,7 @@ export const empty: Machine = written(0, makeLockTable())
 
 export interface Applied {
   readonly machine: Machine
-  /** The requests that were just applied, answered or not. */
+  /** The requests that were just applied, with or without a reply. */
   readonly applied: ReadonlyArray<string>
   readonly settled: ReadonlyArray<Settled>
   readonly events: ReadonlyArray<LockEvent>
@@ -61,7 +61,7 @@ export const apply = (machine: Machine, entries: ReadonlyArray<Entry>): Applied 
 
 const tables = new WeakMap<Machine, LockTable>()
 
-/** Only for reading, never to apply entries. */
+/** The table is cached and shared, so it must not be modified. */
 export const read = (machine: Machine): LockTable => {
   const table = tables.get(machine) ?? restored(machine)
   tables.set(machine, table)

@@ -1,13 +1,13 @@
 /**
- * The messages on their way. Each takes a while, and may be lost, cut off or slowed down. If a node dies, its links
- * do not break at once: as in the paper, the others notice only its silence, until they give up the link.
+ * The simulated network. Messages take time, and may be dropped or delayed. When a node dies, its connections do not
+ * close immediately: as in the Raft paper, its peers only stop receiving messages, until the connection times out.
  */
 import type { NodeId } from "../raft/Membership.ts"
 import { Rng } from "../sim/Rng.ts"
 import type { Machine } from "./Machine.ts"
 import { type Arrival, type Draft, nodeOf, schedule, timings, type World } from "./World.ts"
 
-/** A number between `min` and `max`. It follows from the seed and the count of earlier numbers. */
+/** A pseudorandom number between `min` and `max`, determined by the seed and the number of earlier draws. */
 export const draw = (draft: Draft, min: number, max: number): number => {
   draft.drawn += 1
   const rng = new Rng(draft.seed + Math.imul(draft.drawn, 0x9e3779b9))
@@ -40,15 +40,15 @@ export const send = (
   })
 }
 
-/** Messages do not overtake each other. */
+/** Messages on one link arrive in order. */
 const lastArrival = ({ due }: Draft, from: string, to: string): number =>
   due.reduce((last, { at, what }) => what._tag === "Arrival" && what.from === from && what.to === to ? at : last, 0)
 
-/** The point of its way at which a message will be lost, from 0 to 1; null if it will arrive. */
+/** The fraction of its path at which a message is dropped, or null if it will arrive. */
 export const endsAt = (world: World, { from, isLost, to }: Arrival): number | null =>
   isLost || isCut(world, from, to) ? 0.5 : null
 
-/** Both ends learn of a new connection and introduce themselves. */
+/** Delivers the handshake of a new connection to both ends. */
 export const connect = (draft: Draft, a: NodeId, b: NodeId): void => {
   for (const [self, other] of [[a, b], [b, a]] as const) {
     const { state } = nodeOf(draft, other)!

@@ -1,6 +1,6 @@
 /**
- * A node with the product's own Raft core and lock table. It steps Raft, carries out the actions, and applies
- * committed entries to the lock table. Its disk takes no time. The page shows the state of these cores.
+ * A simulated node that runs Holdfast's real Raft core and lock table. It steps Raft, executes the resulting actions,
+ * and applies committed entries. Disk writes take no time.
  */
 import * as LeaderClock from "../node/time/LeaderClock.ts"
 import type { Action } from "../raft/Action.ts"
@@ -16,7 +16,7 @@ import * as Machine from "./Machine.ts"
 import { draw, send } from "./Network.ts"
 import { changeNode, type Draft, type Happening, type Node, nodeOf, schedule, tell, timings } from "./World.ts"
 
-/** So few that the visitor sees how a snapshot shortens the log, and each entry on its own way. */
+/** Tiny limits, so that a snapshot visibly shortens the log and each entry travels in its own message. */
 const settings = { ...defaultSettings, retainedEntries: 1, entriesBytesMax: 1 }
 
 export const makeNode = (id: NodeId, members: ReadonlyArray<Member>, now: number): Node => ({
@@ -40,7 +40,7 @@ export const makeNode = (id: NodeId, members: ReadonlyArray<Member>, now: number
   asked: new Map()
 })
 
-/** After a crash a node has only what is on its disk. */
+/** After a crash, a node has only its persisted state. */
 export const restarted = (node: Node, now: number): Node => {
   const { log, self, storeId, term, votedFor } = node.state
   return {
@@ -80,11 +80,11 @@ const isElectionTimer = (what: Happening, id: string): boolean =>
   what._tag === "Timer" && what.to === id &&
   (what.event._tag === "ElectionTimedOut" || what.event._tag === "LeaderSilent")
 
-/** Passes one event to the core, and carries out its actions in order. */
+/** Passes one event to the core and executes the resulting actions in order. */
 export const step = (draft: Draft, id: string, event: Event, received: Machine.Machine | null = null): void => {
   const node = nodeOf(draft, id)!
   const [after, actions] = RaftCore.step(node.state, event)
-  // A pause of the leader lengthens leases, and never shortens one.
+  // A leader pause may extend leases, but never shortens them.
   changeNode(draft, id, { state: after, clock: LeaderClock.advance(node.clock, draft.now, timings.electionMin) })
   report(draft, node.state, after)
   if (isLeading(after) && !(isLeading(node.state) && node.state.term === after.term)) begin(draft, node, after)
@@ -96,7 +96,7 @@ export const step = (draft: Draft, id: string, event: Event, received: Machine.M
 
 /** A node that applies its own removal stops. */
 const stop = (draft: Draft, id: string): void => {
-  tell(draft, "log", `${id} reads that it has been removed, and stops`)
+  tell(draft, "log", `${id} applies its own removal and stops`)
   changeNode(draft, id, { isUp: false })
 }
 
@@ -108,7 +108,7 @@ const begin = (draft: Draft, { id }: Node, { log, term }: RaftState): void => {
   announce(draft, id, term)
 }
 
-/** The timers of a leader go on as long as it leads. */
+/** Reschedules a leader's periodic timers for as long as it leads. */
 export const repeat = (draft: Draft, id: string, event: Event): void => {
   const { state } = nodeOf(draft, id)!
   if (event._tag !== "HeartbeatDue" && event._tag !== "QuorumCheckDue") return
@@ -132,7 +132,7 @@ const perform = (draft: Draft, id: string, action: Action, received: Machine.Mac
       return armElection(draft, id, action.arming, action.after)
     case "Commit":
       return applyTo(draft, id, action.index)
-    // The disk of a node is its state: see `restarted`.
+    // The Raft state doubles as the disk; see `restarted`.
     case "PersistHardState":
     case "PersistEntries":
     case "CompactLog":
@@ -157,7 +157,7 @@ const applyTo = (draft: Draft, id: string, index: LogIndex): void => {
 const report = (draft: Draft, before: RaftState, after: RaftState): void => {
   const { self, term } = after
   if (before.role._tag === after.role._tag) return
-  if (after.role._tag === "Candidate") tell(draft, "election", `${self} asks for votes in term ${term}`)
-  if (after.role._tag === "Leader") tell(draft, "election", `${self} leads term ${term}`)
-  if (before.role._tag === "Leader") tell(draft, "election", `${self} leads no more`)
+  if (after.role._tag === "Candidate") tell(draft, "election", `${self} requests votes in term ${term}`)
+  if (after.role._tag === "Leader") tell(draft, "leader", `${self} becomes the leader of term ${term}`)
+  if (before.role._tag === "Leader") tell(draft, "election", `${self} steps down`)
 }

@@ -1,6 +1,6 @@
 /**
- * Time on the page. Events happen in order of their times, and nothing happens between them. Two short steps in time
- * have the same result as one long step.
+ * The discrete-event simulation. Tasks run in time order and nothing changes between them, so advancing in two short
+ * steps gives the same result as one long step.
  */
 import { type Member, NodeId } from "../raft/Membership.ts"
 import { hear, look, makeClient, storageName, store } from "./Clients.ts"
@@ -22,7 +22,7 @@ import {
   type World
 } from "./World.ts"
 
-/** Five nodes that have just been started, and three clients. */
+/** Five newly started nodes and three clients. */
 export const begin = (seed: number): World => {
   const ids = ["node1", "node2", "node3", "node4", "node5"].map((id) => NodeId.make(id))
   const members = ids.map((nodeId): Member => ({ nodeId, raft: `${nodeId}:9081`, voter: true, storeId: null }))
@@ -46,7 +46,7 @@ export const begin = (seed: number): World => {
   return draft
 }
 
-/** The next event, if there is one. */
+/** The earliest pending task, if any. */
 export const next = ({ due }: World): Due | undefined => {
   let first: Due | undefined
   for (const one of due) {
@@ -68,7 +68,7 @@ export const advance = (world: World, until: number): World => {
   return draft
 }
 
-/** A frozen node gets its events later, in their order. */
+/** Tasks for a frozen node or client are queued in its backlog. */
 export const happen = (draft: Draft, what: Happening): void => {
   const node = nodeOf(draft, what.to)
   const client = clientOf(draft, what.to)
@@ -80,7 +80,7 @@ export const happen = (draft: Draft, what: Happening): void => {
   handle(draft, what)
 }
 
-/** Handles the first of the events that arrived while the node stood still, and then the next. */
+/** Runs the oldest task in a resumed node's backlog, and schedules the next one. */
 const catchUp = (draft: Draft, { backlog: [first, ...rest], id, isFrozen }: Node): void => {
   if (isFrozen || first === undefined) return
   changeNode(draft, id, { backlog: rest })
@@ -128,7 +128,7 @@ const arrive = (draft: Draft, arrival: Arrival): void => {
   }
 }
 
-/** Has no effect if the peer is back by now. */
+/** Has no effect if the peer has become reachable again. */
 const unlink = (draft: Draft, id: string, peer: NodeId): void => {
   const isSilent = nodeOf(draft, peer)?.isUp !== true ||
     draft.cuts.some((cut) => cut.split(" ").includes(id) && cut.split(" ").includes(peer))

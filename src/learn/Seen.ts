@@ -1,5 +1,5 @@
 /**
- * Questions about the state of the cluster, by which the chapters know what is on the screen.
+ * Queries on the simulated cluster, which the chapters use to detect what is on screen.
  */
 import { LockName } from "../lock/Identifiers.ts"
 import type { LockExplained } from "../lock/LockInsight.ts"
@@ -11,12 +11,12 @@ import { clientOf, lockName, type Node, type World } from "./World.ts"
 
 export const leads = ({ role }: RaftState): boolean => role._tag === "Leader"
 
-/** All nodes that lead, each in its own term, the newest first. */
+/** All nodes that consider themselves the leader, highest term first. */
 export const leadersOf = ({ nodes }: World): ReadonlyArray<Node> =>
   nodes.filter(({ isUp, state }) => isUp && leads(state))
     .toSorted((left, right) => right.state.term - left.state.term)
 
-/** The leader of the newest term. */
+/** The leader with the highest term. */
 export const leaderOf = (world: World): Node | undefined => leadersOf(world)[0]
 
 export const isAble = ({ isFrozen, isUp }: Node): boolean => isUp && !isFrozen
@@ -28,19 +28,19 @@ export const down = ({ nodes }: World): ReadonlyArray<Node> => nodes.filter(({ i
 
 export const holds = (world: World, name: string): boolean => clientOf(world, name)!.token > 0
 
-/** What the node that is furthest knows about the lock. */
+/** The lock according to the node that has applied the most entries. */
 export const lockOf = ({ nodes }: World): LockExplained | undefined => {
   const furthest = nodes.filter(({ isUp }) => isUp).toSorted((a, b) => b.machine.index - a.machine.index)[0]
   return furthest && read(furthest.machine).explain(LockName.make(lockName), 0)
 }
 
-/** The program waits in the queue of the lock, and has been told so. */
+/** Whether the client is in the lock's queue and has received the confirmation. */
 export const isQueued = (world: World, name: string): boolean => {
   const { isAnswered, token, wantsLock } = clientOf(world, name)!
   return wantsLock && isAnswered && token === 0 && lockOf(world)?.queue.some(({ label }) => label === name) === true
 }
 
-/** For how long a program has had no answer. Two messages, and those between the nodes, take a while. */
+/** How long the client has been waiting for a response. Even a healthy request takes several message delays. */
 export const silence = ({ clients, now }: World, name: string): number => {
   const { isAnswered, silentSince, wantsLock } = clients.find((one) => one.name === name)!
   return wantsLock && !isAnswered ? now - silentSince : 0
@@ -51,7 +51,7 @@ const isCutOff = ({ cuts, nodes }: World, { id }: Node): boolean =>
 
 export const cutOff = (world: World): Node | undefined => world.nodes.find((node) => isCutOff(world, node))
 
-/** All running nodes have the whole log of the leader, and know it to be committed. */
+/** Whether every node that is up has processed its backlog and has the leader's entire log. */
 export const hasAll = (world: World): boolean => {
   const leader = leaderOf(world)?.state
   return world.nodes.every(({ backlog, isFrozen, isUp, state }) =>
@@ -59,7 +59,7 @@ export const hasAll = (world: World): boolean => {
   )
 }
 
-/** The nodes whose logs have an entry of this term at this place. */
+/** The nodes whose logs have an entry of this term at this index. */
 export const having = ({ nodes }: World, index: number, term: number): ReadonlyArray<Node> =>
   nodes.filter(({ state }) => RaftLog.entryAt(state.log, logIndex(index))?.term === term)
 
@@ -74,20 +74,20 @@ export const learnersOf = (world: World): ReadonlyArray<string> =>
 export const votersOf = (world: World): ReadonlyArray<string> =>
   membersNow(world).filter(({ voter }) => voter).map(({ nodeId }) => nodeId)
 
-/** The latest change of members is committed, so that another may begin. */
+/** Whether the latest membership change is committed, so that another may begin. */
 export const isSettled = (world: World): boolean => {
   const state = leaderOf(world)?.state
   return state !== undefined && (state.configs.at(-1)?.index ?? 0) <= state.commitIndex
 }
 
-/** The leader has given up a dead node whose log is several entries behind. */
+/** Whether the leader has disconnected from a dead node that is several entries behind. */
 export const hasOutrun = (world: World): boolean => {
   const leader = leaderOf(world)?.state
   return leader !== undefined &&
     down(world).some(({ id, state }) => !leader.links.has(id) && leader.commitIndex > state.log.lastIndex + 3)
 }
 
-/** How many voters this node reaches, itself included, and how many it takes to decide. */
+/** How many voters this node can reach, including itself, and the size of a quorum. */
 export const reach = (world: World, { id, state }: Node): readonly [reached: number, needed: number] => {
   const voters = new Set<string>(membersOf(state).filter(({ voter }) => voter).map(({ nodeId }) => nodeId))
   const isReached = (other: Node) =>

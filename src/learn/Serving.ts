@@ -1,6 +1,6 @@
 /**
- * How a node serves clients. A leader puts each request into an entry, and answers when that is committed and
- * applied. Any other node answers with the name of the leader.
+ * Handles client requests. The leader proposes each request as an entry, and responds once it is committed and
+ * applied. Any other node redirects the client to the leader.
  */
 import { LockName, RequestId, SessionHash } from "../lock/Identifiers.ts"
 import type { LockCommand } from "../lock/LockCommand.ts"
@@ -23,12 +23,12 @@ export const heed = (draft: Draft, id: string, client: string, ask: Ask): void =
     return send(draft, { from: id, to: client, message: { _tag: "Redirect", to: leaderOf(state) } })
   }
   draft.ordered += 1
-  // A session asks for the lock only once. Asked again, it is the same request, and has the same place in the queue.
-  const request = RequestId.make(ask.what === "acquire" ? ask.session : `${ask.session}/${draft.ordered}`)
+  // A session acquires the lock only once, so a retry has the same request ID and keeps its queue position.
+  const request = RequestId.make(ask.op === "acquire" ? ask.session : `${ask.session}/${draft.ordered}`)
   if (asked.has(request)) return
   changeNode(draft, id, { asked: new Map(asked).set(request, client) })
-  // A leader before this one may have put it into the log, and committed it.
-  const claim = ask.what === "acquire" ? read(machine).claim(LockName.make(lockName), hashOf(ask), "") : null
+  // A previous leader may already have committed the request.
+  const claim = ask.op === "acquire" ? read(machine).claim(LockName.make(lockName), hashOf(ask), "") : null
   if (claim !== null) return send(draft, { from: id, to: client, message: messageOf(claim.token) })
   if (isOpen(state, request)) return
   const bytes = encode(commandsFor(ask, client, request))
@@ -40,7 +40,7 @@ const messageOf = (token: number | null): ClientMessage =>
 
 const hashOf = ({ session }: Ask): SessionHash => SessionHash.make(session)
 
-/** Whether the log has this request, not committed yet. */
+/** Whether the log contains this request in an uncommitted entry. */
 const isOpen = ({ commitIndex, log }: RaftState, request: RequestId): boolean =>
   RaftLog.slice(log, logIndex(commitIndex + 1), log.lastIndex).some((entry) =>
     commandsOf(entry).some((command) => "request" in command && command.request === request)
@@ -49,7 +49,7 @@ const isOpen = ({ commitIndex, log }: RaftState, request: RequestId): boolean =>
 const commandsFor = (ask: Ask, client: string, request: RequestId): ReadonlyArray<LockCommand> => {
   const session = hashOf(ask)
   const aside = RequestId.make(`${request}/session`)
-  switch (ask.what) {
+  switch (ask.op) {
     case "acquire":
       return [
         { _tag: "OpenSession", request: aside, session, ttlMs: timings.sessionTtl, label: client },
@@ -71,7 +71,7 @@ const commandsFor = (ask: Ask, client: string, request: RequestId): ReadonlyArra
   }
 }
 
-/** Time has to go on in the log, so that leases end even without requests. */
+/** Advances log time, so that leases expire even when there are no requests. */
 export const endWhatIsDue = (draft: Draft, id: string): void => {
   const { clock, machine, state } = nodeOf(draft, id)!
   const { micros } = LeaderClock.advance(clock, draft.now, timings.electionMin)

@@ -1,13 +1,13 @@
 /**
- * A seed, and the steps of the visitor with their times. Everything else follows from these, so the page can go
- * forwards and backwards. It keeps the state of earlier moments at equal distances, so going back is fast.
+ * A seed and a script of timed user actions. They determine every state of the simulation, so the page can move
+ * forward and backward in time. Checkpoints at regular intervals make rewinding fast.
  */
 import { type Deed, perform } from "./Deeds.ts"
 import { advance, begin, next } from "./Run.ts"
 import type { World } from "./World.ts"
 
 export interface Done {
-  /** In milliseconds of the cluster; tenths at the finest, so that a link is exact. */
+  /** In simulated milliseconds, rounded to tenths so that a permalink is exact. */
   readonly at: number
   readonly deed: Deed
 }
@@ -19,7 +19,7 @@ const tenths = (time: number): number => Math.round(time * 10) / 10
 export class Story {
   readonly seed: number
   readonly done: ReadonlyArray<Done>
-  /** The states at 0, 50, 100 … up to the latest moment that was computed, each with the steps of that moment. */
+  /** The states at 0, 50, 100 ms and so on, as far as computed. Each includes the actions at that instant. */
   readonly #kept: Array<World>
   #latest: World
 
@@ -30,7 +30,7 @@ export class Story {
     this.#latest = this.#kept.at(-1)!
   }
 
-  /** The state at this time, with all earlier steps. */
+  /** The state at this time, including all actions up to it. */
   at(time: number): World {
     const place = Math.floor(time / keptEveryMillis)
     while (this.#kept.length <= place) {
@@ -38,13 +38,13 @@ export class Story {
       this.#kept.push(this.#go(before, this.#kept.length * keptEveryMillis))
     }
     const kept = this.#kept[place]!
-    // Usually the page asks for a moment just after the last one.
+    // During playback, each requested time is just after the previous one.
     const from = this.#latest.now <= time && this.#latest.now >= kept.now ? this.#latest : kept
     this.#latest = this.#go(from, time)
     return this.#latest
   }
 
-  /** Adds a step. All later steps are removed. */
+  /** Adds an action and discards all later ones. */
   do(time: number, deed: Deed): Story {
     const at = tenths(time)
     const before = this.done.filter((one) => one.at <= at)
@@ -59,7 +59,7 @@ export class Story {
     return Math.min(due, deed)
   }
 
-  /** The time of the last event before this moment. */
+  /** The time of the last event before `time`. */
   before(time: number): number {
     for (let place = Math.ceil(time / keptEveryMillis) - 1; place >= 0; place--) {
       const from = place * keptEveryMillis
@@ -74,7 +74,7 @@ export class Story {
     return this.#after(world, world.now, until)
   }
 
-  /** Continues from a state that includes all steps up to `since`. */
+  /** Advances a state that already includes all actions up to `since`. */
   #after(world: World, since: number, until: number): World {
     let now = world
     for (const { at, deed } of this.done) {

@@ -1,8 +1,8 @@
 /**
- * The whole simulated cluster of the page as one value: nodes, messages on their way, clients, and the protected
- * storage. The value is immutable, so the page can keep earlier moments.
+ * The entire simulated cluster as one value: nodes, in-flight messages, clients and the protected storage. It is
+ * immutable, so the page can keep earlier states.
  *
- * Times are milliseconds of the cluster. Random numbers follow from the seed and the count of earlier ones.
+ * Times are simulated milliseconds. Random numbers are determined by the seed and the number of earlier draws.
  */
 import type { LeaderClock } from "../node/time/LeaderClock.ts"
 import type { Event } from "../raft/Event.ts"
@@ -21,16 +21,16 @@ export interface Node {
   readonly id: NodeId
   readonly isUp: boolean
   readonly isFrozen: boolean
-  /** If the node is down, this has what is on its disk. */
+  /** While the node is down, this is its persisted state. */
   readonly state: RaftState
   readonly machine: Machine
-  /** The newest snapshot on the disk, with its bytes. */
+  /** The latest snapshot on disk, with its contents. */
   readonly stored: Stored | null
   readonly clock: LeaderClock
   readonly electionTimer: Timer
-  /** Events that arrived while the node was frozen, in order. It catches up with them one after the other. */
+  /** Tasks that became due while the node was frozen. It runs them in order after it resumes. */
   readonly backlog: ReadonlyArray<Happening>
-  /** The clients that wait here, by their requests. */
+  /** The clients that await a response from this node, by request ID. */
   readonly asked: ReadonlyMap<string, string>
 }
 
@@ -43,12 +43,12 @@ export interface Stored {
 export type ClientMessage =
   | {
     readonly _tag: "Ask"
-    readonly what: "acquire" | "renew" | "release"
+    readonly op: "acquire" | "renew" | "release"
     readonly session: string
     readonly token: number
   }
   | { readonly _tag: "Redirect"; readonly to: string | null }
-  /** A new leader tells the clients. */
+  /** A new leader announces itself to the clients. */
   | { readonly _tag: "Leads"; readonly term: number }
   | { readonly _tag: "Granted" | "Write" | "Written" | "Refused"; readonly token: number }
   | { readonly _tag: "Queued" | "Renewed" | "Released" | "Lost" }
@@ -60,26 +60,26 @@ export type Happening =
     readonly to: string
     readonly message: RaftMessage | ClientMessage
     readonly sentAt: number
-    /** The bytes of a snapshot that is sent with the message. */
+    /** The contents of a snapshot that accompanies the message. */
     readonly machine: Machine | null
     readonly isLost: boolean
   }
-  /** An event for the core at its time. */
+  /** A timed event for the Raft core. */
   | { readonly _tag: "Timer"; readonly to: string; readonly event: Event }
-  /** The leader may have to end a session or a wait. */
+  /** The leader checks whether a session or a wait has expired. */
   | { readonly _tag: "Deadline"; readonly to: string }
-  /** The client asks again, unless it has done so since. */
+  /** The client retries or renews, unless it has sent another request since. */
   | { readonly _tag: "Look"; readonly to: string; readonly askedAt: number }
-  /** A node that was frozen goes on with the next event of its backlog. */
+  /** A resumed node runs the next task in its backlog. */
   | { readonly _tag: "CatchUp"; readonly to: string }
-  /** A connection that was silent for long is given up. */
+  /** An unresponsive connection times out. */
   | { readonly _tag: "Unlink"; readonly to: string; readonly peer: NodeId }
 
 export type Arrival = Extract<Happening, { _tag: "Arrival" }>
 
 export interface Due {
   readonly at: number
-  /** Orders events of the same time. */
+  /** Breaks ties between tasks that are due at the same time. */
   readonly order: number
   readonly what: Happening
 }
@@ -87,25 +87,25 @@ export interface Due {
 export interface Client {
   readonly name: string
   readonly wantsLock: boolean
-  /** The token with which the client believes to hold the lock, or 0. */
+  /** The token of the grant that the client believes it holds, or 0. */
   readonly token: number
-  /** The number of its sessions. It opens a new one each time it wants the lock. */
+  /** How many sessions it has opened. It opens one for each acquire. */
   readonly sessions: number
   readonly isFrozen: boolean
-  /** The leader of the newest term that it has heard of, which it asks. Null if that one leads no more. */
+  /** The latest leader that it knows of, which receives its requests. Null if that node is no longer the leader. */
   readonly contact: string | null
   readonly contactTerm: number
-  /** Since when it wants the lock. */
+  /** When it first requested the lock. */
   readonly wantsSince: number
-  /** When the client last asked, and whether it has got an answer. */
+  /** When it sent its last request, and whether a response has arrived. */
   readonly askedAt: number
   readonly isAnswered: boolean
-  /** Since when it has had no answer. */
+  /** When it sent its oldest unanswered request. */
   readonly silentSince: number
   readonly backlog: ReadonlyArray<Happening>
 }
 
-/** The protected resource. It remembers the highest token that it has seen. */
+/** The protected resource. It stores the highest token that it has seen. */
 export interface Storage {
   readonly highest: number
   readonly writes: ReadonlyArray<Write>
@@ -118,57 +118,57 @@ export interface Write {
   readonly isRefused: boolean
 }
 
-/** One line for people about an event. */
+/** A line in the page's event log. */
 export interface News {
   readonly at: number
-  readonly kind: "election" | "lock" | "fault" | "log"
+  readonly kind: "election" | "leader" | "lock" | "fault" | "log"
   readonly text: string
 }
 
 export interface World {
   readonly seed: number
   readonly now: number
-  /** How many random numbers were drawn, and how many events were put into `due`. */
+  /** How many random numbers have been drawn, and how many sequence numbers assigned. */
   readonly drawn: number
   readonly ordered: number
-  /** Counts the changes, so that the page knows whether to redraw. */
+  /** Counts changes, so that the page can skip rendering. */
   readonly changes: number
   readonly nodes: ReadonlyArray<Node>
   readonly due: ReadonlyArray<Due>
-  /** One-way links that are cut, as `node1 node2`. */
+  /** The links that are cut, each as `node1 node2`. */
   readonly cuts: ReadonlyArray<string>
   /** Links on which every message takes longer. */
   readonly slow: ReadonlyArray<string>
-  /** How many of a hundred messages between nodes are lost. */
+  /** The percentage of messages between nodes that are dropped. */
   readonly lossPercent: number
   readonly clients: ReadonlyArray<Client>
   readonly storage: Storage
   readonly news: ReadonlyArray<News>
 }
 
-/** A state that is being changed: its fields are replaced, and the old values stay unchanged. */
+/** A world under construction. Its fields are replaced, never mutated, so earlier states stay intact. */
 export type Draft = { -readonly [Key in keyof World]: World[Key] }
 
 export const timings = {
-  /** How long a message is on its way. */
+  /** The latency of a message. */
   delay: 14,
-  /** Between two messages that are sent at once over the same link. */
+  /** The spacing of messages that are sent over one link at the same time. */
   gap: 2,
-  /** How many times longer a message takes on a slow link. */
+  /** The latency factor of a slow link. */
   slowness: 5,
   heartbeat: 70,
   electionMin: 150,
   electionMax: 300,
-  /** The delay after a split vote that all voters have answered. */
+  /** The backoff after a split vote in which all voters have responded. */
   retryMin: 20,
   retryMax: 120,
-  /** At least twice as long as an election, so that a leader that is cut off has not noticed it by then. */
+  /** At least twice the length of an election, so that a partitioned leader is still in office when one ends. */
   quorumCheck: 300,
-  /** How long a dead node is silent until the others give it up. */
+  /** How long after a node dies its peers drop the connection. */
   unlink: 200,
   sessionTtl: 450,
   renewal: 150,
-  /** How long a client waits for an answer before it asks again. */
+  /** How long a client waits for a response before it retries. */
   patience: 110
 } as const
 

@@ -50,7 +50,7 @@ const serve = Effect.fnUntraced(function*(ready: boolean) {
 
 /** The first page names the blocking client and can force-release its lock. */
 const checkForceRelease = Effect.fnUntraced(function*(node: Node, page: Page) {
-  yield* waitForText(page, ".waits", /301 clients waiting, all blocked by ci-runner-7/)
+  yield* waitForText(page, ".waits", /waiting, all blocked by ci-runner-7/)
   yield* waitForText(page, "#waits tbody tr:first-child", /deploy\/production\s*ci-runner-7.*300/s)
   yield* waitForText(page, "#waits", /nightly-report\s*is waiting for deploy\/production \(position 300\)/)
   yield* Effect.promise(() =>

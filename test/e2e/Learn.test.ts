@@ -1,6 +1,5 @@
 /**
- * The page that teaches Raft, in a real browser: it can be gone through by keyboard alone, fits every screen, and a
- * link brings a moment back.
+ * The Raft tutorial in a real browser: keyboard operation, layout on different screens, and permalinks.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -17,27 +16,29 @@ const press = (page: Page, key: string) => Effect.promise(() => page.keyboard.pr
 
 const focused = (page: Page) => Effect.promise(() => page.evaluate<string>("document.activeElement.textContent.trim()"))
 
-/** Uses only the Tab key, as people without a mouse do. */
+/** Moves the focus with the Tab key only. */
 const tabTo = Effect.fnUntraced(function*(page: Page, name: string) {
   for (let presses = 0; presses < 100; presses++) {
     if ((yield* focused(page)) === name) return
     yield* press(page, "Tab")
   }
-  assert.fail(`no Tab leads to ${name}`)
+  assert.fail(`Tab never reaches ${name}`)
 })
 
-const screens = [[390, 844], [820, 1180], [1400, 900]] as const
+const screens = [[390, 844], [820, 1180], [1280, 900]] as const
 
 const overflow = "document.documentElement.scrollWidth - document.documentElement.clientWidth"
 
-/** Lets the page draw so many frames. */
+const navOverflow = "document.querySelector('nav').scrollWidth - document.querySelector('nav').clientWidth"
+
+/** Resolves after `count` animation frames. */
 const frames = (count: number) =>
   `new Promise((done) => {
     const draw = (left) => requestAnimationFrame(() => left === 0 ? done() : draw(left - 1))
     draw(${count})
   })`
 
-/** What a frame costs the processor, in milliseconds: unlike the time that passes, it is the same on a busy machine. */
+/** The CPU time of a frame in milliseconds. Unlike elapsed time, it does not depend on the machine's load. */
 const costOfFrame = (page: Page) =>
   Effect.promise(async () => {
     const session = await page.context().newCDPSession(page)
@@ -51,8 +52,8 @@ const costOfFrame = (page: Page) =>
     return (await spent() - before) / 60
   })
 
-describe.skipIf(Browser.isMissing)(`the page that teaches Raft${Browser.whyNot}`, () => {
-  it.live("is gone through by keyboard, from one chapter to the next and to the end", () =>
+describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
+  it.live("can be completed with the keyboard alone, across chapters", () =>
     Effect.gen(function*() {
       const last = chapters.slice(-2)
       const { complaints, page } = yield* Browser.open(`${yield* served}#${last[0]!.id}`)
@@ -75,7 +76,7 @@ describe.skipIf(Browser.isMissing)(`the page that teaches Raft${Browser.whyNot}`
       assert.deepStrictEqual(complaints, [])
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("is played by hand: time stands still while a panel is open, and goes on after the choice", () =>
+  it.live("pauses while an action panel is open, and continues after a manual action", () =>
     Effect.gen(function*() {
       const { page } = yield* Browser.open(`${yield* served}#cut-off`)
       const click = (name: string) => Effect.promise(() => page.getByRole("button", { name, exact: true }).click())
@@ -89,18 +90,18 @@ describe.skipIf(Browser.isMissing)(`the page that teaches Raft${Browser.whyNot}`
       assert.strictEqual(yield* Effect.promise(() => page.locator(".panel").count()), 0)
       yield* press(page, "Enter")
       yield* press(page, "Escape")
-      // Ann has to ask before the old leader notices, so a slow page needs the time that a visitor has.
+      // ann must send her request before the old leader steps down, so playback runs at normal speed.
       const play = (speed: string) => Effect.promise(() => page.getByLabel("Speed").selectOption(speed))
       yield* play("1")
       yield* click("node5, leader")
-      yield* click("Cut off")
-      yield* click("ann, does other things")
-      yield* click("Let ann ask for the lock")
+      yield* click("Partition")
+      yield* click("ann, idle")
+      yield* click("Let ann request the lock")
       yield* play("4")
       yield* Effect.promise(() => page.getByText(chapters[3]!.steps[1]!.seen).waitFor({ state: "attached" }))
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("is drawn in time, fits a phone, a tablet and a desk in both colour schemes, and axe finds nothing", () =>
+  it.live("renders within the frame budget, fits a phone, tablet and desktop, and passes axe in light and dark", () =>
     Effect.gen(function*() {
       const { page } = yield* Browser.open(`${yield* served}#token`)
       yield* Effect.promise(() => page.getByRole("button", { name: "Show me" }).click())
@@ -115,21 +116,22 @@ describe.skipIf(Browser.isMissing)(`the page that teaches Raft${Browser.whyNot}`
         assert.deepStrictEqual(yield* complaintsOfAxe(page), [], String(width))
         assert.strictEqual(yield* Effect.promise(() => page.evaluate<number>(overflow)), 0, String(width))
       }
+      assert.strictEqual(yield* Effect.promise(() => page.evaluate<number>(navOverflow)), 0)
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("goes back in time, and a link shows the moment in another browser", () =>
+  it.live("rewinds, and reproduces the same moment from a permalink in another browser context", () =>
     Effect.gen(function*() {
       const address = yield* served
       const { page } = yield* Browser.open(`${address}#/1/900/400-acquire-ann_500-kill-node5`)
       const picture = page.locator("svg.stage")
       const shown = () => Effect.promise(() => picture.innerHTML())
       const first = yield* shown()
-      assert.include(first, "dead")
+      assert.include(first, "node down")
       for (let step = 0; step < 30; step++) {
-        yield* Effect.promise(() => page.getByRole("button", { name: "One step back" }).click())
+        yield* Effect.promise(() => page.getByRole("button", { name: "Step back" }).click())
       }
       assert.notStrictEqual(yield* shown(), first)
-      yield* Effect.promise(() => page.getByLabel("Moment").press("End"))
+      yield* Effect.promise(() => page.getByLabel("Time", { exact: true }).press("End"))
       assert.strictEqual(yield* shown(), first)
       yield* Effect.promise(() => page.getByRole("button", { name: /^Link/ }).click())
       const other = yield* Browser.open(page.url())

@@ -1,6 +1,6 @@
 /**
- * What a visitor clicks who reads what a step asks for: one thing after the other, and not always the nodes that "Show
- * me" takes.
+ * The clicks of a user who follows each prompt manually: one at a time, and not always on the nodes that "Show me"
+ * picks.
  */
 import type { Deed } from "../../src/learn/Deeds.ts"
 import { down, isAble, leaderOf, others } from "../../src/learn/Seen.ts"
@@ -18,46 +18,46 @@ const just = (...deeds: ReadonlyArray<Deed>): ReadonlyArray<Click> => deeds.map(
 const each = (verb: string, ...nodes: ReadonlyArray<string>) => just(...nodes.map((node): Deed => [verb, node]))
 
 export const clicks: Readonly<Record<string, ReadonlyArray<Click>>> = {
-  "Click on the leader, and kill it.": [leader("kill")],
-  "Wait for the first ring to run out.": [],
-  "Kill this leader too. Then press “Two timers at once”, below the picture.": [leader("kill"), ...just(["tie"])],
-  "Wait: both try again, each after a random time.": [],
-  "Kill two nodes that do not lead.": [any("kill", others), any("kill", others)],
-  "Click on ann, and let her ask for the lock.": just(["acquire", "ann"]),
-  "Kill a third node, and let bob ask too.": [
+  "Click the leader and kill it.": [leader("kill")],
+  "Wait for the first timer to expire.": [],
+  "Kill this leader too. Then press “Expire two timers”, below the diagram.": [leader("kill"), ...just(["tie"])],
+  "Wait while both retry, each after a random delay.": [],
+  "Kill two followers.": [any("kill", others), any("kill", others)],
+  "Click ann and let her request the lock.": just(["acquire", "ann"]),
+  "Kill a third node, and let bob request the lock too.": [
     any("kill", ({ nodes }) => nodes.filter(isAble)),
     ...just(["acquire", "bob"])
   ],
-  "Start one node again.": [any("start", down)],
-  "Let ann ask for the lock, and follow her entry.": just(["acquire", "ann"]),
-  "Freeze a node that does not lead, and let bob ask.": [any("freeze", others), ...just(["acquire", "bob"])],
-  "Thaw it.": [any("thaw", ({ nodes }) => nodes.filter(({ isFrozen }) => isFrozen))],
-  "Cut the leader off from all others, and let ann ask for the lock at once.": [
+  "Restart one node.": [any("start", down)],
+  "Let ann request the lock, and follow her entry.": just(["acquire", "ann"]),
+  "Freeze a follower, and let bob request the lock.": [any("freeze", others), ...just(["acquire", "bob"])],
+  "Resume the frozen node.": [any("thaw", ({ nodes }) => nodes.filter(({ isFrozen }) => isFrozen))],
+  "Partition the leader, and immediately let ann request the lock.": [
     leader("isolate"),
     ...just(["acquire", "ann"])
   ],
-  "Watch the other four.": [],
+  "Watch the other four nodes.": [],
   "Wait until the old leader notices.": [],
-  "Mend the links, and look at the log of the old leader.": just(["mend"]),
-  "Let ann ask for the lock.": just(["acquire", "ann"]),
-  "Let bob ask for it too.": just(["acquire", "bob"]),
-  "Pause ann, and wait until her session is over.": just(["pause", "ann"]),
-  "Let ann go on: she was just about to write.": just(["resume", "ann"]),
-  "Kill a node that does not lead, and let ann and bob ask for the lock.": [
+  "Heal the network, and watch the old leader’s log.": just(["mend"]),
+  "Let ann request the lock.": just(["acquire", "ann"]),
+  "Let bob request it too.": just(["acquire", "bob"]),
+  "Pause ann, and wait until her session expires.": just(["pause", "ann"]),
+  "Resume ann, who was just about to write.": just(["resume", "ann"]),
+  "Kill a follower, and let ann and bob request the lock.": [
     any("kill", others),
     ...just(["acquire", "ann"], ["acquire", "bob"])
   ],
   "Let the leader take a snapshot.": [leader("snapshot")],
-  "Start the dead node again.": [any("start", down)],
-  "Add a node, with the button below the picture.": just(["add"]),
-  "Wait until it votes.": [],
+  "Restart the dead node.": [any("start", down)],
+  "Add a node, using the button below the diagram.": just(["add"]),
+  "Wait until it becomes a voter.": [],
   "Remove the leader.": [leader("remove")],
-  "Kill node1 and node2, and start the three others.": [
+  "Kill node1 and node2, and start the other three.": [
     ...each("kill", "node1", "node2"),
     ...each("start", "node3", "node4", "node5")
   ],
-  "Start node1 and node2 again.": each("start", "node1", "node2"),
-  "Go back to the beginning of this chapter, and start node3 instead.": each("start", "node3"),
+  "Restart node1 and node2.": each("start", "node1", "node2"),
+  "Go back to the start of this chapter, and start node3 instead.": each("start", "node3"),
   "Kill the leader, and start node4 and node5. Can node5 win again?": [
     leader("kill"),
     ...each("start", "node4", "node5")

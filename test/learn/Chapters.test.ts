@@ -1,6 +1,6 @@
 /**
- * The chapters: whether a visitor does what they ask for or lets them do it, each step gets done, and then every
- * sentence about it is true of what the screen shows.
+ * Every step of every chapter completes, both manually and with "Show me", and each sentence of its explanation is
+ * then true of the simulated cluster.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
@@ -23,7 +23,7 @@ interface Moment {
 
 const opened = ({ begins: { done, seed, time } }: Chapter): Moment => ({ story: new Story(seed, done), time })
 
-/** Does what a step asks for from this moment on, and goes on to the one at which it is done. */
+/** Performs a step, with "Show me" if `rng` is null, and advances until it completes. */
 const take = (from: Moment, { ask, isDone, showMe }: Step, rng: Rng | null) => {
   let { story, time } = from
   const worlds: Array<World> = [story.at(time)]
@@ -34,9 +34,9 @@ const take = (from: Moment, { ask, isDone, showMe }: Step, rng: Rng | null) => {
     }
   }
   const byHand = clicks[ask]!
-  // The visitor reads before the first click. Then time goes slowly for a while after each.
+  // The user reads the prompt before the first click. Playback is slow after each click.
   if (rng !== null) wait(rng.between(0, 250))
-  if (byHand.length > 0) assert.isFalse(isDone(worlds.at(-1)!), `done before anything was: ${ask}`)
+  if (byHand.length > 0) assert.isFalse(isDone(worlds.at(-1)!), `completed before any action: ${ask}`)
   for (const click of rng === null ? showMe(story.at(time)).map((deed) => () => deed) : byHand) {
     story = story.do(time, click(story.at(time), rng!))
     worlds.push(story.at(time))
@@ -44,7 +44,7 @@ const take = (from: Moment, { ask, isDone, showMe }: Step, rng: Rng | null) => {
   }
   wait(1500)
   const now = worlds.at(-1)!
-  assert.isTrue(isDone(now), `never done: ${ask}\n${JSON.stringify(now.news.slice(-9), null, 1)}`)
+  assert.isTrue(isDone(now), `never completed: ${ask}\n${JSON.stringify(now.news.slice(-9), null, 1)}`)
   return { course: { worlds, now } satisfies Course, moment: { story, time } }
 }
 
@@ -53,25 +53,25 @@ const goThrough = (chapter: Chapter, rng: Rng | null): void => {
   for (const step of chapter.steps) {
     const taken = take(step.isFromStart === true ? opened(chapter) : moment, step, rng)
     for (const sentence of sentences(step.seen)) {
-      assert.isDefined(claims[sentence], `nobody says when this is true: ${sentence}`)
-      assert.isTrue(claims[sentence]!(taken.course), `not to be seen after "${step.ask}": ${sentence}`)
+      assert.isDefined(claims[sentence], `no claim is defined for: ${sentence}`)
+      assert.isTrue(claims[sentence]!(taken.course), `false after "${step.ask}": ${sentence}`)
     }
     moment = taken.moment
   }
 }
 
 describe("The chapters", () => {
-  it.each(chapters)("$id: “Show me” shows what is said", (chapter) => {
+  it.each(chapters)("$id: every explanation is true after “Show me”", (chapter) => {
     assert.isAbove(chapter.steps.length, 2)
     goThrough(chapter, null)
   })
 
-  it.each(chapters)("$id: so does a visitor, by hand", (chapter) => {
+  it.each(chapters)("$id: every explanation is true after following the prompts manually", (chapter) => {
     for (let seed = 1; seed <= 10; seed++) goThrough(chapter, new Rng(seed))
     assert.isAbove(chapter.rules.length, 1)
   })
 
-  it("name functions that are there", () => {
+  it("cite only functions that exist in the source", () => {
     for (const { keptBy } of Object.values(rules)) {
       const [file, name] = keptBy.split(".")
       const source = readFileSync(join(import.meta.dirname, `../../src/${file}.ts`), "utf8")

@@ -1,6 +1,5 @@
 /**
- * The simulated cluster of the page that teaches Raft: it goes back exactly as it went forward, and the cores keep
- * their rules after any steps of a visitor.
+ * The tutorial's simulation is deterministic in both directions of time, and stays safe under arbitrary user actions.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { type Deed, perform } from "../../src/learn/Deeds.ts"
@@ -31,7 +30,7 @@ const anyStory = (seed: number, count = 30): ReadonlyArray<Done> => {
   return Array.from({ length: count }, () => ({ at: rng.between(0, 30_000) / 10, deed: anyDeed(rng) }))
 }
 
-/** What every node has committed must be the same entries. */
+/** All nodes must have the same entries up to their commit indexes. */
 const assertAgreed = ({ nodes: all }: World) => {
   for (const { state } of all) {
     for (const { state: other } of all) {
@@ -44,8 +43,8 @@ const assertAgreed = ({ nodes: all }: World) => {
   }
 }
 
-describe("A story", () => {
-  it("is the same to the byte, in any order of looking at its moments", () => {
+describe("A timeline", () => {
+  it("yields byte-identical states regardless of the order in which times are visited", () => {
     for (let seed = 1; seed <= 2; seed++) {
       const rng = new Rng(seed)
       const done = anyStory(seed)
@@ -57,14 +56,14 @@ describe("A story", () => {
     }
   })
 
-  it("agrees on what is committed, after any steps", () => {
+  it("keeps committed entries identical on all nodes under random actions", () => {
     for (let seed = 100; seed < 115; seed++) {
       const story = new Story(seed, anyStory(seed, 40))
       for (let time = 250; time <= 3500; time += 250) assertAgreed(story.at(time))
     }
   })
 
-  it("goes on anew from where something else is done, and as before up to there", () => {
+  it("keeps the past and discards the future when an action is inserted", () => {
     const before = new Story(3, [{ at: 500, deed: ["kill", "node1"] }, { at: 900, deed: ["start", "node1"] }])
     before.at(1200)
     const after = before.do(700, ["kill", "node2"])
@@ -74,7 +73,7 @@ describe("A story", () => {
     assert.strictEqual(fingerprint(new Story(3, after.done).at(1200)), fingerprint(after.at(1200)))
   })
 
-  it("steps from one happening to the next, and back", () => {
+  it("steps forward and backward through the same event times", () => {
     const story = new Story(5)
     const times = [300]
     for (let step = 0; step < 20; step++) times.push(story.after(times.at(-1)!))
@@ -82,7 +81,7 @@ describe("A story", () => {
     for (let step = times.length - 1; step > 1; step--) assert.strictEqual(story.before(times[step]!), times[step - 1])
   })
 
-  it("does nothing for words that mean nothing", () => {
+  it("ignores unknown or malformed actions", () => {
     const world = advance(begin(1), 500)
     for (
       const deed of [["constructor", "node1"], ["kill", "node9"], ["cut", "node1", "node1"], ["kill"], [""]] as const
@@ -92,8 +91,8 @@ describe("A story", () => {
   })
 })
 
-describe("A link", () => {
-  it("brings back the seed, the moment and what was done", () => {
+describe("A permalink", () => {
+  it("round-trips the seed, the time and the actions", () => {
     const situation = { seed: 7, time: 1234.5, done: new Story(7, anyStory(7)).done }
     const text = Link.encode(situation)
     assert.match(text, /^[\w./-]+$/)
@@ -101,7 +100,7 @@ describe("A link", () => {
     assert.deepStrictEqual(Link.decode("7/0/"), { seed: 7, time: 0, done: [] })
   })
 
-  it("that is broken is none", () => {
+  it("decodes to null if it is malformed", () => {
     for (const text of ["", "x/1/", "1/x/", "1/1/x-kill", "1/9999999/", "1/1/99999999-kill-node1"]) {
       assert.isNull(Link.decode(text), text)
     }

@@ -1,4 +1,4 @@
-/** Nobody waits for long without a word, and who asked first gets the lock first. */
+/** The tutorial never makes the user wait long without an explanation, and grants the lock in request order. */
 import { assert, describe, it } from "@effect/vitest"
 import { awaited, lacking, rateOf } from "../../src/learn/Awaited.ts"
 import { chapters } from "../../src/learn/Chapters.ts"
@@ -9,7 +9,7 @@ import { Rng } from "../../src/sim/Rng.ts"
 
 const frame = 1000 / 60
 
-/** Seconds of the page that each step takes, and the longest time in which nothing new moves and nothing is said. */
+/** For each step, its real duration and its longest stretch without a notable message or a status line. */
 const pacesOf = ({ begins, steps }: Chapter) => {
   let [story, time] = [new Story(begins.seed, begins.done), begins.time]
   return steps.map(({ isDone, isFromStart, showMe }) => {
@@ -29,8 +29,8 @@ const pacesOf = ({ begins, steps }: Chapter) => {
   })
 }
 
-describe("A visitor", () => {
-  it("waits three seconds at most without a word on what for, and twenty with one", () => {
+describe("Playback", () => {
+  it("completes each step within 20 seconds, and is never idle for 3 seconds without a status line", () => {
     for (const chapter of chapters) {
       for (const [at, { muteSeconds, seconds }] of pacesOf(chapter).entries()) {
         assert.isBelow(muteSeconds, 3, `${chapter.id}, step ${at + 1}`)
@@ -39,7 +39,7 @@ describe("A visitor", () => {
     }
   })
 
-  it("sees two leaders at once for a tenth of a second, whenever the first one is cut off", () => {
+  it("shows two leaders for at least 100 ms, whenever the first one is partitioned", () => {
     for (let cut = 330; cut <= 480; cut += 10) {
       const story = new Story(1).do(cut, ["isolate", "node5"])
       const moments = Array.from({ length: 300 }, (_, step) => cut + 2 * step)
@@ -50,7 +50,7 @@ describe("A visitor", () => {
 })
 
 describe("The lock", () => {
-  it("goes to those who asked first, whatever nodes have died, froze or die meanwhile", () => {
+  it("is granted in request order while nodes are killed or frozen", () => {
     for (let seed = 1; seed <= 25; seed++) {
       const rng = new Rng(seed)
       let story = new Story(seed)

@@ -1,4 +1,4 @@
-/** A world as text, to the last byte: two worlds with the same text go on alike for ever. */
+/** Serializes a world completely: two worlds with the same fingerprint evolve identically. */
 import type { World } from "../../src/learn/World.ts"
 import type { RaftLog } from "../../src/raft/RaftLog.ts"
 
@@ -10,7 +10,7 @@ const plain = (_key: string, value: unknown): unknown => {
   if (value instanceof Uint8Array) return Buffer.from(value).toString("hex")
   if (isLog(value)) {
     const { buffer, lastIndex, start } = value
-    // Versions of a log share one buffer, and each sees only its own length.
+    // Versions of a log share one buffer, and each uses only its own prefix.
     return { start, entries: buffer.slice(0, lastIndex - start.index) }
   }
   return value

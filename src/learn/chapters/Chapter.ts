@@ -1,6 +1,6 @@
 /**
- * What a chapter is made of. It begins at a moment and asks for a few steps, which the visitor does, or watches by
- * `showMe`. Only the state of the cluster decides when a step is done: when all that `seen` tells of is on the screen.
+ * The structure of a chapter: an initial scenario and a few steps, which the user performs or watches with `showMe`.
+ * A step completes only when the cluster's state shows everything that its explanation describes.
  */
 import type { Deed } from "../Deeds.ts"
 import type { Situation } from "../Link.ts"
@@ -9,19 +9,16 @@ import type { Rule } from "./Rules.ts"
 
 export interface Step {
   readonly ask: string
-  /** Whether this step is done from the moment at which the chapter begins. */
+  /** Whether this step restarts from the chapter's initial scenario. */
   readonly isFromStart?: boolean
   readonly showMe: (world: World) => ReadonlyArray<Deed>
   readonly isDone: (world: World) => boolean
-  /** What the visitor has seen. It is shown after the step. */
+  /** Shown once the step is complete. */
   readonly seen: string
 }
 
-/**
- * What there is to see, each time more than before: the nodes, their logs, the programs that use them, and the storage
- * of these.
- */
-export type Scene = "nodes" | "logs" | "programs" | "storage"
+/** What the diagram shows. Each scene adds to the previous one. */
+export type Scene = "nodes" | "logs" | "clients" | "storage"
 
 export interface Chapter {
   readonly id: string
@@ -33,11 +30,11 @@ export interface Chapter {
   readonly rules: ReadonlyArray<Rule>
 }
 
-/** Only waiting is left to do. */
+/** For a step in which the user only waits. */
 export const nothing = (): ReadonlyArray<Deed> => []
 
 export const first = (nodes: ReadonlyArray<Node>, verb: string, count = 1): ReadonlyArray<Deed> =>
   nodes.slice(0, Math.max(0, count)).map(({ id }) => [verb, id])
 
-/** node5 has been elected and leads term 1. */
+/** node5 has been elected leader of term 1. */
 export const elected: Situation = { seed: 1, time: 330, done: [] }

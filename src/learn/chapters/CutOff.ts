@@ -1,4 +1,4 @@
-/** Chapter 4: two leaders at once, of whom only one can decide anything. */
+/** Chapter 4: two simultaneous leaders, only one of which can commit. */
 import { cutOff, hasAll, holds, leaderOf, leadersOf, leads } from "../Seen.ts"
 import type { World } from "../World.ts"
 import { type Chapter, elected, first, nothing } from "./Chapter.ts"
@@ -11,47 +11,43 @@ const leadsAlone = (world: World): boolean => {
 
 export const cutOffLeader: Chapter = {
   id: "cut-off",
-  scene: "programs",
-  title: "A leader that does not know",
-  intro:
-    "A cable breaks. The leader still runs, and still believes that it leads. The programs still reach it. Can it " +
-    "do harm?",
+  scene: "clients",
+  title: "Network partition",
+  intro: "The network fails. The leader is still running, still believes that it is the leader, and is still " +
+    "reachable by clients. Can it do any harm?",
   begins: elected,
   steps: [
     {
-      ask: "Cut the leader off from all others, and let ann ask for the lock at once.",
+      ask: "Partition the leader, and immediately let ann request the lock.",
       showMe: (world) => [...first(leadersOf(world).slice(0, 1), "isolate"), ["acquire", "ann"]],
       isDone: (world) =>
         leadsAlone(world) && !holds(world, "ann") &&
         cutOff(world)!.state.log.lastIndex > cutOff(world)!.state.commitIndex,
-      seen:
-        "It has written her request into its log. But the entry stays dashed, because the copies do not arrive. So " +
-        "ann has no answer."
+      seen: "The leader has appended her request to its log. The entry stays dashed, because it cannot reach any " +
+        "follower. ann therefore gets no response."
     },
     {
-      ask: "Watch the other four.",
+      ask: "Watch the other four nodes.",
       showMe: nothing,
       isDone: (world) => leadsAlone(world) && leadersOf(world).length === 2,
-      seen:
-        "Two nodes lead at the same time, each in its own term! But a majority listens to only one of them, and the " +
-        "other cannot commit anything."
+      seen: "There are now two leaders at once, each in its own term! But a majority follows only one of them, and " +
+        "the other cannot commit anything."
     },
     {
       ask: "Wait until the old leader notices.",
       showMe: nothing,
       isDone: (world) => cutOff(world) !== undefined && !leadsAlone(world) && holds(world, "ann"),
-      seen:
-        "No majority has answered it for a while, so it leads no more. Meanwhile ann has asked the new leader, and " +
-        "has the lock."
+      seen: "It has not heard from a quorum for a while, so it stepped down. Meanwhile, ann retried with the new " +
+        "leader and holds the lock."
     },
     {
-      ask: "Mend the links, and look at the log of the old leader.",
+      ask: "Heal the network, and watch the old leader’s log.",
       showMe: () => [["mend"]],
       isDone: (world) =>
         world.cuts.length === 0 && hasAll(world) &&
         world.nodes.every(({ state }) => state.term === leaderOf(world)?.state.term),
-      seen: "Its dashed entry is gone, replaced by those of the newer term. It was never committed, so nobody had an " +
-        "answer that is wrong now."
+      seen: "Its dashed entry was overwritten by entries from the later term. It was never committed, so no client " +
+        "received a response that is now wrong."
     }
   ],
   rules: [rules.newerTerm, rules.quorumCheck, rules.conflict, rules.upToDate]

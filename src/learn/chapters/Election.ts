@@ -1,10 +1,10 @@
-/** Chapter 1: who leads, and what happens when that node dies. */
+/** Chapter 1: what happens when the leader dies. */
 import { down, leaderOf, leadersOf, leads } from "../Seen.ts"
 import type { World } from "../World.ts"
 import { type Chapter, elected, first, nothing } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
-/** Two nodes ask for votes in the same term, and whoever else runs has given its vote to one of them. */
+/** Two nodes are candidates in the same term, and every running node has voted. */
 const isSplit = ({ nodes }: World): boolean => {
   const able = nodes.filter(({ isUp }) => isUp)
   const candidates = able.filter(({ state }) => state.role._tag === "Candidate")
@@ -17,40 +17,40 @@ const hasDead = (world: World): boolean => down(world).some(({ state }) => leads
 export const election: Chapter = {
   id: "election",
   scene: "nodes",
-  title: "An election",
-  intro:
-    "Five nodes do the same work, so that some of them may fail. One of them leads, and keeps telling the others " +
-    "so. Each of the others has a timer, the ring around it, which begins anew with every such message.",
+  title: "Leader election",
+  intro: "Raft keeps five nodes in agreement, so that some of them can fail. One node is the leader and sends " +
+    "heartbeats to the others, the followers. Each follower has an election timer, drawn as a ring, which " +
+    "every heartbeat resets.",
   begins: elected,
   steps: [
     {
-      ask: "Click on the leader, and kill it.",
+      ask: "Click the leader and kill it.",
       showMe: (world) => first(leadersOf(world), "kill"),
       isDone: (world) =>
         hasDead(world) && leaderOf(world) === undefined &&
         !world.due.some(({ what }) => what._tag === "Arrival" && down(world).some(({ id }) => id === what.from)),
-      seen: "Nobody tells the others. They hear nothing more, and their rings run out."
+      seen: "Nothing notifies the followers. The heartbeats simply stop, and their timers run down."
     },
     {
-      ask: "Wait for the first ring to run out.",
+      ask: "Wait for the first timer to expire.",
       showMe: nothing,
       isDone: (world) => (leaderOf(world)?.state.term ?? 0) > 1,
-      seen: "That node began a new term: a number that grows with each election, and has a colour here. It asked all " +
-        "others for their votes. Three of five are a majority, so it leads."
+      seen: "That node started a new term: a number that increases with each election, shown here as a color. It " +
+        "requested votes from all other nodes. Three of five votes are a majority, so it is now the leader."
     },
     {
-      ask: "Kill this leader too. Then press “Two timers at once”, below the picture.",
+      ask: "Kill this leader too. Then press “Expire two timers”, below the diagram.",
       showMe: (world) => [...first(leadersOf(world), "kill"), ["tie"]],
       isDone: isSplit,
-      seen:
-        "Two nodes ask for votes in the same term, and each has voted for itself. Nobody votes twice in a term, so " +
-        "neither gets three votes: the vote is split."
+      seen: "Two nodes are candidates in the same term, and each has voted for itself. No node votes twice in a " +
+        "term, so neither gets three votes: this is a split vote."
     },
     {
-      ask: "Wait: both try again, each after a random time.",
+      ask: "Wait while both retry, each after a random delay.",
       showMe: nothing,
       isDone: (world) => leaderOf(world) !== undefined,
-      seen: "One of them was quicker this time, and leads a newer term. Random timers are enough to end a split vote."
+      seen: "One of them was faster this time, and won a later term. Randomized timers are enough to resolve a " +
+        "split vote."
     }
   ],
   rules: [rules.timeout, rules.oneVote, rules.preVote, rules.upToDate]

@@ -1,6 +1,6 @@
 /**
- * Chapter 8: figure 8 of the Raft paper. An entry of an earlier term can be on a majority of the disks, and still be
- * replaced. So a leader counts only the copies of its own entries.
+ * Chapter 8: Figure 8 of the Raft paper. An entry from an earlier term can be stored on a majority and still be
+ * overwritten, so a leader counts replicas only for entries from its own term.
  */
 import type { Deed } from "../Deeds.ts"
 import { hasAll, having, holds, leaderOf } from "../Seen.ts"
@@ -8,23 +8,23 @@ import type { World } from "../World.ts"
 import type { Chapter } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
-/** What has happened, as in the figure: node1 is its S1, and node5 its S5. */
+/** The history in the figure, where S1 is node1 and S5 is node5. */
 const before: ReadonlyArray<readonly [at: number, ...deeds: ReadonlyArray<Deed>]> = [
-  // (a) node1 leads term 1, and copies ann's entry to node2 alone.
+  // (a) node1 leads term 1 and replicates ann's entry only to node2.
   [15, ["timeout", "node1"]],
   [110, ["cut", "node1", "node3"], ["cut", "node1", "node4"], ["cut", "node1", "node5"], ["acquire", "ann"]],
   [140, ["kill", "node1"], ["kill", "node2"], ["mend"]],
-  // (b) node5 leads term 2. Its first entry gets nowhere.
+  // (b) node5 leads term 2. Its first entry is not replicated.
   [251, ["timeout", "node5"]],
   [308, ["isolate", "node5"], ["kill", "node5"], ["kill", "node4"]],
-  // (c) node1 leads term 3, and copies ann's entry to node3. There are three copies of it.
+  // (c) node1 leads term 3 and replicates ann's entry to node3, which makes three replicas.
   [328, ["mend"], ["start", "node1"], ["start", "node2"]],
   [342, ["timeout", "node1"]],
   [372, ["timeout", "node1"]],
   [470.5, ["kill", "node3"]]
 ]
 
-/** The place in the log that the first two terms fill differently. */
+/** The log index at which terms 1 and 2 wrote different entries. */
 export const place = 2
 
 const isCommitted = (world: World, term: number): boolean =>
@@ -35,10 +35,11 @@ const act = (verb: string, ...nodes: ReadonlyArray<number>): ReadonlyArray<Deed>
 
 export const figure8: Chapter = {
   id: "figure-8",
-  scene: "programs",
-  title: "Three copies, and still lost",
-  intro: "This is the best known trap of Raft. node1 has copied ann’s entry to two others, so it is on three of five " +
-    "disks. But node1 wrote it in term 1, and leads term 3 now. The entry stays dashed. Why does it not count?",
+  scene: "clients",
+  title: "Replicated but lost",
+  intro: "This is Raft’s best-known pitfall, Figure 8 in the paper. node1 has replicated ann’s entry to two " +
+    "followers, so it is on three of five disks. But node1 wrote it in term 1, and now leads term 3. The " +
+    "entry stays dashed. Why is it not committed?",
   begins: {
     seed: 1,
     time: 500,
@@ -46,29 +47,26 @@ export const figure8: Chapter = {
   },
   steps: [
     {
-      ask: "Kill node1 and node2, and start the three others.",
+      ask: "Kill node1 and node2, and start the other three.",
       showMe: () => [...act("kill", 1, 2), ...act("start", 3, 4, 5)],
       isDone: (world) => leaderOf(world)?.id === "node5" && having(world, place, 1).length === 2,
-      seen:
-        "node5 wins, because its last entry is of term 2, and those of the others are older. It has replaced ann’s " +
-        "entry on node3 by its own."
+      seen: "node5 wins, because its last entry is from term 2 and those of the other voters are older. It has " +
+        "overwritten ann’s entry on node3 with its own."
     },
     {
-      ask: "Start node1 and node2 again.",
+      ask: "Restart node1 and node2.",
       showMe: () => act("start", 1, 2),
       isDone: (world) => world.nodes.every(({ isUp }) => isUp) && hasAll(world) && having(world, place, 2).length === 5,
-      seen:
-        "Three disks had the entry, and now none has it. Had node1 counted the copies, and given ann the lock, she " +
-        "would have lost it without a word."
+      seen: "The entry was on three disks, and is now on none. If node1 had counted replicas and granted ann the " +
+        "lock, she would have lost it silently."
     },
     {
-      ask: "Go back to the beginning of this chapter, and start node3 instead.",
+      ask: "Go back to the start of this chapter, and start node3 instead.",
       isFromStart: true,
       showMe: () => act("start", 3),
       isDone: (world) => isCommitted(world, 1) && holds(world, "ann"),
-      seen:
-        "The leader has also copied an entry of its own term to a majority. That one counts, and all entries before " +
-        "it count with it. So ann has the lock."
+      seen: "The leader has also replicated an entry from its own term to a majority. That entry is committed, and " +
+        "with it all earlier entries. ann therefore holds the lock."
     },
     {
       ask: "Kill the leader, and start node4 and node5. Can node5 win again?",
@@ -76,9 +74,8 @@ export const figure8: Chapter = {
       isDone: (world) =>
         world.nodes.filter(({ isUp }) => isUp).length === 4 && isCommitted(world, 1) && hasAll(world) &&
         having(world, place, 1).length === 5,
-      seen:
-        "No: a majority has an entry that is newer than all of node5’s, and does not vote for it. What is committed " +
-        "stays. ann’s entry is on every disk now."
+      seen: "No: a majority has a newer entry than any of node5’s, and will not vote for it. Committed entries are " +
+        "never lost. ann’s entry is now on every disk."
     }
   ],
   rules: [rules.commit, rules.upToDate]

@@ -1,48 +1,46 @@
-/** Chapter 2: how many nodes may fail, and what a lock, a log and an entry are. */
+/** Chapter 2: how many nodes may fail. Introduces locks, logs and entries. */
 import { down, hasAll, holds, isQueued, leaderOf, others, silence } from "../Seen.ts"
 import { timings } from "../World.ts"
 import { type Chapter, elected, first } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
-/** To the leader, to the others, and both ways back, with some time to notice that nothing comes. */
+/** Round trips to the leader and to its followers, plus time to notice that no response is coming. */
 const answerMillis = 5 * timings.delay
 
 export const majority: Chapter = {
   id: "majority",
-  scene: "programs",
-  title: "Why a majority",
-  intro: "The nodes look after a lock: something that only one program can have at a time. ann, bob and cyd are such " +
-    "programs. Whatever they ask for becomes an entry in the log, a list that every node keeps on its disk. How many " +
-    "nodes can you take away?",
+  scene: "clients",
+  title: "Quorum",
+  intro: "The nodes manage a lock, which only one client can hold at a time. ann, bob and cyd are clients. Each " +
+    "request becomes an entry in the log, a list that every node stores on disk. How many nodes can fail?",
   begins: elected,
   steps: [
     {
-      ask: "Kill two nodes that do not lead.",
+      ask: "Kill two followers.",
       showMe: (world) => first(others(world), "kill", 2 - down(world).length),
       isDone: (world) => down(world).length >= 2 && leaderOf(world) !== undefined,
-      seen: "Three of five are left, and that is a majority."
+      seen: "Three of five nodes remain, which is still a majority, or quorum."
     },
     {
-      ask: "Click on ann, and let her ask for the lock.",
+      ask: "Click ann and let her request the lock.",
       showMe: () => [["acquire", "ann"]],
       isDone: (world) => down(world).length >= 2 && holds(world, "ann"),
-      seen:
-        "The leader wrote her request into its log, and two others copied it. With three copies it was committed: it " +
-        "counts for good. Only then did ann get the lock."
+      seen: "The leader appended her request to its log, and two followers replicated it. With three replicas the " +
+        "entry was committed, which makes it permanent. Only then did ann get the lock."
     },
     {
-      ask: "Kill a third node, and let bob ask too.",
+      ask: "Kill a third node, and let bob request the lock too.",
       showMe: (world) => [...first(others(world), "kill", 3 - down(world).length), ["acquire", "bob"]],
       isDone: (world) => down(world).length >= 3 && silence(world, "bob") > answerMillis,
-      seen: "bob gets no answer. Two of five nodes must not decide: the other three may run behind a " +
-        "broken cable, and decide something else."
+      seen: "bob gets no response. Two of five nodes must not decide anything: the other three could be running " +
+        "behind a network partition and decide differently."
     },
     {
-      ask: "Start one node again.",
+      ask: "Restart one node.",
       showMe: (world) => first(down(world), "start"),
       isDone: (world) => down(world).length <= 2 && isQueued(world, "bob") && holds(world, "ann") && hasAll(world),
-      seen: "With three it goes on by itself. ann still has the lock, and bob waits in its queue. Nothing that was " +
-        "committed is lost, because any two majorities share a node."
+      seen: "With three nodes, the cluster recovers automatically. ann still holds the lock, and bob is waiting in " +
+        "the queue. No committed entry is lost, because any two majorities share a node."
     }
   ],
   rules: [rules.commit, rules.majority, rules.quorumCheck]

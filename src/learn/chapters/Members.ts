@@ -1,4 +1,4 @@
-/** Chapter 7: nodes come and go while the cluster runs. */
+/** Chapter 7: adding and removing nodes while the cluster runs. */
 import { isRemoved } from "../../raft/RaftState.ts"
 import { hasAll, isSettled, leaderOf, leadersOf, learnersOf, votersOf } from "../Seen.ts"
 import { type Chapter, elected, first, nothing } from "./Chapter.ts"
@@ -7,22 +7,23 @@ import { rules } from "./Rules.ts"
 export const members: Chapter = {
   id: "members",
   scene: "logs",
-  title: "A change of members",
-  intro: "Machines are replaced while the cluster runs. Who belongs to it is in the log, like everything else.",
+  title: "Membership changes",
+  intro: "Machines are replaced while the cluster runs. The list of members is stored in the log, like " +
+    "everything else.",
   begins: elected,
   steps: [
     {
-      ask: "Add a node, with the button below the picture.",
+      ask: "Add a node, using the button below the diagram.",
       showMe: () => [["add"]],
       isDone: (world) => learnersOf(world).length > 0 && isSettled(world) && hasAll(world),
-      seen: "It has got the whole log. It has no vote yet, because a majority must not wait for a node that still " +
-        "has to catch up."
+      seen: "The new node has received the entire log. It is a learner without a vote, because a quorum should not " +
+        "depend on a node that is still catching up."
     },
     {
-      ask: "Wait until it votes.",
+      ask: "Wait until it becomes a voter.",
       showMe: nothing,
       isDone: (world) => votersOf(world).length > 5 && isSettled(world),
-      seen: "Another entry has made it a voter. A majority is four of six now."
+      seen: "Another entry has promoted it to voter. A quorum is now four of six."
     },
     {
       ask: "Remove the leader.",
@@ -30,7 +31,8 @@ export const members: Chapter = {
       isDone: (world) =>
         votersOf(world).length === 5 && leaderOf(world) !== undefined &&
         world.nodes.some(({ isUp, state }) => !isUp && isRemoved(state)),
-      seen: "It led until its own removal was committed. Then it asked another node to take over, and stopped."
+      seen: "It remained the leader until its own removal was committed. It then transferred leadership to another " +
+        "node and stopped."
     }
   ],
   rules: [rules.oneByOne, rules.learner, rules.leaving]

@@ -1,42 +1,39 @@
-/** Chapter 3: how an entry gets from one log into all of them. */
+/** Chapter 3: how an entry is replicated from the leader's log to all others. */
 import { hasAll, holds, isQueued, leaderOf, others } from "../Seen.ts"
 import { type Chapter, elected, first } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
 export const replication: Chapter = {
   id: "replication",
-  scene: "programs",
-  title: "An entry on its way",
-  intro:
-    "Below the picture is the log of each node, one row for each. A dashed entry is not committed yet, as far as " +
-    "that node knows.",
+  scene: "clients",
+  title: "Log replication",
+  intro: "Below the diagram, each row shows the log of one node. A dashed entry is one that the node does not " +
+    "yet know to be committed.",
   begins: elected,
   steps: [
     {
-      ask: "Let ann ask for the lock, and follow her entry.",
+      ask: "Let ann request the lock, and follow her entry.",
       showMe: () => [["acquire", "ann"]],
       isDone: (world) => holds(world, "ann"),
-      seen:
-        "The leader sent a copy to each of the others. Two of them answered that they have it, which makes three. So " +
-        "the leader committed the entry, and ann has the lock."
+      seen: "The leader sent the entry to every follower. Two of them acknowledged it, which makes three replicas. " +
+        "The leader then committed the entry, and ann holds the lock."
     },
     {
-      ask: "Freeze a node that does not lead, and let bob ask.",
+      ask: "Freeze a follower, and let bob request the lock.",
       showMe: (world) => [...first(others(world), "freeze"), ["acquire", "bob"]],
       isDone: (world) =>
         isQueued(world, "bob") &&
         world.nodes.some(({ isFrozen, state }) =>
           isFrozen && state.log.lastIndex < (leaderOf(world)?.state.commitIndex ?? 0)
         ),
-      seen:
-        "The others do not wait for the frozen node: they are more than a majority. bob already knows his place in " +
-        "the queue, and the frozen node has not heard of him."
+      seen: "The other nodes do not wait for the frozen one, because they form a quorum without it. bob already has" +
+        " his position in the queue, although the frozen node has not seen his request."
     },
     {
-      ask: "Thaw it.",
+      ask: "Resume the frozen node.",
       showMe: (world) => first(world.nodes.filter(({ isFrozen }) => isFrozen), "thaw"),
       isDone: (world) => world.nodes.every(({ isFrozen }) => !isFrozen) && hasAll(world),
-      seen: "It got the missing entries, in order. Its log is the same as all others."
+      seen: "It received the missing entries in order. Its log now matches all the others."
     }
   ],
   rules: [rules.matching, rules.commit, rules.durable]

@@ -1,6 +1,5 @@
 /**
- * The rules that the chapters show: in plain words, with their section in the paper and the function that implements
- * them.
+ * The rules that the chapters demonstrate, each with its source and the function that implements it.
  */
 export interface Rule {
   readonly says: string
@@ -23,93 +22,93 @@ const dissertation = (section: string) => ({
 
 export const rules = {
   commit: {
-    says: "An entry of the leader’s own term is committed when a majority has it, and with it all entries before it.",
+    says: "An entry from the leader’s own term commits once a majority has it, and so do all entries before it.",
     ...paper("5.4.2", 9),
     keptBy: "raft/Leadership.advanceCommit"
   },
   majority: {
-    says: "Each voter counts once, and only with the disk that the log records for it.",
+    says: "Each voter counts once, and only if it still has the disk that the log records for it.",
     ...paper("5.2", 6),
     keptBy: "raft/Quorum.majorityOf"
   },
   quorumCheck: {
-    says: "If a leader gets no answers from a majority for an election timeout, it steps down.",
+    says: "A leader steps down if a majority has not responded for an election timeout.",
     ...dissertation("6.2"),
     keptBy: "raft/Leadership.checkQuorum"
   },
   timeout: {
-    says: "If a node hears no leader for a random time, it begins an election.",
+    says: "A node starts an election if no leader has contacted it within a randomized timeout.",
     ...paper("5.2", 6),
     keptBy: "raft/Election.timedOut"
   },
   oneVote: {
-    says: "A node votes once in a term, for the first candidate that asks.",
+    says: "A node votes at most once per term, for the first candidate that asks.",
     ...paper("5.2", 6),
     keptBy: "raft/Election.answerVote"
   },
   preVote: {
-    says: "Before a node begins a new term, it asks whether it could win.",
+    says: "Before starting a new term, a node holds a pre-vote to check that it could win.",
     ...dissertation("9.6"),
     keptBy: "raft/Election.preCampaign"
   },
   upToDate: {
-    says: "A node does not vote for a candidate whose log is older than its own.",
+    says: "A node does not vote for a candidate whose log is less up to date than its own.",
     ...paper("5.4.1", 8),
     keptBy: "raft/RaftLog.isUpToDate"
   },
   newerTerm: {
-    says: "A node that learns of a newer term becomes a follower in it, even if it led.",
+    says: "A node that sees a higher term becomes a follower, even if it was the leader.",
     ...paper("5.1", 5),
     keptBy: "raft/TermRule.adoptTerm"
   },
   matching: {
-    says: "A follower accepts entries only after an entry that it shares with the leader.",
+    says: "A follower accepts entries only if its log matches the leader’s at the preceding entry.",
     ...paper("5.3", 7),
     keptBy: "raft/Receiver.accept"
   },
   conflict: {
-    says: "Where the logs differ, the follower replaces its entries by those of the leader.",
+    says: "Where the logs conflict, the follower replaces its entries with the leader’s.",
     ...paper("5.3", 7),
     keptBy: "raft/Receiver.store"
   },
   durable: {
-    says: "A follower answers when the entry is on its disk, and not before.",
+    says: "A follower acknowledges an entry only after writing it to disk.",
     ...paper("5.3", 6),
     keptBy: "raft/Receiver.accept"
   },
   token: {
-    says: "Each grant has a token that is higher than all before it.",
+    says: "Each grant has a higher token than all earlier grants.",
     section: "Holdfast, fencing",
     link: "https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html",
     keptBy: "lock/LockState.grantWaiters"
   },
   expiry: {
-    says: "A session ends by the time of the log, which is the same on every node.",
+    says: "Sessions expire by log time, which is the same on every node.",
     ...paper("8", 13),
     keptBy: "lock/EntryRules.endWhatIsDue"
   },
   compaction: {
-    says: "Entries that a snapshot covers can be deleted. Index and term of the last one are kept.",
+    says: "Entries covered by a snapshot can be deleted. The index and term of the last one are kept.",
     ...paper("7", 11),
     keptBy: "raft/Compaction.adopt"
   },
   install: {
-    says: "A follower that needs a deleted entry gets the snapshot.",
+    says: "A follower that needs a deleted entry receives the snapshot instead.",
     ...paper("7", 12),
     keptBy: "raft/SnapshotTransfer.begin"
   },
   oneByOne: {
-    says: "Members change one at a time, so that old and new majorities share a node.",
+    says: "Membership changes one node at a time, so the old and new majorities always overlap.",
     ...dissertation("4.1"),
     keptBy: "raft/ChangeRule.isOpen"
   },
   learner: {
-    says: "A new node has no vote until it has caught up.",
+    says: "A new node is a non-voting learner until it has caught up.",
     ...dissertation("4.2.1"),
     keptBy: "raft/Promotion.due"
   },
   leaving: {
-    says: "A leader that is removed goes on leading until that is committed, and then hands over.",
+    says: "A removed leader stays in office until its removal commits, and then transfers leadership.",
     ...dissertation("4.2.2"),
     keptBy: "raft/Leadership.resign"
   }

@@ -1,4 +1,4 @@
-/** Chapter 5: a program that stands still, and does not know that it has lost the lock. */
+/** Chapter 5: a paused client that does not know it has lost the lock. */
 import { holds, isQueued } from "../Seen.ts"
 import { clientOf, type World } from "../World.ts"
 import { type Chapter, elected } from "./Chapter.ts"
@@ -10,37 +10,37 @@ const hasWritten = ({ storage }: World, name: string): boolean =>
 export const token: Chapter = {
   id: "token",
   scene: "storage",
-  title: "What a token is for",
-  intro: "A lock is only lent: a program that does not renew its session in time loses it. But a program can stand " +
-    "still, as on a sleeping laptop, and not know that its time is over.",
+  title: "Fencing tokens",
+  intro: "A lock is a lease: a client that does not renew its session in time loses it. But a client can pause, " +
+    "as on a sleeping laptop, and not know that its lease has expired.",
   begins: elected,
   steps: [
     {
-      ask: "Let ann ask for the lock.",
+      ask: "Let ann request the lock.",
       showMe: () => [["acquire", "ann"]],
       isDone: (world) => holds(world, "ann") && hasWritten(world, "ann"),
-      seen: "With the lock she got a token, which is a number. She sent it along when she wrote to the storage."
+      seen: "With the lock she received a number, the fencing token. She sent it along with her write to the " +
+        "storage."
     },
     {
-      ask: "Let bob ask for it too.",
+      ask: "Let bob request it too.",
       showMe: () => [["acquire", "bob"]],
       isDone: (world) => holds(world, "ann") && isQueued(world, "bob"),
-      seen: "He waits in the queue, behind ann."
+      seen: "He waits in the queue while ann holds the lock."
     },
     {
-      ask: "Pause ann, and wait until her session is over.",
+      ask: "Pause ann, and wait until her session expires.",
       showMe: () => [["pause", "ann"]],
       isDone: (world) => clientOf(world, "ann")!.isFrozen && holds(world, "bob") && hasWritten(world, "bob"),
-      seen: "She did not renew it. So the lock is bob’s, with a higher token, and he has written. ann still believes " +
-        "that it is hers."
+      seen: "She did not renew her session. bob now holds the lock with a higher token, and has written to the " +
+        "storage. ann still believes that she holds it."
     },
     {
-      ask: "Let ann go on: she was just about to write.",
+      ask: "Resume ann, who was just about to write.",
       showMe: () => [["resume", "ann"]],
       isDone: ({ storage }) => storage.writes.some(({ by, isRefused }) => by === "ann" && isRefused),
-      seen:
-        "The storage has seen a higher token, and refuses hers. No clock and no lock service could have stopped that " +
-        "write: it was on its way before she could know."
+      seen: "The storage has seen a higher token, so it rejects her write. No clock or lock service could have " +
+        "stopped that write: she sent it before she could know."
     }
   ],
   rules: [rules.token, rules.expiry]

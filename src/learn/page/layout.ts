@@ -1,4 +1,4 @@
-/** Where everything is in the picture: nodes on a ring, and programs beside it or, on a narrow screen, below. */
+/** The layout of the diagram: nodes on a ring, with clients beside it or, on a narrow screen, below it. */
 import type { Scene } from "../chapters/Chapter.ts"
 import { storageName } from "../Clients.ts"
 import type { World } from "../World.ts"
@@ -25,9 +25,9 @@ interface Frame {
   readonly storage: Place
 }
 
-/** All is in the middle, whether there is something beside the ring or not. */
+/** Centers the whole scene, with or without clients beside the ring. */
 const wide = (scene: Scene): Frame => {
-  const left = { nodes: 390, logs: 390, programs: 262, storage: 218 }[scene]
+  const left = { nodes: 390, logs: 390, clients: 262, storage: 218 }[scene]
   return {
     width: 780,
     height: 444,
@@ -41,7 +41,7 @@ const wide = (scene: Scene): Frame => {
 
 const narrow = (scene: Scene): Frame => ({
   width: 390,
-  height: { nodes: 388, logs: 388, programs: 472, storage: 556 }[scene],
+  height: { nodes: 388, logs: 388, clients: 472, storage: 556 }[scene],
   nodeRadius: 36,
   centre: { x: 195, y: 200 },
   radius: 146,
@@ -49,11 +49,11 @@ const narrow = (scene: Scene): Frame => ({
   storage: { x: 195, y: 522 }
 })
 
-/** What the scene leaves out has no place. */
+/** Anything that the scene omits has no position. */
 export const layoutOf = ({ clients, nodes }: World, scene: Scene, isNarrow: boolean): Layout => {
   const frame = isNarrow ? narrow(scene) : wide(scene)
   const places = new Map<string, Place>()
-  // A ring of five ends above its lowest point, and one of more does not.
+  // A ring of five has no node at its lowest point. Larger rings may, so they shrink to fit.
   const less = nodes.length > 5 ? 17 : 0
   nodes.forEach(({ id }, at) => {
     const angle = (at / nodes.length) * 2 * Math.PI - Math.PI / 2
@@ -62,12 +62,12 @@ export const layoutOf = ({ clients, nodes }: World, scene: Scene, isNarrow: bool
       y: frame.centre.y - less + (frame.radius - less) * Math.sin(angle)
     })
   })
-  if (scene === "programs" || scene === "storage") clients.forEach(({ name }, at) => places.set(name, frame.client(at)))
+  if (scene === "clients" || scene === "storage") clients.forEach(({ name }, at) => places.set(name, frame.client(at)))
   if (scene === "storage") places.set(storageName, frame.storage)
   return { width: frame.width, height: frame.height, nodeRadius: frame.nodeRadius, places }
 }
 
-/** A part of the way from the edge of one thing to the edge of another, so that nothing hides their names. */
+/** A point between the edges of two shapes, so that a message never covers their labels. */
 export const between = (from: Place, to: Place, part: number, gap: number): Place => {
   const [x, y] = [to.x - from.x, to.y - from.y]
   const length = Math.hypot(x, y)

@@ -1,4 +1,4 @@
-/** What the signs mean, and what has happened. */
+/** The legend of the diagram, and the event log. */
 import { html } from "htm/preact"
 import type { World } from "../World.ts"
 
@@ -18,30 +18,30 @@ const votes = html`<svg viewBox="-12 -12 24 24" aria-hidden="true"><circle class
   <circle class="vote" cx="6" r="4" /></svg>`
 
 const signs = [
-  [ring, "how long a node still waits for a leader"],
-  [votes, "the votes that a candidate has, and those that it lacks"],
-  [mark("beat"), "I lead"],
-  [mark("entry"), "a new entry, in the colour of its term"],
-  [mark("yes"), "I have it"],
-  [mark("ask", "?"), "vote for me"],
-  [mark("yes", "✓"), "yes"],
-  [mark("no", "×"), "no"],
-  [mark("client"), "between a program and a node"],
-  [mark("snapshot", "S"), "a snapshot"],
-  [cell(""), "committed, as far as this node knows, up to the thick line"],
+  [ring, "time until the election timeout"],
+  [votes, "votes that a candidate has received, and still lacks"],
+  [mark("beat"), "heartbeat"],
+  [mark("entry"), "new entry, colored by term"],
+  [mark("yes"), "acknowledgment"],
+  [mark("ask", "?"), "vote request"],
+  [mark("yes", "✓"), "vote granted"],
+  [mark("no", "×"), "rejection"],
+  [mark("client"), "client request or response"],
+  [mark("snapshot", "S"), "snapshot"],
+  [cell(""), "committed; the thick line marks the node’s commit index"],
   [cell("open"), "not known to be committed"],
-  [cell("kept"), "deleted, and covered by a snapshot"]
+  [cell("compacted"), "compacted into a snapshot"]
 ] as const
 
 export const Legend = () =>
-  html`<section class="legend"><h2>Signs</h2><ul>${
+  html`<section class="legend"><h2>Legend</h2><ul>${
     signs.map(([sign, words]) => html`<li>${sign}<span>${words}</span></li>`)
   }</ul>
-    <p>Click on a message to lose it. An entry of <b>time</b> lets sessions end while nobody asks for anything.</p>
+    <p>Click a message to drop it. A <b>clock tick</b> entry lets sessions expire while there are no requests.</p>
   </section>`
 
 export const News = ({ world }: { readonly world: World }) =>
-  html`<section class="news"><h2>What happened</h2><ol>${
+  html`<section class="events"><h2>Events</h2><ol>${
     world.news.slice(-10).toReversed().map(({ at, kind, text }) =>
       html`<li class=${kind} key=${`${at}${text}`}><span>${Math.round(at)}</span> ${text}</li>`
     )

@@ -1,5 +1,5 @@
 /**
- * A chapter as text: the steps to try, what was seen, and the rules behind it.
+ * The text of a chapter: its steps, their explanations, and the rules behind them.
  */
 import { html } from "htm/preact"
 import { useEffect, useState } from "preact/hooks"
@@ -26,14 +26,14 @@ export const Lesson = ({ chapter, open, player }: Props) => {
     player.open(chapter.begins, true)
   }
   return html`<article class="lesson">
-    <p class="count">Chapter ${chapters.indexOf(chapter) + 1} of ${chapters.length}</p>
+    <p class="count">Raft, chapter ${chapters.indexOf(chapter) + 1} of ${chapters.length}</p>
     <h1 tabindex="-1">${title}</h1>
     <p class="intro">${intro}</p>
     <ol class="steps" aria-live="polite">${
     steps.slice(0, doneCount + 1).map(({ ask, seen }, at) =>
       at === doneCount
         ? html`<li key=${at} class="now"><p class="ask">${ask}</p></li>`
-        // One idea at a time: of earlier steps, a visitor can open the text again.
+        // One idea at a time: earlier explanations collapse, and can be reopened.
         : html`<li key=${at} class="done"><details open=${at === doneCount - 1}><summary>${ask}</summary>
           <p class="seen">${seen}</p></details></li>`
     )
@@ -48,9 +48,9 @@ interface GoOnProps extends Props {
 }
 
 /**
- * One button for the whole chapter, so that the keyboard focus stays on it. The button is off until a step has had
- * its effect, because a second press would kill or freeze another node. If the effect does not come, as after other
- * things that the visitor has done, the chapter can begin again.
+ * One button serves the whole chapter, so that it keeps the keyboard focus. It is disabled until the step completes,
+ * because a second press would kill or freeze another node. If the step never completes, for example after unrelated
+ * user actions, the button offers to restart the chapter.
  */
 const GoOn = ({ beginAgain, chapter, open, player, step }: GoOnProps) => {
   const [begun, setBegun] = useState<{ readonly step: Step; readonly at: number } | null>(null)
@@ -77,34 +77,34 @@ const GoOn = ({ beginAgain, chapter, open, player, step }: GoOnProps) => {
   }
   const isOff = isUnderWay && player.isPlaying
   return html`<button type="button" class="show" aria-disabled=${isOff || undefined} onClick=${press}>${
-    passed >= patience ? "Begin this chapter again" : isOff ? "Watch…" : isUnderWay ? "Go on" : "Show me"
+    passed >= patience ? "Restart this chapter" : isOff ? "Watch…" : isUnderWay ? "Continue" : "Show me"
   }</button>`
 }
 
-/** Milliseconds of the cluster until a step should have had its effect. */
+/** The simulated time within which a step should complete. */
 const patience = 1200
 
 const End = () =>
   html`<section class="end"><h2>That was the last chapter</h2>
-    <p>You have seen all of Raft, by the code that runs in this node. From here you can go on to</p>
+    <p>You have seen all of Raft, run by the same code as a real Holdfast node. Next, you could try:</p>
     <ul>
       <li><a href="./">the dashboard</a>, which shows the real cluster</li>
-      <li><a href="https://raft.github.io/raft.pdf">the paper</a>, eighteen pages that read well now</li>
-      <li>a cluster of your own: <code>npm start</code> in a clone starts three nodes, which its dashboard can
-        kill</li>
+      <li><a href="https://raft.github.io/raft.pdf">the Raft paper</a>, whose 18 pages should now be an easy read</li>
+      <li>your own cluster: <code>npm start</code> in a clone starts three nodes that you can kill from the
+        dashboard</li>
     </ul></section>`
 
-/** Shown instead of a chapter: a moment from a link. */
+/** Replaces the chapter when the page is opened from a permalink. */
 export const Sent = ({ player }: { readonly player: Player }) => {
   const watch = () => {
     player.go(Math.max(0, (player.story.done[0]?.at ?? 0) - 20))
     player.play(true)
   }
   return html`<article class="lesson">
-    <h1 tabindex="-1">A moment to look at</h1>
-    <p class="intro">Somebody has sent you this moment, with all that led to it. Watch how it came about, go through
-      it step by step, or do something else from here.</p>
-    <button type="button" class="show" onClick=${watch}>Watch from the first deed</button>
+    <h1 tabindex="-1">A shared Raft scenario</h1>
+    <p class="intro">This link contains one moment of a simulation and every action that led to it. Replay it, step
+      through it, or try something else from here.</p>
+    <button type="button" class="show" onClick=${watch}>Replay from the first action</button>
   </article>`
 }
 

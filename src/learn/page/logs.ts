@@ -1,6 +1,6 @@
 /**
- * The logs, with one row for each node and one column for each entry: which node has which entries, and which are
- * committed.
+ * The logs as a table with one row per node and one column per index, showing which entries each node has and which
+ * are committed.
  */
 import { html } from "htm/preact"
 import { logIndex } from "../../raft/Entry.ts"
@@ -37,7 +37,7 @@ const Cell = ({ index, node: { state } }: { readonly index: number; readonly nod
   const entry = RaftLog.entryAt(log, logIndex(index))
   if (index <= log.start.index) {
     const words = `entry ${index} is in the snapshot up to ${snapshot?.index}`
-    return html`<td><span class="cell kept" title=${words}><span class="sr">${words}</span></span></td>`
+    return html`<td><span class="cell compacted" title=${words}><span class="sr">${words}</span></span></td>`
   }
   if (entry === undefined) return html`<td></td>`
   const [who, does, long] = entryWords(entry, state)

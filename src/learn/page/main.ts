@@ -1,5 +1,5 @@
 /**
- * The page that teaches Raft. It runs the product's own consensus and lock table in the browser, and sends no
+ * The entry point of the Raft tutorial. It runs Holdfast's real Raft core and lock table in the browser, and sends no
  * requests.
  */
 import { html } from "htm/preact"
@@ -18,7 +18,7 @@ import { Stage } from "./stage.ts"
 import { TimeBar } from "./time.ts"
 import { ClusterTools, Spots } from "./tools.ts"
 
-/** A chapter by its name, or a situation from a link. */
+/** The URL fragment is either a chapter ID or a permalink. */
 const fromAddress = () => {
   const text = location.hash.slice(1)
   const situation = text.startsWith("/") ? Link.decode(text.slice(1)) : null
@@ -26,7 +26,7 @@ const fromAddress = () => {
   return { chapter, situation }
 }
 
-/** The width of the picture, which decides the layout and how much of the logs is visible. */
+/** The width of the diagram, which determines its layout and the number of visible log entries. */
 const useWidth = (picture: RefObject<HTMLElement | null>): number => {
   const [width, setWidth] = useState(innerWidth)
   useEffect(() => {
@@ -39,7 +39,7 @@ const useWidth = (picture: RefObject<HTMLElement | null>): number => {
 
 const prefersStillness = matchMedia("(prefers-reduced-motion: reduce)").matches
 
-/** The chapter or the moment in the address, when the page opens and whenever the address changes. */
+/** Opens the chapter or scenario in the URL, initially and whenever the URL changes. */
 const usePlace = () => {
   const [place, setPlace] = useState(fromAddress)
   const player = usePlayer(place.situation ?? place.chapter.begins)
@@ -50,7 +50,7 @@ const usePlace = () => {
       const next = fromAddress()
       setPlace(next)
       player.open(next.situation ?? next.chapter.begins, mayMove(next.situation))
-      // The button that led here is gone, so the focus moves to the start of the chapter.
+      // The button that led here no longer exists, so the focus moves to the chapter's heading.
       requestAnimationFrame(() => {
         if (document.activeElement === document.body) document.querySelector("h1")?.focus()
       })
@@ -81,7 +81,7 @@ const App = () => {
     <${TimeBar} player=${player} begins=${situation ?? chapter.begins} />`
 }
 
-/** The picture, what it waits for, and the logs. Time stands still while somebody chooses what to do. */
+/** The diagram, its status line and the logs. The simulation pauses while a panel is open. */
 const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: Scene }) => {
   const { story, world } = player
   const [selected, setSelected] = useState<string | null>(null)
@@ -94,7 +94,7 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
   const isNarrow = width < 560
   const layout = useMemo(() => layoutOf(world, scene, isNarrow), [world.nodes.length, scene, isNarrow])
   const columns = Math.max(4, Math.min(16, Math.floor((width - 56) / 58)))
-  // Most frames change only messages and timers. Unchanged objects are not compared again.
+  // Most frames only move messages and timers. Preact skips the memoized parts.
   const changed = [world.changes, story, columns, selected, layout]
   const spots = useMemo(
     () => html`<${Spots} world=${world} layout=${layout} selected=${selected} select=${select} act=${player.do} />`,
@@ -109,7 +109,7 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
     (target as Element).closest("svg") && select(null)}>
         <${Stage} world=${world} layout=${layout} act=${player.do} />${spots}
       </div>
-      <p class="awaited">${wordsOf(player, selected)}</p>
+      <p class="status">${wordsOf(player, selected)}</p>
       ${scene === "nodes" ? null : logs}
       ${below}
     </div>
@@ -118,8 +118,8 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
 }
 
 const wordsOf = ({ isPlaying, world }: Player, selected: string | null): string => {
-  if (selected !== null) return "Time stands still while you choose."
-  if (!isPlaying) return "Time stands still. Press play to go on."
+  if (selected !== null) return "Paused while you choose an action."
+  if (!isPlaying) return "Paused. Press play to continue."
   return lacking(world) ?? awaited(world) ?? ""
 }
 
@@ -127,7 +127,8 @@ const Contents = ({ current }: { readonly current: string }) => {
   useEffect(() => {
     document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" })
   }, [current])
-  return html`<header><a class="home" href="./">Holdfast</a><nav aria-label="Chapters"><ol>${
+  return html`<header><span class="title"><a class="home" href="./">Holdfast</a> Learn Raft</span>
+    <nav aria-label="Chapters"><ol>${
     chapters.map(({ id, title }) =>
       html`<li><a href=${`#${id}`} aria-current=${id === current ? "page" : undefined}>${title}</a></li>`
     )

@@ -1,5 +1,5 @@
 /**
- * The clock of the page, which moves through a story while it plays.
+ * Playback: advances, pauses and rewinds the timeline.
  */
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks"
 import { rateOf } from "../Awaited.ts"
@@ -12,20 +12,20 @@ export interface Player {
   readonly story: Story
   readonly world: World
   readonly time: number
-  /** The latest moment that was shown. */
+  /** The latest time that has been shown. */
   readonly end: number
   readonly isPlaying: boolean
   readonly speed: number
   readonly play: (isPlaying: boolean) => void
-  /** Time stands still as long as this is so, whether it plays or not. */
+  /** Suspends playback without changing `isPlaying`. */
   readonly hold: (isHeld: boolean) => void
   readonly setSpeed: (speed: number) => void
   readonly go: (time: number) => void
   readonly forward: () => void
   readonly back: () => void
-  /** What the visitor does by hand. Time goes slowly for a while, so that another click comes early enough. */
+  /** Performs the user's own actions. Playback then slows down briefly, to leave time for another click. */
   readonly do: (...deeds: ReadonlyArray<Deed>) => void
-  /** What is done for the visitor, all at once. */
+  /** Performs the actions of "Show me", all at the same instant. */
   readonly show: (deedsFor: (world: World) => ReadonlyArray<Deed>) => void
   readonly open: (situation: Situation, isPlaying: boolean) => void
 }
@@ -36,7 +36,7 @@ interface Moment {
   readonly end: number
 }
 
-/** How long time goes slowly after a click. */
+/** How long playback stays slow after a click, in real time. */
 const calmMillis = 4000
 
 const momentOf = ({ done, seed, time }: Situation): Moment => ({ story: new Story(seed, done), time, end: time })
@@ -48,7 +48,7 @@ export const usePlayer = (first: Situation): Player => {
   const [isHeld, hold] = useState(false)
   const rate = useRef(0)
   const calmLeft = useRef(0)
-  // At once: after a click that stops the time, not even the next frame may show a later one.
+  // A layout effect, so that not even one more frame advances after a click pauses playback.
   useLayoutEffect(() => {
     if (!isPlaying || isHeld) return
     let before = performance.now()
@@ -88,7 +88,7 @@ export const usePlayer = (first: Situation): Player => {
 
 const at = (moment: Moment, time: number): Moment => ({ ...moment, time, end: Math.max(moment.end, time) })
 
-/** All that came after this moment is dropped, because the new step changes it. */
+/** The new action changes the future, so everything after this time is discarded. */
 const doing = ({ story, time }: Moment, deed: Deed): Moment => {
   const now = Math.ceil(time * 10) / 10
   return { story: story.do(now, deed), time: now, end: now }

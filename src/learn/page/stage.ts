@@ -1,5 +1,5 @@
 /**
- * The picture: nodes with their timers and votes, links, programs, the storage, and the messages on their way.
+ * The diagram: nodes with their timers and votes, links, clients, the storage, and in-flight messages.
  */
 import { html } from "htm/preact"
 import { membersOf, quorumOf } from "../../raft/RaftState.ts"
@@ -45,7 +45,7 @@ export const Stage = ({ act, layout, world }: Props) => {
   </svg>`
 }
 
-/** The description of the picture for screen readers. */
+/** The text alternative of the diagram. */
 const inWords = ({ nodes }: World): string =>
   `${nodes.map((node) => `${node.id}: ${roleOf(node)}, term ${node.state.term}`).join("; ")}.`
 
@@ -59,7 +59,7 @@ const links = ({ cuts, nodes, slow }: World, { places }: Layout) =>
     })
   )
 
-/** From each program that wants the lock to the node that it asks. */
+/** A line from each client that holds or awaits the lock to the node that it uses. */
 const contacts = ({ clients }: World, { places }: Layout) =>
   clients.map(({ contact, name, wantsLock }) => {
     const [from, to] = [places.get(name), places.get(contact ?? "")]
@@ -81,7 +81,7 @@ const NodeMark = ({ node, now, place: { x, y }, radius }: NodeProps) => {
   const { from, to } = node.electionTimer
   const left = isWaiting ? Math.max(0, Math.min(1, (to - now) / Math.max(1, to - from))) : 0
   const around = 2 * Math.PI * (radius + 6)
-  return html`<g class=${`node ${role.replace(" ", "-")}`}
+  return html`<g class=${`node ${role} ${termClass(node.state.term)}`}
     transform=${`translate(${x} ${y})`}>
     <circle class="track" r=${radius + 6} />
     ${
@@ -92,6 +92,7 @@ const NodeMark = ({ node, now, place: { x, y }, radius }: NodeProps) => {
       : null
   }
     <circle class=${`body ${node.isUp ? termClass(node.state.term) : ""}`} r=${radius} />
+    ${role === "leader" ? html`<path class="crown" d="M-10 -20 l-2 -11 7 5 5 -7 5 7 7 -5 -2 11z" />` : null}
     <text class="name" y="-2">${node.id}</text>
     <text class="small" y="17">${node.isUp ? `term ${node.state.term}` : role}</text>
     ${node.isUp ? html`<text class="role" y=${radius + 26}>${role}</text>` : null}
@@ -99,7 +100,7 @@ const NodeMark = ({ node, now, place: { x, y }, radius }: NodeProps) => {
   </g>`
 }
 
-/** One dot for each voter, filled if it has voted for this node. */
+/** One dot per voter, filled for each vote received. */
 const Votes = ({ node: { isUp, state }, radius }: { readonly node: Node; readonly radius: number }) => {
   const { role } = state
   if (!isUp || (role._tag !== "Candidate" && role._tag !== "PreCandidate")) return null
@@ -108,14 +109,14 @@ const Votes = ({ node: { isUp, state }, radius }: { readonly node: Node; readonl
     ${
     voters.map((_, at) => html`<circle class=${`vote ${at < role.votes.size ? "given" : ""}`} cx=${at * 14} r="5" />`)
   }
-    <title>${`${role.votes.size} votes of the ${quorumOf(state)} that it takes`}</title>
+    <title>${`${role.votes.size} of ${quorumOf(state)} required votes`}</title>
   </g>`
 }
 
 interface ProgramProps {
   readonly client: Client
   readonly place: Place
-  /** A token means something only beside the storage that looks at it. */
+  /** Tokens are shown only in scenes with the storage that checks them. */
   readonly hasToken: boolean
 }
 
@@ -123,7 +124,7 @@ const Program = ({ client, hasToken, place: { x, y } }: ProgramProps) => {
   const { isFrozen, name, token, wantsLock } = client
   const look = token > 0 ? "holds" : wantsLock ? "waits" : ""
   const words = clientWords(client)
-  return html`<g class=${`program ${look} ${isFrozen ? "frozen" : ""}`}
+  return html`<g class=${`actor ${look} ${isFrozen ? "frozen" : ""}`}
     transform=${`translate(${x} ${y})`}>
     <rect x="-54" y="-29" width="108" height="58" rx="12" />
     <text class="name" y=${words === "" ? 5 : -3}>${name}</text>
@@ -134,14 +135,14 @@ const Program = ({ client, hasToken, place: { x, y } }: ProgramProps) => {
         <text y="5">token ${token}</text></g>`
       : null
   }
-    ${isFrozen ? html`<text class="small" y="47">stands still</text>` : null}
+    ${isFrozen ? html`<text class="small" y="47">paused</text>` : null}
   </g>`
 }
 
 const StorageBox = ({ place: { x, y }, world: { now, storage } }: { readonly place: Place; readonly world: World }) => {
   const last = storage.writes.at(-1)
   const isFresh = last !== undefined && now - last.at < 60
-  const look = isFresh ? (last.isRefused ? "refused" : "written") : ""
+  const look = isFresh ? (last.isRefused ? "rejected" : "written") : ""
   return html`<g class=${`storage ${look}`} transform=${`translate(${x} ${y})`}>
     <path d="M-50 -26 v52 a50 10 0 0 0 100 0 v-52 a50 10 0 0 1 -100 0 a50 10 0 0 1 100 0" />
     <text class="name" y="7">storage</text>
@@ -161,7 +162,7 @@ const Message = ({ act, due, layout: { nodeRadius, places }, world }: MessagePro
   const { message } = arrival
   const [from, to] = [places.get(arrival.from), places.get(arrival.to)]
   const way = Math.min(1, (world.now - arrival.sentAt) / (due.at - arrival.sentAt))
-  // Of several that are sent at once, the later ones wait for their turn.
+  // Messages that were sent together depart one after another.
   if (from === undefined || to === undefined || way < 0) return null
   const end = endsAt(world, arrival)
   if (end !== null && way > end + 0.1) return null
@@ -179,6 +180,6 @@ const Message = ({ act, due, layout: { nodeRadius, places }, world }: MessagePro
       : html`<circle class="mark" r=${sign === "" ? 6 : 11} />`
   }
     <text y="5">${sign}</text>
-    <title>${`${arrival.from} to ${arrival.to}: ${words}. Click to lose it.`}</title>
+    <title>${`${arrival.from} to ${arrival.to}: ${words}. Click to drop it.`}</title>
   </g>`
 }

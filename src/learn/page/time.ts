@@ -1,5 +1,5 @@
 /**
- * The bar at the bottom: a slider for time, with buttons to play, to step, and to share a link.
+ * The playback bar: a time slider, and buttons to play, step and share a permalink.
  */
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
@@ -25,15 +25,15 @@ export const TimeBar = ({ begins, player }: Props) => {
     <button type="button" class="round" aria-label="Back to the beginning" onClick=${() => open(begins, isPlaying)}>${
     icon("M8 3a5 5 0 1 1-5 5M8 3 5 1M8 3 5 5")
   }</button>
-    <button type="button" class="round" aria-label="One step back" onClick=${stop(back)}>${
+    <button type="button" class="round" aria-label="Step back" onClick=${stop(back)}>${
     icon("M4 3v10M12 3 6 8l6 5z")
   }</button>
     <button type="button" class="round play" aria-label=${isPlaying ? "Pause" : "Play"} onClick=${() =>
     play(!isPlaying)}>${icon(isPlaying ? "M5 3v10M11 3v10" : "M5 3l8 5-8 5z")}</button>
-    <button type="button" class="round" aria-label="One step on" onClick=${stop(forward)}>${
+    <button type="button" class="round" aria-label="Step forward" onClick=${stop(forward)}>${
     icon("M12 3v10M4 3l6 5-6 5z")
   }</button>
-    <div class="slider"><${Marks} player=${player} /><input type="range" aria-label="Moment" min="0" max=${
+    <div class="slider"><${Marks} player=${player} /><input type="range" aria-label="Time" min="0" max=${
     Math.ceil(end)
   } step="1" value=${time}
       aria-valuetext=${`${Math.round(time)} milliseconds`} onInput=${(
@@ -49,23 +49,24 @@ export const TimeBar = ({ begins, player }: Props) => {
   </footer>`
 }
 
-/** Marks for the steps of the visitor and the begins of terms. */
+/** Marks user actions and elected leaders on the slider. */
 const Marks = ({ player: { end, story, world } }: { readonly player: Player }) => {
-  const elections = world.news.filter(({ kind, text }) => kind === "election" && text.includes("leads term"))
+  const elections = world.news.filter(({ kind }) => kind === "leader")
   const mark = (kind: string) => ({ at }: { readonly at: number }) =>
     html`<i key=${`${kind}${at}`} class=${kind} style=${{ left: `${(at / Math.max(1, end)) * 100}%` }}></i>`
-  return html`<div class="marks" aria-hidden="true">${story.done.map(mark("deed"))}${elections.map(mark("term"))}</div>`
+  const marks = [...story.done.map(mark("action")), ...elections.map(mark("term"))]
+  return html`<div class="marks" aria-hidden="true">${marks}</div>`
 }
 
-/** A page that did not come over HTTPS may not write to the clipboard: then the link is in the address bar. */
+/** The clipboard is unavailable over plain HTTP, so the link is also put in the address bar. */
 const Share = ({ player: { story, time } }: { readonly player: Player }) => {
   const [said, say] = useState("")
   const share = () => {
     const text = Link.encode({ seed: story.seed, time: Math.round(time * 10) / 10, done: story.done })
     history.replaceState(null, "", `#/${text}`)
     const copied = navigator.clipboard?.writeText(location.href) ?? Promise.reject(new Error("no clipboard"))
-    copied.then(() => say("Copied"), () => say("The address above is the link"))
+    copied.then(() => say("Copied"), () => say("Copy the link from the address bar"))
   }
   return html`<button type="button" onClick=${share}>Link<span class="more"> to this moment</span></button>
-    <span role="status" class="said">${said}</span>`
+    <span role="status" class="feedback">${said}</span>`
 }

@@ -1,6 +1,6 @@
 /**
- * What one can do to the things in the picture. Each node and each program is a button, which opens one small panel
- * beside it. Below the picture is what concerns all of them.
+ * The controls of the diagram. Each node and client is a button that opens a panel of actions. Cluster-wide controls
+ * are below the diagram.
  */
 import { html } from "htm/preact"
 import { useLayoutEffect, useRef } from "preact/hooks"
@@ -18,7 +18,7 @@ interface ButtonProps {
   readonly deed: Deed
   readonly isOff?: boolean
   readonly name: string
-  /** For screen readers, if the name does not say whom it concerns. */
+  /** The accessible name, if the visible one does not identify the target. */
   readonly whole?: string
 }
 
@@ -34,7 +34,7 @@ export interface SpotsProps {
   readonly act: Act
 }
 
-/** The buttons over the picture, and after the chosen one its panel. */
+/** The buttons that overlay the diagram. The selected one is followed by its panel. */
 export const Spots = ({ act, layout, select, selected, world }: SpotsProps) => {
   const all = [
     ...world.nodes.map((node) => ({
@@ -46,7 +46,7 @@ export const Spots = ({ act, layout, select, selected, world }: SpotsProps) => {
     ...world.clients.filter(({ name }) => layout.places.has(name)).map((client) => ({
       id: client.name,
       kind: "box",
-      says: clientWords(client) || "does other things",
+      says: clientWords(client) || "idle",
       panel: clientTools(client)
     }))
   ]
@@ -75,7 +75,7 @@ interface PanelProps {
   readonly children: (act: Act) => unknown
 }
 
-/** Closes after each deed, and on Escape. The focus goes back to the button that has opened it. */
+/** Closes after an action or on Escape, and returns the focus to the button that opened it. */
 const Panel = ({ act, children, close, name, place, says, side }: PanelProps) => {
   const panel = useRef<HTMLElement>(null)
   useLayoutEffect(() => panel.current!.querySelector("button")?.focus({ preventScroll: true }), [])
@@ -87,7 +87,7 @@ const Panel = ({ act, children, close, name, place, says, side }: PanelProps) =>
     leave()
     act(...deeds)
   }
-  return html`<section ref=${panel} class=${`panel ${side}`} style=${place} aria-label=${`What to do to ${name}`}
+  return html`<section ref=${panel} class=${`panel ${side}`} style=${place} aria-label=${`Actions on ${name}`}
     onKeyDown=${({ key }: KeyboardEvent) => key === "Escape" && leave()}>
     <h2>${name} <small>${says}</small></h2>${children(choose)}</section>`
 }
@@ -102,23 +102,23 @@ const nodeTools = (node: Node, world: World) => (act: Act) => {
       : html`<${Button} act=${act} deed=${["start", id]} isOff=${isRemoved(state)} name="Start" />`
   }
     <${Button} act=${act} deed=${[isFrozen ? "thaw" : "freeze", id]} isOff=${!isUp} name=${
-    isFrozen ? "Thaw" : "Freeze"
+    isFrozen ? "Resume" : "Freeze"
   } />
-    <${Button} act=${act} deed=${["isolate", id]} name="Cut off" />
-    <${Button} act=${act} deed=${["timeout", id]} isOff=${isStill} name="Run out its timer" />
+    <${Button} act=${act} deed=${["isolate", id]} name="Partition" />
+    <${Button} act=${act} deed=${["timeout", id]} isOff=${isStill} name="Expire its timer" />
     <${Button} act=${act} deed=${["snapshot", id]} isOff=${isStill} name="Take a snapshot" />
     <${Button} act=${act} deed=${["remove", id]} name="Remove" />
   </div>
-  <details><summary>Its links</summary><div class="buttons">${
+  <details><summary>Links</summary><div class="buttons">${
     world.nodes.filter((other) => other.id !== id).map((other) => linkTool(world, id, other.id)(act))
   }</div></details>`
 }
 
-/** Each press makes the link worse, and the third one repairs it. */
+/** Cycles a link through healthy, slow and cut. */
 const linkTool = (world: World, id: string, other: string) => (act: Act) => {
   const isSlow = world.slow.includes(linkOf(id, other))
-  const state = isCut(world, id, other) ? "cut" : isSlow ? "slow" : "whole"
-  const deeds: ReadonlyArray<Deed> = state === "whole"
+  const state = isCut(world, id, other) ? "cut" : isSlow ? "slow" : "healthy"
+  const deeds: ReadonlyArray<Deed> = state === "healthy"
     ? [["slow", id, other]]
     : state === "slow"
     ? [["slow", id, other], ["cut", id, other]]
@@ -129,24 +129,24 @@ const linkTool = (world: World, id: string, other: string) => (act: Act) => {
 const clientTools = ({ isFrozen, name, token, wantsLock }: Client) => (act: Act) =>
   html`<div class="buttons">
     <${Button} act=${act} deed=${[wantsLock ? "release" : "acquire", name]} isOff=${isFrozen}
-      name=${token > 0 ? "Give the lock back" : wantsLock ? "Wait no more" : "Ask for the lock"}
-      whole=${`Let ${name} ${token > 0 ? "give the lock back" : wantsLock ? "wait no more" : "ask for the lock"}`} />
-    <${Button} act=${act} deed=${[isFrozen ? "resume" : "pause", name]} name=${isFrozen ? "Go on" : "Pause"}
-      whole=${isFrozen ? `Let ${name} go on` : `Pause ${name}`} />
+      name=${token > 0 ? "Release the lock" : wantsLock ? "Stop waiting" : "Request the lock"}
+      whole=${`Let ${name} ${token > 0 ? "release the lock" : wantsLock ? "stop waiting" : "request the lock"}`} />
+    <${Button} act=${act} deed=${[isFrozen ? "resume" : "pause", name]} name=${isFrozen ? "Resume" : "Pause"}
+      whole=${`${isFrozen ? "Resume" : "Pause"} ${name}`} />
     <${Button} act=${act} deed=${["write", name]} isOff=${token === 0 || isFrozen} name="Write to the storage"
       whole=${`Let ${name} write to the storage`} />
   </div>`
 
 export const ClusterTools = ({ act, world }: { readonly act: Act; readonly world: World }) =>
   html`<section class="buttons cluster" aria-label="The cluster and its network">
-    <${Button} act=${act} deed=${["tie"]} name="Two timers at once" />
+    <${Button} act=${act} deed=${["tie"]} name="Expire two timers" />
     <${Button} act=${act} deed=${["mend"]} isOff=${
     world.cuts.length + world.slow.length + world.lossPercent === 0
-  } name="Mend the links" />
+  } name="Heal the network" />
     <${Button} act=${act} deed=${["add"]} isOff=${world.nodes.length >= nodesMax} name="Add a node" />
-    <label>Lost messages <select value=${String(world.lossPercent)} onChange=${(
+    <label>Message loss <select value=${String(world.lossPercent)} onChange=${(
     { currentTarget }: { readonly currentTarget: HTMLSelectElement }
   ) => act(["loss", currentTarget.value])}>${
-    [0, 10, 30, 60].map((percent) => html`<option value=${String(percent)}>${percent} %</option>`)
+    [0, 10, 30, 60].map((percent) => html`<option value=${String(percent)}>${percent}%</option>`)
   }</select></label>
   </section>`

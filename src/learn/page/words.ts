@@ -1,5 +1,5 @@
 /**
- * The names of things on the page, and the signs that tell them apart.
+ * The labels and symbols of nodes, entries, messages and clients.
  */
 import type { Entry } from "../../raft/Entry.ts"
 import type { Membership } from "../../raft/Membership.ts"
@@ -8,7 +8,7 @@ import { commandsOf } from "../Machine.ts"
 import type { Arrival, Client, Node } from "../World.ts"
 
 export const roleOf = ({ isFrozen, isUp, state }: Node): string => {
-  if (!isUp) return isRemoved(state) ? "removed" : "dead"
+  if (!isUp) return isRemoved(state) ? "removed" : "down"
   if (isFrozen) return "frozen"
   switch (state.role._tag) {
     case "Leader":
@@ -16,18 +16,18 @@ export const roleOf = ({ isFrozen, isUp, state }: Node): string => {
     case "Candidate":
       return "candidate"
     case "PreCandidate":
-      return "asks around"
+      return "pre-candidate"
     case "Follower":
       return "follower"
   }
 }
 
-/** Who does what by an entry, in two short words, and a sentence for its tooltip. */
+/** Two short lines for an entry's cell, and a description for its tooltip. */
 type EntryWords = readonly [who: string, does: string, long: string]
 
 export const entryWords = (entry: Entry, { configs }: RaftState): EntryWords => {
   const { index, payload, term } = entry
-  if (payload._tag === "Noop") return [`term ${term}`, "begins", "the first entry of a new leader"]
+  if (payload._tag === "Noop") return [`term ${term}`, "no-op", "the first entry of a new leader"]
   if (payload._tag === "Config") {
     return changeWords(configs.findLast((config) => config.index < index)?.membership, payload.membership)
   }
@@ -35,29 +35,29 @@ export const entryWords = (entry: Entry, { configs }: RaftState): EntryWords => 
   const name = "session" in last ? last.session.split("-")[0]! : ""
   switch (last._tag) {
     case "Acquire":
-      return [name, "asks", `${name} asks for the lock`]
+      return [name, "acquire", `${name} requests the lock`]
     case "EndSession":
-      return [name, "returns", `${name} gives the lock back`]
+      return [name, "release", `${name} releases the lock`]
     case "RenewSession":
-      return [name, "renews", `${name} renews its session`]
+      return [name, "renew", `${name} renews its session`]
     default:
-      return ["time", "passes", "moves the time of the log on, so that what is over can end"]
+      return ["clock", "tick", "advances log time, so that sessions can expire"]
   }
 }
 
-/** What a list of members says that the one before did not. */
+/** Describes how a membership differs from the previous one. */
 const changeWords = (before: Membership | undefined, { members }: Membership): EntryWords => {
-  if (before === undefined) return [`${members.length}`, "nodes", `the members are ${members.length} nodes`]
+  if (before === undefined) return [`${members.length}`, "nodes", `the cluster has ${members.length} members`]
   const idOf = ({ nodeId }: Membership["members"][number]) => nodeId
   const old = new Map(before.members.map((member) => [idOf(member), member]))
-  const gone = before.members.find((member) => !members.map(idOf).includes(idOf(member)))
-  if (gone !== undefined) return [gone.nodeId, "leaves", `${gone.nodeId} is a member no more`]
-  const come = members.find((member) => !old.has(idOf(member)))
-  if (come !== undefined) return [come.nodeId, "joins", `${come.nodeId} becomes a member, without a vote`]
-  const raised = members.find((member) => member.voter && !old.get(idOf(member))!.voter)
-  if (raised !== undefined) return [raised.nodeId, "votes", `${raised.nodeId} may vote`]
+  const removed = before.members.find((member) => !members.map(idOf).includes(idOf(member)))
+  if (removed !== undefined) return [removed.nodeId, "leaves", `${removed.nodeId} is removed`]
+  const added = members.find((member) => !old.has(idOf(member)))
+  if (added !== undefined) return [added.nodeId, "joins", `${added.nodeId} joins as a learner`]
+  const promoted = members.find((member) => member.voter && !old.get(idOf(member))!.voter)
+  if (promoted !== undefined) return [promoted.nodeId, "voter", `${promoted.nodeId} is promoted to voter`]
   const changed = members.find((member) => member.storeId !== old.get(idOf(member))!.storeId) ?? members[0]!
-  return [changed.nodeId, "disk", `the disk of ${changed.nodeId} is known`]
+  return [changed.nodeId, "disk", `records the identity of ${changed.nodeId}’s disk`]
 }
 
 export interface Look {
@@ -71,38 +71,41 @@ export const lookOf = ({ message }: Arrival): Look => {
   switch (message._tag) {
     case "AppendEntries":
       return message.entries.length > 0
-        ? { sign: "", kind: "entry", words: "a new entry" }
-        : { sign: "", kind: "beat", words: "I lead" }
+        ? { sign: "", kind: "entry", words: "new entry" }
+        : { sign: "", kind: "beat", words: "heartbeat" }
     case "Appended":
-      return { sign: "", kind: "yes", words: "I have it" }
+      return { sign: "", kind: "yes", words: "acknowledgment" }
     case "AppendRejected":
-      return { sign: "×", kind: "no", words: "that does not fit my log" }
+      return { sign: "×", kind: "no", words: "append rejected" }
     case "RequestVote":
-      return { sign: "?", kind: "ask", words: message.preVote ? "would you vote for me" : "vote for me" }
+      return { sign: "?", kind: "ask", words: message.preVote ? "pre-vote request" : "vote request" }
     case "Vote":
-      return message.granted ? { sign: "✓", kind: "yes", words: "yes" } : { sign: "×", kind: "no", words: "no" }
+      return message.granted
+        ? { sign: "✓", kind: "yes", words: "vote granted" }
+        : { sign: "×", kind: "no", words: "vote denied" }
     case "InstallSnapshot":
-      return { sign: "S", kind: "snapshot", words: "a snapshot" }
+      return { sign: "S", kind: "snapshot", words: "snapshot" }
     case "TimeoutNow":
-      return { sign: "!", kind: "ask", words: "take over" }
+      return { sign: "!", kind: "ask", words: "leadership transfer" }
     case "Write":
-      return { sign: String(message.token), kind: "client", words: `write this, with token ${message.token}` }
+      return { sign: String(message.token), kind: "client", words: `write with token ${message.token}` }
     case "Granted":
-      return { sign: "✓", kind: "client", words: `the lock is yours, with token ${message.token}` }
+      return { sign: "✓", kind: "client", words: `lock granted with token ${message.token}` }
     case "Refused":
+      return { sign: "×", kind: "no", words: "write rejected" }
     case "Lost":
-      return { sign: "×", kind: "no", words: "no" }
+      return { sign: "×", kind: "no", words: "session expired" }
     case "Ask":
-      return { sign: message.what === "acquire" ? "?" : "", kind: "client", words: `may I ${message.what}` }
+      return { sign: message.op === "acquire" ? "?" : "", kind: "client", words: `${message.op} request` }
     case "Leads":
-      return { sign: "", kind: "client", words: "ask me, I lead" }
+      return { sign: "", kind: "client", words: "leader announcement" }
     default:
       return { sign: "", kind: "client", words: message._tag.toLowerCase() }
   }
 }
 
 export const clientWords = ({ token, wantsLock }: Client): string =>
-  token > 0 ? "has the lock" : wantsLock ? "waits" : ""
+  token > 0 ? "holds lock" : wantsLock ? "waiting" : ""
 
-/** Six colours tell neighbouring terms apart, and repeat. */
+/** Six repeating colors distinguish consecutive terms. */
 export const termClass = (term: number): string => `t${term % 6}`
