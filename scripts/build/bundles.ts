@@ -9,9 +9,9 @@
  */
 import { join } from "node:path"
 import { type OutputChunk, type Plugin, rolldown } from "rolldown"
-import { builtinHttp } from "./builtin.ts"
-import { filesInside } from "./files.ts"
-import { stableOutside } from "./stable.ts"
+import { builtinHttp } from "./builtinHttp.ts"
+import { externalizeStable } from "./externalizeStable.ts"
+import { inlineAssets } from "./inlineAssets.ts"
 
 const root = join(import.meta.dirname, "../..")
 
@@ -21,15 +21,20 @@ export const writeBundles = async (): Promise<ReadonlyArray<OutputChunk>> => {
   const own = { cli: "src/cli/main.ts", ...promises, fencing: "src/fencing.ts" }
   const shared = { index: "src/index.ts", testing: "src/testing.ts", fencing: "src/fencing.ts" }
   return [
-    ...await write("cjs", own, join(root, "dist/effect/own"), filesInside(root)),
-    ...await write("esm", promises, join(root, "dist/effect/own"), filesInside(root)),
-    ...await write("esm", shared, join(root, "dist/effect/shared"), stableOutside(join(root, "node_modules/effect")))
+    ...await write("cjs", own, join(root, "dist/effect/own"), inlineAssets(root)),
+    ...await write("esm", promises, join(root, "dist/effect/own"), inlineAssets(root)),
+    ...await write(
+      "esm",
+      shared,
+      join(root, "dist/effect/shared"),
+      externalizeStable(join(root, "node_modules/effect"))
+    )
   ]
 }
 
 /** Writes only the CLI, into a directory that is laid out like the package. */
 export const writeCommand = (packageDirectory: string): Promise<ReadonlyArray<OutputChunk>> =>
-  write("cjs", { cli: "src/cli/main.ts" }, join(packageDirectory, "dist/effect/own"), filesInside(root))
+  write("cjs", { cli: "src/cli/main.ts" }, join(packageDirectory, "dist/effect/own"), inlineAssets(root))
 
 const write = async (
   format: "cjs" | "esm",
@@ -46,12 +51,12 @@ const write = async (
     // Only bundlers for browsers define this.
     transform: { define: { "import.meta.env": "undefined" } }
   })
-  const ending = format === "cjs" ? "cjs" : "js"
+  const extension = format === "cjs" ? "cjs" : "js"
   const { output } = await bundle.write({
     dir: directory,
     format,
-    entryFileNames: `[name].${ending}`,
-    chunkFileNames: `[name]-[hash].${ending}`,
+    entryFileNames: `[name].${extension}`,
+    chunkFileNames: `[name]-[hash].${extension}`,
     // Not minified, because Node prints the source line of an uncaught error.
     comments: { legal: false, jsdoc: false },
     sourcemap: true,

@@ -5,7 +5,7 @@
 import { posix } from "node:path"
 import { parse } from "../tidy/Source.ts"
 
-interface Elsewhere {
+interface Reference {
   readonly path: string
   /** The name in that file. */
   readonly name: string
@@ -15,9 +15,9 @@ interface File {
   /** Declarations by name, each with its comment and without `export`. */
   readonly declared: ReadonlyMap<string, string>
   /** Names imported or re-exported from other files of the package. */
-  readonly elsewhere: ReadonlyMap<string, Elsewhere>
+  readonly references: ReadonlyMap<string, Reference>
   /** Files imported as a namespace. */
-  readonly wholes: ReadonlyArray<string>
+  readonly namespaces: ReadonlyArray<string>
 }
 
 export const flatten = (entry: string, read: (path: string) => string): string => {
@@ -28,34 +28,34 @@ export const flatten = (entry: string, read: (path: string) => string): string =
     return file
   }
   /** Finds the declaration of a name that a file uses. Null if it is not declared in the package. */
-  const find = (path: string, name: string): Elsewhere | null => {
-    const { declared, elsewhere, wholes } = fileOf(path)
-    const other = elsewhere.get(name)
+  const find = (path: string, name: string): Reference | null => {
+    const { declared, references, namespaces } = fileOf(path)
+    const other = references.get(name)
     if (other !== undefined) return find(other.path, other.name)
     if (declared.has(name)) return { path, name }
-    return wholes.map((whole) => find(whole, name)).find((found) => found !== null) ?? null
+    return namespaces.map((whole) => find(whole, name)).find((found) => found !== null) ?? null
   }
-  const taken = new Map<string, { readonly as: string; text: string }>()
+  const included = new Map<string, { readonly as: string; text: string }>()
   /** Includes a declaration and its dependencies. Returns its name in the merged file. */
-  const take = ({ name, path }: Elsewhere): string => {
+  const include = ({ name, path }: Reference): string => {
     const key = `${path} ${name}`
-    const before = taken.get(key)
+    const before = included.get(key)
     if (before !== undefined) return before.as
-    const isFree = (as: string) => [...taken.values()].every((other) => other.as !== as)
-    const one = { as: isFree(name) ? name : `${name}${taken.size}`, text: "" }
-    taken.set(key, one)
-    one.text = (fileOf(path).declared.get(name) ?? "").replaceAll(words, (word) => {
-      const found = word.startsWith("/*") ? null : find(path, word)
-      return found === null ? word : take(found)
+    const isFree = (as: string) => [...included.values()].every((other) => other.as !== as)
+    const one = { as: isFree(name) ? name : `${name}${included.size}`, text: "" }
+    included.set(key, one)
+    one.text = (fileOf(path).declared.get(name) ?? "").replaceAll(commentOrName, (token) => {
+      const found = token.startsWith("/*") ? null : find(path, token)
+      return found === null ? token : include(found)
     })
     return one.as
   }
-  const exported = [...fileOf(entry).elsewhere.keys()].map((name) => `${take(find(entry, name)!)} as ${name}`)
-  return `${[...taken.values()].map(({ text }) => text).join("\n")}\nexport { ${exported.join(", ")} }\n`
+  const exported = [...fileOf(entry).references.keys()].map((name) => `${include(find(entry, name)!)} as ${name}`)
+  return `${[...included.values()].map(({ text }) => text).join("\n")}\nexport { ${exported.join(", ")} }\n`
 }
 
 /** Matches comments, so that they are left unchanged, and possible names of types or functions. */
-const words = /\/\*[^]*?\*\/|(?<![.\w"'])[A-Za-z]\w*(?!\w|["']|\??:)/g
+const commentOrName = /\/\*[^]*?\*\/|(?<![.\w"'])[A-Za-z]\w*(?!\w|["']|\??:)/g
 
 const fileFrom = (path: string, text: string): File => {
   const { module: { staticExports, staticImports }, program } = parse(path, text)
@@ -67,7 +67,7 @@ const fileFrom = (path: string, text: string): File => {
     entries.map((entry) => ({ local: entry.localName.value, from: moduleRequest.value, entry }))
   )
   const ours = [...exported, ...imported].filter(({ from }) => from.startsWith("."))
-  const wholes = ours.filter(({ entry }) => entry.importName.name === null)
+  const namespaces = ours.filter(({ entry }) => entry.importName.name === null)
   const declared = new Map<string, string>()
   program.body.forEach((node, index) => {
     const [name] = /(?<=^(?:export )?(?:declare )?(?:abstract )?(?:const|class|interface|type|function) )\w+/
@@ -75,19 +75,19 @@ const fileFrom = (path: string, text: string): File => {
     if (name === undefined) return
     const whole = text.slice(program.body[index - 1]?.end ?? 0, node.start) + text.slice(node.start, node.end)
       .replace(/^export /, "")
-    const plain = wholes.reduce((all, { local }) => all.replaceAll(`${local}.`, ""), whole)
+    const plain = namespaces.reduce((all, { local }) => all.replaceAll(`${local}.`, ""), whole)
       .replaceAll(/import\("[^"]*"\)\./g, (request) => `${/(\w+)"\)\.$/.exec(request)?.[1]}.`)
     declared.set(name, (declared.get(name) ?? "") + plain)
   })
   return {
     declared,
-    elsewhere: new Map(
+    references: new Map(
       ours.flatMap(({ entry, from, local }) =>
         local === null || entry.importName.name === null
           ? []
           : [[local, { path: pathOf(from), name: entry.importName.name }]]
       )
     ),
-    wholes: wholes.map(({ from }) => pathOf(from))
+    namespaces: namespaces.map(({ from }) => pathOf(from))
   }
 }

@@ -6,8 +6,8 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { writeBundles } from "./bundles.ts"
 import { writeDeclarations } from "./declarations.ts"
-import { writeFaces } from "./faces.ts"
-import { licencesOf } from "./licences.ts"
+import { writeEntryPoints } from "./entryPoints.ts"
+import { licensesOf } from "./licenses.ts"
 
 const root = join(import.meta.dirname, "../..")
 const dist = join(root, "dist")
@@ -15,6 +15,6 @@ const dist = join(root, "dist")
 rmSync(dist, { recursive: true, force: true })
 mkdirSync(dist)
 const chunks = await writeBundles()
-writeFaces(dist, chunks)
+writeEntryPoints(dist, chunks)
 writeDeclarations(root)
-writeFileSync(join(dist, "LICENSES.txt"), licencesOf(root, chunks.flatMap(({ moduleIds }) => moduleIds)))
+writeFileSync(join(dist, "LICENSES.txt"), licensesOf(root, chunks.flatMap(({ moduleIds }) => moduleIds)))

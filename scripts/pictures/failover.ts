@@ -38,8 +38,15 @@ const captions = [
   [7.6, 10, "When the old holder resumes and writes, its token is rejected."]
 ] as const
 
-const places = { node1: [150, 70], node2: [70, 190], node3: [230, 190], A: [410, 75], B: [410, 190], data: [630, 132] }
-type Place = keyof typeof places
+const positions = {
+  node1: [150, 70],
+  node2: [70, 190],
+  node3: [230, 190],
+  A: [410, 75],
+  B: [410, 190],
+  data: [630, 132]
+}
+type Position = keyof typeof positions
 
 const tracks: Readonly<Record<string, Track>> = {
   lead1: during(0, 2),
@@ -49,12 +56,12 @@ const tracks: Readonly<Record<string, Track>> = {
   hangs: during(5.6, 7.6),
   old1: during(6.4, 10),
   token2: during(6.6, 10),
-  refused: during(8.5, 10),
+  rejected: during(8.5, 10),
   ...Object.fromEntries(captions.map(([from, to], index) => [`say${index}`, during(from, to)]))
 }
 
 /** Messages, drawn as moving dots, with their departure times. */
-const dots: ReadonlyArray<readonly [from: Place, to: Place, at: number, kind: string]> = [
+const dots: ReadonlyArray<readonly [from: Position, to: Position, at: number, kind: string]> = [
   ...[0.2, 1.1].flatMap((at) => [["node1", "node2", at, ""], ["node1", "node3", at, ""]] as const),
   ["node2", "node3", 2.8, "ask"],
   ["node3", "node2", 3.15, "yes"],
@@ -67,7 +74,7 @@ const dots: ReadonlyArray<readonly [from: Place, to: Place, at: number, kind: st
 
 const flight = ([from, to, at]: (typeof dots)[number], index: number): string => {
   const put = ([x, y]: ReadonlyArray<number>) => `transform:translate(${x}px,${y}px)`
-  const [start, end] = [put(places[from]), put(places[to])]
+  const [start, end] = [put(positions[from]), put(positions[to])]
   const [begins, ends] = [percent(at), percent(at + 0.5)]
   return `@keyframes dot${index}{0%,${begins}{${start};opacity:0}${percent(at + 0.01)}{${start};opacity:1}` +
     `${ends}{${end};opacity:1}${percent(at + 0.52)},100%{${end};opacity:0}}`
@@ -89,22 +96,22 @@ line{stroke:var(--line);stroke-width:2} .dot{fill:var(--accent)} .ask,.yes,.writ
 .late{fill:var(--bad)}
 .dot,.moves{opacity:0} .t-lead1,.t-token1,.t-say0{opacity:1}`
 
-const link = (a: Place, b: Place): string => {
-  const [[x1, y1], [x2, y2]] = [places[a], places[b]]
+const link = (a: Position, b: Position): string => {
+  const [[x1, y1], [x2, y2]] = [positions[a], positions[b]]
   return `<line x1="${x1}" y1="${y1}" x2="${x2}" y2="${y2}"/>`
 }
 
-const group = (track: string, place: Place, inside: string): string =>
-  `<g transform="translate(${places[place]})"><g class="moves t-${track}">${inside}</g></g>`
+const group = (track: string, place: Position, inside: string): string =>
+  `<g transform="translate(${positions[place]})"><g class="moves t-${track}">${inside}</g></g>`
 
-const node = (name: Place): string =>
-  `<g transform="translate(${places[name]})"><circle class="box" r="34"/><text y="5">${name}</text></g>`
+const node = (name: Position): string =>
+  `<g transform="translate(${positions[name]})"><circle class="box" r="34"/><text y="5">${name}</text></g>`
 
-const leads = (name: Place) =>
+const leads = (name: Position) =>
   `<circle class="lead" r="35"/><text y="5">${name}</text><text class="small" y="52">leader</text>`
 
-const worker = (name: Place): string =>
-  `<g transform="translate(${places[name]})"><rect class="box" x="-55" y="-24" width="110" height="48" rx="8"/>` +
+const worker = (name: Position): string =>
+  `<g transform="translate(${positions[name]})"><rect class="box" x="-55" y="-24" width="110" height="48" rx="8"/>` +
   `<text y="5">worker ${name}</text></g>`
 
 const token = (value: number) =>
@@ -126,9 +133,9 @@ export const failover = (): string => {
     group("token1", "A", token(41)),
     group("old1", "A", `<g class="old">${token(41)}</g>`),
     group("token2", "B", token(42)),
-    `<g transform="translate(${places.data})"><rect class="box" x="-55" y="-36" width="110" height="72" rx="8"/>` +
+    `<g transform="translate(${positions.data})"><rect class="box" x="-55" y="-36" width="110" height="72" rx="8"/>` +
     `<text y="5">your data</text></g>`,
-    group("refused", "data", `<text class="bad" y="58">41 rejected</text>`),
+    group("rejected", "data", `<text class="bad" y="58">41 rejected</text>`),
     ...captions.map(([, , text], index) => `<text class="caption moves t-say${index}" x="360" y="282">${text}</text>`)
   ]
   const moves = [

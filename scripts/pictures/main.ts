@@ -9,8 +9,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { failover } from "./failover.ts"
-import { getStuck, work } from "./load.ts"
-import { photographDay, photographLearn, photographNight } from "./photograph.ts"
+import { captureHealthy, captureIncident, captureLearn } from "./screenshots.ts"
+import { createStuckLock, work } from "./workload.ts"
 
 const root = join(import.meta.dirname, "../..")
 const [port = "28081"] = process.argv.slice(2)
@@ -47,7 +47,7 @@ const killLeader = async (): Promise<number> => {
 }
 
 /** Kills a follower other than the witness, and leaves it down. */
-const lose = async (witness: number): Promise<void> => {
+const killFollower = async (witness: number): Promise<void> => {
   const leader = await leaderNow(witness)
   const lost = [0, 1, 2].find((node) => node !== leader && node !== witness) ?? 0
   await act(witness, nameOf(lost), "kill")
@@ -58,22 +58,22 @@ const dataDir = mkdtempSync(join(tmpdir(), "holdfast-pictures-"))
 const ports = [`--http-port=${http}`, `--raft-port=${http + 10}`, `--rpc-port=${http + 20}`, `--data-dir=${dataDir}`]
 const dev = spawn(process.execPath, [join(root, "bin/holdfast.js"), "dev", ...ports], { stdio: "ignore" })
 const ended = once(dev, "exit")
-const isOver = new AbortController()
+const stop = new AbortController()
 try {
   writeFileSync(join(root, "docs/images/failover.svg"), failover())
   await setTimeout(15_000)
   const nodes = [20, 21, 22].map((rpc) => `127.0.0.1:${http + rpc}`)
-  const stuck = await getStuck(nodes)
-  const working = work(nodes, isOver.signal)
+  const stuck = await createStuckLock(nodes)
+  const working = work(nodes, stop.signal)
   await setTimeout(before)
   const witness = await killLeader()
   await setTimeout(after - 15_000)
   const images = join(root, "docs/images")
-  await photographDay(url(witness), images)
-  await lose(witness)
-  await photographNight(url(witness), images)
-  await photographLearn(url(witness), images)
-  isOver.abort()
+  await captureHealthy(url(witness), images)
+  await killFollower(witness)
+  await captureIncident(url(witness), images)
+  await captureLearn(url(witness), images)
+  stop.abort()
   await working
   await Promise.all(stuck.map((client) => client.close()))
 } finally {

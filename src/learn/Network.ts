@@ -4,13 +4,13 @@
  */
 import type { NodeId } from "../raft/Membership.ts"
 import { Rng } from "../sim/Rng.ts"
-import type { Machine } from "./Machine.ts"
+import type { StateMachine } from "./StateMachine.ts"
 import { type Arrival, type Draft, nodeOf, schedule, timings, type World } from "./World.ts"
 
 /** A pseudorandom number between `min` and `max`, determined by the seed and the number of earlier draws. */
-export const draw = (draft: Draft, min: number, max: number): number => {
-  draft.drawn += 1
-  const rng = new Rng(draft.seed + Math.imul(draft.drawn, 0x9e3779b9))
+export const randomBetween = (draft: Draft, min: number, max: number): number => {
+  draft.randomCount += 1
+  const rng = new Rng(draft.seed + Math.imul(draft.randomCount, 0x9e3779b9))
   return min + rng.next() * (max - min)
 }
 
@@ -21,13 +21,13 @@ export const isCut = ({ cuts }: World, a: string, b: string): boolean => cuts.in
 export const send = (
   draft: Draft,
   { from, machine = null, message, to }: Pick<Arrival, "from" | "to" | "message"> & {
-    readonly machine?: Machine | null
+    readonly machine?: StateMachine | null
   }
 ): void => {
   const isBetweenNodes = nodeOf(draft, from) !== undefined && nodeOf(draft, to) !== undefined
   const size = machine === null ? 1 : 2
   const slowness = isBetweenNodes && draft.slow.includes(linkOf(from, to)) ? timings.slowness : 1
-  const isLost = isBetweenNodes && draw(draft, 0, 100) < draft.lossPercent
+  const isLost = isBetweenNodes && randomBetween(draft, 0, 100) < draft.lossPercent
   const at = Math.max(draft.now + timings.delay * size * slowness, lastArrival(draft, from, to) + timings.gap)
   schedule(draft, at, {
     _tag: "Arrival",
@@ -41,11 +41,14 @@ export const send = (
 }
 
 /** Messages on one link arrive in order. */
-const lastArrival = ({ due }: Draft, from: string, to: string): number =>
-  due.reduce((last, { at, what }) => what._tag === "Arrival" && what.from === from && what.to === to ? at : last, 0)
+const lastArrival = ({ scheduled }: Draft, from: string, to: string): number =>
+  scheduled.reduce(
+    (last, { at, task }) => task._tag === "Arrival" && task.from === from && task.to === to ? at : last,
+    0
+  )
 
 /** The fraction of its path at which a message is dropped, or null if it will arrive. */
-export const endsAt = (world: World, { from, isLost, to }: Arrival): number | null =>
+export const lossPoint = (world: World, { from, isLost, to }: Arrival): number | null =>
   isLost || isCut(world, from, to) ? 0.5 : null
 
 /** Delivers the handshake of a new connection to both ends. */

@@ -10,11 +10,11 @@ import { ClusterId, type Member, type NodeId, StoreId } from "../raft/Membership
 import * as RaftCore from "../raft/RaftCore.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import { defaultSettings, initial, isLeading, isRemoved, type RaftState } from "../raft/RaftState.ts"
-import { settle } from "./Answers.ts"
 import { announce } from "./Clients.ts"
-import * as Machine from "./Machine.ts"
-import { draw, send } from "./Network.ts"
-import { changeNode, type Draft, type Happening, type Node, nodeOf, schedule, tell, timings } from "./World.ts"
+import { randomBetween, send } from "./Network.ts"
+import { respond } from "./Responses.ts"
+import * as StateMachine from "./StateMachine.ts"
+import { changeNode, type Draft, logEvent, type Node, nodeOf, schedule, type Task, timings } from "./World.ts"
 
 /** Tiny limits, so that a snapshot visibly shortens the log and each entry travels in its own message. */
 const settings = { ...defaultSettings, retainedEntries: 1, entriesBytesMax: 1 }
@@ -32,12 +32,12 @@ export const makeNode = (id: NodeId, members: ReadonlyArray<Member>, now: number
     entries: [],
     settings
   }),
-  machine: Machine.empty,
+  machine: StateMachine.empty,
   stored: null,
   clock: LeaderClock.start(0, now),
   electionTimer: { from: now, to: now },
   backlog: [],
-  asked: new Map()
+  pendingRequests: new Map()
 })
 
 /** After a crash, a node has only its persisted state. */
@@ -58,30 +58,35 @@ export const restarted = (node: Node, now: number): Node => {
       snapshot: node.stored?.snapshot ?? null,
       settings
     }),
-    machine: node.stored?.machine ?? Machine.empty,
+    machine: node.stored?.machine ?? StateMachine.empty,
     clock: LeaderClock.start(0, now),
     backlog: [],
-    asked: new Map()
+    pendingRequests: new Map()
   }
 }
 
 export const armElection = (draft: Draft, id: string, arming: number, after: "timeout" | "lost-leader"): void => {
   const { now } = draft
   const millis = after === "timeout"
-    ? draw(draft, timings.electionMin, timings.electionMax)
-    : draw(draft, timings.retryMin, timings.retryMax)
-  draft.due = draft.due.filter(({ what }) => !isElectionTimer(what, id))
+    ? randomBetween(draft, timings.electionMin, timings.electionMax)
+    : randomBetween(draft, timings.retryMin, timings.retryMax)
+  draft.scheduled = draft.scheduled.filter(({ task }) => !isElectionTimer(task, id))
   schedule(draft, now + timings.electionMin, { _tag: "Timer", to: id, event: Event.LeaderSilent({ arming }) })
   schedule(draft, now + millis, { _tag: "Timer", to: id, event: Event.ElectionTimedOut({ arming }) })
   changeNode(draft, id, { electionTimer: { from: now, to: now + millis } })
 }
 
-const isElectionTimer = (what: Happening, id: string): boolean =>
-  what._tag === "Timer" && what.to === id &&
-  (what.event._tag === "ElectionTimedOut" || what.event._tag === "LeaderSilent")
+const isElectionTimer = (task: Task, id: string): boolean =>
+  task._tag === "Timer" && task.to === id &&
+  (task.event._tag === "ElectionTimedOut" || task.event._tag === "LeaderSilent")
 
 /** Passes one event to the core and executes the resulting actions in order. */
-export const step = (draft: Draft, id: string, event: Event, received: Machine.Machine | null = null): void => {
+export const step = (
+  draft: Draft,
+  id: string,
+  event: Event,
+  received: StateMachine.StateMachine | null = null
+): void => {
   const node = nodeOf(draft, id)!
   const [after, actions] = RaftCore.step(node.state, event)
   // A leader pause may extend leases, but never shortens them.
@@ -96,13 +101,13 @@ export const step = (draft: Draft, id: string, event: Event, received: Machine.M
 
 /** A node that applies its own removal stops. */
 const stop = (draft: Draft, id: string): void => {
-  tell(draft, "log", `${id} applies its own removal and stops`)
+  logEvent(draft, "log", `${id} applies its own removal and stops`)
   changeNode(draft, id, { isUp: false })
 }
 
 const begin = (draft: Draft, { id }: Node, { log, term }: RaftState): void => {
   const { now } = draft
-  changeNode(draft, id, { clock: LeaderClock.start(RaftLog.lastTime(log), now), asked: new Map() })
+  changeNode(draft, id, { clock: LeaderClock.start(RaftLog.lastTime(log), now), pendingRequests: new Map() })
   schedule(draft, now + timings.heartbeat, { _tag: "Timer", to: id, event: Event.HeartbeatDue({ term }) })
   schedule(draft, now + timings.quorumCheck, { _tag: "Timer", to: id, event: Event.QuorumCheckDue({ term }) })
   announce(draft, id, term)
@@ -117,7 +122,7 @@ export const repeat = (draft: Draft, id: string, event: Event): void => {
   schedule(draft, draft.now + millis, { _tag: "Timer", to: id, event })
 }
 
-const perform = (draft: Draft, id: string, action: Action, received: Machine.Machine | null): void => {
+const perform = (draft: Draft, id: string, action: Action, received: StateMachine.StateMachine | null): void => {
   const node = nodeOf(draft, id)!
   switch (action._tag) {
     case "Send":
@@ -126,7 +131,7 @@ const perform = (draft: Draft, id: string, action: Action, received: Machine.Mac
     case "SendSnapshot":
       return send(draft, { from: id, to: action.to, message: action.message, machine: node.stored!.machine })
     case "InstallSnapshot":
-      tell(draft, "log", `${id} installs the snapshot up to entry ${action.snapshot.index}`)
+      logEvent(draft, "log", `${id} installs the snapshot up to entry ${action.snapshot.index}`)
       return changeNode(draft, id, { machine: received!, stored: { snapshot: action.snapshot, machine: received! } })
     case "ArmElectionTimer":
       return armElection(draft, id, action.arming, action.after)
@@ -145,10 +150,10 @@ const applyTo = (draft: Draft, id: string, index: LogIndex): void => {
   const node = nodeOf(draft, id)!
   const entries = RaftLog.slice(node.state.log, logIndex(node.machine.index + 1), index)
   if (entries.length === 0) return
-  const applied = Machine.apply(node.machine, entries)
+  const applied = StateMachine.apply(node.machine, entries)
   const { machine } = applied
   changeNode(draft, id, { machine })
-  settle(draft, id, applied)
+  respond(draft, id, applied)
   if (machine.deadline === null || !isLeading(node.state)) return
   const left = LeaderClock.millisUntil(node.clock, machine.deadline + 1)
   schedule(draft, draft.now + left, { _tag: "Deadline", to: id })
@@ -157,7 +162,7 @@ const applyTo = (draft: Draft, id: string, index: LogIndex): void => {
 const report = (draft: Draft, before: RaftState, after: RaftState): void => {
   const { self, term } = after
   if (before.role._tag === after.role._tag) return
-  if (after.role._tag === "Candidate") tell(draft, "election", `${self} requests votes in term ${term}`)
-  if (after.role._tag === "Leader") tell(draft, "leader", `${self} becomes the leader of term ${term}`)
-  if (before.role._tag === "Leader") tell(draft, "election", `${self} steps down`)
+  if (after.role._tag === "Candidate") logEvent(draft, "election", `${self} requests votes in term ${term}`)
+  if (after.role._tag === "Leader") logEvent(draft, "leader", `${self} becomes the leader of term ${term}`)
+  if (before.role._tag === "Leader") logEvent(draft, "election", `${self} steps down`)
 }

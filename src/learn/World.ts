@@ -10,7 +10,7 @@ import type { NodeId } from "../raft/Membership.ts"
 import type { RaftMessage } from "../raft/RaftMessage.ts"
 import type { RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/Snapshot.ts"
-import type { Machine } from "./Machine.ts"
+import type { StateMachine } from "./StateMachine.ts"
 
 export interface Timer {
   readonly from: number
@@ -23,37 +23,37 @@ export interface Node {
   readonly isFrozen: boolean
   /** While the node is down, this is its persisted state. */
   readonly state: RaftState
-  readonly machine: Machine
+  readonly machine: StateMachine
   /** The latest snapshot on disk, with its contents. */
   readonly stored: Stored | null
   readonly clock: LeaderClock
   readonly electionTimer: Timer
   /** Tasks that became due while the node was frozen. It runs them in order after it resumes. */
-  readonly backlog: ReadonlyArray<Happening>
+  readonly backlog: ReadonlyArray<Task>
   /** The clients that await a response from this node, by request ID. */
-  readonly asked: ReadonlyMap<string, string>
+  readonly pendingRequests: ReadonlyMap<string, string>
 }
 
 export interface Stored {
   readonly snapshot: Snapshot
-  readonly machine: Machine
+  readonly machine: StateMachine
 }
 
 /** Messages between clients and nodes. */
 export type ClientMessage =
   | {
-    readonly _tag: "Ask"
+    readonly _tag: "Request"
     readonly op: "acquire" | "renew" | "release"
     readonly session: string
     readonly token: number
   }
   | { readonly _tag: "Redirect"; readonly to: string | null }
   /** A new leader announces itself to the clients. */
-  | { readonly _tag: "Leads"; readonly term: number }
-  | { readonly _tag: "Granted" | "Write" | "Written" | "Refused"; readonly token: number }
-  | { readonly _tag: "Queued" | "Renewed" | "Released" | "Lost" }
+  | { readonly _tag: "NewLeader"; readonly term: number }
+  | { readonly _tag: "Granted" | "Write" | "Written" | "Rejected"; readonly token: number }
+  | { readonly _tag: "Queued" | "Renewed" | "Released" | "Expired" }
 
-export type Happening =
+export type Task =
   | {
     readonly _tag: "Arrival"
     readonly from: string
@@ -61,7 +61,7 @@ export type Happening =
     readonly message: RaftMessage | ClientMessage
     readonly sentAt: number
     /** The contents of a snapshot that accompanies the message. */
-    readonly machine: Machine | null
+    readonly machine: StateMachine | null
     readonly isLost: boolean
   }
   /** A timed event for the Raft core. */
@@ -69,19 +69,19 @@ export type Happening =
   /** The leader checks whether a session or a wait has expired. */
   | { readonly _tag: "Deadline"; readonly to: string }
   /** The client retries or renews, unless it has sent another request since. */
-  | { readonly _tag: "Look"; readonly to: string; readonly askedAt: number }
+  | { readonly _tag: "RequestCheck"; readonly to: string; readonly requestedAt: number }
   /** A resumed node runs the next task in its backlog. */
   | { readonly _tag: "CatchUp"; readonly to: string }
   /** An unresponsive connection times out. */
   | { readonly _tag: "Unlink"; readonly to: string; readonly peer: NodeId }
 
-export type Arrival = Extract<Happening, { _tag: "Arrival" }>
+export type Arrival = Extract<Task, { _tag: "Arrival" }>
 
-export interface Due {
+export interface ScheduledTask {
   readonly at: number
   /** Breaks ties between tasks that are due at the same time. */
   readonly order: number
-  readonly what: Happening
+  readonly task: Task
 }
 
 export interface Client {
@@ -96,13 +96,13 @@ export interface Client {
   readonly contact: string | null
   readonly contactTerm: number
   /** When it first requested the lock. */
-  readonly wantsSince: number
+  readonly waitingSince: number
   /** When it sent its last request, and whether a response has arrived. */
-  readonly askedAt: number
-  readonly isAnswered: boolean
+  readonly requestedAt: number
+  readonly hasResponse: boolean
   /** When it sent its oldest unanswered request. */
-  readonly silentSince: number
-  readonly backlog: ReadonlyArray<Happening>
+  readonly unansweredSince: number
+  readonly backlog: ReadonlyArray<Task>
 }
 
 /** The protected resource. It stores the highest token that it has seen. */
@@ -115,11 +115,11 @@ export interface Write {
   readonly at: number
   readonly by: string
   readonly token: number
-  readonly isRefused: boolean
+  readonly isRejected: boolean
 }
 
 /** A line in the page's event log. */
-export interface News {
+export interface LogLine {
   readonly at: number
   readonly kind: "election" | "leader" | "lock" | "fault" | "log"
   readonly text: string
@@ -129,12 +129,12 @@ export interface World {
   readonly seed: number
   readonly now: number
   /** How many random numbers have been drawn, and how many sequence numbers assigned. */
-  readonly drawn: number
-  readonly ordered: number
+  readonly randomCount: number
+  readonly sequence: number
   /** Counts changes, so that the page can skip rendering. */
   readonly changes: number
   readonly nodes: ReadonlyArray<Node>
-  readonly due: ReadonlyArray<Due>
+  readonly scheduled: ReadonlyArray<ScheduledTask>
   /** The links that are cut, each as `node1 node2`. */
   readonly cuts: ReadonlyArray<string>
   /** Links on which every message takes longer. */
@@ -143,7 +143,7 @@ export interface World {
   readonly lossPercent: number
   readonly clients: ReadonlyArray<Client>
   readonly storage: Storage
-  readonly news: ReadonlyArray<News>
+  readonly events: ReadonlyArray<LogLine>
 }
 
 /** A world under construction. Its fields are replaced, never mutated, so earlier states stay intact. */
@@ -169,7 +169,7 @@ export const timings = {
   sessionTtl: 450,
   renewal: 150,
   /** How long a client waits for a response before it retries. */
-  patience: 110
+  requestTimeout: 110
 } as const
 
 export const lockName = "report"
@@ -189,13 +189,13 @@ export const changeClient = (draft: Draft, name: string, change: Partial<Client>
 
 const hundredths = (time: number): number => Math.round(time * 100) / 100
 
-export const schedule = (draft: Draft, at: number, what: Happening): void => {
-  draft.ordered += 1
-  draft.due = [...draft.due, { at: hundredths(at), order: draft.ordered, what }]
+export const schedule = (draft: Draft, at: number, task: Task): void => {
+  draft.sequence += 1
+  draft.scheduled = [...draft.scheduled, { at: hundredths(at), order: draft.sequence, task }]
 }
 
-const newsMax = 60
+const eventsMax = 60
 
-export const tell = (draft: Draft, kind: News["kind"], text: string): void => {
-  draft.news = [...draft.news, { at: draft.now, kind, text }].slice(-newsMax)
+export const logEvent = (draft: Draft, kind: LogLine["kind"], text: string): void => {
+  draft.events = [...draft.events, { at: draft.now, kind, text }].slice(-eventsMax)
 }

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Page } from "playwright-core"
 import { chapters } from "../../src/learn/Chapters.ts"
-import { nothing } from "../../src/learn/chapters/Chapter.ts"
+import { noActions } from "../../src/learn/chapters/Chapter.ts"
 import * as HttpTestServer from "../server/http/HttpTestServer.ts"
 import { complaintsOfAxe } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
@@ -61,12 +61,12 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       yield* Effect.promise(() => page.getByRole("heading", { level: 1 }).focus())
       for (const [at, { steps, title }] of last.entries()) {
         yield* Effect.promise(() => page.getByRole("heading", { level: 1, name: title }).waitFor())
-        for (const { seen, showMe } of steps) {
-          if (showMe !== nothing) {
+        for (const { explanation, showMe } of steps) {
+          if (showMe !== noActions) {
             yield* tabTo(page, "Show me")
             yield* press(page, "Enter")
           }
-          yield* Effect.promise(() => page.getByText(seen).waitFor({ state: "attached" }))
+          yield* Effect.promise(() => page.getByText(explanation).waitFor({ state: "attached" }))
         }
         if (at === last.length - 1) break
         assert.strictEqual(yield* focused(page), `Next: ${last[at + 1]!.title}`)
@@ -98,14 +98,14 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       yield* click("ann, idle")
       yield* click("Let ann request the lock")
       yield* play("4")
-      yield* Effect.promise(() => page.getByText(chapters[3]!.steps[1]!.seen).waitFor({ state: "attached" }))
+      yield* Effect.promise(() => page.getByText(chapters[3]!.steps[1]!.explanation).waitFor({ state: "attached" }))
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
   it.live("renders within the frame budget, fits a phone, tablet and desktop, and passes axe in light and dark", () =>
     Effect.gen(function*() {
       const { page } = yield* Browser.open(`${yield* served}#token`)
       yield* Effect.promise(() => page.getByRole("button", { name: "Show me" }).click())
-      yield* Effect.promise(() => page.getByText(chapters[4]!.steps[0]!.seen).waitFor())
+      yield* Effect.promise(() => page.getByText(chapters[4]!.steps[0]!.explanation).waitFor())
       yield* Effect.promise(() => page.getByRole("button", { name: /^ann, / }).click())
       yield* press(page, "Escape")
       // 60 frames a second leave 16.7 ms for each.

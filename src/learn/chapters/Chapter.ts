@@ -2,19 +2,19 @@
  * The structure of a chapter: an initial scenario and a few steps, which the user performs or watches with `showMe`.
  * A step completes only when the cluster's state shows everything that its explanation describes.
  */
-import type { Deed } from "../Deeds.ts"
-import type { Situation } from "../Link.ts"
+import type { Scenario } from "../Permalink.ts"
+import type { UserAction } from "../UserActions.ts"
 import type { Node, World } from "../World.ts"
 import type { Rule } from "./Rules.ts"
 
 export interface Step {
-  readonly ask: string
+  readonly prompt: string
   /** Whether this step restarts from the chapter's initial scenario. */
   readonly isFromStart?: boolean
-  readonly showMe: (world: World) => ReadonlyArray<Deed>
+  readonly showMe: (world: World) => ReadonlyArray<UserAction>
   readonly isDone: (world: World) => boolean
   /** Shown once the step is complete. */
-  readonly seen: string
+  readonly explanation: string
 }
 
 /** What the diagram shows. Each scene adds to the previous one. */
@@ -25,16 +25,16 @@ export interface Chapter {
   readonly scene: Scene
   readonly title: string
   readonly intro: string
-  readonly begins: Situation
+  readonly initial: Scenario
   readonly steps: ReadonlyArray<Step>
   readonly rules: ReadonlyArray<Rule>
 }
 
 /** For a step in which the user only waits. */
-export const nothing = (): ReadonlyArray<Deed> => []
+export const noActions = (): ReadonlyArray<UserAction> => []
 
-export const first = (nodes: ReadonlyArray<Node>, verb: string, count = 1): ReadonlyArray<Deed> =>
+export const first = (nodes: ReadonlyArray<Node>, verb: string, count = 1): ReadonlyArray<UserAction> =>
   nodes.slice(0, Math.max(0, count)).map(({ id }) => [verb, id])
 
 /** node5 has been elected leader of term 1. */
-export const elected: Situation = { seed: 1, time: 330, done: [] }
+export const elected: Scenario = { seed: 1, time: 330, script: [] }

@@ -2,14 +2,14 @@
  * Chapter 8: Figure 8 of the Raft paper. An entry from an earlier term can be stored on a majority and still be
  * overwritten, so a leader counts replicas only for entries from its own term.
  */
-import type { Deed } from "../Deeds.ts"
-import { hasAll, having, holds, leaderOf } from "../Seen.ts"
+import type { UserAction } from "../UserActions.ts"
 import type { World } from "../World.ts"
+import { holds, isFullyReplicated, leaderOf, nodesWithEntry } from "../WorldQueries.ts"
 import type { Chapter } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
 /** The history in the figure, where S1 is node1 and S5 is node5. */
-const before: ReadonlyArray<readonly [at: number, ...deeds: ReadonlyArray<Deed>]> = [
+const before: ReadonlyArray<readonly [at: number, ...actions: ReadonlyArray<UserAction>]> = [
   // (a) node1 leads term 1 and replicates ann's entry only to node2.
   [15, ["timeout", "node1"]],
   [110, ["cut", "node1", "node3"], ["cut", "node1", "node4"], ["cut", "node1", "node5"], ["acquire", "ann"]],
@@ -25,12 +25,13 @@ const before: ReadonlyArray<readonly [at: number, ...deeds: ReadonlyArray<Deed>]
 ]
 
 /** The log index at which terms 1 and 2 wrote different entries. */
-export const place = 2
+export const conflictIndex = 2
 
 const isCommitted = (world: World, term: number): boolean =>
-  (leaderOf(world)?.state.commitIndex ?? 0) > place && having(world, place, term).includes(leaderOf(world)!)
+  (leaderOf(world)?.state.commitIndex ?? 0) > conflictIndex &&
+  nodesWithEntry(world, conflictIndex, term).includes(leaderOf(world)!)
 
-const act = (verb: string, ...nodes: ReadonlyArray<number>): ReadonlyArray<Deed> =>
+const act = (verb: string, ...nodes: ReadonlyArray<number>): ReadonlyArray<UserAction> =>
   nodes.map((node) => [verb, `node${node}`])
 
 export const figure8: Chapter = {
@@ -40,41 +41,47 @@ export const figure8: Chapter = {
   intro: "This is Raft’s best-known pitfall, Figure 8 in the paper. node1 has replicated ann’s entry to two " +
     "followers, so it is on three of five disks. But node1 wrote it in term 1, and now leads term 3. The " +
     "entry stays dashed. Why is it not committed?",
-  begins: {
+  initial: {
     seed: 1,
     time: 500,
-    done: before.flatMap(([at, ...deeds]) => deeds.map((deed) => ({ at, deed })))
+    script: before.flatMap(([at, ...actions]) => actions.map((action) => ({ at, action })))
   },
   steps: [
     {
-      ask: "Kill node1 and node2, and start the other three.",
+      prompt: "Kill node1 and node2, and start the other three.",
       showMe: () => [...act("kill", 1, 2), ...act("start", 3, 4, 5)],
-      isDone: (world) => leaderOf(world)?.id === "node5" && having(world, place, 1).length === 2,
-      seen: "node5 wins, because its last entry is from term 2 and those of the other voters are older. It has " +
+      isDone: (world) => leaderOf(world)?.id === "node5" && nodesWithEntry(world, conflictIndex, 1).length === 2,
+      explanation:
+        "node5 wins, because its last entry is from term 2 and those of the other voters are older. It has " +
         "overwritten ann’s entry on node3 with its own."
     },
     {
-      ask: "Restart node1 and node2.",
+      prompt: "Restart node1 and node2.",
       showMe: () => act("start", 1, 2),
-      isDone: (world) => world.nodes.every(({ isUp }) => isUp) && hasAll(world) && having(world, place, 2).length === 5,
-      seen: "The entry was on three disks, and is now on none. If node1 had counted replicas and granted ann the " +
+      isDone: (world) =>
+        world.nodes.every(({ isUp }) => isUp) && isFullyReplicated(world) &&
+        nodesWithEntry(world, conflictIndex, 2).length === 5,
+      explanation:
+        "The entry was on three disks, and is now on none. If node1 had counted replicas and granted ann the " +
         "lock, she would have lost it silently."
     },
     {
-      ask: "Go back to the start of this chapter, and start node3 instead.",
+      prompt: "Go back to the start of this chapter, and start node3 instead.",
       isFromStart: true,
       showMe: () => act("start", 3),
       isDone: (world) => isCommitted(world, 1) && holds(world, "ann"),
-      seen: "The leader has also replicated an entry from its own term to a majority. That entry is committed, and " +
+      explanation:
+        "The leader has also replicated an entry from its own term to a majority. That entry is committed, and " +
         "with it all earlier entries. ann therefore holds the lock."
     },
     {
-      ask: "Kill the leader, and start node4 and node5. Can node5 win again?",
+      prompt: "Kill the leader, and start node4 and node5. Can node5 win again?",
       showMe: (world) => [["kill", leaderOf(world)?.id ?? "node1"], ...act("start", 4, 5)],
       isDone: (world) =>
-        world.nodes.filter(({ isUp }) => isUp).length === 4 && isCommitted(world, 1) && hasAll(world) &&
-        having(world, place, 1).length === 5,
-      seen: "No: a majority has a newer entry than any of node5’s, and will not vote for it. Committed entries are " +
+        world.nodes.filter(({ isUp }) => isUp).length === 4 && isCommitted(world, 1) && isFullyReplicated(world) &&
+        nodesWithEntry(world, conflictIndex, 1).length === 5,
+      explanation:
+        "No: a majority has a newer entry than any of node5’s, and will not vote for it. Committed entries are " +
         "never lost. ann’s entry is now on every disk."
     }
   ],

@@ -1,5 +1,13 @@
 /** Chapter 6: log compaction. */
-import { down, hasAll, hasOutrun, isQueued, leaderOf, leadersOf, others } from "../Seen.ts"
+import {
+  down,
+  hasLaggingDeadNode,
+  isFullyReplicated,
+  isQueued,
+  leaderOf,
+  leadersOf,
+  runningFollowers
+} from "../WorldQueries.ts"
 import { type Chapter, elected, first } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
@@ -9,33 +17,34 @@ export const snapshot: Chapter = {
   title: "Snapshots",
   intro: "A log cannot grow forever. A node therefore saves the state that its entries have produced as a " +
     "snapshot, and deletes those entries.",
-  begins: elected,
+  initial: elected,
   steps: [
     {
-      ask: "Kill a follower, and let ann and bob request the lock.",
+      prompt: "Kill a follower, and let ann and bob request the lock.",
       showMe: (world) => [
-        ...first(others(world), "kill", 1 - down(world).length),
+        ...first(runningFollowers(world), "kill", 1 - down(world).length),
         ["acquire", "ann"],
         ["acquire", "bob"]
       ],
-      isDone: (world) => hasOutrun(world) && isQueued(world, "bob"),
-      seen: "The log keeps growing, because even a session renewal needs an entry. The dead node has none of these " +
+      isDone: (world) => hasLaggingDeadNode(world) && isQueued(world, "bob"),
+      explanation:
+        "The log keeps growing, because even a session renewal needs an entry. The dead node has none of these " +
         "entries."
     },
     {
-      ask: "Let the leader take a snapshot.",
+      prompt: "Let the leader take a snapshot.",
       showMe: (world) => first(leadersOf(world).slice(0, 1), "snapshot"),
       isDone: (world) =>
         down(world).some(({ state }) => state.log.lastIndex < (leaderOf(world)?.state.log.start.index ?? 0)),
-      seen: "The gray entries are gone from the leader’s log, including the next one that the dead node needs."
+      explanation: "The gray entries are gone from the leader’s log, including the next one that the dead node needs."
     },
     {
-      ask: "Restart the dead node.",
+      prompt: "Restart the dead node.",
       showMe: (world) => first(down(world), "start"),
       isDone: (world) =>
-        down(world).length === 0 && hasAll(world) &&
+        down(world).length === 0 && isFullyReplicated(world) &&
         world.nodes.some(({ state }) => state !== leaderOf(world)?.state && state.snapshot !== null),
-      seen: "It received the snapshot in place of the deleted entries, and the later entries as usual."
+      explanation: "It received the snapshot in place of the deleted entries, and the later entries as usual."
     }
   ],
   rules: [rules.compaction, rules.install]

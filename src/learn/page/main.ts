@@ -5,25 +5,25 @@
 import { html } from "htm/preact"
 import { type RefObject, render } from "preact"
 import { useEffect, useMemo, useRef, useState } from "preact/hooks"
-import { awaited, lacking } from "../Awaited.ts"
 import { chapters } from "../Chapters.ts"
 import type { Scene } from "../chapters/Chapter.ts"
-import * as Link from "../Link.ts"
-import { layoutOf } from "./layout.ts"
-import { Legend, News } from "./legend.ts"
-import { Lesson, Rules, Sent } from "./lesson.ts"
-import { Logs } from "./logs.ts"
-import { type Player, usePlayer } from "./player.ts"
-import { Stage } from "./stage.ts"
-import { TimeBar } from "./time.ts"
-import { ClusterTools, Spots } from "./tools.ts"
+import { blockedReason, waitReason } from "../Pacing.ts"
+import * as Permalink from "../Permalink.ts"
+import { ClusterControls, Hotspots } from "./Controls.ts"
+import { Diagram } from "./Diagram.ts"
+import { layoutOf } from "./Layout.ts"
+import { EventLog, Legend } from "./Legend.ts"
+import { Lesson, Rules, SharedScenario } from "./Lesson.ts"
+import { Logs } from "./LogTable.ts"
+import { TimeBar } from "./PlaybackBar.ts"
+import { type Player, usePlayer } from "./Player.ts"
 
 /** The URL fragment is either a chapter ID or a permalink. */
-const fromAddress = () => {
+const fromUrl = () => {
   const text = location.hash.slice(1)
-  const situation = text.startsWith("/") ? Link.decode(text.slice(1)) : null
+  const scenario = text.startsWith("/") ? Permalink.decode(text.slice(1)) : null
   const chapter = chapters.find(({ id }) => id === text) ?? chapters[0]!
-  return { chapter, situation }
+  return { chapter, scenario }
 }
 
 /** The width of the diagram, which determines its layout and the number of visible log entries. */
@@ -37,19 +37,19 @@ const useWidth = (picture: RefObject<HTMLElement | null>): number => {
   return width
 }
 
-const prefersStillness = matchMedia("(prefers-reduced-motion: reduce)").matches
+const prefersReducedMotion = matchMedia("(prefers-reduced-motion: reduce)").matches
 
 /** Opens the chapter or scenario in the URL, initially and whenever the URL changes. */
-const usePlace = () => {
-  const [place, setPlace] = useState(fromAddress)
-  const player = usePlayer(place.situation ?? place.chapter.begins)
+const useLocation = () => {
+  const [page, setPage] = useState(fromUrl)
+  const player = usePlayer(page.scenario ?? page.chapter.initial)
   useEffect(() => {
-    const mayMove = (situation: Link.Situation | null) => !prefersStillness && situation === null
-    player.play(mayMove(place.situation))
+    const shouldAutoplay = (scenario: Permalink.Scenario | null) => !prefersReducedMotion && scenario === null
+    player.play(shouldAutoplay(page.scenario))
     const change = () => {
-      const next = fromAddress()
-      setPlace(next)
-      player.open(next.situation ?? next.chapter.begins, mayMove(next.situation))
+      const next = fromUrl()
+      setPage(next)
+      player.open(next.scenario ?? next.chapter.initial, shouldAutoplay(next.scenario))
       // The button that led here no longer exists, so the focus moves to the chapter's heading.
       requestAnimationFrame(() => {
         if (document.activeElement === document.body) document.querySelector("h1")?.focus()
@@ -58,7 +58,7 @@ const usePlace = () => {
     addEventListener("hashchange", change)
     return () => removeEventListener("hashchange", change)
   }, [])
-  return { ...place, player }
+  return { ...page, player }
 }
 
 const open = (id: string) => {
@@ -66,24 +66,24 @@ const open = (id: string) => {
 }
 
 const App = () => {
-  const { chapter, player, situation } = usePlace()
+  const { chapter, player, scenario } = useLocation()
   return html`
-    <${Contents} current=${situation === null ? chapter.id : ""} />
+    <${Contents} current=${scenario === null ? chapter.id : ""} />
     <main>
       ${
-    situation === null
+    scenario === null
       ? html`<${Lesson} key=${chapter.id} chapter=${chapter} player=${player} open=${open} />`
-      : html`<${Sent} player=${player} />`
+      : html`<${SharedScenario} player=${player} />`
   }
-      <${Cluster} player=${player} scene=${situation === null ? chapter.scene : "storage"} />
-      ${situation === null ? html`<${Rules} rules=${chapter.rules} />` : null}
+      <${Cluster} player=${player} scene=${scenario === null ? chapter.scene : "storage"} />
+      ${scenario === null ? html`<${Rules} rules=${chapter.rules} />` : null}
     </main>
-    <${TimeBar} player=${player} begins=${situation ?? chapter.begins} />`
+    <${TimeBar} player=${player} initial=${scenario ?? chapter.initial} />`
 }
 
 /** The diagram, its status line and the logs. The simulation pauses while a panel is open. */
 const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: Scene }) => {
-  const { story, world } = player
+  const { timeline, world } = player
   const [selected, setSelected] = useState<string | null>(null)
   const select = (name: string | null) => {
     setSelected(name)
@@ -95,32 +95,32 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
   const layout = useMemo(() => layoutOf(world, scene, isNarrow), [world.nodes.length, scene, isNarrow])
   const columns = Math.max(4, Math.min(16, Math.floor((width - 56) / 58)))
   // Most frames only move messages and timers. Preact skips the memoized parts.
-  const changed = [world.changes, story, columns, selected, layout]
-  const spots = useMemo(
-    () => html`<${Spots} world=${world} layout=${layout} selected=${selected} select=${select} act=${player.do} />`,
+  const changed = [world.changes, timeline, columns, selected, layout]
+  const hotspots = useMemo(
+    () => html`<${Hotspots} world=${world} layout=${layout} selected=${selected} select=${select} act=${player.do} />`,
     changed
   )
   const logs = useMemo(() => html`<${Logs} world=${world} columns=${columns} />`, changed)
-  const below = useMemo(() => html`<${ClusterTools} world=${world} act=${player.do} />`, changed)
-  const news = useMemo(() => html`<${News} world=${world} />`, changed)
+  const below = useMemo(() => html`<${ClusterControls} world=${world} act=${player.do} />`, changed)
+  const events = useMemo(() => html`<${EventLog} world=${world} />`, changed)
   return html`<div class="world">
     <div class="card" ref=${picture}>
       <div class=${`picture ${isNarrow ? "narrow" : ""}`} onClick=${({ target }: MouseEvent) =>
     (target as Element).closest("svg") && select(null)}>
-        <${Stage} world=${world} layout=${layout} act=${player.do} />${spots}
+        <${Diagram} world=${world} layout=${layout} act=${player.do} />${hotspots}
       </div>
-      <p class="status">${wordsOf(player, selected)}</p>
+      <p class="status">${statusOf(player, selected)}</p>
       ${scene === "nodes" ? null : logs}
       ${below}
     </div>
-    <div class="aside">${news}<${Legend} /></div>
+    <div class="aside">${events}<${Legend} /></div>
   </div>`
 }
 
-const wordsOf = ({ isPlaying, world }: Player, selected: string | null): string => {
+const statusOf = ({ isPlaying, world }: Player, selected: string | null): string => {
   if (selected !== null) return "Paused while you choose an action."
   if (!isPlaying) return "Paused. Press play to continue."
-  return lacking(world) ?? awaited(world) ?? ""
+  return blockedReason(world) ?? waitReason(world) ?? ""
 }
 
 const Contents = ({ current }: { readonly current: string }) => {

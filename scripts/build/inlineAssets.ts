@@ -7,7 +7,7 @@ import type { Plugin } from "rolldown"
 
 const readers = ["src/server/http/DashboardFiles.ts", "src/server/http/LearnFile.ts"]
 
-export const filesInside = (root: string): Plugin => ({
+export const inlineAssets = (root: string): Plugin => ({
   name: "inline-assets",
   async load(id) {
     if (!readers.some((path) => join(root, path) === id)) return null

@@ -3,8 +3,8 @@
  */
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import * as Link from "../Link.ts"
-import type { Player } from "./player.ts"
+import * as Permalink from "../Permalink.ts"
+import type { Player } from "./Player.ts"
 
 const icon = (path: string) => html`<svg viewBox="0 0 16 16" aria-hidden="true"><path d=${path} /></svg>`
 
@@ -12,17 +12,17 @@ const speeds = [[0.25, "¼"], [0.5, "½"], [1, "1"], [2, "2"], [4, "4"], [16, "1
 
 interface Props {
   readonly player: Player
-  readonly begins: Link.Situation
+  readonly initial: Permalink.Scenario
 }
 
-export const TimeBar = ({ begins, player }: Props) => {
+export const TimeBar = ({ initial, player }: Props) => {
   const { back, end, forward, go, isPlaying, open, play, setSpeed, speed, time } = player
   const stop = (move: () => void) => () => {
     play(false)
     move()
   }
   return html`<footer class="time">
-    <button type="button" class="round" aria-label="Back to the beginning" onClick=${() => open(begins, isPlaying)}>${
+    <button type="button" class="round" aria-label="Back to the beginning" onClick=${() => open(initial, isPlaying)}>${
     icon("M8 3a5 5 0 1 1-5 5M8 3 5 1M8 3 5 5")
   }</button>
     <button type="button" class="round" aria-label="Step back" onClick=${stop(back)}>${
@@ -50,23 +50,23 @@ export const TimeBar = ({ begins, player }: Props) => {
 }
 
 /** Marks user actions and elected leaders on the slider. */
-const Marks = ({ player: { end, story, world } }: { readonly player: Player }) => {
-  const elections = world.news.filter(({ kind }) => kind === "leader")
+const Marks = ({ player: { end, timeline, world } }: { readonly player: Player }) => {
+  const elections = world.events.filter(({ kind }) => kind === "leader")
   const mark = (kind: string) => ({ at }: { readonly at: number }) =>
     html`<i key=${`${kind}${at}`} class=${kind} style=${{ left: `${(at / Math.max(1, end)) * 100}%` }}></i>`
-  const marks = [...story.done.map(mark("action")), ...elections.map(mark("term"))]
+  const marks = [...timeline.script.map(mark("action")), ...elections.map(mark("term"))]
   return html`<div class="marks" aria-hidden="true">${marks}</div>`
 }
 
 /** The clipboard is unavailable over plain HTTP, so the link is also put in the address bar. */
-const Share = ({ player: { story, time } }: { readonly player: Player }) => {
-  const [said, say] = useState("")
+const Share = ({ player: { timeline, time } }: { readonly player: Player }) => {
+  const [feedback, setFeedback] = useState("")
   const share = () => {
-    const text = Link.encode({ seed: story.seed, time: Math.round(time * 10) / 10, done: story.done })
+    const text = Permalink.encode({ seed: timeline.seed, time: Math.round(time * 10) / 10, script: timeline.script })
     history.replaceState(null, "", `#/${text}`)
     const copied = navigator.clipboard?.writeText(location.href) ?? Promise.reject(new Error("no clipboard"))
-    copied.then(() => say("Copied"), () => say("Copy the link from the address bar"))
+    copied.then(() => setFeedback("Copied"), () => setFeedback("Copy the link from the address bar"))
   }
   return html`<button type="button" onClick=${share}>Link<span class="more"> to this moment</span></button>
-    <span role="status" class="feedback">${said}</span>`
+    <span role="status" class="feedback">${feedback}</span>`
 }

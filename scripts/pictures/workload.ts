@@ -9,7 +9,7 @@ const names = ["jobs/invoices", "jobs/mail", "index/rebuild", "reports/nightly"]
 const workerCount = 7
 
 /** The lock stays stuck until the returned clients are closed. */
-export const getStuck = async (nodes: ReadonlyArray<string>): Promise<ReadonlyArray<Client>> => {
+export const createStuckLock = async (nodes: ReadonlyArray<string>): Promise<ReadonlyArray<Client>> => {
   const labels = ["ci-runner-7 job 4711", "nightly-report on db-2", "ci-runner-8 job 4712", "mailer on web-2"]
   const clients = await Promise.all(labels.map((label) => createClient({ nodes, label })))
   const [runner, report, next, mailer] = clients
@@ -24,14 +24,14 @@ export const getStuck = async (nodes: ReadonlyArray<string>): Promise<ReadonlyAr
   return clients
 }
 
-export const work = async (nodes: ReadonlyArray<string>, isOver: AbortSignal): Promise<void> => {
-  await Promise.all(Array.from({ length: workerCount }, (_, index) => workAs(index, nodes, isOver)))
+export const work = async (nodes: ReadonlyArray<string>, stop: AbortSignal): Promise<void> => {
+  await Promise.all(Array.from({ length: workerCount }, (_, index) => workAs(index, nodes, stop)))
 }
 
-const workAs = async (index: number, nodes: ReadonlyArray<string>, isOver: AbortSignal): Promise<void> => {
+const workAs = async (index: number, nodes: ReadonlyArray<string>, stop: AbortSignal): Promise<void> => {
   await using client = await createClient({ nodes, label: `worker-${index + 1}` })
   const go = async (turn: number): Promise<void> => {
-    if (isOver.aborted) return
+    if (stop.aborted) return
     // A request that fails during the failover is skipped.
     await client.withLock(names[turn % names.length]!, () => setTimeout(100 + 70 * ((turn * 5) % 7))).catch(() => {})
     await setTimeout(40 * ((turn * 3) % 7))

@@ -7,23 +7,23 @@
 import * as LeaderClock from "../node/time/LeaderClock.ts"
 import { type Entry, logIndex } from "../raft/Entry.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
-import { commandsOf } from "./Machine.ts"
-import { endsAt } from "./Network.ts"
-import { isAble, leaderOf, leadersOf, learnersOf, lockOf, reach } from "./Seen.ts"
-import { type Arrival, clientOf, type Due, type Node, timings, type World } from "./World.ts"
+import { lossPoint } from "./Network.ts"
+import { commandsOf } from "./StateMachine.ts"
+import { type Arrival, clientOf, type Node, type ScheduledTask, timings, type World } from "./World.ts"
+import { isRunning, leaderOf, leadersOf, learnersOf, lockOf, reach } from "./WorldQueries.ts"
 
 /** Why the cluster cannot make progress until the user acts, or null. */
-export const lacking = (world: World): string | null => {
-  const reached = world.nodes.filter(isAble).map((node) => reach(world, node)).toSorted(([a], [b]) => b - a)[0]
+export const blockedReason = (world: World): string | null => {
+  const reached = world.nodes.filter(isRunning).map((node) => reach(world, node)).toSorted(([a], [b]) => b - a)[0]
   if (reached === undefined) return "No node is running."
   const [most, needed] = reached
   return most < needed ? `A quorum needs ${needed} nodes, but only ${most} can reach each other.` : null
 }
 
 /** What will happen next without any user action, or null. */
-export const awaited = (world: World): string | null => {
-  const leader = leadersOf(world).find((node) => isAble(node) && hasMajority(world, node))
-  return leader === undefined ? awaitedWithout(world) : awaitedUnder(world, leader)
+export const waitReason = (world: World): string | null => {
+  const leader = leadersOf(world).find((node) => isRunning(node) && hasMajority(world, node))
+  return leader === undefined ? waitReasonWithoutLeader(world) : waitReasonWithLeader(world, leader)
 }
 
 const hasMajority = (world: World, node: Node): boolean => {
@@ -32,38 +32,40 @@ const hasMajority = (world: World, node: Node): boolean => {
 }
 
 /** There is no leader that can reach a quorum. */
-const awaitedWithout = (world: World): string => {
-  const able = world.nodes.filter((node) => isAble(node) && hasMajority(world, node))
-  const candidate = able.find(({ state: { role } }) => role._tag === "Candidate" || role._tag === "PreCandidate")
+const waitReasonWithoutLeader = (world: World): string => {
+  const running = world.nodes.filter((node) => isRunning(node) && hasMajority(world, node))
+  const candidate = running.find(({ state: { role } }) => role._tag === "Candidate" || role._tag === "PreCandidate")
   if (candidate !== undefined) return `${candidate.id} is requesting votes.`
-  const next = able.filter(({ state }) => state.role._tag !== "Leader")
+  const next = running.filter(({ state }) => state.role._tag !== "Leader")
     .toSorted((one, other) => one.electionTimer.to - other.electionTimer.to)[0]
   return next === undefined
     ? "The leader is about to detect that it has lost its quorum."
     : `${next.id}’s election timer expires ${inMillis(next.electionTimer.to - world.now)}.`
 }
 
-const awaitedUnder = (world: World, leader: Node): string | null => {
+const waitReasonWithLeader = (world: World, leader: Node): string | null => {
   const { clock, id, machine, state } = leader
-  const old = leadersOf(world).find((node) => node !== leader && isAble(node))
+  const old = leadersOf(world).find((node) => node !== leader && isRunning(node))
   if (old !== undefined) return `${old.id} checks its quorum ${inMillis(leftUntil(world, old, "QuorumCheckDue"))}.`
   const holder = lockOf(world)?.view.holders[0]?.label ?? ""
   if (clientOf(world, holder)?.isFrozen === true && machine.deadline !== null) {
-    const present = LeaderClock.advance(clock, world.now, timings.electionMin)
-    return `${holder}’s session expires ${inMillis(LeaderClock.millisUntil(present, machine.deadline + 1))}.`
+    const current = LeaderClock.advance(clock, world.now, timings.electionMin)
+    return `${holder}’s session expires ${inMillis(LeaderClock.millisUntil(current, machine.deadline + 1))}.`
   }
   const [learner] = learnersOf(world)
   if (learner !== undefined) {
     return `${id} checks whether to promote ${learner} ${inMillis(leftUntil(world, leader, "QuorumCheckDue"))}.`
   }
-  const unlink = world.due.find(({ what }) => what._tag === "Unlink" && what.to === id && state.links.has(what.peer))
-  return unlink?.what._tag === "Unlink"
-    ? `${id} drops its connection to ${unlink.what.peer} ${inMillis(unlink.at - world.now)}.`
+  const unlink = world.scheduled.find(({ task }) =>
+    task._tag === "Unlink" && task.to === id && state.links.has(task.peer)
+  )
+  return unlink?.task._tag === "Unlink"
+    ? `${id} drops its connection to ${unlink.task.peer} ${inMillis(unlink.at - world.now)}.`
     : null
 }
 
-const leftUntil = ({ due, now }: World, { id }: Node, event: string): number =>
-  (due.find(({ what }) => what._tag === "Timer" && what.to === id && what.event._tag === event)?.at ?? now) - now
+const leftUntil = ({ scheduled, now }: World, { id }: Node, event: string): number =>
+  (scheduled.find(({ task }) => task._tag === "Timer" && task.to === id && task.event._tag === event)?.at ?? now) - now
 
 /** Rounded up to 10 ms, because a number that changes on every frame is unreadable. */
 const inMillis = (left: number): string => `in ${Math.max(10, Math.ceil(left / 10) * 10)} ms`
@@ -74,24 +76,24 @@ const rates = { notable: 0.014, routine: 0.025, idle: 0.075, waiting: 0.11 }
 /** `isSlowed` right after a user action, when another one may follow. */
 export const rateOf = (world: World, isSlowed = false): number => {
   if (isSlowed) return rates.notable
-  const arrivals = world.due.filter((due): due is Due & { readonly what: Arrival } =>
-    due.what._tag === "Arrival" && endsAt(world, due.what) === null
+  const arrivals = world.scheduled.filter((scheduled): scheduled is ScheduledTask & { readonly task: Arrival } =>
+    scheduled.task._tag === "Arrival" && lossPoint(world, scheduled.task) === null
   )
-  if (arrivals.some(({ what }) => isNotableMessage(world, what))) return rates.notable
+  if (arrivals.some(({ task }) => isNotableMessage(world, task))) return rates.notable
   // Two simultaneous leaders are worth watching, so they are not fast-forwarded.
-  if (lacking(world) === null && awaited(world) !== null && leadersOf(world).length < 2) return rates.waiting
+  if (blockedReason(world) === null && waitReason(world) !== null && leadersOf(world).length < 2) return rates.waiting
   return arrivals.length > 0 ? rates.routine : rates.idle
 }
 
 const isNotableMessage = (world: World, { message }: Arrival): boolean => {
   switch (message._tag) {
     case "AppendEntries":
-      return message.entries.some(isNews)
+      return message.entries.some(isNotable)
     case "Appended":
-      return hasOpenNews(world)
-    case "Ask":
+      return hasUncommittedNotable(world)
+    case "Request":
       return message.op !== "renew"
-    case "Leads":
+    case "NewLeader":
     case "Renewed":
       return false
     default:
@@ -102,7 +104,7 @@ const isNotableMessage = (world: World, { message }: Arrival): boolean => {
 const known = new WeakMap<Entry, boolean>()
 
 /** Every entry except session renewals and clock ticks. */
-const isNews = (entry: Entry): boolean => {
+const isNotable = (entry: Entry): boolean => {
   const before = known.get(entry)
   if (before !== undefined) return before
   const commands = commandsOf(entry)
@@ -111,8 +113,8 @@ const isNews = (entry: Entry): boolean => {
   return result
 }
 
-const hasOpenNews = (world: World): boolean => {
+const hasUncommittedNotable = (world: World): boolean => {
   const state = leaderOf(world)?.state
   return state !== undefined &&
-    RaftLog.slice(state.log, logIndex(state.commitIndex + 1), state.log.lastIndex).some(isNews)
+    RaftLog.slice(state.log, logIndex(state.commitIndex + 1), state.log.lastIndex).some(isNotable)
 }

@@ -4,41 +4,41 @@
 import { html } from "htm/preact"
 import { membersOf, quorumOf } from "../../raft/RaftState.ts"
 import { storageName } from "../Clients.ts"
-import type { Deed } from "../Deeds.ts"
-import { endsAt, linkOf } from "../Network.ts"
-import type { Arrival, Client, Due, Node, World } from "../World.ts"
-import { between, type Layout, type Place } from "./layout.ts"
-import { clientWords, lookOf, roleOf, termClass } from "./words.ts"
+import { linkOf, lossPoint } from "../Network.ts"
+import type { UserAction } from "../UserActions.ts"
+import type { Arrival, Client, Node, ScheduledTask, World } from "../World.ts"
+import { clientStatus, roleOf, styleOf, termClass } from "./Labels.ts"
+import { between, type Layout, type Point } from "./Layout.ts"
 
 interface Props {
   readonly world: World
   readonly layout: Layout
-  readonly act: (...deeds: ReadonlyArray<Deed>) => void
+  readonly act: (...actions: ReadonlyArray<UserAction>) => void
 }
 
-export const Stage = ({ act, layout, world }: Props) => {
-  const { height, nodeRadius, places, width } = layout
-  return html`<svg class="stage" viewBox=${`0 0 ${width} ${height}`} role="img" aria-label=${inWords(world)}>
+export const Diagram = ({ act, layout, world }: Props) => {
+  const { height, nodeRadius, positions, width } = layout
+  return html`<svg class="stage" viewBox=${`0 0 ${width} ${height}`} role="img" aria-label=${textAlternative(world)}>
     ${links(world, layout)}
     ${contacts(world, layout)}
     ${
-    world.clients.filter(({ name }) => places.has(name)).map((client) =>
-      html`<${Program} key=${client.name} client=${client} place=${places.get(client.name)}
-        hasToken=${places.has(storageName)} />`
+    world.clients.filter(({ name }) => positions.has(name)).map((client) =>
+      html`<${ClientBox} key=${client.name} client=${client} position=${positions.get(client.name)}
+        hasToken=${positions.has(storageName)} />`
     )
   }
-    ${places.has(storageName) ? html`<${StorageBox} world=${world} place=${places.get(storageName)} />` : null}
+    ${positions.has(storageName) ? html`<${StorageBox} world=${world} position=${positions.get(storageName)} />` : null}
     ${
     world.nodes.map((node) =>
-      html`<${NodeMark} key=${node.id} node=${node} now=${world.now} place=${
-        places.get(node.id)
+      html`<${NodeMark} key=${node.id} node=${node} now=${world.now} position=${
+        positions.get(node.id)
       } radius=${nodeRadius} />`
     )
   }
     ${
-    world.due.map((due) =>
-      due.what._tag === "Arrival"
-        ? html`<${Message} key=${due.order} due=${due} world=${world} layout=${layout} act=${act} />`
+    world.scheduled.map((scheduled) =>
+      scheduled.task._tag === "Arrival"
+        ? html`<${Message} key=${scheduled.order} scheduled=${scheduled} world=${world} layout=${layout} act=${act} />`
         : null
     )
   }
@@ -46,23 +46,23 @@ export const Stage = ({ act, layout, world }: Props) => {
 }
 
 /** The text alternative of the diagram. */
-const inWords = ({ nodes }: World): string =>
+const textAlternative = ({ nodes }: World): string =>
   `${nodes.map((node) => `${node.id}: ${roleOf(node)}, term ${node.state.term}`).join("; ")}.`
 
-const links = ({ cuts, nodes, slow }: World, { places }: Layout) =>
+const links = ({ cuts, nodes, slow }: World, { positions }: Layout) =>
   nodes.flatMap(({ id: a }, at) =>
     nodes.slice(at + 1).map(({ id: b }) => {
       const link = linkOf(a, b)
-      const [from, to] = [places.get(a)!, places.get(b)!]
-      const look = cuts.includes(link) ? "cut" : slow.includes(link) ? "slow" : ""
-      return html`<line key=${link} class=${`link ${look}`} x1=${from.x} y1=${from.y} x2=${to.x} y2=${to.y} />`
+      const [from, to] = [positions.get(a)!, positions.get(b)!]
+      const variant = cuts.includes(link) ? "cut" : slow.includes(link) ? "slow" : ""
+      return html`<line key=${link} class=${`link ${variant}`} x1=${from.x} y1=${from.y} x2=${to.x} y2=${to.y} />`
     })
   )
 
 /** A line from each client that holds or awaits the lock to the node that it uses. */
-const contacts = ({ clients }: World, { places }: Layout) =>
+const contacts = ({ clients }: World, { positions }: Layout) =>
   clients.map(({ contact, name, wantsLock }) => {
-    const [from, to] = [places.get(name), places.get(contact ?? "")]
+    const [from, to] = [positions.get(name), positions.get(contact ?? "")]
     return wantsLock && from !== undefined && to !== undefined
       ? html`<line key=${name} class="contact" x1=${from.x} y1=${from.y} x2=${to.x} y2=${to.y} />`
       : null
@@ -71,11 +71,11 @@ const contacts = ({ clients }: World, { places }: Layout) =>
 interface NodeProps {
   readonly node: Node
   readonly now: number
-  readonly place: Place
+  readonly position: Point
   readonly radius: number
 }
 
-const NodeMark = ({ node, now, place: { x, y }, radius }: NodeProps) => {
+const NodeMark = ({ node, now, position: { x, y }, radius }: NodeProps) => {
   const role = roleOf(node)
   const isWaiting = node.isUp && !node.isFrozen && node.state.role._tag !== "Leader"
   const { from, to } = node.electionTimer
@@ -113,22 +113,22 @@ const Votes = ({ node: { isUp, state }, radius }: { readonly node: Node; readonl
   </g>`
 }
 
-interface ProgramProps {
+interface ClientBoxProps {
   readonly client: Client
-  readonly place: Place
+  readonly position: Point
   /** Tokens are shown only in scenes with the storage that checks them. */
   readonly hasToken: boolean
 }
 
-const Program = ({ client, hasToken, place: { x, y } }: ProgramProps) => {
+const ClientBox = ({ client, hasToken, position: { x, y } }: ClientBoxProps) => {
   const { isFrozen, name, token, wantsLock } = client
-  const look = token > 0 ? "holds" : wantsLock ? "waits" : ""
-  const words = clientWords(client)
-  return html`<g class=${`actor ${look} ${isFrozen ? "frozen" : ""}`}
+  const variant = token > 0 ? "holds" : wantsLock ? "waits" : ""
+  const text = clientStatus(client)
+  return html`<g class=${`actor ${variant} ${isFrozen ? "frozen" : ""}`}
     transform=${`translate(${x} ${y})`}>
     <rect x="-54" y="-29" width="108" height="58" rx="12" />
-    <text class="name" y=${words === "" ? 5 : -3}>${name}</text>
-    <text class="small" y="16">${words}</text>
+    <text class="name" y=${text === "" ? 5 : -3}>${name}</text>
+    <text class="small" y="16">${text}</text>
     ${
     hasToken && token > 0
       ? html`<g class="token" transform="translate(0 -34)"><rect x="-34" y="-11" width="68" height="22" rx="11" />
@@ -139,11 +139,13 @@ const Program = ({ client, hasToken, place: { x, y } }: ProgramProps) => {
   </g>`
 }
 
-const StorageBox = ({ place: { x, y }, world: { now, storage } }: { readonly place: Place; readonly world: World }) => {
+const StorageBox = (
+  { position: { x, y }, world: { now, storage } }: { readonly position: Point; readonly world: World }
+) => {
   const last = storage.writes.at(-1)
   const isFresh = last !== undefined && now - last.at < 60
-  const look = isFresh ? (last.isRefused ? "rejected" : "written") : ""
-  return html`<g class=${`storage ${look}`} transform=${`translate(${x} ${y})`}>
+  const variant = isFresh ? (last.isRejected ? "rejected" : "written") : ""
+  return html`<g class=${`storage ${variant}`} transform=${`translate(${x} ${y})`}>
     <path d="M-50 -26 v52 a50 10 0 0 0 100 0 v-52 a50 10 0 0 1 -100 0 a50 10 0 0 1 100 0" />
     <text class="name" y="7">storage</text>
     <text class="small" y="25">${storage.highest === 0 ? "" : `saw token ${storage.highest}`}</text>
@@ -151,28 +153,28 @@ const StorageBox = ({ place: { x, y }, world: { now, storage } }: { readonly pla
 }
 
 interface MessageProps {
-  readonly due: Due
+  readonly scheduled: ScheduledTask
   readonly world: World
   readonly layout: Layout
   readonly act: Props["act"]
 }
 
-const Message = ({ act, due, layout: { nodeRadius, places }, world }: MessageProps) => {
-  const arrival = due.what as Arrival
+const Message = ({ act, scheduled, layout: { nodeRadius, positions }, world }: MessageProps) => {
+  const arrival = scheduled.task as Arrival
   const { message } = arrival
-  const [from, to] = [places.get(arrival.from), places.get(arrival.to)]
-  const way = Math.min(1, (world.now - arrival.sentAt) / (due.at - arrival.sentAt))
+  const [from, to] = [positions.get(arrival.from), positions.get(arrival.to)]
+  const progress = Math.min(1, (world.now - arrival.sentAt) / (scheduled.at - arrival.sentAt))
   // Messages that were sent together depart one after another.
-  if (from === undefined || to === undefined || way < 0) return null
-  const end = endsAt(world, arrival)
-  if (end !== null && way > end + 0.1) return null
-  const isLost = end !== null && way > end - 0.12
-  const { kind, sign, words } = lookOf(arrival)
-  const at = between(from, to, way, nodeRadius + 13)
+  if (from === undefined || to === undefined || progress < 0) return null
+  const end = lossPoint(world, arrival)
+  if (end !== null && progress > end + 0.1) return null
+  const isLost = end !== null && progress > end - 0.12
+  const { kind, sign, text } = styleOf(arrival)
+  const at = between(from, to, progress, nodeRadius + 13)
   const entry = message._tag === "AppendEntries" ? message.entries[0] : undefined
-  const term = entry?.term ?? ("term" in message && message._tag !== "Leads" ? message.term : null)
+  const term = entry?.term ?? ("term" in message && message._tag !== "NewLeader" ? message.term : null)
   return html`<g class=${`message ${kind} ${term === null ? "" : termClass(term)} ${isLost ? "lost" : ""}`}
-    transform=${`translate(${at.x} ${at.y})`} onClick=${() => act(["lose", String(due.order)])}>
+    transform=${`translate(${at.x} ${at.y})`} onClick=${() => act(["lose", String(scheduled.order)])}>
     <circle class="near" r="17" />
     ${
     kind === "entry"
@@ -180,6 +182,6 @@ const Message = ({ act, due, layout: { nodeRadius, places }, world }: MessagePro
       : html`<circle class="mark" r=${sign === "" ? 6 : 11} />`
   }
     <text y="5">${sign}</text>
-    <title>${`${arrival.from} to ${arrival.to}: ${words}. Click to drop it.`}</title>
+    <title>${`${arrival.from} to ${arrival.to}: ${text}. Click to drop it.`}</title>
   </g>`
 }

@@ -6,7 +6,7 @@ import { html } from "htm/preact"
 import { logIndex } from "../../raft/Entry.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import type { Node, World } from "../World.ts"
-import { entryWords, roleOf, termClass } from "./words.ts"
+import { entryLabel, roleOf, termClass } from "./Labels.ts"
 
 interface Props {
   readonly world: World
@@ -36,14 +36,16 @@ const Cell = ({ index, node: { state } }: { readonly index: number; readonly nod
   const { commitIndex, log, snapshot } = state
   const entry = RaftLog.entryAt(log, logIndex(index))
   if (index <= log.start.index) {
-    const words = `entry ${index} is in the snapshot up to ${snapshot?.index}`
-    return html`<td><span class="cell compacted" title=${words}><span class="sr">${words}</span></span></td>`
+    const text = `entry ${index} is in the snapshot up to ${snapshot?.index}`
+    return html`<td><span class="cell compacted" title=${text}><span class="sr">${text}</span></span></td>`
   }
   if (entry === undefined) return html`<td></td>`
-  const [who, does, long] = entryWords(entry, state)
+  const [subject, verb, description] = entryLabel(entry, state)
   const isCommitted = index <= commitIndex
-  const words = `entry ${index}, term ${entry.term}: ${long}${isCommitted ? "" : "; not known to be committed here"}`
+  const text = `entry ${index}, term ${entry.term}: ${description}${
+    isCommitted ? "" : "; not known to be committed here"
+  }`
   return html`<td class=${index === commitIndex ? "line" : ""}><span class=${`cell ${termClass(entry.term)} ${
     isCommitted ? "" : "open"
-  }`} title=${words}>${who}<br />${does}</span></td>`
+  }`} title=${text}>${subject}<br />${verb}</span></td>`
 }

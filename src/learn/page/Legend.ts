@@ -2,14 +2,14 @@
 import { html } from "htm/preact"
 import type { World } from "../World.ts"
 
-const mark = (look: string, sign = "") =>
-  html`<svg viewBox="-12 -12 24 24" aria-hidden="true"><g class=${`message t1 ${look}`}>${
-    look === "entry"
+const mark = (variant: string, sign = "") =>
+  html`<svg viewBox="-12 -12 24 24" aria-hidden="true"><g class=${`message t1 ${variant}`}>${
+    variant === "entry"
       ? html`<rect class="mark" x="-10" y="-8" width="20" height="16" rx="4" />`
       : html`<circle class="mark" r=${sign === "" ? 6 : 11} />`
   }<text y="5">${sign}</text></g></svg>`
 
-const cell = (look: string) => html`<span class=${`cell t1 ${look}`} aria-hidden="true"></span>`
+const cell = (variant: string) => html`<span class=${`cell t1 ${variant}`} aria-hidden="true"></span>`
 
 const ring = html`<svg viewBox="-12 -12 24 24" aria-hidden="true"><g class="node"><circle class="track" r="9" />
   <circle class="timer" r="9" transform="rotate(-90)" stroke-dasharray="36 99" /></g></svg>`
@@ -17,7 +17,7 @@ const ring = html`<svg viewBox="-12 -12 24 24" aria-hidden="true"><g class="node
 const votes = html`<svg viewBox="-12 -12 24 24" aria-hidden="true"><circle class="vote given" cx="-6" r="4" />
   <circle class="vote" cx="6" r="4" /></svg>`
 
-const signs = [
+const legendItems = [
   [ring, "time until the election timeout"],
   [votes, "votes that a candidate has received, and still lacks"],
   [mark("beat"), "heartbeat"],
@@ -35,14 +35,14 @@ const signs = [
 
 export const Legend = () =>
   html`<section class="legend"><h2>Legend</h2><ul>${
-    signs.map(([sign, words]) => html`<li>${sign}<span>${words}</span></li>`)
+    legendItems.map(([sign, text]) => html`<li>${sign}<span>${text}</span></li>`)
   }</ul>
     <p>Click a message to drop it. A <b>clock tick</b> entry lets sessions expire while there are no requests.</p>
   </section>`
 
-export const News = ({ world }: { readonly world: World }) =>
+export const EventLog = ({ world }: { readonly world: World }) =>
   html`<section class="events"><h2>Events</h2><ol>${
-    world.news.slice(-10).toReversed().map(({ at, kind, text }) =>
+    world.events.slice(-10).toReversed().map(({ at, kind, text }) =>
       html`<li class=${kind} key=${`${at}${text}`}><span>${Math.round(at)}</span> ${text}</li>`
     )
   }</ol></section>`

@@ -2,28 +2,28 @@
  * Encodes a scenario in a URL fragment: the seed, the current time, and the timed user actions. The simulation is
  * deterministic, so the link reproduces the same state for everyone.
  */
-import type { Deed } from "./Deeds.ts"
-import type { Done } from "./Story.ts"
+import type { TimedAction } from "./Timeline.ts"
+import type { UserAction } from "./UserActions.ts"
 
-export interface Situation {
+export interface Scenario {
   readonly seed: number
   readonly time: number
-  readonly done: ReadonlyArray<Done>
+  readonly script: ReadonlyArray<TimedAction>
 }
 
-export const encode = ({ done, seed, time }: Situation): string =>
-  [seed, time, done.map(({ at, deed }) => [at, ...deed].join("-")).join("_")].join("/")
+export const encode = ({ script, seed, time }: Scenario): string =>
+  [seed, time, script.map(({ at, action }) => [at, ...action].join("-")).join("_")].join("/")
 
 /** Null if the text is malformed, or describes a scenario that would take too long to replay. */
-export const decode = (text: string): Situation | null => {
-  const [seed = "", time = "", done = ""] = text.split("/")
+export const decode = (text: string): Scenario | null => {
+  const [seed = "", time = "", script = ""] = text.split("/")
   if (!/^\d{1,9}$/.test(seed) || !isTime(time)) return null
-  const all = done.split("_").filter((one) => one !== "").map((one) => one.split("-"))
+  const all = script.split("_").filter((one) => one !== "").map((one) => one.split("-"))
   if (all.length > 1000 || !all.every(([at = ""]) => isTime(at))) return null
   return {
     seed: Number(seed),
     time: Number(time),
-    done: all.map(([at, verb = "", ...to]) => ({ at: Number(at), deed: [verb, ...to] satisfies Deed }))
+    script: all.map(([at, verb = "", ...to]) => ({ at: Number(at), action: [verb, ...to] satisfies UserAction }))
   }
 }
 

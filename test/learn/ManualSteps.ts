@@ -2,35 +2,35 @@
  * The clicks of a user who follows each prompt manually: one at a time, and not always on the nodes that "Show me"
  * picks.
  */
-import type { Deed } from "../../src/learn/Deeds.ts"
-import { down, isAble, leaderOf, others } from "../../src/learn/Seen.ts"
+import type { UserAction } from "../../src/learn/UserActions.ts"
 import type { World } from "../../src/learn/World.ts"
+import { down, isRunning, leaderOf, runningFollowers } from "../../src/learn/WorldQueries.ts"
 import type { Rng } from "../../src/sim/Rng.ts"
 
-type Click = (world: World, rng: Rng) => Deed
+type Click = (world: World, rng: Rng) => UserAction
 
 const any = (verb: string, among: (world: World) => ReadonlyArray<{ readonly id: string }>): Click => (world, rng) => [
   verb,
   rng.pick(among(world)).id
 ]
 const leader = (verb: string): Click => (world) => [verb, leaderOf(world)!.id]
-const just = (...deeds: ReadonlyArray<Deed>): ReadonlyArray<Click> => deeds.map((deed) => () => deed)
-const each = (verb: string, ...nodes: ReadonlyArray<string>) => just(...nodes.map((node): Deed => [verb, node]))
+const just = (...actions: ReadonlyArray<UserAction>): ReadonlyArray<Click> => actions.map((action) => () => action)
+const each = (verb: string, ...nodes: ReadonlyArray<string>) => just(...nodes.map((node): UserAction => [verb, node]))
 
 export const clicks: Readonly<Record<string, ReadonlyArray<Click>>> = {
   "Click the leader and kill it.": [leader("kill")],
   "Wait for the first timer to expire.": [],
   "Kill this leader too. Then press “Expire two timers”, below the diagram.": [leader("kill"), ...just(["tie"])],
   "Wait while both retry, each after a random delay.": [],
-  "Kill two followers.": [any("kill", others), any("kill", others)],
+  "Kill two followers.": [any("kill", runningFollowers), any("kill", runningFollowers)],
   "Click ann and let her request the lock.": just(["acquire", "ann"]),
   "Kill a third node, and let bob request the lock too.": [
-    any("kill", ({ nodes }) => nodes.filter(isAble)),
+    any("kill", ({ nodes }) => nodes.filter(isRunning)),
     ...just(["acquire", "bob"])
   ],
   "Restart one node.": [any("start", down)],
   "Let ann request the lock, and follow her entry.": just(["acquire", "ann"]),
-  "Freeze a follower, and let bob request the lock.": [any("freeze", others), ...just(["acquire", "bob"])],
+  "Freeze a follower, and let bob request the lock.": [any("freeze", runningFollowers), ...just(["acquire", "bob"])],
   "Resume the frozen node.": [any("thaw", ({ nodes }) => nodes.filter(({ isFrozen }) => isFrozen))],
   "Partition the leader, and immediately let ann request the lock.": [
     leader("isolate"),
@@ -44,7 +44,7 @@ export const clicks: Readonly<Record<string, ReadonlyArray<Click>>> = {
   "Pause ann, and wait until her session expires.": just(["pause", "ann"]),
   "Resume ann, who was just about to write.": just(["resume", "ann"]),
   "Kill a follower, and let ann and bob request the lock.": [
-    any("kill", others),
+    any("kill", runningFollowers),
     ...just(["acquire", "ann"], ["acquire", "bob"])
   ],
   "Let the leader take a snapshot.": [leader("snapshot")],

@@ -4,25 +4,25 @@
 import type { LockEvent } from "../lock/LockEvent.ts"
 import type { LockReply } from "../lock/LockReply.ts"
 import { isLeading } from "../raft/RaftState.ts"
-import type { Applied } from "./Machine.ts"
 import { send } from "./Network.ts"
-import { changeNode, type ClientMessage, type Draft, nodeOf, tell } from "./World.ts"
+import type { ApplyResult } from "./StateMachine.ts"
+import { changeNode, type ClientMessage, type Draft, logEvent, nodeOf } from "./World.ts"
 
-export const settle = (
+export const respond = (
   draft: Draft,
   id: string,
-  { applied, events, settled }: Applied
+  { applied, events, settled }: ApplyResult
 ): void => {
-  const { asked, state } = nodeOf(draft, id)!
-  if (isLeading(state)) { for (const event of events) tell(draft, "lock", wordsOf(event)) }
-  const waiting = new Map(asked)
+  const { pendingRequests, state } = nodeOf(draft, id)!
+  if (isLeading(state)) { for (const event of events) logEvent(draft, "lock", describeEvent(event)) }
+  const waiting = new Map(pendingRequests)
   for (const { reply, request } of settled) {
-    const client = asked.get(request)
+    const client = pendingRequests.get(request)
     const message = messageOf(reply)
     waiting.delete(request)
     if (client !== undefined && message !== null) send(draft, { from: id, to: client, message })
   }
-  changeNode(draft, id, { asked: waiting })
+  changeNode(draft, id, { pendingRequests: waiting })
   // An applied request without a reply is waiting in the lock's queue.
   for (const request of applied) {
     const client = waiting.get(request)
@@ -37,7 +37,7 @@ const messageOf = (reply: LockReply): ClientMessage | null => {
     case "SessionRenewed":
       return { _tag: "Renewed" }
     case "SessionExpired":
-      return { _tag: "Lost" }
+      return { _tag: "Expired" }
     case "SessionEnded":
       return { _tag: "Released" }
     default:
@@ -45,7 +45,7 @@ const messageOf = (reply: LockReply): ClientMessage | null => {
   }
 }
 
-const wordsOf = ({ kind, label, queueLength, reason, token }: LockEvent): string => {
+const describeEvent = ({ kind, label, queueLength, reason, token }: LockEvent): string => {
   switch (kind) {
     case "granted":
       return `${label} acquires the lock with token ${token}`

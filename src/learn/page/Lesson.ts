@@ -4,8 +4,8 @@
 import { html } from "htm/preact"
 import { useEffect, useState } from "preact/hooks"
 import { chapters } from "../Chapters.ts"
-import { type Chapter, nothing, type Step } from "../chapters/Chapter.ts"
-import type { Player } from "./player.ts"
+import { type Chapter, noActions, type Step } from "../chapters/Chapter.ts"
+import type { Player } from "./Player.ts"
 
 interface Props {
   readonly chapter: Chapter
@@ -21,30 +21,30 @@ export const Lesson = ({ chapter, open, player }: Props) => {
   useEffect(() => {
     if (isDone) setDone(doneCount + 1)
   }, [isDone, doneCount])
-  const beginAgain = () => {
+  const restart = () => {
     setDone(0)
-    player.open(chapter.begins, true)
+    player.open(chapter.initial, true)
   }
   return html`<article class="lesson">
     <p class="count">Raft, chapter ${chapters.indexOf(chapter) + 1} of ${chapters.length}</p>
     <h1 tabindex="-1">${title}</h1>
     <p class="intro">${intro}</p>
     <ol class="steps" aria-live="polite">${
-    steps.slice(0, doneCount + 1).map(({ ask, seen }, at) =>
+    steps.slice(0, doneCount + 1).map(({ prompt, explanation }, at) =>
       at === doneCount
-        ? html`<li key=${at} class="now"><p class="ask">${ask}</p></li>`
+        ? html`<li key=${at} class="now"><p class="ask">${prompt}</p></li>`
         // One idea at a time: earlier explanations collapse, and can be reopened.
-        : html`<li key=${at} class="done"><details open=${at === doneCount - 1}><summary>${ask}</summary>
-          <p class="seen">${seen}</p></details></li>`
+        : html`<li key=${at} class="done"><details open=${at === doneCount - 1}><summary>${prompt}</summary>
+          <p class="seen">${explanation}</p></details></li>`
     )
   }</ol>
-    <${GoOn} step=${step} chapter=${chapter} player=${player} open=${open} beginAgain=${beginAgain} />
+    <${StepButton} step=${step} chapter=${chapter} player=${player} open=${open} restart=${restart} />
   </article>`
 }
 
-interface GoOnProps extends Props {
+interface StepButtonProps extends Props {
   readonly step: Step | undefined
-  readonly beginAgain: () => void
+  readonly restart: () => void
 }
 
 /**
@@ -52,10 +52,10 @@ interface GoOnProps extends Props {
  * because a second press would kill or freeze another node. If the step never completes, for example after unrelated
  * user actions, the button offers to restart the chapter.
  */
-const GoOn = ({ beginAgain, chapter, open, player, step }: GoOnProps) => {
-  const [begun, setBegun] = useState<{ readonly step: Step; readonly at: number } | null>(null)
+const StepButton = ({ restart, chapter, open, player, step }: StepButtonProps) => {
+  const [started, setStarted] = useState<{ readonly step: Step; readonly at: number } | null>(null)
   useEffect(() => {
-    if (step?.showMe === nothing) setBegun({ step, at: player.time })
+    if (step?.showMe === noActions) setStarted({ step, at: player.time })
   }, [step])
   if (step === undefined) {
     const next = chapters[chapters.indexOf(chapter) + 1]
@@ -63,26 +63,26 @@ const GoOn = ({ beginAgain, chapter, open, player, step }: GoOnProps) => {
       ? html`<${End} />`
       : html`<button type="button" class="show" onClick=${() => open(next.id)}>Next: ${next.title}</button>`
   }
-  const passed = begun?.step === step ? player.time - begun.at : -1
-  const isUnderWay = passed >= 0 && passed < patience
+  const elapsed = started?.step === step ? player.time - started.at : -1
+  const isInProgress = elapsed >= 0 && elapsed < stepTimeoutMs
   const showMe = () => {
-    if (step.isFromStart === true) player.open(chapter.begins, true)
+    if (step.isFromStart === true) player.open(chapter.initial, true)
     player.show(step.showMe)
-    setBegun({ step, at: step.isFromStart === true ? chapter.begins.time : player.time })
+    setStarted({ step, at: step.isFromStart === true ? chapter.initial.time : player.time })
   }
   const press = () => {
-    if (passed >= patience) beginAgain()
-    else if (!isUnderWay) showMe()
+    if (elapsed >= stepTimeoutMs) restart()
+    else if (!isInProgress) showMe()
     player.play(true)
   }
-  const isOff = isUnderWay && player.isPlaying
-  return html`<button type="button" class="show" aria-disabled=${isOff || undefined} onClick=${press}>${
-    passed >= patience ? "Restart this chapter" : isOff ? "Watch…" : isUnderWay ? "Continue" : "Show me"
+  const isDisabled = isInProgress && player.isPlaying
+  return html`<button type="button" class="show" aria-disabled=${isDisabled || undefined} onClick=${press}>${
+    elapsed >= stepTimeoutMs ? "Restart this chapter" : isDisabled ? "Watch…" : isInProgress ? "Continue" : "Show me"
   }</button>`
 }
 
 /** The simulated time within which a step should complete. */
-const patience = 1200
+const stepTimeoutMs = 1200
 
 const End = () =>
   html`<section class="end"><h2>That was the last chapter</h2>
@@ -95,9 +95,9 @@ const End = () =>
     </ul></section>`
 
 /** Replaces the chapter when the page is opened from a permalink. */
-export const Sent = ({ player }: { readonly player: Player }) => {
+export const SharedScenario = ({ player }: { readonly player: Player }) => {
   const watch = () => {
-    player.go(Math.max(0, (player.story.done[0]?.at ?? 0) - 20))
+    player.go(Math.max(0, (player.timeline.script[0]?.at ?? 0) - 20))
     player.play(true)
   }
   return html`<article class="lesson">
@@ -110,7 +110,7 @@ export const Sent = ({ player }: { readonly player: Player }) => {
 
 export const Rules = ({ rules }: { readonly rules: Chapter["rules"] }) =>
   html`<section class="rules"><h2>The rules behind it</h2><ul>${
-    rules.map(({ keptBy, link, says, section }) =>
-      html`<li>${says} <a href=${link}>${section}</a> <code>${keptBy}</code></li>`
+    rules.map(({ implementedBy, link, text, section }) =>
+      html`<li>${text} <a href=${link}>${section}</a> <code>${implementedBy}</code></li>`
     )
   }</ul></section>`

@@ -8,7 +8,7 @@ import type { Settled } from "../lock/LockReply.ts"
 import { type LockTable, makeLockTable, restoreLockTable } from "../lock/LockTable.ts"
 import type { Entry } from "../raft/Entry.ts"
 
-export interface Machine {
+export interface StateMachine {
   /** The index of the last applied entry. */
   readonly index: number
   readonly bytes: Uint8Array
@@ -22,31 +22,31 @@ export const encode = (commands: ReadonlyArray<LockCommand>): Uint8Array<ArrayBu
 export const commandsOf = ({ payload }: Entry): ReadonlyArray<LockCommand> =>
   payload._tag === "Command" ? JSON.parse(new TextDecoder().decode(payload.bytes)) : []
 
-const written = (index: number, table: LockTable): Machine => {
-  const pieces: Array<number> = []
+const serialize = (index: number, table: LockTable): StateMachine => {
+  const chunks: Array<number> = []
   const reader = table.snapshot()
-  for (let piece = reader.next(); piece !== null; piece = reader.next()) pieces.push(...piece)
-  return { index, bytes: Uint8Array.from(pieces), deadline: table.nextDeadline() ?? null }
+  for (let chunk = reader.next(); chunk !== null; chunk = reader.next()) chunks.push(...chunk)
+  return { index, bytes: Uint8Array.from(chunks), deadline: table.nextDeadline() ?? null }
 }
 
-const restored = ({ bytes }: Machine): LockTable => {
+const deserialize = ({ bytes }: StateMachine): LockTable => {
   const restoring = restoreLockTable()
   restoring.add(bytes)
   return restoring.finish()
 }
 
-export const empty: Machine = written(0, makeLockTable())
+export const empty: StateMachine = serialize(0, makeLockTable())
 
-export interface Applied {
-  readonly machine: Machine
+export interface ApplyResult {
+  readonly machine: StateMachine
   /** The requests that were just applied, with or without a reply. */
   readonly applied: ReadonlyArray<string>
   readonly settled: ReadonlyArray<Settled>
   readonly events: ReadonlyArray<LockEvent>
 }
 
-export const apply = (machine: Machine, entries: ReadonlyArray<Entry>): Applied => {
-  const table = restored(machine)
+export const apply = (machine: StateMachine, entries: ReadonlyArray<Entry>): ApplyResult => {
+  const table = deserialize(machine)
   const settled: Array<Settled> = []
   const events: Array<LockEvent> = []
   const applied: Array<string> = []
@@ -56,14 +56,14 @@ export const apply = (machine: Machine, entries: ReadonlyArray<Entry>): Applied 
     applied.push(...commands.flatMap((command) => "request" in command ? [command.request] : []))
     events.push(...table.takeEvents())
   }
-  return { machine: written(entries.at(-1)?.index ?? machine.index, table), applied, settled, events }
+  return { machine: serialize(entries.at(-1)?.index ?? machine.index, table), applied, settled, events }
 }
 
-const tables = new WeakMap<Machine, LockTable>()
+const tables = new WeakMap<StateMachine, LockTable>()
 
 /** The table is cached and shared, so it must not be modified. */
-export const read = (machine: Machine): LockTable => {
-  const table = tables.get(machine) ?? restored(machine)
+export const read = (machine: StateMachine): LockTable => {
+  const table = tables.get(machine) ?? deserialize(machine)
   tables.set(machine, table)
   return table
 }

@@ -9,7 +9,7 @@ import type { Plugin } from "rolldown"
 import { parse } from "../tidy/Source.ts"
 
 /** `effect` is the directory of the installed package. */
-export const stableOutside = (effect: string): Plugin => {
+export const externalizeStable = (effect: string): Plugin => {
   const dist = join(effect, "dist")
   return {
     name: "externalize-stable",

@@ -6,21 +6,21 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import type { OutputChunk } from "rolldown"
 
-export const writeFaces = (dist: string, chunks: ReadonlyArray<OutputChunk>): void => {
+export const writeEntryPoints = (dist: string, chunks: ReadonlyArray<OutputChunk>): void => {
   const write = (file: string, ...lines: ReadonlyArray<string>) =>
     writeFileSync(join(dist, file), `${lines.join("\n")}\n`)
   const namesOf = (entry: string) => chunks.find(({ isEntry, name }) => isEntry && name === entry)?.exports ?? []
-  const handOn = (entry: string, from: string) => `export { ${namesOf(entry).join(", ")} } from "${from}"`
+  const reexport = (entry: string, from: string) => `export { ${namesOf(entry).join(", ")} } from "${from}"`
 
   mkdirSync(dirname(join(dist, needsEffect)))
   write(needsEffect, `import "effect/Formatter"`)
-  write("index.js", `import "./${needsEffect}"`, handOn("index", "./effect/shared/index.js"))
-  write("testing.js", `import "./${needsEffect}"`, handOn("testing", "./effect/shared/testing.js"))
+  write("index.js", `import "./${needsEffect}"`, reexport("index", "./effect/shared/index.js"))
+  write("testing.js", `import "./${needsEffect}"`, reexport("testing", "./effect/shared/testing.js"))
   for (const name of ["promise", "promise-testing"]) {
-    write(`${name}.js`, handOn(name, `./effect/own/${name}.js`))
+    write(`${name}.js`, reexport(name, `./effect/own/${name}.js`))
     write(`${name}.cjs`, `module.exports = require("./effect/own/${name}.cjs")`)
   }
-  write("fencing.js", handOn("fencing", "./fencing.cjs"))
+  write("fencing.js", reexport("fencing", "./fencing.cjs"))
   write("fencing.cjs", chooseFencing, ...namesOf("fencing").map((name) => `exports.${name} = entry.${name}`))
 }
 

@@ -3,21 +3,21 @@
  * steps gives the same result as one long step.
  */
 import { type Member, NodeId } from "../raft/Membership.ts"
-import { hear, look, makeClient, storageName, store } from "./Clients.ts"
-import { connect, endsAt } from "./Network.ts"
+import { checkRequest, makeClient, onMessage, storageName, store } from "./Clients.ts"
+import { connect, lossPoint } from "./Network.ts"
 import { armElection, makeNode, repeat, step } from "./Nodes.ts"
-import { endWhatIsDue, heed } from "./Serving.ts"
+import { handleRequest, proposeTick } from "./RequestHandler.ts"
 import {
   type Arrival,
   changeClient,
   changeNode,
   clientOf,
   type Draft,
-  type Due,
-  type Happening,
   type Node,
   nodeOf,
   schedule,
+  type ScheduledTask,
+  type Task,
   timings,
   type World
 } from "./World.ts"
@@ -29,17 +29,17 @@ export const begin = (seed: number): World => {
   const draft: Draft = {
     seed,
     now: 0,
-    drawn: 0,
-    ordered: 0,
+    randomCount: 0,
+    sequence: 0,
     changes: 0,
     nodes: ids.map((id) => makeNode(id, members, 0)),
-    due: [],
+    scheduled: [],
     cuts: [],
     slow: [],
     lossPercent: 0,
     clients: ["ann", "bob", "cyd"].map((name) => makeClient(name)),
     storage: { highest: 0, writes: [] },
-    news: []
+    events: []
   }
   ids.forEach((a, at) => ids.slice(at + 1).forEach((b) => connect(draft, a, b)))
   for (const id of ids) armElection(draft, id, 0, "timeout")
@@ -47,9 +47,9 @@ export const begin = (seed: number): World => {
 }
 
 /** The earliest pending task, if any. */
-export const next = ({ due }: World): Due | undefined => {
-  let first: Due | undefined
-  for (const one of due) {
+export const next = ({ scheduled }: World): ScheduledTask | undefined => {
+  let first: ScheduledTask | undefined
+  for (const one of scheduled) {
     if (first === undefined || one.at < first.at || (one.at === first.at && one.order < first.order)) first = one
   }
   return first
@@ -59,25 +59,25 @@ export const advance = (world: World, until: number): World => {
   const draft: Draft = { ...world }
   for (let first = next(draft); first !== undefined && first.at <= until; first = next(draft)) {
     const taken = first
-    draft.due = draft.due.filter((one) => one !== taken)
+    draft.scheduled = draft.scheduled.filter((one) => one !== taken)
     draft.now = Math.max(draft.now, taken.at)
     draft.changes += 1
-    happen(draft, taken.what)
+    runTask(draft, taken.task)
   }
   draft.now = Math.max(draft.now, until)
   return draft
 }
 
 /** Tasks for a frozen node or client are queued in its backlog. */
-export const happen = (draft: Draft, what: Happening): void => {
-  const node = nodeOf(draft, what.to)
-  const client = clientOf(draft, what.to)
-  if (node !== undefined && what._tag !== "CatchUp" && (node.isFrozen || node.backlog.length > 0)) {
-    return changeNode(draft, node.id, { backlog: [...node.backlog, what] })
+export const runTask = (draft: Draft, task: Task): void => {
+  const node = nodeOf(draft, task.to)
+  const client = clientOf(draft, task.to)
+  if (node !== undefined && task._tag !== "CatchUp" && (node.isFrozen || node.backlog.length > 0)) {
+    return changeNode(draft, node.id, { backlog: [...node.backlog, task] })
   }
-  if (client?.isFrozen === true) return changeClient(draft, client.name, { backlog: [...client.backlog, what] })
+  if (client?.isFrozen === true) return changeClient(draft, client.name, { backlog: [...client.backlog, task] })
   if (node?.isUp === false) return
-  handle(draft, what)
+  handle(draft, task)
 }
 
 /** Runs the oldest task in a resumed node's backlog, and schedules the next one. */
@@ -88,39 +88,39 @@ const catchUp = (draft: Draft, { backlog: [first, ...rest], id, isFrozen }: Node
   schedule(draft, draft.now + timings.gap, { _tag: "CatchUp", to: id })
 }
 
-const handle = (draft: Draft, what: Happening): void => {
-  switch (what._tag) {
+const handle = (draft: Draft, task: Task): void => {
+  switch (task._tag) {
     case "Arrival":
-      return endsAt(draft, what) === null ? arrive(draft, what) : undefined
+      return lossPoint(draft, task) === null ? arrive(draft, task) : undefined
     case "Timer":
-      step(draft, what.to, what.event)
-      return repeat(draft, what.to, what.event)
+      step(draft, task.to, task.event)
+      return repeat(draft, task.to, task.event)
     case "Deadline":
-      return endWhatIsDue(draft, what.to)
-    case "Look":
-      return look(draft, what.to, what.askedAt)
+      return proposeTick(draft, task.to)
+    case "RequestCheck":
+      return checkRequest(draft, task.to, task.requestedAt)
     case "CatchUp":
-      return catchUp(draft, nodeOf(draft, what.to)!)
+      return catchUp(draft, nodeOf(draft, task.to)!)
     case "Unlink":
-      return unlink(draft, what.to, what.peer)
+      return unlink(draft, task.to, task.peer)
   }
 }
 
 const arrive = (draft: Draft, arrival: Arrival): void => {
   const { from, machine, message, to } = arrival
   switch (message._tag) {
-    case "Ask":
-      return heed(draft, to, from, message)
+    case "Request":
+      return handleRequest(draft, to, from, message)
     case "Redirect":
-    case "Leads":
+    case "NewLeader":
     case "Granted":
     case "Queued":
     case "Renewed":
     case "Released":
-    case "Lost":
+    case "Expired":
     case "Written":
-    case "Refused":
-      return hear(draft, arrival, message)
+    case "Rejected":
+      return onMessage(draft, arrival, message)
     case "Write":
       return to === storageName ? store(draft, arrival) : undefined
     default:
@@ -130,7 +130,7 @@ const arrive = (draft: Draft, arrival: Arrival): void => {
 
 /** Has no effect if the peer has become reachable again. */
 const unlink = (draft: Draft, id: string, peer: NodeId): void => {
-  const isSilent = nodeOf(draft, peer)?.isUp !== true ||
+  const isUnreachable = nodeOf(draft, peer)?.isUp !== true ||
     draft.cuts.some((cut) => cut.split(" ").includes(id) && cut.split(" ").includes(peer))
-  if (isSilent) step(draft, id, { _tag: "PeerDisconnected", peer })
+  if (isUnreachable) step(draft, id, { _tag: "PeerDisconnected", peer })
 }

@@ -11,65 +11,65 @@ import { isLeading, isRemoved } from "../raft/RaftState.ts"
 import * as Clients from "./Clients.ts"
 import { connect, isCut, linkOf } from "./Network.ts"
 import { armElection, makeNode, restarted, step } from "./Nodes.ts"
-import { happen } from "./Run.ts"
+import { runTask } from "./Simulation.ts"
 import {
   changeClient,
   changeNode,
   type Client,
   clientOf,
   type Draft,
+  logEvent,
   type Node,
   nodeOf,
   schedule,
-  tell,
   timings,
   type World
 } from "./World.ts"
 
 /** A verb, and the nodes or clients that it applies to. */
-export type Deed = readonly [verb: string, ...to: ReadonlyArray<string>]
+export type UserAction = readonly [verb: string, ...to: ReadonlyArray<string>]
 
 export const nodesMax = 7
 
-const toNode: Readonly<Record<string, (draft: Draft, node: Node) => void>> = {
+const nodeActions: Readonly<Record<string, (draft: Draft, node: Node) => void>> = {
   kill: (draft, node) => {
     if (!node.isUp) return
-    tell(draft, "fault", `${node.id} is killed`)
-    changeNode(draft, node.id, { isUp: false, isFrozen: false, backlog: [], asked: new Map() })
-    draft.due = draft.due.filter(({ what }) => what.to !== node.id || what._tag === "Arrival")
-    for (const { id } of draft.nodes) if (id !== node.id) giveUp(draft, id, node.id)
+    logEvent(draft, "fault", `${node.id} is killed`)
+    changeNode(draft, node.id, { isUp: false, isFrozen: false, backlog: [], pendingRequests: new Map() })
+    draft.scheduled = draft.scheduled.filter(({ task }) => task.to !== node.id || task._tag === "Arrival")
+    for (const { id } of draft.nodes) if (id !== node.id) scheduleDisconnect(draft, id, node.id)
   },
   start: (draft, node) => {
     if (node.isUp || isRemoved(node.state)) return
-    tell(draft, "fault", `${node.id} restarts with the state on its disk`)
+    logEvent(draft, "fault", `${node.id} restarts with the state on its disk`)
     draft.nodes = draft.nodes.map((one) => one === node ? restarted(node, draft.now) : one)
     join(draft, node.id)
   },
   freeze: (draft, node) => {
     if (!node.isUp || node.isFrozen) return
-    tell(draft, "fault", `${node.id} freezes`)
+    logEvent(draft, "fault", `${node.id} freezes`)
     changeNode(draft, node.id, { isFrozen: true })
   },
   thaw: (draft, node) => {
     if (!node.isFrozen) return
-    tell(draft, "fault", `${node.id} resumes, unaware that it was frozen`)
+    logEvent(draft, "fault", `${node.id} resumes, unaware that it was frozen`)
     changeNode(draft, node.id, { isFrozen: false })
     schedule(draft, draft.now + timings.gap, { _tag: "CatchUp", to: node.id })
   },
   isolate: (draft, node) => {
-    tell(draft, "fault", `${node.id} is partitioned from all other nodes`)
+    logEvent(draft, "fault", `${node.id} is partitioned from all other nodes`)
     for (const { id } of draft.nodes) if (id !== node.id) cut(draft, id, node.id)
   },
   timeout: (draft, { id, isFrozen, isUp, state: { arming } }) => {
     if (!isUp || isFrozen) return
-    tell(draft, "election", `${id}’s election timer expires`)
+    logEvent(draft, "election", `${id}’s election timer expires`)
     step(draft, id, Event.LeaderSilent({ arming }))
     step(draft, id, Event.ElectionTimedOut({ arming }))
   },
   snapshot: (draft, { id, isUp, machine, state }) => {
     if (!isUp || machine.index <= (state.snapshot?.index ?? 0)) return
     const snapshot = Compaction.snapshotAt(state, logIndex(machine.index))
-    tell(draft, "log", `${id} takes a snapshot up to entry ${machine.index} and compacts its log`)
+    logEvent(draft, "log", `${id} takes a snapshot up to entry ${machine.index} and compacts its log`)
     changeNode(draft, id, { stored: { snapshot, machine } })
     step(draft, id, Event.SnapshotTaken({ snapshot }))
   },
@@ -78,37 +78,37 @@ const toNode: Readonly<Record<string, (draft: Draft, node: Node) => void>> = {
     for (const node of draft.nodes.filter((one) => one.isUp && !one.isFrozen && isLeading(one.state))) {
       const reason = Changes.refusal(node.state, change)
       const outcome = reason === null ? `starts removing ${id}` : `cannot remove ${id}: ${reason}`
-      tell(draft, "log", `${node.id} ${outcome}`)
+      logEvent(draft, "log", `${node.id} ${outcome}`)
       step(draft, node.id, Event.ChangeRequested({ change }))
     }
   }
 }
 
-const toClient: Readonly<Record<string, (draft: Draft, client: Client) => void>> = {
+const clientActions: Readonly<Record<string, (draft: Draft, client: Client) => void>> = {
   acquire: (draft, { name }) => Clients.acquire(draft, name),
   release: (draft, { name }) => Clients.release(draft, name),
   write: (draft, { isFrozen, name }) => isFrozen ? undefined : Clients.write(draft, name),
   pause: (draft, { isFrozen, name }) => {
     if (isFrozen) return
-    tell(draft, "fault", `${name} pauses just before a write`)
+    logEvent(draft, "fault", `${name} pauses just before a write`)
     changeClient(draft, name, { isFrozen: true })
   },
   resume: (draft, { backlog, isFrozen, name }) => {
     if (!isFrozen) return
-    tell(draft, "fault", `${name} resumes and writes`)
+    logEvent(draft, "fault", `${name} resumes and writes`)
     changeClient(draft, name, { isFrozen: false, backlog: [] })
     Clients.write(draft, name)
-    for (const what of backlog) happen(draft, what)
+    for (const task of backlog) runTask(draft, task)
   }
 }
 
-const toLink: Readonly<Record<string, (draft: Draft, a: string, b: string) => void>> = {
+const linkActions: Readonly<Record<string, (draft: Draft, a: string, b: string) => void>> = {
   cut: (draft, a, b) => {
-    tell(draft, "fault", `the link between ${a} and ${b} is cut`)
+    logEvent(draft, "fault", `the link between ${a} and ${b} is cut`)
     cut(draft, a, b)
   },
   heal: (draft, a, b) => {
-    tell(draft, "fault", `the link between ${a} and ${b} is healed`)
+    logEvent(draft, "fault", `the link between ${a} and ${b} is healed`)
     heal(draft, a, b)
   },
   slow: (draft, a, b) => {
@@ -117,50 +117,56 @@ const toLink: Readonly<Record<string, (draft: Draft, a: string, b: string) => vo
   }
 }
 
-const toAll: Readonly<Record<string, (draft: Draft, word: string) => void>> = {
+const clusterActions: Readonly<Record<string, (draft: Draft, argument: string) => void>> = {
   mend: (draft) => {
-    tell(draft, "fault", "all links are healed")
+    logEvent(draft, "fault", "all links are healed")
     for (const link of draft.cuts) heal(draft, ...link.split(" ") as [string, string])
     draft.slow = []
     draft.lossPercent = 0
   },
-  loss: (draft, word) => {
-    draft.lossPercent = Math.min(90, Math.max(0, Number.parseInt(word, 10) || 0))
+  loss: (draft, argument) => {
+    draft.lossPercent = Math.min(90, Math.max(0, Number.parseInt(argument, 10) || 0))
   },
   add: (draft) => {
     if (draft.nodes.length >= nodesMax) return
     const id = NodeId.make(`node${draft.nodes.length + 1}`)
-    tell(draft, "log", `${id} starts with an empty disk and asks to join`)
+    logEvent(draft, "log", `${id} starts with an empty disk and asks to join`)
     draft.nodes = [...draft.nodes, makeNode(id, [], draft.now)]
     join(draft, id)
   },
   /** Expires two election timers at once. In-flight messages from a dead leader would reset them, so they are dropped. */
   tie: (draft) => {
-    draft.due = draft.due.filter(({ what }) => what._tag !== "Arrival" || nodeOf(draft, what.from)?.isUp !== false)
-    const able = draft.nodes.filter(({ isFrozen, isUp, state }) => isUp && !isFrozen && !isLeading(state))
-    for (const { id, state: { arming } } of able) step(draft, id, Event.LeaderSilent({ arming }))
-    for (const { id, state: { arming } } of able.slice(0, 2)) step(draft, id, Event.ElectionTimedOut({ arming }))
-    if (able.length > 1) tell(draft, "election", `${able[0]!.id} and ${able[1]!.id} time out simultaneously`)
+    draft.scheduled = draft.scheduled.filter(({ task }) =>
+      task._tag !== "Arrival" || nodeOf(draft, task.from)?.isUp !== false
+    )
+    const running = draft.nodes.filter(({ isFrozen, isUp, state }) => isUp && !isFrozen && !isLeading(state))
+    for (const { id, state: { arming } } of running) step(draft, id, Event.LeaderSilent({ arming }))
+    for (const { id, state: { arming } } of running.slice(0, 2)) step(draft, id, Event.ElectionTimedOut({ arming }))
+    if (running.length > 1) {
+      logEvent(draft, "election", `${running[0]!.id} and ${running[1]!.id} time out simultaneously`)
+    }
   },
   /** Drops the in-flight message with this sequence number. */
-  lose: (draft, word) => {
-    draft.due = draft.due.map((one) =>
-      String(one.order) === word && one.what._tag === "Arrival" ? { ...one, what: { ...one.what, isLost: true } } : one
+  lose: (draft, argument) => {
+    draft.scheduled = draft.scheduled.map((one) =>
+      String(one.order) === argument && one.task._tag === "Arrival"
+        ? { ...one, task: { ...one.task, isLost: true } }
+        : one
     )
   }
 }
 
-export const perform = (world: World, [verb, first = "", second = ""]: Deed): World => {
+export const perform = (world: World, [verb, first = "", second = ""]: UserAction): World => {
   const draft: Draft = { ...world, changes: world.changes + 1 }
   const node = nodeOf(draft, first)
   const client = clientOf(draft, first)
-  if (Object.hasOwn(toNode, verb) && node !== undefined) toNode[verb]!(draft, node)
-  else if (Object.hasOwn(toClient, verb) && client !== undefined) toClient[verb]!(draft, client)
-  else if (Object.hasOwn(toAll, verb)) toAll[verb]!(draft, first)
+  if (Object.hasOwn(nodeActions, verb) && node !== undefined) nodeActions[verb]!(draft, node)
+  else if (Object.hasOwn(clientActions, verb) && client !== undefined) clientActions[verb]!(draft, client)
+  else if (Object.hasOwn(clusterActions, verb)) clusterActions[verb]!(draft, first)
   else if (
-    Object.hasOwn(toLink, verb) && node !== undefined && nodeOf(draft, second) !== undefined && first !== second
+    Object.hasOwn(linkActions, verb) && node !== undefined && nodeOf(draft, second) !== undefined && first !== second
   ) {
-    toLink[verb]!(draft, first, second)
+    linkActions[verb]!(draft, first, second)
   }
   return draft
 }
@@ -177,11 +183,11 @@ const cut = (draft: Draft, a: string, b: string): void => {
   const link = linkOf(a, b)
   if (draft.cuts.includes(link)) return
   draft.cuts = [...draft.cuts, link]
-  giveUp(draft, a, b)
-  giveUp(draft, b, a)
+  scheduleDisconnect(draft, a, b)
+  scheduleDisconnect(draft, b, a)
 }
 
-const giveUp = (draft: Draft, to: string, peer: string): void =>
+const scheduleDisconnect = (draft: Draft, to: string, peer: string): void =>
   schedule(draft, draft.now + timings.unlink, { _tag: "Unlink", to, peer: NodeId.make(peer) })
 
 const heal = (draft: Draft, a: string, b: string): void => {

@@ -21,25 +21,25 @@ const withPage = async (url: string, use: (page: Page) => Promise<void>): Promis
 }
 
 /** The dashboard of a healthy cluster. */
-export const photographDay = (url: string, directory: string): Promise<void> =>
+export const captureHealthy = (url: string, directory: string): Promise<void> =>
   withPage(url, async (page) => {
     await page.locator(".band.good").waitFor()
     await page.waitForTimeout(6000)
-    await take(page, "light", join(directory, "dashboard-light.png"))
-    await take(page, "dark", join(directory, "dashboard-dark.png"))
+    await include(page, "light", join(directory, "dashboard-light.png"))
+    await include(page, "dark", join(directory, "dashboard-dark.png"))
   })
 
 /** The dashboard while a node is down, on a desktop and on a phone. */
-export const photographNight = (url: string, directory: string): Promise<void> =>
+export const captureIncident = (url: string, directory: string): Promise<void> =>
   withPage(url, async (page) => {
     await page.locator(".band.bad").waitFor()
     await page.waitForTimeout(6000)
-    await take(page, "light", join(directory, "dashboard-night.png"))
+    await include(page, "light", join(directory, "dashboard-night.png"))
     await page.setViewportSize(phone)
-    await take(page, "dark", join(directory, "dashboard-phone.png"))
+    await include(page, "dark", join(directory, "dashboard-phone.png"))
   })
 
-export const photographLearn = (url: string, directory: string): Promise<void> =>
+export const captureLearn = (url: string, directory: string): Promise<void> =>
   withPage(`${url}/learn#cut-off`, async (page) => {
     await page.getByRole("button", { name: "Show me" }).click()
     await page.getByText("two leaders at once").waitFor()
@@ -47,7 +47,7 @@ export const photographLearn = (url: string, directory: string): Promise<void> =
     await page.screenshot({ path: join(directory, "learn.png") })
   })
 
-const take = async (page: Page, colorScheme: "light" | "dark", path: string): Promise<void> => {
+const include = async (page: Page, colorScheme: "light" | "dark", path: string): Promise<void> => {
   await page.emulateMedia({ colorScheme })
   await page.waitForTimeout(1000)
   await page.screenshot({ path })

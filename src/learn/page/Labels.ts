@@ -4,7 +4,7 @@
 import type { Entry } from "../../raft/Entry.ts"
 import type { Membership } from "../../raft/Membership.ts"
 import { isRemoved, type RaftState } from "../../raft/RaftState.ts"
-import { commandsOf } from "../Machine.ts"
+import { commandsOf } from "../StateMachine.ts"
 import type { Arrival, Client, Node } from "../World.ts"
 
 export const roleOf = ({ isFrozen, isUp, state }: Node): string => {
@@ -23,13 +23,13 @@ export const roleOf = ({ isFrozen, isUp, state }: Node): string => {
 }
 
 /** Two short lines for an entry's cell, and a description for its tooltip. */
-type EntryWords = readonly [who: string, does: string, long: string]
+type EntryLabel = readonly [subject: string, verb: string, description: string]
 
-export const entryWords = (entry: Entry, { configs }: RaftState): EntryWords => {
+export const entryLabel = (entry: Entry, { configs }: RaftState): EntryLabel => {
   const { index, payload, term } = entry
   if (payload._tag === "Noop") return [`term ${term}`, "no-op", "the first entry of a new leader"]
   if (payload._tag === "Config") {
-    return changeWords(configs.findLast((config) => config.index < index)?.membership, payload.membership)
+    return membershipLabel(configs.findLast((config) => config.index < index)?.membership, payload.membership)
   }
   const last = commandsOf(entry).at(-1)!
   const name = "session" in last ? last.session.split("-")[0]! : ""
@@ -46,7 +46,7 @@ export const entryWords = (entry: Entry, { configs }: RaftState): EntryWords => 
 }
 
 /** Describes how a membership differs from the previous one. */
-const changeWords = (before: Membership | undefined, { members }: Membership): EntryWords => {
+const membershipLabel = (before: Membership | undefined, { members }: Membership): EntryLabel => {
   if (before === undefined) return [`${members.length}`, "nodes", `the cluster has ${members.length} members`]
   const idOf = ({ nodeId }: Membership["members"][number]) => nodeId
   const old = new Map(before.members.map((member) => [idOf(member), member]))
@@ -60,51 +60,51 @@ const changeWords = (before: Membership | undefined, { members }: Membership): E
   return [changed.nodeId, "disk", `records the identity of ${changed.nodeId}’s disk`]
 }
 
-export interface Look {
+export interface MessageStyle {
   readonly sign: string
   readonly kind: "beat" | "entry" | "ask" | "yes" | "no" | "snapshot" | "client"
-  readonly words: string
+  readonly text: string
 }
 
 /** How a message is drawn. */
-export const lookOf = ({ message }: Arrival): Look => {
+export const styleOf = ({ message }: Arrival): MessageStyle => {
   switch (message._tag) {
     case "AppendEntries":
       return message.entries.length > 0
-        ? { sign: "", kind: "entry", words: "new entry" }
-        : { sign: "", kind: "beat", words: "heartbeat" }
+        ? { sign: "", kind: "entry", text: "new entry" }
+        : { sign: "", kind: "beat", text: "heartbeat" }
     case "Appended":
-      return { sign: "", kind: "yes", words: "acknowledgment" }
+      return { sign: "", kind: "yes", text: "acknowledgment" }
     case "AppendRejected":
-      return { sign: "×", kind: "no", words: "append rejected" }
+      return { sign: "×", kind: "no", text: "append rejected" }
     case "RequestVote":
-      return { sign: "?", kind: "ask", words: message.preVote ? "pre-vote request" : "vote request" }
+      return { sign: "?", kind: "ask", text: message.preVote ? "pre-vote request" : "vote request" }
     case "Vote":
       return message.granted
-        ? { sign: "✓", kind: "yes", words: "vote granted" }
-        : { sign: "×", kind: "no", words: "vote denied" }
+        ? { sign: "✓", kind: "yes", text: "vote granted" }
+        : { sign: "×", kind: "no", text: "vote denied" }
     case "InstallSnapshot":
-      return { sign: "S", kind: "snapshot", words: "snapshot" }
+      return { sign: "S", kind: "snapshot", text: "snapshot" }
     case "TimeoutNow":
-      return { sign: "!", kind: "ask", words: "leadership transfer" }
+      return { sign: "!", kind: "ask", text: "leadership transfer" }
     case "Write":
-      return { sign: String(message.token), kind: "client", words: `write with token ${message.token}` }
+      return { sign: String(message.token), kind: "client", text: `write with token ${message.token}` }
     case "Granted":
-      return { sign: "✓", kind: "client", words: `lock granted with token ${message.token}` }
-    case "Refused":
-      return { sign: "×", kind: "no", words: "write rejected" }
-    case "Lost":
-      return { sign: "×", kind: "no", words: "session expired" }
-    case "Ask":
-      return { sign: message.op === "acquire" ? "?" : "", kind: "client", words: `${message.op} request` }
-    case "Leads":
-      return { sign: "", kind: "client", words: "leader announcement" }
+      return { sign: "✓", kind: "client", text: `lock granted with token ${message.token}` }
+    case "Rejected":
+      return { sign: "×", kind: "no", text: "write rejected" }
+    case "Expired":
+      return { sign: "×", kind: "no", text: "session expired" }
+    case "Request":
+      return { sign: message.op === "acquire" ? "?" : "", kind: "client", text: `${message.op} request` }
+    case "NewLeader":
+      return { sign: "", kind: "client", text: "leader announcement" }
     default:
-      return { sign: "", kind: "client", words: message._tag.toLowerCase() }
+      return { sign: "", kind: "client", text: message._tag.toLowerCase() }
   }
 }
 
-export const clientWords = ({ token, wantsLock }: Client): string =>
+export const clientStatus = ({ token, wantsLock }: Client): string =>
   token > 0 ? "holds lock" : wantsLock ? "waiting" : ""
 
 /** Six repeating colors distinguish consecutive terms. */

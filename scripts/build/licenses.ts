@@ -5,7 +5,7 @@ import { join } from "node:path"
 /** Embedded as static assets for browsers, rather than imported. */
 const served = ["htm", "preact", "uplot"]
 
-export const licencesOf = (root: string, modules: ReadonlyArray<string>): string => {
+export const licensesOf = (root: string, modules: ReadonlyArray<string>): string => {
   const imported = modules.flatMap((id) => /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(id)?.slice(0, 1) ?? [])
   const directories = new Set([...imported, ...served.map((name) => join(root, "node_modules", name))])
   const texts = [...directories].toSorted().map((directory) => {

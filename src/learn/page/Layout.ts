@@ -3,7 +3,7 @@ import type { Scene } from "../chapters/Chapter.ts"
 import { storageName } from "../Clients.ts"
 import type { World } from "../World.ts"
 
-export interface Place {
+export interface Point {
   readonly x: number
   readonly y: number
 }
@@ -12,17 +12,17 @@ export interface Layout {
   readonly width: number
   readonly height: number
   readonly nodeRadius: number
-  readonly places: ReadonlyMap<string, Place>
+  readonly positions: ReadonlyMap<string, Point>
 }
 
 interface Frame {
   readonly width: number
   readonly height: number
   readonly nodeRadius: number
-  readonly centre: Place
+  readonly center: Point
   readonly radius: number
-  readonly client: (at: number) => Place
-  readonly storage: Place
+  readonly client: (at: number) => Point
+  readonly storage: Point
 }
 
 /** Centers the whole scene, with or without clients beside the ring. */
@@ -32,7 +32,7 @@ const wide = (scene: Scene): Frame => {
     width: 780,
     height: 444,
     nodeRadius: 41,
-    centre: { x: left, y: 238 },
+    center: { x: left, y: 238 },
     radius: 164,
     client: (at) => ({ x: left + 306, y: 88 + at * 134 }),
     storage: { x: left + 492, y: 222 }
@@ -43,7 +43,7 @@ const narrow = (scene: Scene): Frame => ({
   width: 390,
   height: { nodes: 388, logs: 388, clients: 472, storage: 556 }[scene],
   nodeRadius: 36,
-  centre: { x: 195, y: 200 },
+  center: { x: 195, y: 200 },
   radius: 146,
   client: (at) => ({ x: 66 + at * 129, y: 432 }),
   storage: { x: 195, y: 522 }
@@ -52,23 +52,25 @@ const narrow = (scene: Scene): Frame => ({
 /** Anything that the scene omits has no position. */
 export const layoutOf = ({ clients, nodes }: World, scene: Scene, isNarrow: boolean): Layout => {
   const frame = isNarrow ? narrow(scene) : wide(scene)
-  const places = new Map<string, Place>()
+  const positions = new Map<string, Point>()
   // A ring of five has no node at its lowest point. Larger rings may, so they shrink to fit.
   const less = nodes.length > 5 ? 17 : 0
   nodes.forEach(({ id }, at) => {
     const angle = (at / nodes.length) * 2 * Math.PI - Math.PI / 2
-    places.set(id, {
-      x: frame.centre.x + (frame.radius - less) * Math.cos(angle),
-      y: frame.centre.y - less + (frame.radius - less) * Math.sin(angle)
+    positions.set(id, {
+      x: frame.center.x + (frame.radius - less) * Math.cos(angle),
+      y: frame.center.y - less + (frame.radius - less) * Math.sin(angle)
     })
   })
-  if (scene === "clients" || scene === "storage") clients.forEach(({ name }, at) => places.set(name, frame.client(at)))
-  if (scene === "storage") places.set(storageName, frame.storage)
-  return { width: frame.width, height: frame.height, nodeRadius: frame.nodeRadius, places }
+  if (scene === "clients" || scene === "storage") {
+    clients.forEach(({ name }, at) => positions.set(name, frame.client(at)))
+  }
+  if (scene === "storage") positions.set(storageName, frame.storage)
+  return { width: frame.width, height: frame.height, nodeRadius: frame.nodeRadius, positions }
 }
 
 /** A point between the edges of two shapes, so that a message never covers their labels. */
-export const between = (from: Place, to: Place, part: number, gap: number): Place => {
+export const between = (from: Point, to: Point, part: number, gap: number): Point => {
   const [x, y] = [to.x - from.x, to.y - from.y]
   const length = Math.hypot(x, y)
   const along = (gap + part * Math.max(0, length - 2 * gap)) / length
