@@ -134,7 +134,7 @@ const clusterActions: Readonly<Record<string, (draft: Draft, argument: string) =
     draft.nodes = [...draft.nodes, makeNode(id, [], draft.now)]
     join(draft, id)
   },
-  /** Expires two election timers at once. In-flight messages from a dead leader would reset them, so they are dropped. */
+  /** Expires two election timers at once. Drops in-flight messages from a dead leader, which would reset them. */
   tie: (draft) => {
     draft.scheduled = draft.scheduled.filter(({ task }) =>
       task._tag !== "Arrival" || nodeOf(draft, task.from)?.isUp !== false

@@ -110,10 +110,9 @@ export const claims: Readonly<Record<string, Claim>> = {
     never((world) => holds(world, "ann") && !isCommitted(world, "ann"))
   ),
   "bob gets no response.": now((world) => !clientOf(world, "bob")!.hasResponse && !holds(world, "bob")),
-  "Two of five nodes must not decide anything: the other three could be running behind a network partition and decide differently.":
-    now(
-      isMinority
-    ),
+  "Two nodes must not decide anything: the other three could be behind a partition, deciding differently.": now(
+    isMinority
+  ),
   "With three nodes, the cluster recovers automatically.": now((world) =>
     leaderOf(world) !== undefined && !isMinority(world)
   ),

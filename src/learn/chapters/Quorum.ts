@@ -33,9 +33,8 @@ export const quorum: Chapter = {
       prompt: "Kill a third node, and let bob request the lock too.",
       showMe: (world) => [...first(runningFollowers(world), "kill", 3 - down(world).length), ["acquire", "bob"]],
       isDone: (world) => down(world).length >= 3 && unansweredFor(world, "bob") > responseMillis,
-      explanation:
-        "bob gets no response. Two of five nodes must not decide anything: the other three could be running " +
-        "behind a network partition and decide differently."
+      explanation: "bob gets no response. Two nodes must not decide anything: the other three could be behind a " +
+        "partition, deciding differently."
     },
     {
       prompt: "Restart one node.",
