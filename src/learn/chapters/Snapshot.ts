@@ -1,4 +1,4 @@
-/** Chapter 6: log compaction. */
+/** Chapter 6: how snapshots keep the log from growing forever. */
 import {
   down,
   hasLaggingDeadNode,
