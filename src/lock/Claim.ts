@@ -9,6 +9,7 @@
 import type { Created } from "./CreationList.ts"
 import { absent, type Due } from "./DeadlineHeap.ts"
 import type { FencingToken, LockMode, Owner, RequestId } from "./Identifiers.ts"
+import type { ClaimKey } from "./keys/KeyView.ts"
 import type { Lock } from "./Lock.ts"
 import type { Session } from "./Session.ts"
 import type { Wish } from "./Wish.ts"
@@ -37,6 +38,7 @@ export const noticeOf = ({ by, reason }: Notice): Notice => reason === undefined
 /** The fields that hardly any claim has. */
 class Rarities {
   notice: Notice | undefined = undefined
+  key: ClaimKey | undefined = undefined
   olderTold: Array<RequestId> | undefined = undefined
   olderSeqs: Array<number> | undefined = undefined
 }
@@ -115,6 +117,15 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
 
   set notice(notice: Notice | undefined) {
     if (notice !== this.notice) this.#own().notice = notice
+  }
+
+  /** Its state in the key view of etcd clients. */
+  get key(): ClaimKey | undefined {
+    return this.#rarities.key
+  }
+
+  set key(key: ClaimKey | undefined) {
+    if (key !== this.key) this.#own().key = key
   }
 
   /** Earlier attempts that were answered with this grant as well. There are hardly ever any. */

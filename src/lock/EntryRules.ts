@@ -9,11 +9,13 @@ import type { Note } from "./Chronicle.ts"
 import { Claim } from "./Claim.ts"
 import { overAt } from "./DeadlineHeap.ts"
 import { free } from "./FreeRules.ts"
+import { applyKeyTxn } from "./keys/KeyTxnRules.ts"
 import { formatFor, type LockCommand } from "./LockCommand.ts"
 import type { Settled } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { abandon, release, setValue } from "./ReleaseRules.ts"
 import { endSession, openSession, renewSession } from "./SessionRules.ts"
+import { transact } from "./TransactRules.ts"
 
 export interface TableEntry {
   readonly time: number
@@ -30,6 +32,7 @@ export const applyEntry = (
   state.chronicle.takeEvents()
   if (note !== undefined) state.chronicle.heed(note)
   state.time = Math.max(state.time, time)
+  state.revisions.beginStep()
   endWhatIsDue(state)
   if (revoked.length > 0) {
     for (const account of revoked) revoke(state, account)
@@ -78,6 +81,7 @@ const endClaim = (state: LockState, claim: Claim): void => {
 
 const perform = (state: LockState, command: LockCommand): void => {
   state.uses(formatFor(command))
+  state.revisions.beginStep()
   switch (command._tag) {
     case "OpenSession":
       return openSession(state, command)
@@ -95,6 +99,10 @@ const perform = (state: LockState, command: LockCommand): void => {
       return abandon(state, command)
     case "Free":
       return free(state, command)
+    case "Transact":
+      return transact(state, command)
+    case "KeyTxn":
+      return applyKeyTxn(state, command)
     case "Tick":
       // Time was moved already.
       return

@@ -22,7 +22,7 @@ export type SessionHash = typeof SessionHash.Type
 export const RequestId = Schema.String.pipe(Schema.brand("lock/RequestId"))
 export type RequestId = typeof RequestId.Type
 
-/** The fencing token: below 2^53, and raised by one for each grant in the cluster. */
+/** The fencing token: below 2^53, and higher for each grant in the cluster. */
 export const FencingToken = Schema.Number.pipe(Schema.brand("lock/FencingToken"))
 export type FencingToken = typeof FencingToken.Type
 

@@ -6,6 +6,7 @@
  */
 import { Schema } from "effect"
 import { FencingToken, LockName, Ms, msNamed, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
+import { KeyTxn } from "./keys/KeySchema.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
 import { isShort, Wish, wishOf } from "./Wish.ts"
 
@@ -34,6 +35,33 @@ const mayEnd = Schema.optionalKey(Schema.Array(Schema.String))
  * decides what clients are told, and never who holds a lock.
  */
 const tells = Schema.optionalKey(Schema.Boolean)
+
+/**
+ * A condition of a transaction: the session of the lock's first holder, or no holder if `session` is absent. `deadline`
+ * is when that session ends on the replicated clock.
+ */
+const Expectation = Schema.Struct({
+  lock: LockName,
+  session: Schema.optionalKey(SessionHash),
+  deadline: Schema.optionalKey(Schema.Number)
+})
+export type Expectation = typeof Expectation.Type
+
+const LockChange = Schema.TaggedUnion({
+  /** Acquires a free lock in a new session. */
+  Take: { lock: LockName, session: SessionHash, ttlMs: Ms, label: Schema.String, value: Schema.String, account },
+  /** `ttlMs` renews the session. With `newSession`, requests that were based on the old value no longer find it. */
+  Update: {
+    lock: LockName,
+    session: SessionHash,
+    ttlMs: Schema.optionalKey(Ms),
+    value: Schema.optionalKey(Schema.String),
+    newSession: Schema.optionalKey(SessionHash)
+  },
+  /** Releases the lock and ends the session. */
+  Release: { lock: LockName, session: SessionHash }
+})
+export type LockChange = typeof LockChange.Type
 
 /** Commands in the form in which nodes forward them. Here the fields of a wish are among those of the acquire. */
 export const FlatCommand = Schema.TaggedUnion({
@@ -120,6 +148,10 @@ export const FlatCommand = Schema.TaggedUnion({
     mayEnd,
     tells
   },
+  /** Changes distinct locks atomically if all expectations hold: see TransactRules. */
+  Transact: { request: RequestId, expect: Schema.Array(Expectation), changes: Schema.Array(LockChange) },
+  /** A transaction of an etcd client: see `keys/`. */
+  KeyTxn: { request: RequestId, txn: KeyTxn },
   /** Moves time, as every entry does, and does nothing else. It has no reply. */
   Tick: {}
 })
@@ -137,6 +169,8 @@ export type Release = typeof FlatCommand.cases.Release.Type
 export type Abandon = typeof FlatCommand.cases.Abandon.Type
 export type Free = typeof FlatCommand.cases.Free.Type
 export type SetValue = typeof FlatCommand.cases.SetValue.Type
+export type Transact = typeof FlatCommand.cases.Transact.Type
+export type KeyTxnCommand = typeof FlatCommand.cases.KeyTxn.Type
 
 export const flatten = (command: LockCommand): FlatCommand => {
   if (command._tag !== "Acquire") return command
@@ -167,6 +201,9 @@ export const formatFor = (command: LockCommand): FormatVersion => {
       return 3
     case "SetValue":
       return 4
+    case "Transact":
+    case "KeyTxn":
+      return 5
     default:
       return 2
   }

@@ -4,10 +4,11 @@
  */
 import { Schema } from "effect"
 import { Count, FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
+import { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
 import { LockExplained, LockPastAndPresent } from "./LockInsight.ts"
 import { SearchAnswer, SearchQuery } from "./LockSearch.ts"
 import type { LockTable } from "./LockTable.ts"
-import { HolderInside, LockView, OwnClaim, SessionInside, SessionView } from "./LockView.ts"
+import { HolderInside, LockKeys, LockView, OwnClaim, SessionInside, SessionView } from "./LockView.ts"
 
 export const LockQuery = Schema.TaggedUnion({
   Lock: { lock: LockName },
@@ -26,7 +27,15 @@ export const LockQuery = Schema.TaggedUnion({
   /** The lock, its queue, and estimates of the wait. */
   Explain: { lock: LockName },
   /** The present and past holders of the lock. */
-  History: { lock: LockName }
+  History: { lock: LockName },
+  /** Several locks in one state. This query and the next need peer protocol 5. */
+  Keys: { locks: Schema.Array(LockName) },
+  /** A read-only transaction of an etcd client. */
+  KeyRead: { txn: KeyTxn },
+  /** This query and the next read the node's own log of revisions, and are never forwarded. */
+  KeyEvents: KeyEventsQuery.fields,
+  /** Without `after`, only the current revision. */
+  TouchedKeys: { after: Schema.NullOr(Schema.Number) }
 })
 export type LockQuery = typeof LockQuery.Type
 
@@ -40,7 +49,11 @@ export const LockAnswer = Schema.TaggedUnion({
   Session: { found: Schema.NullOr(SessionInside) },
   Search: SearchAnswer,
   Explain: { explained: LockExplained },
-  History: { history: LockPastAndPresent }
+  History: { history: LockPastAndPresent },
+  Keys: LockKeys.fields,
+  KeyRead: { outcome: KeyOutcome },
+  KeyEvents: KeyEventPage.fields,
+  TouchedKeys: TouchedKeys.fields
 })
 export type LockAnswer = typeof LockAnswer.Type
 
@@ -67,5 +80,13 @@ export const answer = (table: LockTable, query: LockQuery, now: number): LockAns
       return { _tag: "Explain", explained: table.explain(query.lock, now) }
     case "History":
       return { _tag: "History", history: table.history(query.lock, now) }
+    case "Keys":
+      return { _tag: "Keys", ...table.keys(query.locks, now) }
+    case "KeyRead":
+      return { _tag: "KeyRead", outcome: table.readKeys(query.txn) }
+    case "KeyEvents":
+      return { _tag: "KeyEvents", ...table.keyEvents(query) }
+    case "TouchedKeys":
+      return { _tag: "TouchedKeys", ...table.touchedKeys(query.after) }
   }
 }

@@ -6,6 +6,7 @@
  */
 import { Schema } from "effect"
 import { Count, FencingToken, LockMode, LockName, Ms, msNamed, Owner, RequestId } from "./Identifiers.ts"
+import { KeyOutcome } from "./keys/KeySchema.ts"
 
 /** The name that a client has proven with its key; absent if it has shown none. */
 export const account = Schema.optionalKey(Schema.String)
@@ -106,6 +107,11 @@ export const LockReply = Schema.TaggedUnion({
    */
   Released: { ended: Schema.optionalKey(Schema.Boolean) },
   ValueSet: {},
+  /** The token of each `Take`, in order. */
+  Transacted: { tokens: Schema.Array(Schema.Number) },
+  /** A condition of the transaction does not hold. Nothing was done. */
+  Conflict: {},
+  KeyTxnDone: { outcome: KeyOutcome },
   NotHolder: {},
   /** The `seq` is at or below a `seqDone`, or belongs to another request. Nothing was done. */
   RequestStale: {},

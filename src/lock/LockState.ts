@@ -16,6 +16,7 @@ import type { EndReason } from "./EndReason.ts"
 import { Fronts } from "./Fronts.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "./Identifiers.ts"
 import { Keeping } from "./Keeping.ts"
+import { Revisions } from "./keys/Revisions.ts"
 import { Lock } from "./Lock.ts"
 import type { Acquire, Mint } from "./LockCommand.ts"
 import { departureOutcome, grantedReply, grantOutcome } from "./LockFacts.ts"
@@ -23,13 +24,14 @@ import type { LockReply, Settled } from "./LockReply.ts"
 import { lose } from "./Losses.ts"
 import { Noticed } from "./Noticed.ts"
 import { OrderedIndex } from "./OrderedIndex.ts"
-import { Records } from "./Records.ts"
+import { bytesOfWish, Records } from "./Records.ts"
 import type { AcquireOutcome, Departure, Numbered, Outcome, Recalled, ReleaseOutcome } from "./RequestMemory.ts"
 import { Session } from "./Session.ts"
 import { ShardedMap } from "./ShardedMap.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
 import type { Snapshotting } from "./snapshot/Snapshotting.ts"
 import { compareUtf8 } from "./Utf8Order.ts"
+import { wishOf } from "./Wish.ts"
 
 export class LockState {
   /** The stamp of the entry that is being applied. */
@@ -53,6 +55,7 @@ export class LockState {
   readonly heldBack = new OrderedIndex<number, Lock>((lock) => lock.order, (left, right) => left - right)
   readonly deadlines = new DeadlineHeap<Session | Claim>()
   readonly chronicle = new Chronicle()
+  readonly revisions: Revisions = new Revisions(this)
   readonly keeping = new Keeping()
   readonly fronts = new Fronts()
   readonly accounts = new AccountUses()
@@ -96,6 +99,13 @@ export class LockState {
   restartTtl(session: Session): void {
     if (session.isEndless) this.deadlines.cancel(this.changing(session))
     else this.deadlines.schedule(this.changing(session), this.time + session.ttlMs)
+  }
+
+  /** Requests that name the old hash no longer find the session. */
+  renameSession(session: Session, hash: SessionHash): void {
+    this.sessions.delete(session.hash)
+    this.changing(session).hash = hash
+    this.sessions.add(hash, session)
   }
 
   /** The first step of each request: see `RequestMemory`. */
@@ -160,6 +170,13 @@ export class LockState {
     }
   }
 
+  setValue(claim: Claim, value: string): void {
+    const before = bytesOfWish(claim.wish)
+    this.revisions.modify(claim, () => this.changing(claim).wish = wishOf({ ...claim.wish, value }))
+    this.records.growClaim(claim, bytesOfWish(claim.wish) - before)
+    this.chronicle.changed(claim)
+  }
+
   /** A waiter leaves without a grant. The outcome of its requests is remembered. */
   leave(claim: Claim, departure: Departure): void {
     this.#settleSeqs(claim, departureOutcome(departure, claim))
@@ -186,7 +203,7 @@ export class LockState {
     if (lockDelayMs <= 0 || claim.session.isLeft) return this.end(claim, reason)
     this.chronicle.ended(claim, reason, this.time)
     const ends = this.time + lockDelayMs
-    claim.lock.delay(this.changing(claim), ends)
+    this.revisions.modify(claim, () => claim.lock.delay(this.changing(claim), ends))
     this.#detach(claim)
     this.deadlines.schedule(claim, ends)
   }
@@ -199,6 +216,7 @@ export class LockState {
 
   /** Removes a claim of any phase. */
   free(claim: Claim): void {
+    this.revisions.removing(claim)
     this.records.remove(this.changing(claim))
     if (claim.phase !== "delayed") this.#detach(claim)
     const { firstWaiting } = claim.lock
@@ -253,6 +271,7 @@ export class LockState {
     this.#settleSeqs(claim, grantOutcome(claim))
     this.reply(claim.attempt, grantedReply(claim, this.time))
     this.chronicle.granted(claim, waitedSince)
+    this.revisions.granted(claim)
   }
 
   // If the withdrawn attempt has made the session, the session ends too: its client never learns the id.

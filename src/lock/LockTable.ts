@@ -11,6 +11,9 @@ import { type AfterRestore, afterRestore, type RestoreOptions } from "./AfterRes
 import type { Note } from "./Chronicle.ts"
 import { applyEntry, nextDeadline } from "./EntryRules.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
+import { keyEvents, touchedKeys } from "./keys/KeyEvents.ts"
+import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
+import { readKeys } from "./keys/KeyTxnRules.ts"
 import type { LockCommand } from "./LockCommand.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import * as LockInsight from "./LockInsight.ts"
@@ -22,6 +25,7 @@ import type { SearchAnswer, SearchQuery } from "./LockSearch.ts"
 import { LockState } from "./LockState.ts"
 import type {
   HolderInside,
+  LockKeys,
   LockPage,
   LockPageOptions,
   LockView,
@@ -37,6 +41,7 @@ import type { FormatVersion, Part } from "./snapshot/Format.ts"
 import { Restoring } from "./snapshot/Restoring.ts"
 import { Snapshotting } from "./snapshot/Snapshotting.ts"
 import * as StateText from "./StateText.ts"
+import { lockKeys } from "./TransactRules.ts"
 
 export interface LockTable {
   /**
@@ -94,6 +99,12 @@ export interface LockTable {
   readonly history: (name: LockName, now: number) => LockPastAndPresent
   /** The present holders with the hashes of their sessions. */
   readonly holders: (name: LockName, now: number) => ReadonlyArray<HolderInside>
+  /** The first holders of several locks. */
+  readonly keys: (names: ReadonlyArray<LockName>, now: number) => LockKeys
+  /** The key view of etcd clients: see `keys/`. */
+  readonly readKeys: (txn: KeyTxn) => KeyOutcome
+  readonly keyEvents: (query: KeyEventsQuery) => KeyEventPage
+  readonly touchedKeys: (after: number | null) => TouchedKeys
   /** Whether the token belongs to a present holder. */
   readonly check: (name: LockName, token: FencingToken) => boolean
   /** What this owner of the session holds or waits for; null if that is nothing. */
@@ -186,17 +197,7 @@ const tableOf = (initial: LockState): LockTable => {
     bytes: () => state.records.bytes,
     noRoomFor: (command, underway, bytesMax) => noRoomFor(state, command, state.records.bytes + underway, bytesMax),
     nextDeadline: () => nextDeadline(state),
-    lock: (name, now) => LockReader.lock(state, name, now),
-    locks: (options, now) => LockReader.locks(state, options, now),
-    search: (query, now) => LockSearch.search(state, query, now),
-    sessions: (options, now) => LockReader.sessions(state, options, now),
-    explain: (name, now) => LockInsight.explain(state, name, now),
-    history: (name, now) => LockInsight.history(state, name, now),
-    holders: (name, now) => LockReader.holders(state, name, now),
-    claim: (name, session, owner) => LockReader.claim(state, name, session, owner),
-    session: (session, now) => LockReader.session(state, session, now),
-    check: (name, token) => LockReader.check(state, name, token),
-    place: (name, session, owner, now) => LockReader.place(state, name, session, owner, now),
+    ...readsOf(() => state),
     digest: () => [...StateText.lines(state)].join("\n"),
     snapshot: (blockBytes = blockBytesDefault, parts = noParts) => snapshotOf(state, blockBytes, parts),
     get format() {
@@ -210,6 +211,25 @@ const tableOf = (initial: LockState): LockTable => {
     }
   }
 }
+
+const readsOf = (state: () => LockState) =>
+  ({
+    lock: (name, now) => LockReader.lock(state(), name, now),
+    locks: (options, now) => LockReader.locks(state(), options, now),
+    search: (query, now) => LockSearch.search(state(), query, now),
+    sessions: (options, now) => LockReader.sessions(state(), options, now),
+    explain: (name, now) => LockInsight.explain(state(), name, now),
+    history: (name, now) => LockInsight.history(state(), name, now),
+    holders: (name, now) => LockReader.holders(state(), name, now),
+    claim: (name, session, owner) => LockReader.claim(state(), name, session, owner),
+    session: (session, now) => LockReader.session(state(), session, now),
+    check: (name, token) => LockReader.check(state(), name, token),
+    place: (name, session, owner, now) => LockReader.place(state(), name, session, owner, now),
+    keys: (names, now) => lockKeys(state(), names, now),
+    readKeys: (txn) => readKeys(state(), txn),
+    keyEvents: (query) => keyEvents(state(), query),
+    touchedKeys: (after) => touchedKeys(state(), after)
+  }) satisfies Partial<LockTable>
 
 /** Takes about a millisecond. */
 const blockBytesDefault = 65_536
@@ -225,6 +245,7 @@ const snapshotOf = (state: LockState, blockBytes: number, parts: ReadonlyArray<P
   const snapshot = new Snapshotting({
     moment,
     format: state.format,
+    hasRevisions: state.revisions.isOn,
     parts,
     first: state.records.first,
     pasts: history.contents(),

@@ -30,6 +30,21 @@ export type LockView = typeof LockView.Type
 export const HolderInside = Schema.Struct({ ...Holder.fields, session: SessionHash })
 export type HolderInside = typeof HolderInside.Type
 
+/** Several locks in one state, for callers inside the server that base a `Transact` on it. */
+export const LockKeys = Schema.Struct({
+  /** For how long no lock is granted after a restore. */
+  heldBackMs: Ms,
+  keys: Schema.Array(Schema.Struct({
+    /** The first holder. `deadline` is when its session ends on the replicated clock; absent if it never does. */
+    holder: Schema.NullOr(Schema.Struct({ ...HolderInside.fields, deadline: Schema.optionalKey(Schema.Number) })),
+    /** Whether the lock has a holder, a lock-delay or a waiter. */
+    busy: Schema.Boolean,
+    /** The token of the latest ended grant in the history; 0 if there is none. */
+    lastToken: Schema.Number
+  }))
+})
+export type LockKeys = typeof LockKeys.Type
+
 /** What one owner of a session has of a lock, for callers inside the server. */
 export const OwnClaim = Schema.Struct({
   /** Null if it waits. */

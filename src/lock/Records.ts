@@ -7,6 +7,7 @@
  */
 import { Claim } from "./Claim.ts"
 import { CreationList } from "./CreationList.ts"
+import type { ClaimKey } from "./keys/KeyView.ts"
 import type { Lock } from "./Lock.ts"
 import { Session } from "./Session.ts"
 import { bytesOf } from "./TextBytes.ts"
@@ -17,7 +18,7 @@ export class Records extends CreationList<Session | Lock | Claim> {
 
   override add(record: Session | Lock | Claim): void {
     super.add(record)
-    if (record instanceof Claim) this.growClaim(record, bytesOfClaim(record.lock.name, record))
+    if (record instanceof Claim) this.growClaim(record, bytesOfClaim(record.lock.name, record) + bytesOfKey(record.key))
     else if (record instanceof Session) this.growSession(record, bytesOfSession(record.label))
   }
 
@@ -53,10 +54,14 @@ export const bytesOfWish = (wish: Wish): number => {
   return holding.reduce((bytes, { name }) => bytes + keptBytes + bytesOf(name), wishBytes + bytesOf(value))
 }
 
+export const bytesOfKey = (key: ClaimKey | undefined): number =>
+  key === undefined ? 0 : keyBytes + bytesOf(key.name ?? "")
+
 const nothing: NonNullable<Wish["holding"]> = []
 
 // With their places in the tables, and the heads of their texts.
 const sessionBytes = 400
 const claimBytes = 520
 const wishBytes = 120
+const keyBytes = 200
 const keptBytes = 230

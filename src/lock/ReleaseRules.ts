@@ -11,10 +11,8 @@ import type { Abandon, Release, SetValue } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { answer } from "./Losses.ts"
-import { bytesOfWish } from "./Records.ts"
 import type { Outcome, ReleaseOutcome } from "./RequestMemory.ts"
 import type { Session } from "./Session.ts"
-import { wishOf } from "./Wish.ts"
 
 export const release = (state: LockState, command: Release): void => {
   const session = state.sessions.get(command.session)
@@ -50,10 +48,7 @@ const nothingFor = ({ token }: Release): LockReply =>
 export const setValue = (state: LockState, { lock, request, session, token, value }: SetValue): void => {
   const holder = state.locks.get(lock)?.findHolder(token)
   if (holder?.session.hash !== session) return state.reply(request, { _tag: "NotHolder" })
-  const before = bytesOfWish(holder.wish)
-  state.changing(holder).wish = wishOf({ ...holder.wish, value })
-  state.records.growClaim(holder, bytesOfWish(holder.wish) - before)
-  state.chronicle.changed(holder)
+  state.setValue(holder, value)
   state.reply(request, { _tag: "ValueSet" })
 }
 

@@ -5,10 +5,11 @@
  * much memory they have. Only what makes a session or a claim, or gives it a value, is ever refused: all else makes
  * room, or keeps what is there. A copy of an earlier request adds nothing, and gets its answer.
  */
-import type { LockCommand } from "./LockCommand.ts"
+import type { KeyOperation } from "./keys/KeySchema.ts"
+import type { LockChange, LockCommand } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
-import { bytesOfClaim, bytesOfSession, bytesOfWish } from "./Records.ts"
+import { bytesOfClaim, bytesOfKey, bytesOfSession, bytesOfWish } from "./Records.ts"
 import { plain } from "./Wish.ts"
 
 /** `full` if there is no room for anybody, or the reply if there is none for this account. */
@@ -18,9 +19,24 @@ export type NoRoom = "full" | Extract<LockReply, { readonly _tag: "LimitReached"
 export const bytesAskedBy = (command: LockCommand): number => {
   if (command._tag === "OpenSession") return bytesOfSession(command.label)
   if (command._tag === "SetValue") return bytesOfWish({ ...plain, value: command.value })
+  if (command._tag === "Transact") return command.changes.reduce((bytes, change) => bytes + bytesOfChange(change), 0)
+  if (command._tag === "KeyTxn") return Math.max(0, ...[...command.txn.success, ...command.txn.failure].map(bytesOfPut))
   if (command._tag !== "Acquire") return 0
   const { lock, mint } = command
   return bytesOfClaim(lock, command) + (mint === undefined ? 0 : bytesOfSession(mint.label))
+}
+
+const bytesOfChange = (change: LockChange): number => {
+  if (change._tag === "Release" || change.value === undefined) return 0
+  const wish = { ...plain, value: change.value }
+  if (change._tag === "Update") return bytesOfWish(wish)
+  return bytesOfClaim(change.lock, { owner: "", wish }) + bytesOfSession(change.label)
+}
+
+const bytesOfPut = (operation: KeyOperation): number => {
+  if (operation._tag !== "Put") return 0
+  const { lease, range: { start }, value = "" } = operation
+  return bytesOfClaim(start, { owner: lease?.owner ?? "", wish: { ...plain, value } }) + bytesOfKey({ name: start })
 }
 
 /** `bytes` is the size of the state with all that is under way, this command included. */
@@ -39,6 +55,7 @@ export const noRoomFor = (
 /** If there is no such session, the answer to an acquire is that it has expired. */
 const isNew = (state: LockState, command: LockCommand): boolean => {
   if (command._tag === "SetValue") return true
+  if (command._tag === "Transact" || command._tag === "KeyTxn") return bytesAskedBy(command) > 0
   if (command._tag !== "OpenSession" && command._tag !== "Acquire") return false
   const session = state.sessions.get(command.session)
   if (session === undefined) return command._tag === "OpenSession" || command.mint !== undefined
@@ -50,6 +67,11 @@ const isNew = (state: LockState, command: LockCommand): boolean => {
 export const accountOf = (state: LockState, command: LockCommand): string | undefined => {
   if (command._tag === "OpenSession") return command.account
   if (command._tag === "SetValue") return state.sessions.get(command.session)?.account
+  if (command._tag === "KeyTxn") return command.txn.account
+  if (command._tag === "Transact") {
+    const change = command.changes.find((one) => bytesOfChange(one) > 0)
+    return change?._tag === "Take" ? change.account : change && state.sessions.get(change.session)?.account
+  }
   if (command._tag !== "Acquire") return undefined
   return command.mint === undefined ? state.sessions.get(command.session)?.account : command.mint.account
 }

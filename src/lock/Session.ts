@@ -29,7 +29,8 @@ export interface Minting {
 }
 
 export class Session implements Due, Created<Session | Lock | Claim> {
-  readonly hash: SessionHash
+  /** Only a transaction changes it: see `newSession`. */
+  hash: SessionHash
   /** A renewal can change it. Infinity: the session lasts until its lock is given back or taken back. */
   ttlMs: number
   readonly label: string

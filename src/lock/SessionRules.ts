@@ -56,7 +56,7 @@ const prolong = (state: LockState, session: Session, command: RenewSession): voi
  * promised, so only a session with one lock gets a shorter TTL. A session that is taken back gets no longer TTL,
  * because the other side was told how long it lasts at most.
  */
-const ttlFor = ({ firstClaim, lastClaim, takenBack, ttlMs }: Session, asked: number): number => {
+export const ttlFor = ({ firstClaim, lastClaim, takenBack, ttlMs }: Session, asked: number): number => {
   // A session lasts without an end only for the sake of its locks.
   if (asked === Infinity && firstClaim === undefined) return ttlMs
   const ttl = firstClaim === lastClaim ? asked : Math.max(ttlMs, asked)

@@ -13,7 +13,8 @@ import type { Session } from "./Session.ts"
 export function* lines(state: LockState): Generator<string> {
   const { chronicle: { history, wallMillis }, created, grantsAfter, lastToken, time } = state
   const format = state.format === 2 ? undefined : state.format
-  yield line("clock", { time, lastToken, created, grantsAfter, wallMillis, historyMax: history.max, format })
+  const clock = { time, lastToken, created, grantsAfter, wallMillis, historyMax: history.max, format }
+  yield line("clock", { ...clock, hasRevisions: state.revisions.isOn || undefined })
   for (const session of state.sessionOrder.from(0)) yield line("session", sessionFields(session))
   for (const lock of state.lockOrder.from("")) {
     yield line("lock", lockFields(lock))
@@ -59,12 +60,13 @@ const lockFields = ({ isResized, lastToken, name, order, permits }: Lock) => ({
 const claimFields = (claim: Claim) => {
   const { mode, order, phase, since, token } = claim
   const deadline = claim.deadline === Infinity ? undefined : claim.deadline
+  const key = claim.key && [claim.key.name, claim.key.lease, claim.key.queuedAt, claim.key.changedAt, claim.key.changes]
   // Only the place, the mode and the end of a lock-delay matter.
-  if (phase === "delayed") return { order, phase, mode, deadline }
+  if (phase === "delayed") return { order, phase, mode, deadline, key }
   const { attempt, grantedWall, olderSeqs, olderTold, owner, seq, session, wish } = claim
   // The lock has the permits, and the deadline of a grant includes its maxHold.
   const kept = { ...wish, permits: undefined, maxHoldMs: phase === "waiting" ? wish.maxHoldMs : undefined }
   const asked = { session: session.order, owner, attempt, olderTold, seq, olderSeqs, wish: kept }
   const notice = claim.notice && [claim.notice.by, claim.notice.reason, claim.notice.tells]
-  return { order, phase, token, since, grantedWall, deadline, notice, ...asked }
+  return { order, phase, token, since, grantedWall, deadline, notice, key, ...asked }
 }

@@ -25,7 +25,8 @@ import type {
 } from "../api/Problems.ts"
 import type { OpenSession, SessionOpened, SessionPage, SessionPageOptions } from "../api/Sessions.ts"
 import type { SessionHash } from "../lock/Identifiers.ts"
-import type { HolderInside, OwnClaim, SessionInside } from "../lock/LockView.ts"
+import type { KeyOutcome, KeyTxn } from "../lock/keys/KeySchema.ts"
+import type { HolderInside, LockKeys, OwnClaim, SessionInside } from "../lock/LockView.ts"
 import type { MayEnd } from "./cluster/Freeing.ts"
 import type { Perform } from "./cluster/Performing.ts"
 import type { SessionOf } from "./cluster/SessionIds.ts"
@@ -92,6 +93,13 @@ export class Locks extends Context.Service<Locks, {
   ) => Effect.Effect<OwnClaim | null, NodeTooOld | Unreadable>
   /** The same for a session; null if there is none. */
   readonly session: (session: SessionHash) => Effect.Effect<SessionInside | null, NodeTooOld | Unreadable>
+  /** The first holders of several locks in one state, on which a `Transact` can be based. */
+  readonly keys: (
+    names: ReadonlyArray<string>,
+    consistency: Consistency
+  ) => Effect.Effect<LockKeys, NodeTooOld | Unreadable>
+  /** A read-only transaction of an etcd client. Each of its ranges says which locks the caller may see. */
+  readonly readKeys: (txn: KeyTxn) => Effect.Effect<KeyOutcome, NodeTooOld | Unreadable>
   /** Whether a present holder has this token. */
   readonly check: (name: string, token: number) => Effect.Effect<boolean, Unreadable>
   readonly get: (name: string, consistency: Consistency) => Effect.Effect<LockView, Unreadable>

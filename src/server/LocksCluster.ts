@@ -76,6 +76,9 @@ const looks = (node: RaftNode["Service"], draining: Draining) =>
     claim: (name, session, owner, consistency) =>
       draining.read(Reads.claim(node, { _tag: "Claim", lock: LockName.make(name), session, owner }, consistency)),
     session: (session) => draining.read(Reads.session(node, { _tag: "Session", session })),
+    keys: (names, consistency) =>
+      draining.read(Reads.keys(node, { _tag: "Keys", locks: names.map((name) => LockName.make(name)) }, consistency)),
+    readKeys: (txn) => draining.read(Reads.readKeys(node, { _tag: "KeyRead", txn })),
     get: (name, consistency) =>
       draining.read(Reads.lock(node, { _tag: "Lock", lock: LockName.make(name) }, consistency)),
     explain: (name, consistency) =>

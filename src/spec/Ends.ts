@@ -6,6 +6,7 @@
  */
 import { lose } from "./Losses.ts"
 import { forget, tellOutcome } from "./Memory.ts"
+import { modified, removed } from "./Revisions.ts"
 import {
   type Claim,
   isMinting,
@@ -66,12 +67,14 @@ export const expire = (state: State, claim: Claim): void => {
   lose(state, claim)
   if (claim.asked.wish.lockDelayMs <= 0 || claim.session.isLeft) return free(state, claim)
   detach(state, claim)
+  modified(state)
   claim.phase = "delayed"
   claim.deadline = state.time + claim.asked.wish.lockDelayMs
 }
 
 /** Removes a claim of any phase. `wake` serves the waiters of its lock. */
 export const free = (state: State, claim: Claim): void => {
+  removed(state, claim)
   detach(state, claim)
   claim.phase = "over"
   claim.lock.claims = claim.lock.claims.filter((other) => other !== claim)

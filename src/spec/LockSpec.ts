@@ -11,10 +11,12 @@ import { acquire } from "./Acquiring.ts"
 import { endWhatIsDue, mortals } from "./Ends.ts"
 import { checkToken, viewLock, viewSessions } from "./Facts.ts"
 import { heldBack, wake, wakeHeldBack } from "./Grants.ts"
+import { keyTxn } from "./Keys.ts"
 import { abandon, release, setValue } from "./Releasing.ts"
 import { end, open, renew } from "./Sessions.ts"
 import type { State } from "./State.ts"
 import { free } from "./TakingBack.ts"
+import { transact } from "./Transactions.ts"
 import type { Command, Limits, LockView, Revoked, SessionView, Settled } from "./Vocabulary.ts"
 
 /** What a cluster keeps of the backup that it is made from. */
@@ -48,6 +50,7 @@ export class LockSpec {
   apply(time: number, commands: ReadonlyArray<Command>, revoked: ReadonlyArray<Revoked> = []): ReadonlyArray<Settled> {
     const state = this.#state
     state.settled = []
+    state.deletion = undefined
     state.time = Math.max(state.time, time)
     endWhatIsDue(state)
     wake(state)
@@ -101,6 +104,7 @@ export class LockSpec {
 }
 
 const perform = (state: State, command: Command): void => {
+  state.deletion = undefined
   switch (command._tag) {
     case "OpenSession":
       return open(state, command)
@@ -118,6 +122,10 @@ const perform = (state: State, command: Command): void => {
       return abandon(state, command)
     case "Free":
       return free(state, command)
+    case "Transact":
+      return transact(state, command)
+    case "KeyTxn":
+      return keyTxn(state, command)
     case "Tick":
       // Time was moved already.
       return

@@ -6,6 +6,7 @@
 import { free, takeBack } from "./Ends.ts"
 import { answer } from "./Losses.ts"
 import { hasReleased, recall, remember, rememberRelease } from "./Memory.ts"
+import { modified } from "./Revisions.ts"
 import { claimOf, type Session, settle, settlePlain, type State } from "./State.ts"
 import type { Abandon, Release, Reply, SetValue } from "./Vocabulary.ts"
 
@@ -54,6 +55,9 @@ export const setValue = (state: State, { lock, request, session, token, value }:
   const holder = state.sessions.get(session)?.claims.find((claim) =>
     claim.phase === "held" && claim.lock.name === lock && claim.token === token
   )
-  if (holder !== undefined) holder.value = value
+  if (holder !== undefined) {
+    holder.value = value
+    modified(state)
+  }
   settlePlain(state, request, holder === undefined ? "NotHolder" : "ValueSet")
 }

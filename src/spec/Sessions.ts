@@ -72,17 +72,17 @@ export const renew = (state: State, asked: OfSession): void => {
 const prolong = (state: State, session: Session, asked: OfSession): void => {
   const { leaves = false, ttlMs } = asked
   if ((leaves || ttlMs !== undefined) && !isStale(session, asked)) {
-    if (ttlMs !== undefined) changeTtl(session, ttlMs)
+    if (ttlMs !== undefined) session.ttlMs = ttlFor(session, ttlMs)
     session.isLeft = leaves
   }
   session.deadline = state.time + session.ttlMs
 }
 
 /** Of two locks of a session none is held for less than was promised, and what is taken back lasts no longer. */
-const changeTtl = (session: Session, ttlMs: number): void => {
-  if (ttlMs === Infinity && session.claims.length === 0) return
+export const ttlFor = (session: Session, ttlMs: number): number => {
+  if (ttlMs === Infinity && session.claims.length === 0) return session.ttlMs
   const isShorter = ttlMs < session.ttlMs
-  if (isShorter ? session.claims.length < 2 : session.takenBack === undefined) session.ttlMs = ttlMs
+  return (isShorter ? session.claims.length < 2 : session.takenBack === undefined) ? ttlMs : session.ttlMs
 }
 
 /** Its client had all the time that it was given, and gets no more. */

@@ -20,7 +20,7 @@ export interface Lost extends Taker {
 
 /** A client's lease. All its claims end with it. */
 export interface Session {
-  readonly id: string
+  id: string
   readonly born: number
   ttlMs: number
   readonly label: string
@@ -95,6 +95,9 @@ export interface Claim {
   tells: boolean
   /** The locks that its caller keeps while it waits, as the latest attempt named them. */
   keeps: NonNullable<Wish["holding"]>
+  /** The key with which an etcd client created it, and its create revision in the queue. */
+  key?: string
+  queuedAt?: number
 }
 
 export interface State {
@@ -104,8 +107,11 @@ export interface State {
   lastToken: number
   /** No lock is granted before this time: see `Restored`. */
   readonly grantsAfter: number
+  /** Whether changes other than grants draw from the counter too, and the latest deletion: see `Revisions.ts`. */
+  hasRevisions?: true
+  deletion?: { readonly session: Session; readonly revision: number } | undefined
   births: number
-  readonly sessions: Map<string, Session>
+  sessions: Map<string, Session>
   readonly locks: Map<string, Lock>
   readonly limitsOf: (account: string) => Limits
   /** Locks that a claim has left since the last `wake`. */

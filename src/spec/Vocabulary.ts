@@ -121,12 +121,72 @@ export interface Free {
   readonly tells?: boolean
 }
 
+export type LockChange =
+  & { readonly lock: string; readonly session: string }
+  & (
+    | {
+      readonly _tag: "Take"
+      readonly ttlMs: number
+      readonly label: string
+      readonly value: string
+      readonly account?: string
+    }
+    | { readonly _tag: "Update"; readonly ttlMs?: number; readonly value?: string; readonly newSession?: string }
+    | { readonly _tag: "Release" }
+  )
+
+/** Changes several locks if each expected lock has this first holder, whose session has this deadline. */
+export interface Transact {
+  readonly _tag: "Transact"
+  readonly request: string
+  readonly expect: ReadonlyArray<{ readonly lock: string; readonly session?: string; readonly deadline?: number }>
+  readonly changes: ReadonlyArray<LockChange>
+}
+
+interface OnKey {
+  readonly range: { readonly start: string }
+}
+
+export interface KeyPut extends OnKey {
+  readonly _tag: "Put"
+  readonly value?: string
+  readonly lease?: { readonly session: string; readonly lock: string; readonly owner: string }
+  readonly updateOnly?: true
+}
+
+type KeyOperation =
+  | KeyPut
+  | OnKey & { readonly _tag: "Delete"; readonly unlessGranted?: true }
+  | { readonly _tag: "Get" | "Unsupported" }
+
+/** A transaction of an etcd client. */
+export interface KeyTxn {
+  readonly _tag: "KeyTxn"
+  readonly request: string
+  readonly txn: {
+    readonly compare: ReadonlyArray<
+      OnKey & { readonly target: string; readonly result: string; readonly operand: unknown }
+    >
+    readonly success: ReadonlyArray<KeyOperation>
+    readonly failure: ReadonlyArray<KeyOperation>
+  }
+}
+
+type KeyOutcome =
+  | {
+    readonly _tag: "Done"
+    readonly succeeded: boolean
+    readonly revision: number
+    readonly results: ReadonlyArray<unknown>
+  }
+  | { readonly _tag: "Rejected"; readonly reason: string; readonly detail: string }
+
 /** Only moves time. */
 export interface Tick {
   readonly _tag: "Tick"
 }
 
-export type Command = OpenSession | OfSession | Acquire | Release | SetValue | Abandon | Free | Tick
+export type Command = OpenSession | OfSession | Acquire | Release | SetValue | Abandon | Free | Transact | KeyTxn | Tick
 
 /** An account whose keys an entry has ended. */
 export interface Revoked {
@@ -239,6 +299,7 @@ export interface Plain {
     | "WaitTimedOut"
     | "Superseded"
     | "ValueSet"
+    | "Conflict"
     | "NotHolder"
     | "EndsOthers"
     | "RequestStale"
@@ -257,6 +318,8 @@ export type Reply =
   | ModeConflict
   | { readonly _tag: "Abandoned"; readonly withdrawn: boolean }
   | Released
+  | { readonly _tag: "Transacted"; readonly tokens: ReadonlyArray<number> }
+  | { readonly _tag: "KeyTxnDone"; readonly outcome: KeyOutcome }
   | { readonly _tag: "SessionExpired"; readonly lives: "for-another-lock" | "taken-back" }
   | Plain
 

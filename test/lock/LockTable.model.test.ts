@@ -116,8 +116,16 @@ describe("Over random histories the table and the specification", () => {
   )
 })
 
-// These histories have no accounts, so no limits and rights either.
-const unreachable = new Set(["EndsOthers", "LimitReached", "NodeTooOld", "TooManyOutcomes"])
+// These histories have no accounts, so no limits and rights either. Transactions have histories of their own.
+const unreachable = new Set([
+  "EndsOthers",
+  "LimitReached",
+  "NodeTooOld",
+  "TooManyOutcomes",
+  "Transacted",
+  "Conflict",
+  "KeyTxnDone"
+])
 
 const repliesTo = (history: ReadonlyArray<Entry>) => {
   const table = makeLockTable()

@@ -9,10 +9,11 @@
  * anywhere.
  *
  * Each later format is written from the first use of a feature that came with it, so that until then a node can go back
- * to an earlier release. Formats 3 and 4 have `Additions` after the moment.
+ * to an earlier release. Formats from 3 on have `Additions` after the moment.
  * - Format 3 has room for what came after the first release.
  * - Format 4 has the same layout. It came with TTLs that change, with grants without an end, and with sessions that
  *   their clients have left.
+ * - Format 5 adds whether revisions are on, and the keys of claims. It came with `Transact` and `KeyTxn`.
  */
 import { Schema } from "effect"
 import { bySchema } from "../../data/BySchema.ts"
@@ -24,8 +25,8 @@ import type { Outcome } from "../RequestMemory.ts"
 import { Wish } from "../Wish.ts"
 
 /** Changes with every change of the layout, so that no release misreads a snapshot. */
-export type FormatVersion = 2 | 3 | 4
-export const formatVersions: ReadonlyArray<FormatVersion> = [2, 3, 4]
+export type FormatVersion = 2 | 3 | 4 | 5
+export const formatVersions: ReadonlyArray<FormatVersion> = [2, 3, 4, 5]
 
 /** "HFLT" and the version. */
 export const preambleOf = (version: FormatVersion): Uint8Array => new Uint8Array([0x48, 0x46, 0x4c, 0x54, version])
@@ -37,15 +38,19 @@ export interface Part {
   readonly bytes: Uint8Array
 }
 
-/** What formats 3 and 4 have after the moment. */
+/** What formats from 3 on have after the moment. */
 export interface Additions {
   /** Whether the lock state itself needs the format, and not only the parts. */
   readonly isNeeded: boolean
+  /** Only in format 5. */
+  readonly hasRevisions: boolean
   readonly parts: ReadonlyArray<Part>
 }
 
-export const writeAdditions = (to: ByteWriter, { isNeeded, parts }: Additions): void => {
-  to.byte(isNeeded ? 1 : 0)
+const additionFlags = { needed: 1, revisions: 2 } as const
+
+export const writeAdditions = (to: ByteWriter, { hasRevisions, isNeeded, parts }: Additions): void => {
+  to.byte((isNeeded ? additionFlags.needed : 0) | (hasRevisions ? additionFlags.revisions : 0))
   to.number(parts.length)
   for (const { bytes, name } of parts) {
     to.text(name)
@@ -55,13 +60,17 @@ export const writeAdditions = (to: ByteWriter, { isNeeded, parts }: Additions): 
 }
 
 export const readAdditions = (from: ByteReader): Additions => {
-  const isNeeded = from.byte() === 1
+  const flags = from.byte()
   const parts: Array<Part> = []
   // Copied, because the caller may use the buffer again.
   for (let left = from.count(); left > 0; left--) {
     parts.push({ name: from.text(), bytes: from.bytes(from.count()).slice() })
   }
-  return { isNeeded, parts }
+  return {
+    isNeeded: (flags & additionFlags.needed) !== 0,
+    hasRevisions: (flags & additionFlags.revisions) !== 0,
+    parts
+  }
 }
 
 export const blockLengthBytes = 4
@@ -97,12 +106,20 @@ const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
 
 /**
  * Fields for which a record has no room. They come before it, from format 3 on. A release skips those that it does not
- * know, so a new one must not decide who holds a lock.
+ * know, so a new one that decides who holds a lock needs a new format.
  */
 const Beyond = Schema.Struct({
   /** The whole wish of a claim. */
   wish: Schema.optionalKey(Wish),
   notice: Schema.optionalKey(Schema.Struct({ ...notice, tells: Schema.optionalKey(Schema.Boolean) })),
+  /** For a claim, in format 5: see `ClaimKey`. */
+  key: Schema.optionalKey(Schema.Struct({
+    name: Schema.optionalKey(Schema.String),
+    lease: Schema.optionalKey(Schema.String),
+    queuedAt: Schema.optionalKey(Schema.Number),
+    changedAt: Schema.optionalKey(Schema.Number),
+    changes: Schema.optionalKey(Schema.Number)
+  })),
   /** For a session: for how long it is still renewed. */
   takenBack: Schema.optionalKey(Schema.Struct({ ...notice, forMs: Schema.Number })),
   /** For a lock. */

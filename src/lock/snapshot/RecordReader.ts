@@ -102,7 +102,7 @@ export class RecordReader {
     for (let left = from.count(); left > 0; left--) this.#state.noteRelease(session, readRelease(from))
   }
 
-  #readClaim(from: ByteReader, order: number, { notice, wish }: Beyond): void {
+  #readClaim(from: ByteReader, order: number, { key, notice, wish }: Beyond): void {
     const long = wish && wishOf(wish)
     const flags = from.byte()
     const phase = phases[flags & phaseMask]
@@ -115,6 +115,7 @@ export class RecordReader {
       : this.#readAsked(from, lock, order, flags, phase, long)
     claim.phase = phase
     claim.notice = notice
+    claim.key = key
     this.#put(claim, deadline)
   }
 

@@ -35,10 +35,14 @@ export const writeRecord = (to: ByteWriter, record: Session | Lock | Claim, mome
 const beyondOf = (record: Session | Lock | Claim, moment: Moment): Beyond | undefined => {
   if (record instanceof Lock) return record.isResized ? { isResized: true } : undefined
   if (record instanceof Session) return beyondOfSession(record, moment)
-  const { notice, phase, wish } = record
+  const { key, notice, phase, wish } = record
   const isNoticed = notice !== undefined && phase === "held"
-  if (!isNoticed && isShort(wish)) return undefined
-  return { ...(isShort(wish) ? undefined : { wish }), ...(isNoticed ? { notice: notice as Notice } : undefined) }
+  if (!isNoticed && isShort(wish) && key === undefined) return undefined
+  return {
+    ...(isShort(wish) ? undefined : { wish }),
+    ...(isNoticed ? { notice: notice as Notice } : undefined),
+    ...(key && { key })
+  }
 }
 
 const beyondOfSession = ({ lost, takenBack }: Session, moment: Moment): Beyond | undefined => {

@@ -105,7 +105,8 @@ export class Restoring {
     Object.assign(this.#state, { created, grantsAfter, lastToken, time })
     this.#state.chronicle.heed({ historyMax, wallMillis })
     if (this.#version > 2) {
-      const { isNeeded, parts } = readAdditions(block)
+      const { hasRevisions, isNeeded, parts } = readAdditions(block)
+      if (hasRevisions) this.#state.revisions.resume()
       if (isNeeded) this.#state.format = this.#version
       this.parts = parts
     }

@@ -38,6 +38,7 @@ export interface Begun {
   readonly moment: Moment
   /** The earliest format that has room for the lock state. */
   readonly format: FormatVersion
+  readonly hasRevisions: boolean
   readonly parts: ReadonlyArray<Part>
   readonly first: Record | undefined
   readonly pasts: ReadonlyArray<Past>
@@ -66,7 +67,7 @@ export class Snapshotting {
   /** The rest of a block that was too long for one piece. */
   #rest: Uint8Array | undefined = undefined
 
-  constructor({ blockBytes, first, format, moment, parts, pasts }: Begun) {
+  constructor({ blockBytes, first, format, hasRevisions, moment, parts, pasts }: Begun) {
     this.#moment = moment
     this.#pasts = pasts
     this.#blockBytes = blockBytes
@@ -75,7 +76,7 @@ export class Snapshotting {
     this.#writer.append(preambleOf(written))
     this.#writer.skip(blockLengthBytes)
     writeMoment(this.#writer, moment)
-    if (written > 2) writeAdditions(this.#writer, { isNeeded: format > 2, parts })
+    if (written > 2) writeAdditions(this.#writer, { isNeeded: format > 2, hasRevisions, parts })
   }
 
   /** Call this before a record changes or is removed. */

@@ -63,44 +63,54 @@ export const accessState = make(AccessState)
  * - Format 5 is format 4 with commands of the access table, by their schema, before those of the lock table.
  * - Formats 6 and 7 are 4 and 5 with commands that came with format 4 of lock snapshots. Earlier releases must refuse
  *   them.
+ * - Format 8 is format 7 with the commands that came with format 5 of lock snapshots. Its access commands may have a
+ *   length of 0.
  * - Format 1 is only read: the commands by their schema. Only the first release has written it.
  */
 export const batch = {
   encode: ({ access, commands, note }: Batch & { readonly note: Note }): Bytes => {
     writer.length = 0
-    writer.byte(formatOf(commands, access !== undefined))
+    const format = formatOf(commands, access !== undefined)
+    writer.byte(format)
     writer.number(note.wallMillis)
     writer.number(note.historyMax)
     if (access !== undefined) {
       const bytes = accessCommands.encode(access)
       writer.number(bytes.length)
       writer.append(bytes)
-    }
+    } else if (format === 8) writer.number(0)
     writeCommands(writer, commands)
     return writer.take()
   },
   decode: (bytes: Uint8Array): Batch => {
     const [version] = bytes
     if (version === 1) return { commands: flatCommands.decode(bytes.slice(1)).map(gather), note: undefined }
-    if (version! >= 3 && version! <= 7) return readBatch(new ByteReader(bytes, 1), hasAccess(bytes))
-    throw new Error(`entry format ${version} is unknown to this release, which knows 1 and 3 to 7`)
+    if (version! >= 3 && version! <= 8) return readBatch(new ByteReader(bytes, 1), version!)
+    throw new Error(`entry format ${version} is unknown to this release, which knows 1 and 3 to 8`)
   }
 }
 
 /** Whether an entry has commands of the access table, which nearly none has. */
-export const hasAccess = ([version]: Uint8Array): boolean => version === 5 || version === 7
+export const hasAccess = (bytes: Uint8Array): boolean =>
+  bytes[0] === 8 ? readHead(new ByteReader(bytes, 1), 8).accessLength > 0 : bytes[0] === 5 || bytes[0] === 7
 
 const formatOf = (commands: ReadonlyArray<LockCommand>, hasAccess: boolean): number => {
   const needed = commands.reduce((latest, command) => Math.max(latest, formatFor(command)), 2)
+  if (needed === 5) return 8
   if (needed === 4) return hasAccess ? 7 : 6
   return hasAccess ? 5 : needed + 1
 }
 
 const writer = new ByteWriter()
 
-const readBatch = (from: ByteReader, hasAccess: boolean): Batch => {
-  const note: Note = { wallMillis: from.number(), historyMax: from.number() }
-  if (!hasAccess) return { commands: readCommands(from), note }
-  const access = accessCommands.decode(from.bytes(from.count()))
+const readHead = (from: ByteReader, format: number): { readonly note: Note; readonly accessLength: number } => ({
+  note: { wallMillis: from.number(), historyMax: from.number() },
+  accessLength: format === 5 || format >= 7 ? from.count() : 0
+})
+
+const readBatch = (from: ByteReader, format: number): Batch => {
+  const { accessLength, note } = readHead(from, format)
+  if (accessLength === 0) return { commands: readCommands(from), note }
+  const access = accessCommands.decode(from.bytes(accessLength))
   return { commands: readCommands(from), access, note }
 }

@@ -86,10 +86,12 @@ const makeVersion = (bodies: BodyLayouts): Version => ({
 const versions: ReadonlyMap<number, Version> = new Map([
   [2, makeVersion(version2)],
   [3, makeVersion(version3)],
-  [4, makeVersion(version4)]
+  [4, makeVersion(version4)],
+  // The same bytes as version 4. Its nodes read entry format 8 and answer the queries that came with it.
+  [5, makeVersion(version4)]
 ])
 
-export const ourVersions: Versions = { oldest: 2, newest: 4 }
+export const ourVersions: Versions = { oldest: 2, newest: 5 }
 
 /** The first version that supports cluster keys and encryption. */
 export const oldestWithKeys = 3

@@ -18,7 +18,9 @@ export const oldestThatReads = 3
 const oldestWithBackup = 4
 
 /** The first one whose nodes read lock snapshots of this format, and entries with what came with it. */
-const oldestByFormat = { 2: 0, 3: oldestThatReads, 4: 4 } as const satisfies Readonly<Record<FormatVersion, number>>
+const oldestByFormat = { 2: 0, 3: oldestThatReads, 4: 4, 5: 5 } as const satisfies Readonly<
+  Record<FormatVersion, number>
+>
 
 /** The first one whose nodes know all that is in the command; 0 if all nodes do. */
 const oldestFor = (command: Command): number => {
@@ -26,7 +28,15 @@ const oldestFor = (command: Command): number => {
   return "may" in command && command.may?.includes("backup") ? oldestWithBackup : oldestThatReads
 }
 
-const later: ReadonlySet<Query["_tag"]> = new Set(["Holders", "Claim", "Session", "Search"])
+/** The first protocol version that knows each query that was added after the first release. */
+const oldestByQuery: Partial<Record<Query["_tag"], number>> = {
+  Holders: 4,
+  Claim: 4,
+  Session: 4,
+  Search: 4,
+  Keys: 5,
+  KeyRead: 5
+}
 
 /**
  * The answer to a query that the leader, another node, does not know and so would never answer. Null if it knows the
@@ -39,7 +49,7 @@ export const answerFor = (
 ): Answer | NodeTooOld | null => {
   const version = versions.get(leader) ?? 0
   if (query._tag === "AccessChanges") return version < oldestThatReads ? { _tag: "AccessChanges", changes: 0 } : null
-  return later.has(query._tag) && version < oldestByFormat[4] ? { _tag: "NodeTooOld", node: leader } : null
+  return version < (oldestByQuery[query._tag] ?? 0) ? { _tag: "NodeTooOld", node: leader } : null
 }
 
 type NodeTooOld = Extract<Reply, { readonly _tag: "NodeTooOld" }>

@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import type { Rights } from "../../access/Rights.ts"
 import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/LaterProblems.ts"
 import type { Freed } from "../../api/Locks.ts"
+import type { LockChange } from "../../lock/LockCommand.ts"
 import { asMeant } from "../../lock/Wish.ts"
 import type { Settle } from "../cluster/Changing.ts"
 import type { MayEnd } from "../cluster/Freeing.ts"
@@ -49,6 +50,9 @@ const guarded = (ground: Ground): Locks["Service"] => {
     claim: (name, session, owner, consistency) =>
       allowed(guard, "claim", name, locks.claim(name, session, owner, consistency)),
     session: (session) => allowed(guard, "session", undefined, locks.session(session)),
+    keys: (names, consistency) =>
+      names.reduce((read, name) => allowed(guard, "keys", name, read), locks.keys(names, consistency)),
+    readKeys: (txn) => allowed(guard, "readKeys", undefined, locks.readKeys(txn)),
     get: (name, consistency) => allowed(guard, "get", name, locks.get(name, consistency)),
     explain: (name, consistency) =>
       allowed(
@@ -96,6 +100,14 @@ const freedFor = (rights: Rights | null, freed: Freed): Freed => {
   return { ...freed, alsoEnds }
 }
 
+const takesRefusal = (guard: Guard["Service"], caller: Caller, changes: ReadonlyArray<LockChange>) => {
+  for (const { _tag, lock } of changes) {
+    const refusal = _tag === "Take" ? guard.refusalOf(caller, "Acquire", lock) ?? guard.tooFast(caller) : null
+    if (refusal !== null) return refusal
+  }
+  return null
+}
+
 /** Every client of a node comes by here, over whichever port. */
 const guardedPerform = ({ guard, leaveQueue, locks }: Ground): Perform => (sent, inSession, settle) => {
   const { caller = nobody } = inSession
@@ -104,7 +116,8 @@ const guardedPerform = ({ guard, leaveQueue, locks }: Ground): Perform => (sent,
   const isTakingBack = operation._tag === "Acquire" && operation.takeBackMs !== undefined
   const refusal = guard.refusalOf(caller, operation._tag, "lock" in operation ? operation.lock : undefined) ??
     (isTakingBack ? guard.refusalOf(caller, "free", operation.lock) : null) ??
-    (operation._tag === "Acquire" ? guard.tooFast(caller) : null)
+    (operation._tag === "Acquire" ? guard.tooFast(caller) : null) ??
+    (operation._tag === "Transact" ? takesRefusal(guard, caller, operation.changes) : null)
   if (refusal !== null) {
     settle(refusal)
     if (operation._tag === "Acquire" && isNotAllowed(refusal)) leaveQueue(operation, inSession)

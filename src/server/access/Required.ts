@@ -49,11 +49,17 @@ export const required = {
   Acquire: "acquire",
   Release: "own",
   SetValue: "own",
+  // Each `Take` also needs what an acquire needs.
+  Transact: "own",
+  // The locks of a key range are known only to the state machine: see `etcd/KeyPermissions.ts`.
+  KeyTxn: "own",
+  readKeys: "known",
   // An acquire that force-releases the lock also needs this permission.
   free: "free",
   check: "look",
   get: "look",
   holders: "look",
+  keys: "look",
   claim: "own",
   session: "own",
   explain: "look",

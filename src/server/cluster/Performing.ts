@@ -8,7 +8,15 @@
 import type { Tracer } from "effect"
 import type { Mutable } from "../../data/BySchema.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
-import { type Acquire, isPlainRenewal, type Release, type RenewSession } from "../../lock/LockCommand.ts"
+import type { KeyTxn } from "../../lock/keys/KeySchema.ts"
+import {
+  type Acquire,
+  type Expectation,
+  isPlainRenewal,
+  type LockChange,
+  type Release,
+  type RenewSession
+} from "../../lock/LockCommand.ts"
 import { type Said, wishOf } from "../../lock/Wish.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
 import { type Caller, nobody } from "../access/Caller.ts"
@@ -61,11 +69,20 @@ export type SessionOperation =
   | ReleaseAsked
   /** Gives a grant of the session another value. The reply is `ValueSet`. */
   | { readonly _tag: "SetValue"; readonly lock: string; readonly token: number; readonly value: string }
+  /** This operation and the next name their own sessions, and are never withdrawn. The node adds the account. */
+  | {
+    readonly _tag: "Transact"
+    readonly expect: ReadonlyArray<Expectation>
+    readonly changes: ReadonlyArray<LockChange>
+  }
+  | { readonly _tag: "KeyTxn"; readonly txn: KeyTxn }
 
 export interface InSession extends SessionHashes {
   readonly seqDone: number | undefined
   /** Absent means a caller without a key. */
   readonly caller?: Caller
+  /** The client can learn of a grant by a read or a retry, so an unknown outcome must not withdraw the acquire. */
+  readonly keepsGrant?: true
   /** The parent of the spans that the node records. */
   readonly parent?: Tracer.AnySpan | undefined
 }
@@ -95,7 +112,9 @@ export const makePerform =
         if (then === "withdraw" && asked?._tag === "Acquire" && (asked.mint || !draining.isDone)) withdraw(asked)
       }
     }
-    if (operation._tag === "Acquire" && operation.mint !== undefined) return minting(begin, session, settle)
+    if (operation._tag === "Acquire" && operation.mint !== undefined && inSession.keepsGrant !== true) {
+      return minting(begin, session, settle)
+    }
     if (former === undefined) return begin(session, settle)
     let forget: Forget = () => {}
     const first = begin(session, (answer) => {
@@ -157,6 +176,13 @@ const commandOf = (
       const { lock, token, value } = operation
       return { _tag: "SetValue", request, lock: lock as LockName, session, token: token as FencingToken, value }
     }
+    case "Transact": {
+      const account = recordedFor(node, caller)
+      const changes = operation.changes.map((change) => change._tag === "Take" ? { ...change, ...account } : change)
+      return { _tag: "Transact", request, expect: operation.expect, changes }
+    }
+    case "KeyTxn":
+      return { _tag: "KeyTxn", request, txn: { ...operation.txn, ...recordedFor(node, caller) } }
     case "Release":
       return releaseOf(request, session, operation, seqDone)
   }

@@ -56,8 +56,14 @@ export const session = (node: Node, query: QueryOf<"Session">) =>
 export const search = (node: Node, query: QueryOf<"Search">, consistency: Consistency) =>
   askLater<"Search">(node, query, consistency)
 
-/** Only a leader of this release knows these queries. */
-const askLater = <Tag extends "Holders" | "Claim" | "Session" | "Search">(
+export const keys = (node: Node, query: QueryOf<"Keys">, consistency: Consistency) =>
+  Effect.map(askLater<"Keys">(node, query, consistency), ({ heldBackMs, keys }) => ({ heldBackMs, keys }))
+
+export const readKeys = (node: Node, query: QueryOf<"KeyRead">) =>
+  Effect.map(askLater<"KeyRead">(node, query, "linearizable"), ({ outcome }) => outcome)
+
+/** A leader of an earlier release does not know these queries. */
+const askLater = <Tag extends "Holders" | "Claim" | "Session" | "Search" | "Keys" | "KeyRead">(
   node: Node,
   query: QueryOf<Tag>,
   consistency: Consistency

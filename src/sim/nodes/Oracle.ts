@@ -10,6 +10,7 @@ import * as Codec from "../../node/codec/Codec.ts"
 import { founds } from "../../node/keys/FoundedClosed.ts"
 import { type Applied, LockStore } from "../../node/LockStore.ts"
 import type { Entry } from "../../raft/Entry.ts"
+import { withoutReads } from "../../spec/Keys.ts"
 import { LockSpec } from "../../spec/LockSpec.ts"
 import { wrongAnswers } from "../core/LockRules.ts"
 import type { Holdings } from "../Holdings.ts"
@@ -107,7 +108,9 @@ export class Oracle {
       : { commands: [], note: undefined }
     const expected = this.#spec.apply(entry.time, commands, this.book.apply(changes, answered))
     this.grants += settled.filter(({ reply }) => reply._tag === "Granted").length
-    if (!isSame(settled, expected)) throw new Error(wrongAnswers(entry.index, commands, settled, expected))
+    if (!isSame(withoutReads(settled), expected)) {
+      throw new Error(wrongAnswers(entry.index, commands, settled, expected))
+    }
     this.#beliefs.committed(commands, settled, this.#clock.madeAt(entry) ?? Infinity)
     for (const name of new Set([...this.#looks.names, ...this.#spec.lockNames()])) {
       this.#looks.note(entry.index, name, this.#spec.lock(name))

@@ -112,8 +112,8 @@ describe("The snapshot format, version 2,", () => {
 describe("What is no snapshot is refused:", () => {
   it("another format", () => {
     assert.strictEqual(
-      faultOf(withByte(golden.bytes, 4, 5)),
-      "snapshot format 5 is unknown to this release, which knows 2, 3 and 4"
+      faultOf(withByte(golden.bytes, 4, 6)),
+      "snapshot format 6 is unknown to this release, which knows 2, 3, 4 and 5"
     )
     assert.strictEqual(faultOf(Buffer.from("SQLite format 3")), "it does not begin like a snapshot of the lock state")
   })

@@ -131,7 +131,7 @@ describe("An entry", () => {
       assert.throws(() => Codec.batch.decode(bytes.subarray(0, length)))
     }
     assert.throws(() => Codec.batch.decode(Uint8Array.of(...bytes, 0)), /left over/)
-    assert.throws(() => Codec.batch.decode(Uint8Array.of(8, 0)), /format 8 is unknown/)
+    assert.throws(() => Codec.batch.decode(Uint8Array.of(9, 0)), /format 9 is unknown/)
     assert.throws(() => Codec.batch.decode(Uint8Array.of(3, 0, 0, 1, 3, 9)), /does not have/)
   })
 })

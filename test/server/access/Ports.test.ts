@@ -120,7 +120,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a cl
     Effect.map(ClosedNode, (node) => {
       const asked = new Set(Object.values(ports).flatMap((of) => Object.values(of(node)).map(({ does }) => does)))
       // Neither over HTTP nor over RPC can anybody ask for these.
-      const inside = ["SetValue", "holders"]
+      const inside = ["SetValue", "holders", "Transact", "keys", "KeyTxn", "readKeys"]
       const unasked = Object.keys(required).filter((operation) => !asked.has(operation as Operation))
       assert.sameMembers(unasked, inside)
     }))

@@ -74,6 +74,9 @@ const answerOf = (operation: Done, session: SessionHash): LockReply | Problem =>
       return { _tag: "Released" }
     case "SetValue":
       return { _tag: "ValueSet" }
+    case "Transact":
+    case "KeyTxn":
+      return { _tag: "Conflict" }
   }
 }
 
@@ -204,6 +207,8 @@ export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
       claim: () => Effect.succeed(null),
       session: () => Effect.succeed(null),
       holders: () => Effect.succeed([]),
+      keys: () => Effect.die("not used over HTTP"),
+      readKeys: () => Effect.die("not used over HTTP"),
       sessionOf: (id) => ({ session: hashOf(id, null) }),
       free: (name, request) =>
         record("free", name, request).pipe(

@@ -1,0 +1,119 @@
+/**
+ * Conditional changes of several locks at once, for Redis transactions and scripts, and the read on which they are
+ * based. Every condition is checked before the first change, so a transaction takes effect completely or not at all.
+ */
+import { acquire } from "./AcquireRules.ts"
+import type { Claim } from "./Claim.ts"
+import type { LockName, RequestId } from "./Identifiers.ts"
+import type { Expectation, LockChange, Transact } from "./LockCommand.ts"
+import { holdersOf } from "./LockFacts.ts"
+import type { LockReply } from "./LockReply.ts"
+import type { LockState } from "./LockState.ts"
+import type { LockKeys } from "./LockView.ts"
+import { isDisowned } from "./Losses.ts"
+import { ttlFor } from "./SessionRules.ts"
+import { wishOf } from "./Wish.ts"
+
+export const lockKeys = (state: LockState, names: ReadonlyArray<LockName>, now: number): LockKeys => ({
+  heldBackMs: Math.max(0, state.grantsAfter - now),
+  keys: names.map((name) => {
+    const claim = firstHolder(state, name)
+    const { deadline = Infinity, hash } = claim?.session ?? {}
+    return {
+      holder: claim === undefined
+        ? null
+        : { ...holdersOf(claim.lock, now, 1)[0]!, session: hash!, ...(deadline !== Infinity && { deadline }) },
+      busy: state.locks.get(name) !== undefined,
+      lastToken: state.chronicle.history.of(name).at(-1)?.token ?? 0
+    }
+  })
+})
+
+export const transact = (state: LockState, { changes, expect, request }: Transact): void => {
+  const isValid = expect.every((one) => isMet(state, one)) && areDistinct(changes) &&
+    changes.every((change) => isPossible(state, change))
+  const rejection = isValid ? limitReached(state, changes) ?? takenBack(state, changes) : { _tag: "Conflict" } as const
+  if (rejection !== undefined) return state.reply(request, rejection)
+  const tokens = changes.flatMap((change, at) => apply(state, change, `${request}/take ${at}` as RequestId))
+  state.reply(request, { _tag: "Transacted", tokens })
+}
+
+const firstHolder = (state: LockState, name: LockName): Claim | undefined => {
+  let claim = state.locks.get(name)?.first
+  while (claim?.phase === "delayed") claim = claim.next
+  return claim?.phase === "held" ? claim : undefined
+}
+
+const isMet = (state: LockState, { deadline, lock, session }: Expectation): boolean => {
+  const holder = firstHolder(state, lock)?.session
+  return holder?.hash === session && (deadline === undefined || holder?.deadline === deadline)
+}
+
+/** No change may depend on an earlier one of the same transaction. */
+const areDistinct = (changes: ReadonlyArray<LockChange>): boolean => {
+  const sessions = changes.flatMap((one) =>
+    one._tag === "Update" && one.newSession !== undefined ? [one.session, one.newSession] : [one.session]
+  )
+  return new Set(sessions).size === sessions.length && new Set(changes.map(({ lock }) => lock)).size === changes.length
+}
+
+const isPossible = (state: LockState, change: LockChange): boolean => {
+  const { grantsAfter, locks, sessions, time } = state
+  if (change._tag === "Take") {
+    return time >= grantsAfter && locks.get(change.lock) === undefined && sessions.get(change.session) === undefined
+  }
+  const newSession = change._tag === "Update" ? change.newSession : undefined
+  return firstHolder(state, change.lock)?.session.hash === change.session &&
+    (newSession === undefined || sessions.get(newSession) === undefined)
+}
+
+/** Each `Take` adds one session and one lock to its account. */
+const limitReached = ({ accounts }: LockState, changes: ReadonlyArray<LockChange>): LockReply | undefined => {
+  const taken = new Map<string, number>()
+  for (const change of changes) {
+    if (change._tag !== "Take" || change.account === undefined) continue
+    const { account } = change
+    const earlier = taken.get(account) ?? 0
+    const { holds = 0, sessions = 0, waits = 0 } = accounts.of(account) ?? {}
+    for (const [limit, count] of [["sessions", sessions], ["locks", holds + waits]] as const) {
+      const max = accounts.limitsOf(account)?.[limit] ?? Infinity
+      if (count + earlier >= max) return { _tag: "LimitReached", account, limit, max }
+    }
+    taken.set(account, earlier + 1)
+  }
+  return undefined
+}
+
+/** A session that is being revoked does not get the requested TTL. */
+const takenBack = (state: LockState, changes: ReadonlyArray<LockChange>): LockReply | undefined => {
+  const isRevoked = changes.some((change) => {
+    if (change._tag !== "Update" || change.ttlMs === undefined) return false
+    const session = state.sessions.get(change.session)!
+    return session.isLeft || session.isOver(state.time) || isDisowned(session) ||
+      ttlFor(session, change.ttlMs) < change.ttlMs
+  })
+  return isRevoked ? { _tag: "SessionExpired", lives: "taken-back" } : undefined
+}
+
+/** Returns the token of a `Take`. */
+const apply = (state: LockState, change: LockChange, request: RequestId): ReadonlyArray<number> => {
+  if (change._tag === "Take") {
+    const { _tag, lock, session, value, ...mint } = change
+    acquire(state, { _tag: "Acquire", request, lock, session, owner: "", wish: wishOf({ value }), waitMs: 0, mint })
+    return [state.lastToken]
+  }
+  const holder = firstHolder(state, change.lock)!
+  const { session } = holder
+  if (change._tag === "Release") {
+    state.end(holder, "released")
+    state.endSession(session, "closed")
+    return []
+  }
+  if (change.ttlMs !== undefined) {
+    state.changing(session).ttlMs = ttlFor(session, change.ttlMs)
+    state.restartTtl(session)
+  }
+  if (change.value !== undefined) state.setValue(holder, change.value)
+  if (change.newSession !== undefined) state.renameSession(session, change.newSession)
+  return []
+}

@@ -1,0 +1,127 @@
+/**
+ * Presents claims as etcd keys. A lock `L` can appear under two kinds of key:
+ *
+ * - The *plain key* `L` stands for its first holder. An etcd client acquires the lock by creating this key.
+ * - A *queue key* `L/…` stands for one holder or waiter. etcd's recipes create `L/<lease>` and wait until no key under
+ *   `L/` has a lower create revision. Claims of other clients appear as `L/holder-<create revision>`.
+ *
+ * Mutual exclusion rests on one invariant: every claim ahead of an etcd waiter has a queue key with a lower create
+ * revision. A claim in lock-delay keeps its keys, because the lock is still unavailable.
+ */
+import type { Claim } from "../Claim.ts"
+import type { FencingToken, LockName, SessionHash } from "../Identifiers.ts"
+import { compareUtf8 } from "../Utf8Order.ts"
+import type { KeyRange, KeyValue } from "./KeySchema.ts"
+
+/** What the key view stores in a claim. Most claims of other clients have none of it. */
+export interface ClaimKey {
+  /** The key and lease with which an etcd client created the claim. */
+  readonly name?: string
+  readonly lease?: string
+  /** The create revision of its queue key. */
+  readonly queuedAt?: number
+  /** The revision of the latest change of its value, and the number of changes. */
+  readonly changedAt?: number
+  readonly changes?: number
+}
+
+/** An immutable copy of everything that the keys of a claim show. */
+export interface ClaimImage {
+  readonly lock: LockName
+  readonly key: ClaimKey
+  readonly session: SessionHash
+  readonly account: string | undefined
+  /** Undefined for a waiter. */
+  readonly token: FencingToken | undefined
+  readonly value: string
+  readonly isFirst: boolean
+}
+
+const noKey: ClaimKey = {}
+
+/** A snapshot keeps neither the token nor the value of a claim in lock-delay, so its image uses neither. */
+export const imageOf = (claim: Claim): ClaimImage => {
+  const { key = noKey, lock, phase, session, token, wish } = claim
+  const isDelayed = phase === "delayed"
+  return {
+    lock: lock.name,
+    key,
+    session: session.hash,
+    account: session.account,
+    token: isDelayed ? lock.lastToken : token,
+    value: isDelayed ? "" : wish.value ?? "",
+    isFirst: lock.first === claim
+  }
+}
+
+/** Shown instead of a lease that the caller may not know. 0 would mean that the key never expires. */
+export const hiddenLease = "-1"
+
+/** The name of the account that all callers without a key share: see `AccessState.ts`. */
+const anonymous = "anonymous"
+
+/** Whether the caller's account may see the lease of a session and delete its keys. */
+export const isOwnAccount = (ofSession: string | undefined, ofCaller: string | undefined): boolean =>
+  ofSession === undefined || ofSession === anonymous || ofSession === ofCaller
+
+export const contains = ({ end, start }: KeyRange, key: string): boolean =>
+  end === undefined ? key === start : compareUtf8(start, key) <= 0 && (end === "" || compareUtf8(key, end) < 0)
+
+/** Whether the caller has the permission to see this claim. */
+export const isVisible = ({ session, visible }: KeyRange, image: ClaimImage): boolean =>
+  visible === undefined || session === image.session ||
+  visible.some((scope) => scope.endsWith("*") ? image.lock.startsWith(scope.slice(0, -1)) : image.lock === scope)
+
+const hasOwnQueueKey = ({ key: { name }, lock }: ClaimImage): boolean => name !== undefined && name !== lock
+
+const holderKeyOf = ({ key, lock, token }: ClaimImage): string => `${lock}/holder-${key.queuedAt ?? token}`
+
+/** Every key under which some caller may see the claim. */
+export const namesOf = (image: ClaimImage): ReadonlyArray<string> =>
+  hasOwnQueueKey(image) ? [image.lock, holderKeyOf(image), image.key.name!] : [image.lock, holderKeyOf(image)]
+
+/** The keys of a claim within a range, as `account` sees them. */
+export const project = (image: ClaimImage, range: KeyRange, account: string | undefined): ReadonlyArray<KeyValue> => {
+  const isOwn = isOwnAccount(image.account, account)
+  const lease = isOwn ? image.key.lease ?? hiddenLease : hiddenLease
+  const plain = showsPlainKey(image, range) ? keyValue(image, image.lock, image.token!, lease) : undefined
+  const name = queueKeyIn(image, range, isOwn, plain !== undefined)
+  if (name === undefined) return plain === undefined ? none : [plain]
+  const queued = keyValue(image, name, image.key.queuedAt ?? image.token!, lease)
+  if (name === image.key.name && image.token !== undefined) queued.token = image.token
+  return plain === undefined ? [queued] : [plain, queued]
+}
+
+const none: ReadonlyArray<KeyValue> = []
+
+/** On etcd, a mutex has no key `L`. So its holder appears there only if exactly that key is requested. */
+const showsPlainKey = (image: ClaimImage, range: KeyRange): boolean =>
+  image.isFirst && image.token !== undefined && (range.end === undefined || !hasOwnQueueKey(image)) &&
+  contains(range, image.lock)
+
+const queueKeyIn = (image: ClaimImage, range: KeyRange, isOwn: boolean, showsPlain: boolean): string | undefined => {
+  const { key, token } = image
+  // A queue key contains the lease, so other accounts see it only if they already know it.
+  if (hasOwnQueueKey(image) && (isOwn || (range.end === undefined && range.start === key.name))) {
+    if (contains(range, key.name!)) return key.name
+    if (range.end !== undefined) return undefined
+  }
+  // Unless an etcd waiter depends on it, a queue key only lets etcd clients observe another client's grant.
+  if (key.queuedAt === undefined && (token === undefined || key.name !== undefined || showsPlain)) return undefined
+  const name = holderKeyOf(image)
+  return contains(range, name) ? name : undefined
+}
+
+const keyValue = (
+  { key: { changedAt = 0, changes = 0 }, value }: ClaimImage,
+  key: string,
+  createRevision: number,
+  lease: string
+): Omit<KeyValue, "token"> & { token?: FencingToken } => ({
+  key,
+  createRevision,
+  modRevision: Math.max(createRevision, changedAt),
+  version: changes + 1,
+  value,
+  lease
+})

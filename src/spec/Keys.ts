@@ -1,0 +1,78 @@
+/**
+ * What the transactions of etcd's mutex and election recipes do to locks: compare the create revision of a queue key,
+ * then create, update or delete that key.
+ *
+ * For everything else, including what a transaction reads, the specification is etcd itself: the differential test
+ * compares the two.
+ */
+import { noMoreClaims } from "./Accounts.ts"
+import { free, leave } from "./Ends.ts"
+import { enqueue, grant } from "./Grants.ts"
+import { modified } from "./Revisions.ts"
+import { isOver } from "./Sessions.ts"
+import { type Claim, settle, type State, takenOf } from "./State.ts"
+import type { Acquire, KeyPut, KeyTxn, Reply } from "./Vocabulary.ts"
+
+export const keyTxn = (state: State, { request, txn }: KeyTxn): void => {
+  if (!state.hasRevisions) state.lastToken++
+  state.hasRevisions = true
+  const succeeded = txn.compare.every(({ operand, range, result, target }) => {
+    if (target !== "createRevision" || result !== "=") throw new Error(`the specification cannot compare ${target}`)
+    return (claimAt(state, range.start)?.queuedAt ?? 0) === operand
+  })
+  let rejection: Reply | undefined
+  for (const operation of succeeded ? txn.success : txn.failure) {
+    if (operation._tag === "Put") rejection = put(state, operation, request)
+    if (operation._tag === "Delete") remove(state, claimAt(state, operation.range.start), operation.unlessGranted)
+  }
+  const outcome = { _tag: "Done", succeeded, revision: state.lastToken, results: [] } as const
+  settle(state, request, rejection ?? { _tag: "KeyTxnDone", outcome })
+}
+
+/** The product's replies without what key transactions have read, for comparison with those of the specification. */
+export const withoutReads = (
+  settled: ReadonlyArray<{ readonly request: string; readonly reply: { readonly _tag: string } }>
+): ReadonlyArray<unknown> =>
+  settled.map(({ reply, request }) => {
+    if (reply._tag !== "KeyTxnDone") return { request, reply }
+    const { outcome } = reply as Extract<Reply, { readonly _tag: "KeyTxnDone" }>
+    const bare = outcome._tag === "Done" ? { ...outcome, results: [] } : { ...outcome, detail: "" }
+    return { request, reply: { ...reply, outcome: bare } }
+  })
+
+const claimAt = (state: State, key: string): Claim | undefined =>
+  [...state.locks.values()].flatMap(({ claims }) => claims).find((claim) => claim.key === key)
+
+const rejected = (reason: string): Reply => ({ _tag: "KeyTxnDone", outcome: { _tag: "Rejected", reason, detail: "" } })
+
+const waitMs = 3_650 * 86_400_000
+
+const put = (state: State, { lease, range, updateOnly, value }: KeyPut, request: string): Reply | undefined => {
+  const { lock: name, owner, session: id } = lease!
+  const [existing, session, lock] = [claimAt(state, range.start), state.sessions.get(id), state.locks.get(name)]
+  if (existing === undefined && updateOnly) return rejected("may-not-acquire")
+  if (session === undefined || session.isLeft || isOver(state, session)) return rejected("lease-not-found")
+  if (existing !== undefined) {
+    existing.value = value
+    modified(state)
+    return undefined
+  }
+  if (state.time < state.grantsAfter || (lock && takenOf(lock).length === 0)) return rejected("held-back")
+  if (lock !== undefined && lock.permits !== 1) return rejected("semaphore")
+  const wish = { mode: "exclusive", permits: 1, lockDelayMs: 0, ...(value ? { value } : {}) } as const
+  const asked: Acquire = { _tag: "Acquire", request: `${request}/key`, lock: name, session: id, owner, wish, waitMs }
+  const limit = noMoreClaims(state, session, asked)
+  if (limit !== undefined) return limit
+  const claim = enqueue(state, session, asked)
+  claim.key = range.start
+  claim.deadline = state.time + waitMs
+  grant(state, claim.lock)
+  // Every waiter up to this one gets a create revision, in the order of the queue.
+  for (const one of claim.lock.claims) one.queuedAt ??= one.phase === "waiting" ? ++state.lastToken : one.token
+  return undefined
+}
+
+const remove = (state: State, claim: Claim | undefined, unlessGranted = false): void => {
+  if (claim?.phase === "waiting") leave(state, claim, "LockHeld")
+  else if (claim !== undefined && !unlessGranted) free(state, claim)
+}

@@ -1,0 +1,91 @@
+/**
+ * Conditional changes of several locks at once. A transaction takes effect completely or not at all.
+ */
+import { acquire } from "./Acquiring.ts"
+import { endSession, free } from "./Ends.ts"
+import { isDisowned } from "./Losses.ts"
+import { modified } from "./Revisions.ts"
+import { isOver, ttlFor } from "./Sessions.ts"
+import { type Claim, settle, settlePlain, type State } from "./State.ts"
+import type { LimitReached, LockChange, Transact } from "./Vocabulary.ts"
+
+export const transact = (state: State, { changes, expect, request }: Transact): void => {
+  const isMet = expect.every(({ deadline, lock, session }) => {
+    const holder = firstHolder(state, lock)?.session
+    return holder?.id === session && (deadline === undefined || holder?.deadline === deadline)
+  })
+  if (!isMet || !changes.every((change, at) => isPossible(state, change, changes.slice(0, at)))) {
+    return settlePlain(state, request, "Conflict")
+  }
+  const limit = changes.map((change, at) => limitFor(state, change, changes.slice(0, at))).find(Boolean)
+  if (limit !== undefined) return settle(state, request, limit)
+  if (changes.some((change) => isRevoked(state, change))) {
+    return settle(state, request, { _tag: "SessionExpired", lives: "taken-back" })
+  }
+  const tokens = changes.flatMap((change, at) => apply(state, change, `${request}/take ${at}`))
+  settle(state, request, { _tag: "Transacted", tokens })
+}
+
+const firstHolder = (state: State, lock: string): Claim | undefined =>
+  state.locks.get(lock)?.claims.find(({ phase }) => phase === "held")
+
+const sessionsOf = (change: LockChange): ReadonlyArray<string> =>
+  change._tag === "Update" && change.newSession !== undefined ? [change.session, change.newSession] : [change.session]
+
+/** The changes of one transaction concern different locks and sessions. */
+const isPossible = (state: State, change: LockChange, earlier: ReadonlyArray<LockChange>): boolean => {
+  const sessions = sessionsOf(change)
+  if (earlier.some((one) => one.lock === change.lock || sessionsOf(one).some((id) => sessions.includes(id)))) {
+    return false
+  }
+  if (change._tag === "Take") {
+    return state.time >= state.grantsAfter && !state.locks.has(change.lock) && !state.sessions.has(change.session)
+  }
+  return firstHolder(state, change.lock)?.session.id === change.session &&
+    sessions.slice(1).every((id) => !state.sessions.has(id))
+}
+
+const limitFor = (state: State, change: LockChange, earlier: ReadonlyArray<LockChange>): LimitReached | undefined => {
+  if (change._tag !== "Take" || change.account === undefined) return undefined
+  const { account } = change
+  const added = earlier.filter((one) => one._tag === "Take" && one.account === account).length
+  const own = [...state.sessions.values()].filter((session) => session.account === account)
+  const { locks = Infinity, sessions = Infinity } = state.limitsOf(account)
+  if (own.length + added >= sessions) return { _tag: "LimitReached", account, limit: "sessions", max: sessions }
+  const isFull = own.flatMap(({ claims }) => claims).length + added >= locks
+  return isFull ? { _tag: "LimitReached", account, limit: "locks", max: locks } : undefined
+}
+
+const isRevoked = (state: State, change: LockChange): boolean => {
+  if (change._tag !== "Update" || change.ttlMs === undefined) return false
+  const session = state.sessions.get(change.session)!
+  return session.isLeft || isOver(state, session) || isDisowned(session) || ttlFor(session, change.ttlMs) < change.ttlMs
+}
+
+/** Returns the token of a `Take`. */
+const apply = (state: State, change: LockChange, request: string): ReadonlyArray<number> => {
+  if (change._tag === "Take") {
+    const { _tag, lock, session, value, ...mint } = change
+    const wish = { mode: "exclusive", permits: 1, lockDelayMs: 0, value } as const
+    acquire(state, { _tag: "Acquire", request, lock, session, owner: "", wish, waitMs: 0, mint })
+    return [state.lastToken]
+  }
+  const holder = firstHolder(state, change.lock)!
+  const { session } = holder
+  if (change._tag === "Release") {
+    free(state, holder)
+    endSession(state, session, "closed")
+    return []
+  }
+  if (change.ttlMs !== undefined) {
+    session.ttlMs = ttlFor(session, change.ttlMs)
+    session.deadline = state.time + session.ttlMs
+  }
+  if (change.value !== undefined) {
+    holder.value = change.value
+    modified(state)
+  }
+  session.id = change.newSession ?? session.id
+  state.sessions = new Map([...state.sessions.values()].map((one) => [one.id, one]))
+  return []
+}

@@ -1,0 +1,95 @@
+/**
+ * Random histories in which native commands are mixed with the transactions of Redis and etcd clients. After every
+ * entry the table must agree with the specification, and the key view must keep its invariants.
+ */
+import { assert, it } from "@effect/vitest"
+import { Arbitrary, Effect } from "effect"
+import { isDeepStrictEqual } from "node:util"
+import type { KeyRange, KeyValue } from "../../src/lock/keys/KeySchema.ts"
+import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
+import * as Codec from "../../src/node/codec/Codec.ts"
+import { Rng } from "../../src/sim/Rng.ts"
+import { withoutReads } from "../../src/spec/Keys.ts"
+import { LockSpec } from "../../src/spec/LockSpec.ts"
+import { type Entry, History, lockNames, Player } from "./support/History.ts"
+import { bytesOf, restored } from "./support/snapshots.ts"
+import { keysIn, keyTxn, prefix, randomTransaction } from "./support/transactions.ts"
+
+const assertSame = (one: unknown, other: unknown): void => {
+  if (!isDeepStrictEqual(one, other)) assert.deepStrictEqual(one, other)
+}
+
+/** An etcd client holds a lock exactly if its key has the lowest create revision. */
+const assertExclusion = (table: LockTable): void => {
+  for (const lock of lockNames) {
+    const kvs = keysIn(table, prefix(lock))
+    for (const { createRevision, key, token } of kvs.filter(({ key }) => !key.includes("/holder-"))) {
+      const isFirst = kvs.every((other) => other.key === key || other.createRevision > createRevision)
+      assertSame([key, isFirst], [key, token !== undefined && table.check(lock, token)])
+    }
+  }
+}
+
+/** A client that applies the events of a queue to its cache. */
+class Cache {
+  readonly #keys = new Map<string, KeyValue>()
+  #from = 1
+
+  follow(table: LockTable, range: KeyRange): void {
+    for (let more: true | undefined = true; more;) {
+      const page = table.keyEvents({ range, from: this.#from })
+      for (const { key, kv } of page.events) {
+        if (kv === undefined) assert.isTrue(this.#keys.delete(key))
+        else this.#keys.set(key, kv)
+      }
+      this.#from = page.through + 1
+      more = page.more
+    }
+    const shown = (kvs: Iterable<KeyValue>) =>
+      Array.from(kvs, (kv) => JSON.stringify({ ...kv, token: undefined })).toSorted()
+    assertSame(shown(this.#keys.values()), shown(keysIn(table, range)))
+  }
+}
+
+const play = (history: ReadonlyArray<Entry>, seed: number, seen: Set<string>): void => {
+  const [table, spec, player, rng] = [makeLockTable(), new LockSpec(), new Player(), new Rng(seed)]
+  const caches = lockNames.map(() => new Cache())
+  const opening = [keyTxn("on"), ...player.opening()]
+  assertSame(withoutReads(table.apply(0, opening)), spec.apply(0, opening))
+  history.forEach((entry, at) => {
+    const sent = [randomTransaction(table, `t${at}`, () => rng.next()), ...player.commands(entry)]
+    const { commands } = Codec.batch.decode(
+      Codec.batch.encode({ commands: sent, note: { wallMillis: 0, historyMax: 0 } })
+    )
+    const replica = at % 8 === 7 ? restored([bytesOf(table)]) : undefined
+    const settled = table.apply(player.time, commands)
+    assertSame(withoutReads(settled), spec.apply(player.time, sent))
+    assertSame(table.sessions({ limit: 1_000 }, player.time).sessions, spec.sessions())
+    for (const lock of lockNames) assertSame(table.lock(lock, player.time), spec.lock(lock))
+    if (replica !== undefined) {
+      assertSame(replica.apply(player.time, commands), settled)
+      assertSame(replica.digest(), table.digest())
+      for (const lock of lockNames) assertSame(keysIn(replica, prefix(lock)), keysIn(table, prefix(lock)))
+    }
+    assertExclusion(table)
+    lockNames.forEach((lock, index) => caches[index]!.follow(table, prefix(lock)))
+    player.learn(settled)
+    for (const { reply } of settled) seen.add(reply._tag === "KeyTxnDone" ? reply.outcome._tag : reply._tag)
+    const kvs = keysIn(table, prefix("a"))
+    if (kvs.some(({ key }) => key.includes("holder-")) && kvs.some(({ lease }) => lease === "7")) {
+      seen.add("mixed queue")
+    }
+  })
+}
+
+it.effect(
+  "Mixed histories match the specification, survive snapshots, and keep the key view consistent",
+  () =>
+    Effect.gen(function*() {
+      const histories = yield* Arbitrary.sampleEffect(History, { count: 200, size: 60, seed: 5 })
+      const seen = new Set<string>()
+      histories.forEach((history, seed) => play(history, seed, seen))
+      assert.includeMembers([...seen], ["Transacted", "Conflict", "Done", "Rejected", "mixed queue"])
+    }),
+  120_000
+)

@@ -1,0 +1,135 @@
+/** Cases of the key view that a comparison with etcd cannot reach: other clients, accounts and forgotten history. */
+import { assert, describe, it } from "@effect/vitest"
+import type { KeyOperation, KeyRange } from "../../../src/lock/keys/KeySchema.ts"
+import { changesKeptMax } from "../../../src/lock/keys/Revisions.ts"
+import type { LockCommand } from "../../../src/lock/LockCommand.ts"
+import { acquire, end, open, queue, release } from "../support/commands.ts"
+import { bytesOf, restored } from "../support/snapshots.ts"
+import { Story } from "../support/Story.ts"
+import { deleteKey, keysIn, keyTxn, prefix, putKey } from "../support/transactions.ts"
+
+const started = (): Story => {
+  const story = new Story({ ann: 10_000, bob: 10_000, native: 100, other: 10_000 })
+  story.at(0, keyTxn("on"))
+  return story
+}
+
+const write = (operation: KeyOperation, account?: string): LockCommand =>
+  keyTxn("txn", { success: [operation], ...(account !== undefined && { account }) })
+
+const outcomeOf = ({ table }: Story, command: LockCommand): string => {
+  const { reply } = table.apply(table.time, [command]).find(({ request }) => request === "txn")!
+  if (reply._tag !== "KeyTxnDone") return reply._tag
+  return reply.outcome._tag === "Done" ? "done" : reply.outcome.reason
+}
+
+const shown = ({ table }: Story, range: KeyRange = prefix("l"), account?: string): ReadonlyArray<string> =>
+  keysIn(table, range, account).map(({ createRevision, key }) => `${key}@${createRevision}`)
+
+describe("The key view", () => {
+  it("leaves tokens consecutive and the snapshot format unchanged until the first key transaction", () => {
+    const story = new Story({ ann: 1_000 })
+    story.at(1, acquire("a", "ann"), release("r", "ann", 1))
+    assert.deepStrictEqual(story.at(2, acquire("b", "ann")), ["b: granted #2 for 998"])
+    assert.strictEqual(story.table.format, 2)
+    story.at(3, keyTxn("on"))
+    assert.strictEqual(story.table.format, 5)
+  })
+
+  it("gives the first key of a new cluster revision 2", () => {
+    const story = new Story({ ann: 1_000 })
+    story.at(1, write(putKey("ann")))
+    assert.deepStrictEqual(shown(story), ["l/ann@2"])
+  })
+
+  it("keeps a native waiter ahead of an etcd waiter after its grant, and tokens rise in the order of grants", () => {
+    const story = started()
+    story.at(1, acquire("h", "other"), queue("w", "native"), write(putKey("ann")))
+    assert.deepStrictEqual(shown(story), ["l/holder-2@2", "l/holder-3@3", "l/ann@4"])
+    story.at(2, end("other"))
+    assert.deepStrictEqual([story.look(), shown(story)], ["held by native#6, 1 wait", ["l/holder-3@3", "l/ann@4"]])
+    story.at(3, end("native"))
+    assert.deepStrictEqual([story.look(), shown(story)], ["held by ann#8", ["l/ann@4"]])
+  })
+
+  it("shows a key throughout a lock-delay", () => {
+    const story = started()
+    story.at(1, acquire("h", "native", { lockDelayMs: 50 }))
+    story.at(101, write(putKey("ann")))
+    assert.deepStrictEqual([shown(story), shown(story, { start: "l" })], [["l/holder-2@2", "l/ann@4"], ["l@2"]])
+    story.at(152)
+    assert.deepStrictEqual(shown(story), ["l/ann@4"])
+  })
+
+  it("hides the lease and the queue key from other accounts, which cannot delete the key", () => {
+    const story = started()
+    story.at(1, { ...open("cy", 1_000), account: "crew" } as LockCommand, write(putKey("cy"), "crew"))
+    const [own, foreign] = ["crew", "guests"].map((account) => keysIn(story.table, prefix("l"), account)[0])
+    assert.deepInclude(own, { key: "l/cy", lease: "7" })
+    assert.deepInclude(foreign, { key: "l/holder-2", lease: "-1" })
+    assert.strictEqual(outcomeOf(story, write(deleteKey("cy"), "guests")), "other-client")
+    assert.strictEqual(outcomeOf(story, write(deleteKey("cy"), "crew")), "done")
+  })
+
+  it("rejects a range that contains a lock the caller may not see, before the write", () => {
+    const story = started()
+    const read = { _tag: "Get", range: { ...prefix("l"), visible: ["l"] } } as const
+    assert.strictEqual(outcomeOf(story, keyTxn("txn", { success: [putKey("ann"), read] })), "done")
+    story.at(1, acquire("h", "other", { lock: "l/secret" }))
+    assert.strictEqual(outcomeOf(story, keyTxn("txn", { success: [putKey("bob"), read] })), "hidden")
+    assert.strictEqual(story.look(), "held by ann#2")
+  })
+
+  it("rejects a change of a native lock, and keeps a grant when only a waiter is to be deleted", () => {
+    const story = started()
+    story.at(1, acquire("h", "other", { lock: "n" }), write(putKey("ann")))
+    for (const start of ["n", "n/holder-2", "l"]) {
+      assert.strictEqual(outcomeOf(story, write({ _tag: "Delete", range: { start } })), "other-client")
+    }
+    story.at(2, write({ _tag: "Delete", range: { start: "l/ann" }, unlessGranted: true }))
+    assert.strictEqual(story.look(), "held by ann#3")
+  })
+
+  it("rejects a new key while grants are held back after a restore", () => {
+    const story = started()
+    story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false })
+    story.at(1, open("ann", 1_000))
+    assert.strictEqual(outcomeOf(story, write(putKey("ann"))), "held-back")
+  })
+
+  it("rejects a range with more locks than its budget allows", () => {
+    const story = started()
+    story.at(1, ...Array.from({ length: 4_200 }, (_, at) => acquire(`a${at}`, "ann", { lock: `l/${at}` })))
+    assert.throws(() => shown(story), "too-large")
+  })
+})
+
+describe("A watch from a forgotten revision", () => {
+  const key = { start: "l/ann" }
+
+  it("is compacted for a prefix, but complete for a key that has not changed since", () => {
+    const story = started()
+    story.at(1, write(putKey("ann")), write(putKey("bob")))
+    const table = restored([bytesOf(story.table)])
+    assert.deepInclude(table.keyEvents({ range: prefix("l"), from: 3 }), { failure: "compacted", through: 3 })
+    assert.deepStrictEqual(table.keyEvents({ range: key, from: 3 }), { events: [], through: 3 })
+    table.apply(2, [write(deleteKey("ann"))])
+    const events = table.keyEvents({ range: key, from: 2 }).events.map(({ kv, revision }) => [revision, kv?.version])
+    assert.deepStrictEqual(events, [[2, 1], [4, undefined]])
+  })
+
+  it("is compacted for a key that was deleted before the log begins", () => {
+    const story = started()
+    story.at(1, write(putKey("ann")), write(deleteKey("ann")))
+    for (let at = 0; at < changesKeptMax / 2; at++) story.at(1, write(putKey("bob")), write(deleteKey("bob")))
+    assert.deepInclude(story.table.keyEvents({ range: key, from: 3 }), { failure: "compacted", through: 3 })
+  })
+})
+
+it("An acquire that revokes a grant is not counted in queueLength before it has a `queued` event", () => {
+  const story = new Story({ ann: 1_000, bob: 1_000 })
+  story.at(1, acquire("h", "ann"))
+  story.at(2, queue("t", "bob", { takeBackMs: 0 }))
+  const events = story.table.takeEvents().map(({ kind, queueLength }) => `${kind} ${queueLength}`)
+  assert.deepStrictEqual(events, ["expired 0", "granted 0"])
+})

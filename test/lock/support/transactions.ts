@@ -1,0 +1,84 @@
+/** Builders for the transactions of Redis and etcd clients, and a seeded generator that mixes them into histories. */
+import { RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
+import type { KeyOperation, KeyRange, KeyTxn, KeyValue } from "../../../src/lock/keys/KeySchema.ts"
+import type { Expectation, LockChange, LockCommand } from "../../../src/lock/LockCommand.ts"
+import type { LockTable } from "../../../src/lock/LockTable.ts"
+import { name } from "./commands.ts"
+import { lockNames } from "./History.ts"
+
+export const keyTxn = (request: string, txn: Partial<KeyTxn> = {}): LockCommand => ({
+  _tag: "KeyTxn",
+  request: RequestId.make(request),
+  txn: { compare: [], success: [], failure: [], ...txn }
+})
+
+export const prefix = (lock: string): KeyRange => ({ start: `${lock}/`, end: `${lock}0` })
+
+/** The queue key of a session is named after the session. */
+export const putKey = (session: string, lock = "l", value = ""): KeyOperation => ({
+  _tag: "Put",
+  range: { start: `${lock}/${session}` },
+  value,
+  lease: { id: "7", session: SessionHash.make(session), lock: name(lock), owner: `lease ${session}` }
+})
+
+export const deleteKey = (session: string, lock = "l"): KeyOperation => ({
+  _tag: "Delete",
+  range: { start: `${lock}/${session}` }
+})
+
+/** The keys of a range in the order of their create revisions. */
+export const keysIn = (table: LockTable, range: KeyRange, account?: string): ReadonlyArray<KeyValue> => {
+  const success = [{ _tag: "Get", range, sortTarget: "createRevision", sortOrder: "ascend" }] as const
+  const outcome = table.readKeys({ compare: [], success, failure: [], ...(account !== undefined && { account }) })
+  if (outcome._tag === "Rejected") throw new Error(outcome.reason)
+  return outcome.results[0]!.kvs
+}
+
+export const transact = (
+  request: string,
+  expect: ReadonlyArray<Expectation>,
+  changes: ReadonlyArray<LockChange>
+): LockCommand => ({ _tag: "Transact", request: RequestId.make(request), expect, changes })
+
+export const take = (lock: string, session: string, ttlMs = 40): LockChange => ({
+  _tag: "Take",
+  lock: name(lock),
+  session: SessionHash.make(session),
+  ttlMs,
+  label: session,
+  value: session
+})
+
+/** One transaction that fits the table's current state most of the time. */
+export const randomTransaction = (table: LockTable, request: string, random: () => number): LockCommand => {
+  const oneOf = <A>(all: ReadonlyArray<A>): A => all[Math.floor(random() * all.length)]!
+  const [session, lock] = [oneOf(["ann", "bob", "cy"]), oneOf(lockNames)]
+  if (random() < 0.6) {
+    const compare = [{
+      range: { start: `${lock}/${session}` },
+      target: "createRevision",
+      result: "=",
+      operand: 0
+    }] as const
+    const otherwise = oneOf([putKey(session, lock, request), deleteKey(session, lock)])
+    return keyTxn(request, { compare, success: [putKey(session, lock)], failure: [otherwise] })
+  }
+  const locks = [lock, oneOf([...lockNames, name("x"), name("y")])]
+  const { keys } = table.keys(locks, table.time)
+  const expect = locks.map((lock, at): Expectation => {
+    const { deadline = Infinity, session } = keys[at]!.holder ?? {}
+    return session === undefined ? { lock } : { lock, session, deadline: deadline + oneOf([0, 0, 0, 0, 1]) }
+  })
+  const changes = expect.map(({ lock, session }, at): LockChange => {
+    if (session === undefined) return take(lock, `${request} ${at}`, oneOf([40, Infinity]))
+    // The sessions of etcd clients keep their hashes.
+    const renamed = session.includes(" ") && { newSession: SessionHash.make(`${request} ${at}`) }
+    return oneOf<LockChange>([
+      { _tag: "Update", lock, session, ttlMs: oneOf([300, 2_000]) },
+      { _tag: "Update", lock, session, value: request, ...renamed },
+      renamed ? { _tag: "Release", lock, session } : { _tag: "Update", lock, session }
+    ])
+  })
+  return transact(request, expect, changes)
+}
