@@ -28,7 +28,7 @@ import {
   startProgram,
   until
 } from "./processes.ts"
-import { holdersOf, leaderOf, waitersOf } from "./questions.ts"
+import { holdersOf, leaderOf, waitersOf } from "./queries.ts"
 import { install, present, type Release, released, whyMissing } from "./release.ts"
 import { runCommands, startScript } from "./scripts.ts"
 

@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Effect } from "effect"
 import { join } from "node:path"
-import { type Both, differenceIn } from "../../scripts/upgrade/logs/comparing.ts"
-import { drawLogs } from "../../scripts/upgrade/logs/drawing.ts"
+import { type Both, differenceIn } from "../../scripts/upgrade/logs/compare.ts"
+import { randomLogs } from "../../scripts/upgrade/logs/randomLogs.ts"
 import { loadStateMachine, type Store } from "../../scripts/upgrade/logs/StateMachine.ts"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
 import * as histories from "../lock/support/History.ts"
@@ -19,7 +19,7 @@ const differences = (spoil: Spoil, leader: keyof Both<unknown> = "earlier") =>
       return { ...store, ...spoil(store) }
     }
     const comparison = { machines: { earlier, present: { ...earlier, make } }, leader, locks: histories.lockNames }
-    const logs = yield* Arbitrary.sampleEffect(drawLogs(histories, true), { count: 30, size: 20, seed: 1 })
+    const logs = yield* Arbitrary.sampleEffect(randomLogs(histories, true), { count: 30, size: 20, seed: 1 })
     return new Set(logs.flatMap((log) => differenceIn(log(), comparison)?.what ?? []))
   })
 

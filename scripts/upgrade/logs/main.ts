@@ -9,8 +9,8 @@ import { Arbitrary, Effect } from "effect"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import type * as Histories from "../../../test/lock/support/History.ts"
-import { type Both, type Difference, differenceIn } from "./comparing.ts"
-import { drawLogs } from "./drawing.ts"
+import { type Both, type Difference, differenceIn } from "./compare.ts"
+import { randomLogs } from "./randomLogs.ts"
 import { loadStateMachine } from "./StateMachine.ts"
 
 const [version = "", sources = "", count = ""] = process.argv.slice(2)
@@ -22,7 +22,7 @@ const machines = {
 
 const compareLogs = (leader: keyof Both<unknown>): Effect.Effect<Difference | null> => {
   const comparison = { machines, leader, locks: histories.lockNames }
-  const logs = drawLogs(histories, leader === "earlier")
+  const logs = randomLogs(histories, leader === "earlier")
   const options = { runs: Number(count) / 2, size: 60, seed: 1, maxShrinks: 5_000 }
   return Effect.map(
     Arbitrary.checkEffect(logs, (log) => differenceIn(log(), comparison) === null, options),

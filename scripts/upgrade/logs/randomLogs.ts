@@ -22,7 +22,7 @@ export type Log = Generator<Given, void, ReadonlyArray<Settled>>
  * The first release has no accounts. If it writes the log itself, as `isOwn` says, the first entries may lack a note:
  * so it does until it has heard from all members.
  */
-export const drawLogs = (histories: typeof Histories, isOwn: boolean): Arbitrary.Arbitrary<() => Log> => {
+export const randomLogs = (histories: typeof Histories, isOwn: boolean): Arbitrary.Arbitrary<() => Log> => {
   const isFirst = (histories.withAccounts as unknown) === undefined
   const drawn = Arbitrary.all({
     history: histories.History,

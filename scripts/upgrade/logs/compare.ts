@@ -11,7 +11,7 @@ import type { LockQuery } from "../../../src/lock/LockQuery.ts"
 import type { Settled } from "../../../src/lock/LockReply.ts"
 import type { Answer, Command, Query, Reply } from "../../../src/node/Command.ts"
 import { logIndex, Term } from "../../../src/raft/Entry.ts"
-import type { Given, Log } from "./drawing.ts"
+import type { Given, Log } from "./randomLogs.ts"
 import type { StateMachine, Store } from "./StateMachine.ts"
 
 export interface Both<A> {
