@@ -1,20 +1,20 @@
 /**
- * What a program of the check tells of itself, one line of JSON each, and what must be true of all of them together.
+ * What the test programs report, one JSON object per line, and the invariants over all their reports.
  */
 
 export interface Fact {
-  /** Milliseconds of this machine's clock that never jumps: one for all its processes. */
+  /** Milliseconds on the monotonic clock, which all processes of a machine share. */
   readonly at: number
   readonly program: string
-  readonly did: "started" | "waits" | "granted" | "releasing" | "lost" | "refused" | "heard" | "ended"
+  readonly did: "started" | "waits" | "granted" | "releasing" | "lost" | "rejected" | "observed" | "ended"
   readonly lock?: string
   readonly token?: number
-  readonly why?: string
+  readonly detail?: string
 }
 
-/** What must never happen: a lock is lost or refused, held twice at once, or granted with an older token. */
+/** Finds locks that were lost, rejected, held twice at once, or granted with a token that did not increase. */
 export const faultsIn = (facts: ReadonlyArray<Fact>): ReadonlyArray<string> => [
-  ...facts.filter(({ did }) => did === "lost" || did === "refused").map(told),
+  ...facts.filter(({ did }) => did === "lost" || did === "rejected").map(describe),
   ...[...Map.groupBy(facts, ({ lock }) => lock).values()].flatMap(faultsOfLock)
 ]
 
@@ -26,13 +26,13 @@ const faultsOfLock = (facts: ReadonlyArray<Fact>): ReadonlyArray<string> => {
     const { did, token = 0 } = fact
     if (did === "releasing" && holder?.token === token) holder = null
     if (did !== "granted") continue
-    if (holder !== null) faults.push(`${told(fact)}, while ${holder.program} held it with ${holder.token}`)
-    if (token <= last) faults.push(`${told(fact)}, after ${last}`)
+    if (holder !== null) faults.push(`${describe(fact)}, while ${holder.program} held it with ${holder.token}`)
+    if (token <= last) faults.push(`${describe(fact)}, after ${last}`)
     holder = fact
     last = Math.max(last, token)
   }
   return faults
 }
 
-const told = ({ did, lock = "", program, token, why = "" }: Fact): string =>
-  [program, did, lock, token === undefined ? "" : `with token ${token}`, why].filter((word) => word !== "").join(" ")
+const describe = ({ did, lock = "", program, token, detail = "" }: Fact): string =>
+  [program, did, lock, token === undefined ? "" : `with token ${token}`, detail].filter((word) => word !== "").join(" ")

@@ -1,12 +1,12 @@
 /**
- * A backup of one release, restored by the other: the new cluster serves, and its tokens go on above the old ones.
+ * Restores a backup of one release with another. The new cluster must serve requests and issue higher tokens.
  */
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { type Node, runCommand, startNode } from "./processes.ts"
 import type { Release } from "./release.ts"
 
-/** The backup comes from a node of one release. The other release restores it, in place of a spare node. */
+/** Saves a backup from `node`, and has the release `by` restore it into the spare node. */
 export const restoreBackup = async (
   { node, release: from }: { readonly node: Node; readonly release: Release },
   by: Release,
@@ -17,16 +17,18 @@ export const restoreBackup = async (
   await runCommand(from, "snapshot", "save", file, `--nodes=${node.rpc}`)
   const { lastToken, locks } = JSON.parse(await runCommand(by, "snapshot", "inspect", file, "--json"))
   if (locks < held) throw new Error(`${by.version} finds ${locks} locks in a backup of ${from.version}, not ${held}`)
-  const place = [`--node-id=${spare.nodeId}`, `--data-dir=${spare.dataDir}`]
-  await runCommand(by, "snapshot", "restore", file, "--grant-now", `--raft=${spare.raft}`, ...place)
+  const location = [`--node-id=${spare.nodeId}`, `--data-dir=${spare.dataDir}`]
+  await runCommand(by, "snapshot", "restore", file, "--grant-now", `--raft=${spare.raft}`, ...location)
   const stop = await startNode(spare, by)
-  const answer = await fetch(`${spare.http}/v1/locks/restored/acquire`, {
+  const response = await fetch(`${spare.http}/v1/locks/restored/acquire`, {
     method: "POST",
     headers: { "content-type": "application/json" },
     body: "{\"ttlMs\":1000}"
   })
-  const said = await answer.text()
-  if (!(JSON.parse(said).token > lastToken)) throw new Error(`after token ${lastToken} a restored cluster said ${said}`)
+  const body = await response.text()
+  if (!(JSON.parse(body).token > lastToken)) {
+    throw new Error(`after token ${lastToken} a restored cluster returned ${body}`)
+  }
   await stop()
   rmSync(spare.dataDir, { recursive: true })
 }

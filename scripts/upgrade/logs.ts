@@ -1,12 +1,12 @@
 /**
- * Compares this release with each earlier one over the same logs, in processes of their own.
+ * Compares the current code with each release on the same logs, in one process per release.
  */
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
 import { released, unpackSource } from "./release.ts"
 
-/** For each earlier release. It takes some seconds. */
+/** Logs per release, which take a few seconds. */
 const count = 200
 
 export const compareLogs = async (directory: string): Promise<void> => {
@@ -16,7 +16,7 @@ export const compareLogs = async (directory: string): Promise<void> => {
       const main = join(import.meta.dirname, "logs/main.ts")
       const child = spawn(process.execPath, [main, release.version, sources, `${count}`], { stdio: "inherit" })
       const [code] = await once(child, "exit")
-      if (code !== 0) throw new Error(`${release.version} and this release do not do the same with a log`)
+      if (code !== 0) throw new Error(`${release.version} and this release apply a log differently`)
     })
   )
 }

@@ -1,8 +1,8 @@
 /**
- * The processes of the check: nodes and programs of either release. Each is ended with the check, and what a node has
- * logged is kept for when something goes wrong.
+ * Starts the nodes and programs of any release. All are killed when the check ends, and the logs of the nodes are kept
+ * for diagnosis.
  */
-/* oxlint-disable no-await-in-loop -- it looks again and again */
+/* oxlint-disable no-await-in-loop -- polling */
 import { type ChildProcess, execFile, spawn } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
@@ -14,7 +14,7 @@ import type { Release } from "./release.ts"
 export interface Node {
   readonly nodeId: string
   readonly dataDir: string
-  /** Where other nodes, programs by RPC, and programs by HTTP find it. */
+  /** The addresses for peers, RPC clients and HTTP clients. */
   readonly raft: string
   readonly rpc: string
   readonly http: string
@@ -34,60 +34,60 @@ export const makeNode = (nodeId: string, dataDir: string, firstPort: number, pee
     `--rpc-port=${firstPort + 1}`,
     `--http-port=${firstPort + 2}`,
     `--peers=${peers.join(",")}`,
-    // No leader loses its office because this machine is busy.
+    // Long timeouts prevent elections on a busy machine.
     "--election-millis-min=2000",
     "--election-millis-max=4000"
   ]
 })
 
-/** What each node has said, over all its starts. */
+/** The output of each node, across restarts. */
 export const logs = new Map<string, string>()
 
 const children = new Set<ChildProcess>()
 
-const patienceMillis = 180_000
+const timeoutMillis = 180_000
 
-/** Looks again and again, because nothing tells when another process has come so far. */
-export const until = async (what: string, look: () => Promise<boolean> | boolean): Promise<void> => {
-  const endsAt = Date.now() + patienceMillis
-  while (!await look()) {
-    if (Date.now() > endsAt) throw new Error(`not within ${patienceMillis / 1000} s: ${what}`)
+/** Polls a condition in another process until it holds. */
+export const until = async (what: string, condition: () => Promise<boolean> | boolean): Promise<void> => {
+  const endsAt = Date.now() + timeoutMillis
+  while (!await condition()) {
+    if (Date.now() > endsAt) throw new Error(`not within ${timeoutMillis / 1000} s: ${what}`)
     await setTimeout(50)
   }
 }
 
-/** What a command prints. */
+/** Runs a CLI command and returns its stdout. */
 export const runCommand = async ({ directory }: Release, ...args: ReadonlyArray<string>): Promise<string> =>
   (await promisify(execFile)(process.execPath, [`${directory}/bin/holdfast.js`, ...args])).stdout
 
 const isReady = async ({ http }: Node): Promise<boolean> => fetch(`${http}/readyz`).then(({ ok }) => ok, () => false)
 
-/** Starts a node on the data that it has, waits until it is ready, and gives what stops it. */
+/** Starts a node on its existing data and waits until it is ready. Returns a function that stops it. */
 export const startNode = async (node: Node, release: Release): Promise<() => Promise<void>> => {
   let log = logs.get(node.nodeId) ?? ""
   const child = spawn(process.execPath, [`${release.directory}/bin/holdfast.js`, "start", ...node.flags])
   children.add(child)
   for (const output of [child.stdout, child.stderr]) output.on("data", (text) => logs.set(node.nodeId, log += text))
-  const fail = (why: string): never => {
-    throw new Error(`${node.nodeId} of ${release.version} ${why}`)
+  const fail = (reason: string): never => {
+    throw new Error(`${node.nodeId} of ${release.version} ${reason}`)
   }
-  await until(`${node.nodeId} is ready`, () => child.exitCode === null ? isReady(node) : fail("has ended"))
+  await until(`${node.nodeId} is ready`, () => child.exitCode === null ? isReady(node) : fail("has exited"))
     .catch((error) => fail(error.message))
   return async () => {
-    if (child.exitCode !== null) fail("had ended by itself")
+    if (child.exitCode !== null) fail("exited unexpectedly")
     child.kill("SIGTERM")
     const [code] = await once(child, "exit")
     children.delete(child)
-    if (code !== 0) fail(`ended with ${code}`)
+    if (code !== 0) fail(`exited with ${code}`)
   }
 }
 
 export interface Program {
   readonly name: string
-  readonly tell: (line: string) => void
+  readonly send: (line: string) => void
 }
 
-/** Starts a program that adds what it does to the facts. */
+/** Starts a test program, and appends its reports to `facts`. */
 export const startProgram = async (
   name: string,
   { directory, library }: Release,
@@ -101,10 +101,10 @@ export const startProgram = async (
   })
   children.add(child)
   createInterface({ input: child.stdout }).on("line", (line) => facts.push(JSON.parse(line)))
-  const isHere = () => facts.some(({ did, program }) => program === name && did === "started")
-  await until(`${name} holds its locks`, () => isHere() || child.exitCode !== null)
-  if (!isHere()) throw new Error(`${name} has ended`)
-  return { name, tell: (line) => child.stdin.write(`${line}\n`) }
+  const hasStarted = () => facts.some(({ did, program }) => program === name && did === "started")
+  await until(`${name} holds its locks`, () => hasStarted() || child.exitCode !== null)
+  if (!hasStarted()) throw new Error(`${name} has exited`)
+  return { name, send: (line) => child.stdin.write(`${line}\n`) }
 }
 
 export const endAll = (): void => {

@@ -1,5 +1,5 @@
 /**
- * The releases that users have. They are made from their commits.
+ * The released versions, and how to install each from its commit.
  */
 import { execFile, execFileSync } from "node:child_process"
 import { mkdirSync, symlinkSync } from "node:fs"
@@ -8,21 +8,24 @@ import { promisify } from "node:util"
 
 export interface Release {
   readonly version: string
-  /** With its program, its library, and all that these need. */
+  /** Contains the CLI, the library and their dependencies. */
   readonly directory: string
-  /** What programs of promises import. */
+  /** The entry point of the Promise client. */
   readonly library: string
 }
 
 export interface Released {
   readonly version: string
   readonly commit: string
-  /** What makes the directory of the release from its files. */
+  /** The shell command that turns the checkout into an installation. */
   readonly make: string
   readonly library: string
 }
 
-/** After a new one has gone out, its commit stands here. */
+/** The published package bundles its dependencies and has no `src/`. */
+const buildPackage = "npm ci --ignore-scripts --prefer-offline && npm run build && rm -r src node_modules"
+
+/** Add each new release here, oldest first. */
 export const released = {
   first: {
     version: "0.1.0 of 3bde2ce",
@@ -33,32 +36,31 @@ export const released = {
   second: {
     version: "0.1.0 of fbe002c",
     commit: "fbe002cc1844c48cf48481c95eb46bad74407a58",
-    // Its package has no `src/`, and all that it needs inside.
-    make: "npm ci --ignore-scripts --prefer-offline && npm run build && rm -r src node_modules",
+    make: buildPackage,
     library: "dist/promise.js"
   },
-  last: {
+  third: {
     version: "0.1.0 of 5a4fc2e",
     commit: "5a4fc2ef0466607ddd6fd3574683ee198d6c178b",
-    make: "npm ci --ignore-scripts --prefer-offline && npm run build && rm -r src node_modules",
+    make: buildPackage,
     library: "dist/promise.js"
   }
 } satisfies Readonly<Record<string, Released>>
 
 const root = join(import.meta.dirname, "../..")
 
-export const present: Release = { version: "this release", directory: root, library: "src/promise.ts" }
+export const current: Release = { version: "this release", directory: root, library: "src/promise.ts" }
 
-/** Why there are no earlier releases here, if so. */
-export const whyMissing = (): string | null => {
+/** Explains why the releases cannot be installed; null if they can. */
+export const missingReleaseReason = (): string | null => {
   const missing = Object.values(released).find(({ commit }) => !hasCommit(commit))
   return missing === undefined ?
     null :
     `The upgrade is not checked: this clone does not have the commit of ${missing.version}, ` +
-    `${missing.commit}. In a shallow clone \`git fetch --unshallow\` gets it.`
+    `${missing.commit}. In a shallow clone \`git fetch --unshallow\` fetches it.`
 }
 
-/** Puts its files, or these of them, into a new directory. */
+/** Unpacks the given paths of a release, or all of it, into a new directory. */
 const unpack = ({ commit }: Released, directory: string, ...paths: ReadonlyArray<string>): void => {
   mkdirSync(directory)
   const files = execFileSync("git", ["-C", root, "archive", commit, ...paths], { maxBuffer: 2 ** 28 })
@@ -73,7 +75,7 @@ export const unpackSource = (release: Released, parent: string): string => {
   return directory
 }
 
-/** Puts a release into a new directory, as its users have it. */
+/** Installs a release into a new directory, in the form that its users have. */
 export const install = async (release: Released, directory: string): Promise<Release> => {
   unpack(release, directory)
   await promisify(execFile)("sh", ["-c", release.make], { cwd: directory })

@@ -1,7 +1,6 @@
 /**
- * A data directory and a backup of release 0.1.0 open whole: what was locked is locked, who waits waits, and what is
- * over is remembered. `data/` is the directory of a node of that release. It was asked over HTTP, took a snapshot, was
- * asked for more, and was stopped.
+ * A data directory and a backup written by 3bde2ce open with their holders, waiters and history. To produce `data/`,
+ * a node of that release served HTTP requests, took a snapshot, served more requests, and was stopped.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -29,7 +28,7 @@ const storeId = StoreId.make("fe8beaad229963cc5fecc9f48266b9bd")
 const members = [{ nodeId: NodeId.make("a"), raft: "127.0.0.1:27091", voter: true, storeId }]
 const learner = { nodeId: NodeId.make("b"), raft: "127.0.0.1:27092", voter: false, storeId: null }
 
-/** What a node finds that starts on a copy, and its lock table when it has applied its log. */
+/** Recovers from a copy of the directory, and replays the log into the lock table. */
 const start = Effect.gen(function*() {
   const dataDir = yield* tempDir
   copyFiles(data, dataDir)
@@ -38,13 +37,13 @@ const start = Effect.gen(function*() {
   return yield* Effect.gen(function*() {
     const { entries, snapshot } = yield* Restored.restore
     const table = yield* LockStore
-    const behind = entries.filter(({ index }) => index > snapshot!.index)
-    const replies = behind.flatMap((entry) => table.apply(entry).settled.map(({ reply }) => reply._tag))
-    return { recovered: (yield* LogStore).recovered, snapshot: snapshot!, behind, replies, table }
+    const replayed = entries.filter(({ index }) => index > snapshot!.index)
+    const replies = replayed.flatMap((entry) => table.apply(entry).settled.map(({ reply }) => reply._tag))
+    return { recovered: (yield* LogStore).recovered, snapshot: snapshot!, replayed, replies, table }
   }).pipe(Effect.provide([LockStore.layer, stores]), Effect.provide(SecureRandom.layerWebCrypto))
 })
 
-/** By the clock of the log at its end, in whole minutes, so that a reader can follow. */
+/** Rounds durations to minutes, to keep the expected values readable. */
 const minutes = (value: unknown): unknown =>
   JSON.parse(JSON.stringify(value), (key, field) => key.endsWith("Ms") ? Math.round(field / 60_000) : field)
 
@@ -91,22 +90,22 @@ const past = [
   { token: 6, label: "", owner: "", mode: "exclusive", reason: "released" }
 ]
 
-describe("The data directory of release 0.1.0", () => {
-  it.effect("has its locks, its queue, its sessions and its history", () =>
+describe("The data directory of 3bde2ce", () => {
+  it.effect("opens with its locks, queue, sessions and history", () =>
     Effect.gen(function*() {
-      const { behind, table } = yield* start
-      const ask = (query: object): LockAnswer => table.answer(query as LockQuery, behind.at(-1)!.time)
+      const { replayed, table } = yield* start
+      const query = (fields: object): LockAnswer => table.answer(fields as LockQuery, replayed.at(-1)!.time)
       const page = { limit: 100, cursor: null }
-      assert.deepEqual(minutes(ask({ _tag: "Locks", prefix: "", ...page })), { _tag: "Locks", locks, cursor: null })
-      assert.deepEqual(minutes(ask({ _tag: "Sessions", ...page })), { _tag: "Sessions", sessions, cursor: null })
-      const explained = ask({ _tag: "Explain", lock: "plain" })
+      assert.deepEqual(minutes(query({ _tag: "Locks", prefix: "", ...page })), { _tag: "Locks", locks, cursor: null })
+      assert.deepEqual(minutes(query({ _tag: "Sessions", ...page })), { _tag: "Sessions", sessions, cursor: null })
+      const explained = query({ _tag: "Explain", lock: "plain" })
       if (explained._tag !== "Explain") return assert.fail("no explanation")
       const waiter = { label: "", owner: "w", mode: "exclusive", waitedMs: none, waitEndsInMs: 60 }
       assert.deepEqual(minutes(explained.explained.queue), [{ ...waiter, estimatedWaitMs: none }])
-      const told = ask({ _tag: "History", lock: "past" })
-      if (told._tag !== "History") return assert.fail("no history")
+      const response = query({ _tag: "History", lock: "past" })
+      if (response._tag !== "History") return assert.fail("no history")
       assert.deepEqual(
-        told.history.past.map(({ endedWall, grantedWall, heldMs, ...hold }) => {
+        response.history.past.map(({ endedWall, grantedWall, heldMs, ...hold }) => {
           assert.approximately(endedWall - grantedWall, heldMs, 5)
           return hold
         }),
@@ -114,9 +113,9 @@ describe("The data directory of release 0.1.0", () => {
       )
     }))
 
-  it.effect("has its log, from where the snapshot has taken its place, and what was known of stores", () =>
+  it.effect("opens with its compacted log, hard state and peer high-water marks", () =>
     Effect.gen(function*() {
-      const { behind, recovered, replies, snapshot } = yield* start
+      const { replayed, recovered, replies, snapshot } = yield* start
       const { boots, entries, hardState, peers, start: begin } = recovered
       assert.deepEqual<unknown>({ boots, hardState, begin, storeId: recovered.storeId }, {
         boots: 2,
@@ -127,15 +126,15 @@ describe("The data directory of release 0.1.0", () => {
       assert.deepEqual<unknown>([...peers], [[storeId, { boots: 0, matchIndex: 52 }]])
       assert.strictEqual(entries[0]?.index, 44)
       assert.deepEqual<unknown>([snapshot.index, snapshot.membership.members], [46, members])
-      const changes = behind.flatMap(({ payload }) => payload._tag === "Config" ? [payload.membership.members] : [])
+      const changes = replayed.flatMap(({ payload }) => payload._tag === "Config" ? [payload.membership.members] : [])
       assert.deepEqual(changes, [[...members, learner]])
       assert.deepStrictEqual(replies, ["Granted", "SessionRenewed", "NotHolder"])
     }))
 
-  it.effect("has entries that are written as ever", () =>
+  it.effect("has entries that re-encode to the same bytes", () =>
     Effect.gen(function*() {
-      const { behind } = yield* start
-      const written = behind.flatMap(({ payload }) => payload._tag === "Command" ? [payload.bytes] : [])
+      const { replayed } = yield* start
+      const written = replayed.flatMap(({ payload }) => payload._tag === "Command" ? [payload.bytes] : [])
       assert.lengthOf(written, 6)
       for (const bytes of written) {
         const { commands, note } = Codec.batch.decode(bytes)
@@ -144,8 +143,8 @@ describe("The data directory of release 0.1.0", () => {
     }))
 })
 
-describe("A backup of release 0.1.0", () => {
-  it.effect("is read as ever, and written as ever", () =>
+describe("A backup of 3bde2ce", () => {
+  it.effect("decodes, and re-encodes to the same bytes", () =>
     Effect.gen(function*() {
       const { release, snapshot, table } = yield* Backup.read(backup)
       assert.strictEqual(release, "0.1.0")

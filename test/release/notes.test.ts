@@ -1,4 +1,4 @@
-/** What people read about a release, taken from the changelog. */
+/** Tests the extraction of release notes from the changelog. */
 import { assert, describe, it } from "@effect/vitest"
 import { notesOf } from "../../scripts/release/notes.ts"
 
@@ -19,15 +19,15 @@ const changelog = `# Changelog
 - Something else.
 `
 
-describe("The notes of a release", () => {
-  it("are its section alone, with links that lead into the repository", () => {
+describe("notesOf", () => {
+  it("returns only the release's section, with relative links made absolute", () => {
     assert.strictEqual(
       notesOf(changelog, "0.2.0", "https://files"),
       "### Features\n\n- New: [how](https://files/docs/new.md), [why](https://example.com) and [where](#top).\n"
     )
   })
 
-  it("are missing if the changelog does not know the release", () => {
+  it("returns null if the changelog has no section for the release", () => {
     assert.isNull(notesOf(changelog, "0.2.1", "."))
   })
 })

@@ -1,5 +1,5 @@
 /**
- * An OpenTelemetry collector of a test: takes spans as OTLP in JSON over HTTP, and has all that it was sent.
+ * An OpenTelemetry collector for tests, which receives spans as OTLP/JSON over HTTP and keeps them all.
  */
 import { Effect } from "effect"
 import { createServer, type IncomingHttpHeaders } from "node:http"
@@ -15,7 +15,7 @@ export interface Span {
   readonly startTimeUnixNano: string
   readonly endTimeUnixNano: string
   readonly attributes: ReadonlyArray<{ readonly key: string; readonly value: Readonly<Record<string, unknown>> }>
-  /** The process that it is of. */
+  /** The process that exported the span. */
   readonly instance: string
 }
 
@@ -57,7 +57,7 @@ export const makeCollector = Effect.gen(function*() {
     () => Effect.sync(() => server.close().closeAllConnections())
   )
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  /** Until as much is there as is waited for; real time, as the collector has. */
+  /** Waits, in real time, until the expected spans have arrived. */
   const until = (isThere: () => boolean) =>
     Effect.callback<void>((resume) => {
       const look = setInterval(() => {
@@ -82,7 +82,7 @@ export const makeCollector = Effect.gen(function*() {
   return { endpoint, settings, spans, requests, answers, until }
 })
 
-/** A trace as an indented tree: each span with what it is of, children in the order of their names. */
+/** Renders a trace as an indented tree, with the process of each span and children sorted by name. */
 export const treeOf = (spans: ReadonlyArray<Span>, describe: (span: Span) => string): ReadonlyArray<string> => {
   const known = new Set(spans.map(({ spanId }) => spanId))
   const lines = (of: ReadonlyArray<Span>, indent: string): ReadonlyArray<string> =>

@@ -1,6 +1,6 @@
 /**
- * The context of a trace over HTTP: in the header that W3C names, out of the client and into the node's span, which
- * has the template of the route and nothing of the URL.
+ * Trace context over HTTP: the client sends the W3C header, and the span of the node has the route template but no
+ * part of the URL.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Redacted, Tracer } from "effect"
@@ -28,7 +28,7 @@ const traced = <A, E>(use: (port: number) => Effect.Effect<A, E>) => {
 const parentOf = ({ parent }: Tracer.Span) => parent._tag === "Some" ? parent.value.spanId : null
 
 describe("A trace over HTTP", () => {
-  it.live("goes on in the node under the client's span", () =>
+  it.live("continues on the node as a child of the client's span", () =>
     Effect.gen(function*() {
       const spans = yield* traced((port) =>
         Effect.gen(function*() {
@@ -56,7 +56,7 @@ describe("A trace over HTTP", () => {
       ])
     }))
 
-  it.live("begins in the node where there is none or none that can be read, and not for pages and probes", () =>
+  it.live("starts on the node if the header is absent or malformed, except for pages and probes", () =>
     Effect.gen(function*() {
       const spans = yield* traced((port) =>
         Effect.gen(function*() {

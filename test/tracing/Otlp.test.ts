@@ -1,5 +1,5 @@
 /**
- * What leaves for a collector, and what becomes of it while the collector does not take it.
+ * Exporting and sampling spans, and the behavior while the collector rejects them.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger } from "effect"
@@ -11,8 +11,8 @@ import { makeRecording } from "./Recording.ts"
 const tracingTo = (settings: Parameters<typeof Otlp.layer>[0]) =>
   Effect.map(Layer.build(Otlp.layer(settings, "node1")), (context) => Context.get(context, Tracing.Tracing))
 
-describe("A node that traces", () => {
-  it.live("sends spans as the settings say, and the last ones when it stops", () =>
+describe("The OTLP exporter", () => {
+  it.live("sends spans as configured, and flushes when it stops", () =>
     Effect.gen(function*() {
       const collector = yield* makeCollector
       const settings = { ...collector.settings, protocol: "http/protobuf" as const, headers: { "x-key": "1" } }
@@ -25,7 +25,7 @@ describe("A node that traces", () => {
       assert.deepStrictEqual([headers["content-type"], headers["x-key"]], ["application/x-protobuf", "1"])
     }))
 
-  it.live("says once that its spans are lost, and once that they are taken again", () => {
+  it.live("logs once when exports fail, and once when they recover", () => {
     const logged: Array<string> = []
     const logger = Logger.map(Logger.formatJson, (line) => void logged.push(line))
     return Effect.gen(function*() {
@@ -39,7 +39,7 @@ describe("A node that traces", () => {
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 
-  it("follows the parent, or keeps a share of the ids that is part of every larger share", () => {
+  it("follows the parent, or samples a subset of what any higher ratio samples", () => {
     const [low, high] = ["0".repeat(18), "f".repeat(18)]
     const half = Otlp.samplerOf({ followsParent: true, ratio: 0.5 })
     assert.isTrue(half({ traceId: "0".repeat(32), sampled: true }))
@@ -56,7 +56,7 @@ describe("A node that traces", () => {
     assert.isTrue(all!({ traceId: "0".repeat(32), sampled: true }))
   })
 
-  it("records a trace that begins here if its own id is kept", () => {
+  it("records a root span only if its trace id is sampled", () => {
     const kept: Array<string> = []
     const { spans, tracer } = makeRecording()
     const tracing = Tracing.make(tracer, Otlp.samplerOf({ followsParent: true, ratio: 0.5 }), () => 0n)

@@ -1,4 +1,4 @@
-/** A tracer that keeps what it has begun. */
+/** A tracer that records the spans that it starts. */
 import { Tracer } from "effect"
 
 export const makeRecording = () => {

@@ -1,6 +1,6 @@
 /**
- * One trace of one acquire, from the program that asks to the grant, over clients, followers and leaders, as a
- * collector receives it. Without a tracer there are no spans.
+ * The trace of an acquire as a collector receives it, from the calling program through the client, a follower and the
+ * leader to the grant. Without a tracer there are no spans.
  */
 import { assert, describe } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Redacted, Tracer } from "effect"
@@ -14,7 +14,7 @@ import { attributesOf, makeCollector, type Span, treeOf } from "./Collector.ts"
 
 const ids = [1, 2, 3].map((at) => NodeId.make(`node${at}`))
 
-/** A cluster whose nodes trace, except those that are `silent`; a client, and a tracer for its program. */
+/** Starts a cluster in which all nodes but the `silent` ones trace, a client, and a tracer for the calling program. */
 const makeTraced = Effect.fnUntraced(function*(silent: Set<NodeId> = new Set()) {
   const collector = yield* makeCollector
   const clock = yield* Clock.Clock
@@ -33,12 +33,12 @@ const makeTraced = Effect.fnUntraced(function*(silent: Set<NodeId> = new Set()) 
     leader,
     silent,
     inProgram: Effect.provideService(Tracer.Tracer, program),
-    /** A client whose node is a follower. */
+    /** A client connected to a follower. */
     clientOfFollower: Effect.suspend(() => {
       made.faults.refusing.add(leader)
       return made.client()
     }),
-    /** All spans of the trace that has one of this name, once it has so many: each node sends its own. */
+    /** Waits for the given number of spans in the trace that contains this span name. Each node exports its own. */
     spansOf: Effect.fnUntraced(function*(name: string, count: number) {
       yield* pass(5)
       yield* TestClock.adjust(collector.settings.delayMillis)
@@ -74,7 +74,7 @@ const millisOf = ({ endTimeUnixNano, startTimeUnixNano }: Span) =>
   Number(BigInt(endTimeUnixNano) - BigInt(startTimeUnixNano)) / 1e6
 
 describe("A trace of an acquire", () => {
-  clusterTest("goes from the program's span to the grant, at the leader and through a follower", function*() {
+  clusterTest("extends from the program's span to the grant, at the leader and through a follower", function*() {
     const { client, clientOfFollower, faults, inProgram, leader, spansOf } = yield* makeTraced()
     const one = yield* client()
     yield* during(Effect.scoped(one.acquire("before")))
@@ -99,7 +99,7 @@ describe("A trace of an acquire", () => {
     assert.notInclude(told, "an owner")
   })
 
-  clusterTest("shows how long one waits in the queue, and why one is refused", function*() {
+  clusterTest("shows the wait in the queue, and the reason for a rejection", function*() {
     const { client, inProgram, leader, spansOf } = yield* makeTraced()
     const one = yield* client()
     const held = yield* during(one.acquire("a"))
@@ -132,7 +132,7 @@ describe("A trace of an acquire", () => {
     assert.include((yield* spansOf("quick", 8)).map(({ name }) => name), "raft.append")
   })
 
-  clusterTest("begins at the node for a client that does not trace", function*() {
+  clusterTest("starts on the node for a client that does not trace", function*() {
     const { client, leader, spansOf } = yield* makeTraced()
     const one = yield* client()
     yield* during(Effect.scoped(one.acquire("a")).pipe(Effect.withSpan("of nobody")))
@@ -140,7 +140,7 @@ describe("A trace of an acquire", () => {
     assert.strictEqual(first, "rpc Acquire (leader) Granted")
   })
 
-  clusterTest("goes on under the span of whoever asks a node in its own process, as HTTP does", function*() {
+  clusterTest("continues under the span of an in-process caller, such as the HTTP server", function*() {
     const { cluster, leader, spansOf } = yield* makeTraced()
     const traceId = "4bf92f3577b34da6a3ce929d0e0e4736"
     const parent = Tracer.externalSpan({ traceId, spanId: "00f067aa0ba902b7", sampled: true })
@@ -153,7 +153,7 @@ describe("A trace of an acquire", () => {
     assert.strictEqual(spans[0]?.traceId, traceId)
   })
 
-  clusterTest("goes no further than what traces", function*() {
+  clusterTest("has no spans from a node that does not trace", function*() {
     const { client, clientOfFollower, cluster, faults, inProgram, leader, silent, spansOf } = yield* makeTraced()
     for (const id of cluster.others(leader)) {
       silent.add(id)
@@ -167,13 +167,13 @@ describe("A trace of an acquire", () => {
     faults.refusing.delete(leader)
     const other = yield* client()
     yield* during(Effect.scoped(other.acquire("b")))
-    // What the leader had to send of the first it has sent with what it has of the second.
+    // The leader exports in order, so any spans of the first acquire have arrived with those of the second.
     yield* spansOf("rpc Acquire", 7)
     const spans = yield* spansOf("nightly", 2)
     assert.deepStrictEqual(treeOf(spans, described(leader)), ["nightly (program)", "  holdfast.acquire a (program)"])
   })
 
-  clusterTest("that the program does not record is recorded by no node", function*() {
+  clusterTest("is recorded by no node if the program does not sample it", function*() {
     const { client, collector, inProgram } = yield* makeTraced()
     const one = yield* client()
     const unrecorded = Effect.withSpan("nightly", { sampled: false })

@@ -1,6 +1,6 @@
 /**
- * The state machine of a release: it applies the entries of a log, answers queries, and writes and reads snapshots. It
- * is loaded from the sources of that release, and called by the types of this one.
+ * The state machine of a release, which applies log entries, serves queries, and writes and reads snapshots. It is
+ * loaded from the source of that release, and called through the types of the current code.
  */
 import { Effect } from "effect"
 import { join } from "node:path"
@@ -13,9 +13,9 @@ export type Store = Stores.LockStore["Service"]
 
 export interface StateMachine {
   readonly codec: Pick<typeof Codecs, "command" | "outcome" | "query">
-  /** With an empty state. */
+  /** Creates an empty store. */
   readonly make: () => Store
-  /** The state in a snapshot, one record a line. */
+  /** The state in a snapshot, one record per line. */
   readonly read: (snapshot: Uint8Array) => ReadonlyArray<string>
 }
 
@@ -31,7 +31,7 @@ export const loadStateMachine = async (directory: string): Promise<StateMachine>
       const restoring = restoreLockTable()
       restoring.add(snapshot)
       const locks = restoring.finish().digest().split("\n")
-      // The first release has no accounts, and so not this function.
+      // The first release has no access table.
       return (accessIn as unknown) === undefined ? locks : [...locks, accessIn(restoring.parts()).digest()]
     }
   }

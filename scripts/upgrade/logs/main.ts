@@ -1,7 +1,6 @@
 /**
- * Tries the promise that an entry of the log has the same effect for ever: compares this release with an earlier one,
- * over drawn logs. One half is written by the earlier release, the other half by this one. The same arguments give the
- * same logs.
+ * Checks that a log entry has the same effect in every release, by comparing the current code with one earlier release
+ * on random logs. Each of the two writes half of the logs. The same arguments produce the same logs.
  *
  * node main.ts VERSION SOURCES COUNT
  */
@@ -17,7 +16,7 @@ const [version = "", sources = "", count = ""] = process.argv.slice(2)
 const histories: typeof Histories = await import(pathToFileURL(join(sources, "test/lock/support/History.ts")).href)
 const machines = {
   earlier: await loadStateMachine(sources),
-  present: await loadStateMachine(join(import.meta.dirname, "../../.."))
+  current: await loadStateMachine(join(import.meta.dirname, "../../.."))
 }
 
 const compareLogs = (leader: keyof Both<unknown>): Effect.Effect<Difference | null> => {
@@ -30,17 +29,17 @@ const compareLogs = (leader: keyof Both<unknown>): Effect.Effect<Difference | nu
   )
 }
 
-const told = ({ earlier, log, present, what }: Difference): string =>
+const describe = ({ earlier, log, current, what }: Difference): string =>
   [
     `${version} and this release differ in the ${what} after this log:`,
     ...log.flatMap(({ commands, time }) => [`  ${time} ms`, ...commands.map((each) => `    ${JSON.stringify(each)}`)]),
     `${version}: ${JSON.stringify(earlier)}`,
-    `this release: ${JSON.stringify(present)}`
+    `this release: ${JSON.stringify(current)}`
   ].join("\n")
 
-const differences = await Effect.runPromise(Effect.forEach(["earlier", "present"] as const, compareLogs))
+const differences = await Effect.runPromise(Effect.forEach(["earlier", "current"] as const, compareLogs))
 const difference = differences.find((found) => found !== null)
 if (difference) {
-  console.error(told(difference))
+  console.error(describe(difference))
   process.exitCode = 1
 }
