@@ -153,7 +153,7 @@ describe("A trace of an acquire", () => {
     assert.strictEqual(spans[0]?.traceId, traceId)
   })
 
-  clusterTest("has no spans from a node that does not trace", function*() {
+  clusterTest("ends at a node that does not trace", function*() {
     const { client, clientOfFollower, cluster, faults, inProgram, leader, silent, spansOf } = yield* makeTraced()
     for (const id of cluster.others(leader)) {
       silent.add(id)
