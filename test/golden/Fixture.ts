@@ -24,7 +24,7 @@ export interface Derivation {
 /** The subject whose lines are derivations. The lines of all other subjects are encodings. */
 export const derivedNames = "derived-names"
 
-export const fixturesDirectory = join(import.meta.dirname, "fixtures")
+const fixturesDirectory = join(import.meta.dirname, "fixtures")
 
 export const fixturePath = (release: string, subject: string): string =>
   join(fixturesDirectory, release, `${subject}.jsonl`)

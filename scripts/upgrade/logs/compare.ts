@@ -7,7 +7,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { LockName } from "../../../src/lock/Identifiers.ts"
 import type { LockQuery } from "../../../src/lock/LockQuery.ts"
-import type { Settled } from "../../../src/lock/LockReply.ts"
+import type { LockReply, Settled } from "../../../src/lock/LockReply.ts"
 import type { Answer, Command, Query, Reply } from "../../../src/node/Command.ts"
 import { logIndex, Term } from "../../../src/raft/Entry.ts"
 import type { Log, LogEntry } from "./randomLogs.ts"
@@ -56,9 +56,15 @@ function* factsOf(log: Log, { leader, locks, machines }: Comparison, entries: Ar
     const entry = { index: logIndex(entries.length), term: Term.make(1), time, payload }
     const [earlier, current] = [stores.earlier.apply(entry), stores.current.apply(entry)]
     const replies = current.settled.map(({ reply, request }) => ({ request, reply: forwarding.answer(reply) }))
+    // A reply in memory may have properties that its schema lacks, so both sides go through a codec.
+    const { decode, encode } = machines.earlier.codec.outcome
+    const expected = earlier.settled.map(({ reply, request }) => ({
+      request,
+      reply: decode(encode(reply)) as LockReply
+    }))
     yield leader === "earlier" ?
-      { what: "replies", earlier: earlier.settled, current: replies } :
-      { what: "replies", earlier: withoutNotices(earlier.settled), current: withoutNotices(replies) }
+      { what: "replies", earlier: expected, current: replies } :
+      { what: "replies", earlier: withoutNotices(expected), current: withoutNotices(replies) }
     yield { what: "access replies", earlier: earlier.access, current: current.access }
     yield { what: "events", earlier: earlier.events, current: current.events }
     yield* viewsOf(stores, forwarding, locks, time + 3)
