@@ -8,8 +8,8 @@ import { version } from "../node/Version.ts"
 import { endingsOf } from "./Expiring.ts"
 import { Metrics } from "./Metrics.ts"
 import { Exposition } from "./metrics/Exposition.ts"
-import { showLocks, showNode, showRaft } from "./metrics/NodeSamples.ts"
-import { showFiles, showRuntime, showTraffic } from "./metrics/PortSamples.ts"
+import { collectLocks, collectNode, collectRaft } from "./metrics/NodeSamples.ts"
+import { collectFiles, collectRuntime, collectTraffic } from "./metrics/PortSamples.ts"
 import { RuntimeProbe } from "./metrics/RuntimeProbe.ts"
 import { Traffic } from "./metrics/Traffic.ts"
 
@@ -26,11 +26,11 @@ export const layer = Layer.effect(
         const exposition = new Exposition()
         const { nodeId } = read.status
         exposition.gauge("build_info", "1, and the node and its release.", 1, { node: nodeId, version })
-        for (const show of [showRaft, showNode, showLocks]) show(exposition, read)
-        showTraffic(exposition, traffic)
-        showFiles(exposition, files, endingsOf(files, access().state, clock.currentTimeMillisUnsafe()))
+        for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, read)
+        collectTraffic(exposition, traffic)
+        collectFiles(exposition, files, endingsOf(files, access().state, clock.currentTimeMillisUnsafe()))
         const runtime = probe()
-        if (runtime !== null) showRuntime(exposition, runtime)
+        if (runtime !== null) collectRuntime(exposition, runtime)
         return exposition.text
       })
     })

@@ -16,7 +16,7 @@ import { type Operation, required, type Right } from "./Required.ts"
 /** `begun` is for an operation whose result comes later, such as a download. */
 type Success = "done" | "begun"
 
-export interface Act {
+export interface AuditEntry {
   readonly does: Operation
   /** The target and the arguments of the operation. */
   readonly to: Target
@@ -41,7 +41,7 @@ const isAudited = (operation: Operation): boolean =>
   auditedPermissions.has(required[operation]) && !readOnlyOperations.has(operation)
 
 /** The log fields that identify a caller. A revoked key is still attributed to its account. */
-export const whoIs = (access: AccessTable, { from, isOperator, key }: Caller): CallerFields => {
+export const callerFields = (access: AccessTable, { from, isOperator, key }: Caller): CallerFields => {
   if (isOperator) return { account: "operator", from }
   if (key === null) return { account: anonymous, from }
   const account = access.holderOf(key)?.account.name ?? access.revocationOf(key)?.account ?? "unknown"
@@ -49,14 +49,14 @@ export const whoIs = (access: AccessTable, { from, isOperator, key }: Caller): C
 }
 
 /** Logs at every log level except `none`. */
-export const always = (log: Effect.Effect<void>): Effect.Effect<void> =>
+export const logAlways = (log: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.flatMap(
     References.MinimumLogLevel,
     (level) => level === "None" ? Effect.void : Effect.provideService(log, References.MinimumLogLevel, "Info")
   )
 
-export const lineOf = (caller: CallerFields, { does, outcome, reason, to }: Act): Effect.Effect<void> =>
-  always(
+export const logAuditEntry = (caller: CallerFields, { does, outcome, reason, to }: AuditEntry): Effect.Effect<void> =>
+  logAlways(
     Effect.annotateLogs(Effect.logInfo("Audit"), {
       does: operationNames[does],
       outcome: outcome === "done" || outcome === "begun" ? outcome : problemNames[outcome],
@@ -67,7 +67,7 @@ export const lineOf = (caller: CallerFields, { does, outcome, reason, to }: Act)
   )
 
 /** Runs the effect and, if the operation is audited, logs its outcome. `targetOf` receives the result, if any. */
-export const told = <A, E, R>(
+export const audited = <A, E, R>(
   guard: Pick<Guard["Service"], "tell">,
   does: Operation,
   effect: Effect.Effect<A, E, R>,
@@ -84,12 +84,12 @@ export const told = <A, E, R>(
         })))
 
 /** An interrupted operation may still take effect, so its outcome is unknown. */
-const failureOf = (exit: Exit.Failure<unknown, unknown>): Pick<Act, "outcome" | "reason"> => {
+const failureOf = (exit: Exit.Failure<unknown, unknown>): Pick<AuditEntry, "outcome" | "reason"> => {
   const failure = exit.cause.reasons.find((reason) => reason._tag === "Fail")
   return failure === undefined ? { outcome: "OutcomeUnknown" } : problemIn(failure.error)
 }
 
-const problemIn = (error: unknown): Pick<Act, "outcome" | "reason"> => {
+const problemIn = (error: unknown): Pick<AuditEntry, "outcome" | "reason"> => {
   const { _tag = "", detail: reason } = error as { readonly _tag?: string; readonly detail?: string }
   const outcome = isProblemTag(_tag) ? _tag : "InternalError"
   return reason === undefined ? { outcome } : { outcome, reason }

@@ -11,7 +11,7 @@ import { Forbidden, type NotAllowed, Unauthenticated } from "../../api/LaterProb
 import type { NoLeader, Overloaded } from "../../api/Problems.ts"
 import { ClusterKeys } from "../../node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
-import { type Act, lineOf, whoIs } from "./Audit.ts"
+import { type AuditEntry, callerFields, logAuditEntry } from "./Audit.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
 import { makeMeeting } from "./CatchingUp.ts"
 import { LastUses } from "./LastUses.ts"
@@ -50,7 +50,7 @@ export class Guard extends Context.Service<Guard, {
   /** When the key of this hash was last used at this node, in milliseconds of Unix time. */
   readonly lastUseOf: (key: string) => number | null
   /** Writes into the log what the caller has done: see `Audit.ts`. */
-  readonly tell: (caller: Caller, act: Act) => void
+  readonly tell: (caller: Caller, act: AuditEntry) => void
   /** Who has come without a key. Null where a node has no cluster key, so that there can be no other callers. */
   readonly strangers: () => Strangers | null
   /** If this node does not know the key, waits until it knows all keys that were made before. */
@@ -95,7 +95,7 @@ const make = Effect.gen(function*() {
       return "account" in standing && standing.account !== undefined ? rates.refusalOf(standing.account) : null
     },
     onRefused: yield* Lookout.make(access, judge),
-    tell: (caller, act) => void run(lineOf(whoIs(access(), caller), act)),
+    tell: (caller, act) => void run(logAuditEntry(callerFields(access(), caller), act)),
     lastUseOf: (key) => uses.of(key),
     strangers: () => strangers,
     meet: (caller) => letsPass(caller) ? Effect.void : meet(caller)

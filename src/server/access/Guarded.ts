@@ -11,7 +11,7 @@ import { Events } from "../Events.ts"
 import { Locks } from "../Locks.ts"
 import { Metrics } from "../Metrics.ts"
 import { AccessAdmin } from "./AccessAdmin.ts"
-import { told } from "./Audit.ts"
+import { audited } from "./Audit.ts"
 import { allowed, allowedStream, Guard } from "./Guard.ts"
 import { eventsOf } from "./GuardedEvents.ts"
 import * as GuardedLocks from "./GuardedLocks.ts"
@@ -21,7 +21,7 @@ export const layer = Layer.effectContext(Effect.gen(function*() {
   const guard = yield* Guard
   /** For operations that concern no lock. */
   const only: Only = (operation, effect, about) =>
-    allowed(guard, operation, undefined, told(guard, operation, effect, about))
+    allowed(guard, operation, undefined, audited(guard, operation, effect, about))
   return Context.make(Locks, yield* GuardedLocks.make).pipe(
     Context.add(Events, eventsOf(guard, (yield* RaftNode).access, yield* Events)),
     Context.add(ClusterAdmin, adminOf(guard, only, yield* ClusterAdmin)),
@@ -53,7 +53,7 @@ const adminOf = (
     guard,
     "downloadSnapshot",
     undefined,
-    told(guard, "downloadSnapshot", admin.downloadSnapshot, undefined, "begun")
+    audited(guard, "downloadSnapshot", admin.downloadSnapshot, undefined, "begun")
   )
 })
 

@@ -12,7 +12,7 @@ import type { Settle } from "../cluster/Changing.ts"
 import type { MayEnd } from "../cluster/Freeing.ts"
 import type { Forget, Perform } from "../cluster/Performing.ts"
 import { Locks } from "../Locks.ts"
-import { told } from "./Audit.ts"
+import { audited } from "./Audit.ts"
 import { type Caller, CurrentCaller, nobody } from "./Caller.ts"
 import { allowed, Guard } from "./Guard.ts"
 import * as LeavingQueue from "./LeavingQueue.ts"
@@ -42,7 +42,7 @@ const guarded = (ground: Ground): Locks["Service"] => {
       Effect.flatMap(CurrentCaller, (caller) => {
         const freed = locks.free(name, { ...request, ...mayEndOf(guard, caller) })
         const about = (answer?: Freed) => ({ lock: name, ...request, alsoEnds: answer?.alsoEnds })
-        const all = request.dryRun === true ? freed : told(guard, "free", freed, about)
+        const all = request.dryRun === true ? freed : audited(guard, "free", freed, about)
         return Effect.map(allowed(guard, "free", name, all), (freed) => freedFor(guard.rightsOf(caller), freed))
       }),
     check: (name, token) => allowed(guard, "check", name, locks.check(name, token)),

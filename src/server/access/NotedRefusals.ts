@@ -5,8 +5,9 @@
 import { Clock, Effect, FiberSet } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
-import { type RefusalReason, refused, Traffic } from "../metrics/Traffic.ts"
-import { always, whoIs } from "./Audit.ts"
+import { countDenial, type RefusalReason, Traffic } from "../metrics/Traffic.ts"
+import { operationNames, permissionNames, problemNames } from "../PublicNames.ts"
+import { callerFields, logAlways } from "./Audit.ts"
 import type { Caller } from "./Caller.ts"
 import { type Operation, required } from "./Required.ts"
 
@@ -28,11 +29,17 @@ export const makeNote = Effect.fnUntraced(function*(access: () => AccessTable) {
 
   return (caller: Caller, does: Operation, name: string | undefined, { _tag, detail }: NotAllowed): void => {
     const right = required[does]
-    refused(traffic, right, reasonOf(caller, _tag))
-    const who = whoIs(access(), caller)
+    countDenial(traffic, right, reasonOf(caller, _tag))
+    const who = callerFields(access(), caller)
     if (!isFirst(`${right} ${String(who["account"])}`)) return
-    const what = { does, ...(name !== undefined && { to: { lock: name } }), outcome: _tag, reason: detail, right }
-    run(always(Effect.annotateLogs(Effect.logWarning("Refused a caller"), { ...what, ...who })))
+    const what = {
+      does: operationNames[does],
+      ...(name !== undefined && { to: { lock: name } }),
+      outcome: problemNames[_tag],
+      reason: detail,
+      right: permissionNames[right]
+    }
+    run(logAlways(Effect.annotateLogs(Effect.logWarning("Refused a caller"), { ...what, ...who })))
   }
 })
 

@@ -4,7 +4,7 @@
  */
 import { type Clock, Effect } from "effect"
 import type { HttpServerResponse } from "effect/http"
-import { answered, type Traffic } from "../metrics/Traffic.ts"
+import { countResponse, type Traffic } from "../metrics/Traffic.ts"
 
 type Answer<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
 
@@ -22,7 +22,7 @@ export const measure = <E, R>(
     traffic.httpRequestsOpen -= 1
     const status = exit._tag === "Success" ? exit.value.status : hungUp
     const seconds = Number(clock.currentTimeNanosUnsafe() - since) / 1e9
-    answered(traffic, methods.has(method) ? method : "other", route ?? "other", status, seconds)
+    countResponse(traffic, methods.has(method) ? method : "other", route ?? "other", status, seconds)
     return Effect.void
   })
 }

@@ -7,7 +7,7 @@ import type { Readings } from "../../node/metrics/Readings.ts"
 import { roleNames } from "../PublicNames.ts"
 import type { Exposition } from "./Exposition.ts"
 
-export const showRaft = (to: Exposition, { metrics, peers, status }: Readings): void => {
+export const collectRaft = (to: Exposition, { metrics, peers, status }: Readings): void => {
   to.gauge("raft_term", "The current Raft term.", status.term)
   for (const role of Object.values(roleNames)) {
     const isCurrent = roleNames[status.role] === role
@@ -37,7 +37,7 @@ export const showRaft = (to: Exposition, { metrics, peers, status }: Readings): 
   }
 }
 
-export const showNode = (to: Exposition, readings: Readings): void => {
+export const collectNode = (to: Exposition, readings: Readings): void => {
   const { inboxLength, inboxLengthMax, metrics, requestsPending, snapshotBytes, status } = readings
   to.counter("turns_total", "Batches of input (turns) that the node has processed.", metrics.turns)
   to.histogram("turn_duration_seconds", "Duration of a turn, including the log write and fsync.", metrics.turnSeconds)
@@ -63,7 +63,7 @@ export const showNode = (to: Exposition, readings: Readings): void => {
   to.counter("snapshots_installed_total", "Snapshots installed from a leader.", metrics.snapshotsInstalled)
 }
 
-export const showLocks = (to: Exposition, readings: Readings): void => {
+export const collectLocks = (to: Exposition, readings: Readings): void => {
   const { metrics, refusals, status: { memory }, totals } = readings
   to.gauge("locks", "Locks that are held or waited for.", totals.locks)
   to.gauge("locks_held", "Current grants.", totals.held)

@@ -8,7 +8,7 @@ import type { Exposition } from "./Exposition.ts"
 import type { RuntimeReading } from "./RuntimeProbe.ts"
 import type { Traffic } from "./Traffic.ts"
 
-export const showTraffic = (to: Exposition, traffic: Traffic): void => {
+export const collectTraffic = (to: Exposition, traffic: Traffic): void => {
   to.gauge("http_requests_open", "HTTP requests in flight.", traffic.httpRequestsOpen)
   for (const { method, route, seconds, statuses } of traffic.http.values()) {
     for (const [status, count] of statuses) {
@@ -48,7 +48,7 @@ const collectEtcd = (to: Exposition, { etcdCalls, etcdConnections, etcdRefusals 
   }
 }
 
-export const showFiles = (
+export const collectFiles = (
   to: Exposition,
   files: ReadonlyMap<string, FileState>,
   endings: ReadonlyArray<Ending>
@@ -63,7 +63,7 @@ export const showFiles = (
   }
 }
 
-export const showRuntime = (to: Exposition, reading: RuntimeReading): void => {
+export const collectRuntime = (to: Exposition, reading: RuntimeReading): void => {
   const { cpuSeconds, externalBytes, heapLimitBytes, heapTotalBytes, heapUsedBytes, lagSeconds } = reading
   to.gauge("process_start_time_seconds", "When the process started, in Unix time.", reading.startedAtSeconds)
   to.counter("process_cpu_seconds_total", "CPU time used by the process.", cpuSeconds)

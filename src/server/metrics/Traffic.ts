@@ -58,7 +58,7 @@ export const makeTraffic = (): Traffic => ({
   refusals: new Map()
 })
 
-export const refused = ({ refusals }: Traffic, right: Right, reason: RefusalReason): void => {
+export const countDenial = ({ refusals }: Traffic, right: Right, reason: RefusalReason): void => {
   const key = `${right} ${reason}`
   const counts = refusals.get(key) ?? { right, reason, count: 0 }
   counts.count += 1
@@ -80,7 +80,13 @@ export const Traffic = Context.Reference<Traffic>("server/metrics/Traffic", { de
 /** The duration of an acquire includes its wait, so the buckets reach one hour. */
 const bounds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 60, 600, 3600]
 
-export const answered = (traffic: Traffic, method: string, route: string, status: number, seconds: number): void => {
+export const countResponse = (
+  traffic: Traffic,
+  method: string,
+  route: string,
+  status: number,
+  seconds: number
+): void => {
   const key = `${method} ${route}`
   const counts = traffic.http.get(key) ?? { method, route, seconds: new Histogram(bounds), statuses: new Map() }
   traffic.http.set(key, counts)
