@@ -75,7 +75,7 @@ const version4: BodyLayouts = { ...version3, hello: schemaBinary(Hello) }
 
 const messageTags: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cases), ...Object.keys(RaftMessage.cases)])
 
-export const messageTag = (message: PeerMessage): string =>
+export const messageTag = (message: PeerMessage): Exclude<PeerMessage["_tag"], "Raft"> | RaftMessage["_tag"] =>
   message._tag === "Raft" ? message.message._tag : message._tag
 
 const makeVersion = (bodies: BodyLayouts): Version => ({
