@@ -34,7 +34,7 @@ export interface Ground {
   readonly logStore: LogStore["Service"]
   /** Fibers that run beside the turns, by name. They live as long as the node. */
   readonly beside: FiberMap.FiberMap<string>
-  /** Sees each task before it is done, and each step that needs no turn. */
+  /** Sees each task before it is done. */
   readonly watch: (before: RaftState, task: Task) => void
   /** If the effect dies, the node dies with it, because otherwise a missing part would go unnoticed. */
   readonly guard: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>

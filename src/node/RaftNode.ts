@@ -13,7 +13,6 @@ import type { LockName, Owner, RequestId, SessionHash } from "../lock/Identifier
 import type { LockAnswer, LockQuery } from "../lock/LockQuery.ts"
 import type { LockReply } from "../lock/LockReply.ts"
 import type { Place } from "../lock/LockView.ts"
-import type { Event } from "../raft/Event.ts"
 import type { Member } from "../raft/Membership.ts"
 import { defaultSettings, initial, type RaftState } from "../raft/RaftState.ts"
 import type { AdminAsk, AdminOutcome } from "./administration/AdminAsk.ts"
@@ -47,12 +46,12 @@ import * as Role from "./Role.ts"
 import * as Restored from "./snapshots/Restored.ts"
 import type { Settle } from "./snapshots/SnapshotWork.ts"
 import { SnapshotStore, type SnapshotStoreError, type StoredSnapshot } from "./SnapshotStore.ts"
-import { TaskWatcher, withoutTurn } from "./Tasks.ts"
+import { TaskWatcher } from "./Tasks.ts"
 import * as Alarm from "./time/Alarm.ts"
 import * as ElectionDelay from "./time/ElectionDelay.ts"
 import { RequestTraces } from "./tracing/RequestTraces.ts"
 import { Tracing } from "./tracing/Tracing.ts"
-import { Transport, type TransportEvent } from "./Transport.ts"
+import { Transport } from "./Transport.ts"
 import { version } from "./Version.ts"
 
 export type Request = Entrance.Request
@@ -273,19 +272,9 @@ const open = Effect.fnUntraced(function*(replica: Replica.Replica, needsKey: () 
     })),
     admit: (hello) => Effect.sync(() => Admission.judge(host, replica.state, hello)),
     needsKey,
-    deliver: (event) => {
-      const alone = soleMessage(event)
-      return (alone && withoutTurn(replica, alone)) ??
-        Effect.asVoid(Queue.offer(replica.inbox, { _tag: "Linked", event }))
-    }
+    deliver: (event) => Effect.asVoid(Queue.offer(replica.inbox, { _tag: "Linked", event }))
   })
 })
-
-/** What a peer says, if it is one message of Raft and nothing else. */
-const soleMessage = (event: TransportEvent): Event | null => {
-  const said = event._tag === "Received" && event.messages.length === 1 ? event.messages[0] : undefined
-  return said?._tag === "Raft" ? { _tag: "Received", from: event.peer, message: said.message } : null
-}
 
 const readSnapshot = ({ snapshotStore }: Replica.Replica, stored: StoredSnapshot) =>
   Stream.unfold(0, (offset) =>

@@ -21,7 +21,6 @@ import { Copies } from "./requests/Copies.ts"
 import { Requests } from "./requests/Requests.ts"
 import * as SnapshotWork from "./snapshots/SnapshotWork.ts"
 import type { SnapshotStore } from "./SnapshotStore.ts"
-import type { RoleFibers } from "./Tasks.ts"
 import * as LeaderClock from "./time/LeaderClock.ts"
 import type { RequestTraces } from "./tracing/RequestTraces.ts"
 
@@ -51,8 +50,6 @@ export interface Parts {
 
 export interface Replica extends Parts {
   readonly host: Host
-  /** The fibers of the present role, while the node waits for its next turn; null during a turn. */
-  resting: RoleFibers | null
   readonly requests: Requests
   /** The requests of other nodes that this leader has put into its log. */
   readonly copies: Copies
@@ -96,7 +93,6 @@ export const make = (host: Host, parts: Parts, state: RaftState, snapshot: Snaps
   return {
     ...parts,
     host,
-    resting: null,
     requests: new Requests({ countMax: requestsMax, bytesMax: requestBytesMax }),
     copies: new Copies(),
     underway: new Underway(),

@@ -4,7 +4,6 @@
  */
 import { Context, Effect, Queue } from "effect"
 import type { Action } from "../raft/Action.ts"
-import type { Event } from "../raft/Event.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import type { RaftMessage } from "../raft/RaftMessage.ts"
 import { isLeading, type RaftState } from "../raft/RaftState.ts"
@@ -21,7 +20,7 @@ import * as Installing from "./snapshots/Installing.ts"
 import * as Offering from "./snapshots/Offering.ts"
 import type { SnapshotStoreError } from "./SnapshotStore.ts"
 import * as ElectionDelay from "./time/ElectionDelay.ts"
-import { atOnce, type Task, turn } from "./Turn.ts"
+import { type Task, turn } from "./Turn.ts"
 
 /** The fibers of the present role. They end with it. */
 export interface RoleFibers {
@@ -61,19 +60,6 @@ export const takeTurn = Effect.fnUntraced(
     return state
   }
 )
-
-/** Does what follows from an event, if that needs no turn. Null if it does, or if the node is taking one. */
-export const withoutTurn = (replica: Replica, event: Event): Effect.Effect<void> | null => {
-  const { host, inbox, resting, state: before } = replica
-  if (resting === null || Queue.sizeUnsafe(inbox) > 0 || Housekeeping.isDue(replica, before)) return null
-  const tasks = atOnce(replica, event)
-  if (tasks === null) return null
-  const [first, last] = tasks
-  host.watch(before, first)
-  sendNow(host, resting, first.state, first.actions)
-  const left = written(replica, resting, last)
-  return left === false ? Effect.void : Effect.asVoid(left)
-}
 
 /** Whether the task is a write that ends later. It is an effect only if there is something to wait for. */
 type Outcome = boolean | Effect.Effect<boolean, LogStoreError | SnapshotStoreError>

@@ -8,8 +8,6 @@
  */
 import type { Action } from "../raft/Action.ts"
 import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
-import type { Event } from "../raft/Event.ts"
-import * as Leadership from "../raft/Leadership.ts"
 import * as RaftCore from "../raft/RaftCore.ts"
 import { isLeading, type RaftState } from "../raft/RaftState.ts"
 import type { Step } from "../raft/Step.ts"
@@ -76,35 +74,6 @@ export function* turn(replica: Replica, before: RaftState, intake: Pick<Intake, 
   replica.requests.toldAll()
   replica.caughtUp.applied(replica.lastApplied)
   return after
-}
-
-/**
- * What follows from an event by which nothing changes that the rest of a turn looks at; null if it needs a turn. An
- * idle cluster has no other events but heartbeats and their answers. Only for a node between two turns: then
- * everything that it has promised so far is on its disk.
- */
-export const atOnce = (
-  replica: Replica,
-  event: Event
-): readonly [OfTask<"Stepped">, OfTask<"Written">] | null => {
-  const before = replica.state
-  if (!saysLittle(replica, event)) return null
-  const [state, actions] = RaftCore.step(before, event)
-  // A new leader or term needs a turn. The core is pure, so the event can still have one.
-  if (state.role !== before.role && !(isLeading(before) && isLeading(state))) return null
-  moveClock(replica, before)
-  replica.state = state
-  replica.traces?.acknowledged(state)
-  return [{ _tag: "Stepped", state, actions }, written(state, actions)]
-}
-
-const saysLittle = ({ lastApplied, state }: Replica, event: Event): boolean => {
-  if (event._tag === "HeartbeatDue") return true
-  if (event._tag !== "Received") return false
-  const { from, message } = event
-  return message._tag === "AppendEntries"
-    ? message.entries.length === 0 && message.leaderCommit <= lastApplied
-    : Leadership.isOldNews(state, from, message)
 }
 
 type TurnsOn = "events" | "submitted" | "isTickDue" | "isResendDue"

@@ -105,16 +105,6 @@ export const persisted = (state: RaftState, index: LogIndex): Step => {
 export const onAppended = (state: RaftState, from: NodeId, message: Appended): Step =>
   hear(state, from, message, (one) => Progress.acknowledged(one, message.matchIndex))
 
-/** Whether the leader would do nothing about this answer but note it. */
-export const isOldNews = (state: RaftState, from: NodeId, message: RaftMessage): boolean => {
-  if (message._tag !== "Appended" || !isLeading(state) || message.term !== state.term) return false
-  const { commitIndex, log: { lastIndex }, role: { progress, reads, transfer } } = state
-  const one = progress.get(from)
-  return one?.mode === "Replicate" && one.nextIndex > lastIndex && message.round <= one.round &&
-    message.matchIndex <= commitIndex && commitIndex === lastIndex && reads.length === 0 && transfer === null &&
-    memberOf(state, from) !== undefined
-}
-
 export const onAppendRejected = (state: RaftState, from: NodeId, message: AppendRejected): Step =>
   hear(state, from, message, (one) => {
     if (!Progress.isCurrentRejection(one, message.prevLogIndex)) return one

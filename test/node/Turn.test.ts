@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Intake } from "../../src/node/Intake.ts"
 import type { Replica } from "../../src/node/Replica.ts"
-import { atOnce, type Task, turn } from "../../src/node/Turn.ts"
+import { type Task, turn } from "../../src/node/Turn.ts"
 import { Event } from "../../src/raft/Event.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import type { RaftMessage } from "../../src/raft/RaftMessage.ts"
@@ -13,20 +13,7 @@ import type { RaftState } from "../../src/raft/RaftState.ts"
 import { encode, SimMachine } from "../../src/sim/core/SimMachine.ts"
 import { makeReplica } from "../../src/sim/core/SimReplica.ts"
 import { draw } from "../../src/sim/Scenario.ts"
-import {
-  appended,
-  appendEntries,
-  entriesOf,
-  from,
-  leader,
-  node,
-  play,
-  proposed,
-  requestVote,
-  snapshotOf,
-  synced,
-  tagsOf
-} from "../raft/support/build.ts"
+import { appended, from, leader, node, play, requestVote, snapshotOf, synced } from "../raft/support/build.ts"
 
 /** It has applied its log up to here. */
 const replicaOf = (state: RaftState, appliedTo: number, now = () => 0): Replica => {
@@ -117,67 +104,19 @@ describe("A turn", () => {
   })
 })
 
-describe("Without a turn", () => {
-  const leading = leader({ log: [1, 1] })
-  const { term } = leading
-  const answers = ["n2", "n3"].map((name) => from(name, appended({ term, match: 3 })))
-  const { state: idle } = play(leading, synced(leading), ...answers)
-  const heartbeat = Event.HeartbeatDue({ term: idle.term })
-
-  /** It has heard this leader once. */
-  const following = play(
-    node({ self: "n2", log: [1, 1, term], term }),
-    from("n1", appendEntries({ term, prev: [3, term], commit: 3 }))
-  ).state
-  const repeated = { term, prev: [3, term], commit: 3 } as const
-  const again = appendEntries(repeated)
-
-  const did = (state: RaftState, event: Event) => {
-    const replica = replicaOf(state, 3)
-    const tasks = atOnce(replica, event)
-    return { replica, actions: tasks && tagsOf(tasks[0]) }
-  }
-
-  it("a follower answers its leader's heartbeat, and waits for its election timeout anew", () => {
-    const { actions, replica } = did(following, from("n1", again))
-    assert.deepStrictEqual(actions, ["ArmElectionTimer", "SendAfterSync"])
-    assert.strictEqual(replica.state.arming, following.arming + 1)
-  })
-
-  it("a leader sends heartbeats, and notes the answers", () => {
-    assert.deepStrictEqual(did(idle, heartbeat).actions, ["Send", "Send"])
-    const { actions, replica } = did(idle, from("n3", appended({ term, match: 3 })))
-    assert.deepStrictEqual(actions, [])
-    assert.deepStrictEqual(replica.state, play(idle, from("n3", appended({ term, match: 3 }))).state)
-  })
-
-  it("a leader's clock moves with each heartbeat, so that no step is too long", () => {
+describe("An idle leader", () => {
+  it("advances its clock with each heartbeat, so no step exceeds the bound", () => {
+    const leading = leader({ log: [1, 1] })
+    const responses = ["n2", "n3"].map((name) => from(name, appended({ term: leading.term, match: 3 })))
+    const { state: idle } = play(leading, synced(leading), ...responses)
     let now = 0
     const replica = replicaOf(idle, 3, () => now)
     const { clockStepMillisMax } = replica.host.config.timings
     for (const part of [0.9, 1.8, 2.7]) {
       now = part * clockStepMillisMax
-      atOnce(replica, heartbeat)
+      take(replica, [Event.HeartbeatDue({ term: idle.term })])
     }
     assert.strictEqual(replica.clock.droppedMicros, 0)
     assert.strictEqual(replica.clock.readAt, now)
-  })
-
-  const longer = play(idle, proposed(1)).state
-  const needed: ReadonlyArray<readonly [string, RaftState, Event]> = [
-    ["entries come", following, from("n1", appendEntries({ ...repeated, entries: entriesOf([term], {}, 4) }))],
-    ["more is committed", following, from("n1", appendEntries({ ...repeated, commit: 4 }))],
-    ["there is a new leader", node({ self: "n2", log: [1, 1, term], term }), from("n1", again)],
-    ["there is a new term", following, from("n3", appendEntries({ ...repeated, term: term + 1 }))],
-    ["a leader is deposed", idle, from("n3", appendEntries({ ...repeated, term: term + 1 }))],
-    ["an entry may be committed", longer, from("n2", appended({ term, match: 4 }))],
-    ["somebody asks for a vote", following, from("n3", requestVote({ term: term + 1, last: [3, term] }))],
-    ["something is proposed", idle, proposed(1)]
-  ]
-
-  it.each(needed)("nothing is done if %s", (_, state, event) => {
-    const { actions, replica } = did(state, event)
-    assert.isNull(actions)
-    assert.strictEqual(replica.state, state)
   })
 })

@@ -11,7 +11,7 @@ import type { NodeEvent } from "../../node/NodeEvent.ts"
 import * as Proposals from "../../node/Proposals.ts"
 import type { Replica } from "../../node/Replica.ts"
 import type { Pending } from "../../node/requests/Requests.ts"
-import { atOnce, type Task, turn } from "../../node/Turn.ts"
+import { type Task, turn } from "../../node/Turn.ts"
 import type { Action } from "../../raft/Action.ts"
 import { Event } from "../../raft/Event.ts"
 import { type Member, type NodeId, StoreId } from "../../raft/Membership.ts"
@@ -152,10 +152,7 @@ export class SimNode {
   }
 
   offer(event: Event): void {
-    const isAtRest = !this.#isBusy && !this.#isWoken && this.pausedUntil <= this.#context.schedule.now
-    const tasks = isAtRest && this.#replica ? atOnce(this.#replica, event) : null
-    if (tasks === null) return this.#enter({ _tag: "Timed", event })
-    for (const task of tasks) this.#perform(task)
+    this.#enter({ _tag: "Timed", event })
   }
 
   #enter(event: NodeEvent): void {

@@ -1,0 +1,112 @@
+/**
+ * Enforces the design of `Role.ts`: the inbox is the only way into the Raft core, only the role fiber steps the core,
+ * and each role's fibers end with it.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Clock, Effect, Fiber, Layer } from "effect"
+import { TestClock } from "effect/testing"
+import { globSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { RaftNode } from "../../src/node/RaftNode.ts"
+import { TaskWatcher } from "../../src/node/Tasks.ts"
+import { Term } from "../../src/raft/Entry.ts"
+import { RaftMessage } from "../../src/raft/RaftMessage.ts"
+import { appended, appendEntries } from "../raft/support/build.ts"
+import { electionMillis, layer, peers, timings, Wire } from "./transport/Wire.ts"
+
+const [two, three] = peers
+
+const heartbeat = (term: number) => appendEntries({ term, prev: [1, 1], commit: 1 })
+const vote = (preVote: boolean) => RaftMessage.cases.Vote.make({ term: Term.make(2), preVote, granted: true })
+
+const settled = <A>(effect: Effect.Effect<A>) => Effect.andThen(effect, TestClock.adjust(0))
+const role = RaftNode.use((node) => Effect.map(node.status, (status) => status.role))
+const inboxLength = RaftNode.use((node) => Effect.map(node.readings, (readings) => readings.inboxLength))
+
+/** Takes the node from follower to leader of term 2, and returns the roles on the way. */
+const elect = Effect.gen(function*() {
+  const wire = yield* Wire
+  for (const peer of peers) yield* settled(wire.connect(peer))
+  const roles = [yield* role]
+  yield* TestClock.adjust(electionMillis)
+  roles.push(yield* role)
+  for (const preVote of [true, false]) {
+    yield* settled(wire.receive(two, vote(preVote)))
+    roles.push(yield* role)
+  }
+  return roles
+})
+
+describe("The inbox", () => {
+  it.effect("receives every heartbeat, even one that changes nothing on an idle follower", () =>
+    Effect.gen(function*() {
+      const wire = yield* Wire
+      for (const peer of peers) yield* settled(wire.connect(peer))
+      for (let count = 0; count < 3; count++) {
+        yield* wire.receive(two, heartbeat(1))
+        assert.deepStrictEqual([yield* inboxLength, wire.take()], [1, []])
+        yield* TestClock.adjust(0)
+        assert.deepStrictEqual(wire.take().map(({ message }) => message._tag), ["Appended"])
+      }
+    }).pipe(Effect.provide(layer(timings))))
+
+  it.effect("is drained by one fiber, which steps the core for all messages and timers in all roles", () => {
+    const fibers = new Set<number | undefined>()
+    const roles = new Set<string>()
+    const watcher = Layer.succeed(TaskWatcher, (before) => {
+      fibers.add(Fiber.getCurrent()?.id)
+      roles.add(before.role._tag)
+    })
+    return Effect.gen(function*() {
+      const wire = yield* Wire
+      yield* elect
+      for (let count = 0; count < 3; count++) {
+        yield* TestClock.adjust(timings.heartbeatMillis)
+        for (const peer of peers) yield* settled(wire.receive(peer, appended({ term: 2, match: 2 })))
+      }
+      for (let count = 0; count < 3; count++) yield* settled(wire.receive(three, heartbeat(3)))
+      assert.deepStrictEqual([...roles], ["Follower", "PreCandidate", "Candidate", "Leader"])
+      assert.strictEqual(fibers.size, 1)
+    }).pipe(Effect.provide(Layer.provide(layer(timings), watcher)))
+  })
+
+  it("cannot be bypassed: only the modules that make up a turn import RaftCore", () => {
+    const cwd = join(import.meta.dirname, "..", "..", "src")
+    const importers = globSync("{node,older,server}/**/*.ts", { cwd })
+      .filter((path) => readFileSync(join(cwd, path), "utf8").includes("/RaftCore.ts\""))
+    assert.sameMembers(importers, ["node/Turn.ts", "node/Proposals.ts", "node/administration/Administration.ts"])
+  })
+})
+
+describe("The role state machine", () => {
+  it.effect("moves from follower through both candidate phases to leader, and back on a higher term", () =>
+    Effect.gen(function*() {
+      assert.deepStrictEqual(yield* elect, ["Follower", "PreCandidate", "Candidate", "Leader"])
+      yield* settled((yield* Wire).receive(three, heartbeat(3)))
+      assert.strictEqual(yield* role, "Follower")
+    }).pipe(Effect.provide(layer(timings))))
+
+  it.effect("interrupts a role's timer fibers when the role ends", () =>
+    Effect.gen(function*() {
+      const clock = yield* Clock.Clock
+      let sleeping = 0
+      const counting: Clock.Clock = {
+        ...clock,
+        sleep: (duration) =>
+          Effect.acquireUseRelease(
+            Effect.sync(() => sleeping++),
+            () => clock.sleep(duration),
+            () => Effect.sync(() => sleeping--)
+          )
+      }
+      const node = Layer.provide(layer(timings), Layer.succeed(Clock.Clock, counting))
+      yield* Effect.gen(function*() {
+        yield* TestClock.adjust(0)
+        const asFollower = sleeping
+        yield* elect
+        assert.strictEqual(sleeping, asFollower + 1, "the heartbeat and the quorum check replace the election timer")
+        yield* settled((yield* Wire).receive(three, heartbeat(3)))
+        assert.strictEqual(sleeping, asFollower)
+      }).pipe(Effect.provide(node))
+    }))
+})
