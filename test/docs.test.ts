@@ -77,7 +77,7 @@ describe("docs/raft.md", () => {
       "Election.nobody",
       "Nowhere"
     ])
-    assert.deepStrictEqual(missingFunctions("`PeerMarks.observe` (`src/node`)"), [])
+    assert.deepStrictEqual(missingFunctions("`Role.run` (`src/node`)"), [])
     assert.deepStrictEqual(
       missingTests("`durability`: \"a vote, and its request\", \"a lie\"; `interaction/a-wiped-…`"),
       [

@@ -1,76 +1,94 @@
 /**
- * What a node does beside its requests: it dials its peers and introduces new ones, replicates to the members, and
- * takes and offers snapshots.
+ * The maintenance that follows a turn: update the peers to dial and the replicators, sponsor joining nodes, broadcast
+ * high-water marks, and take or withdraw snapshots.
  *
- * All of this depends on the members, the links, the role and the size of the log. A turn that changes none of them has
- * nothing to do here, and `isDue` finds that out by comparing. It looks at everything now and then even so: if the
- * comparison ever misses something, that is late by one election timeout, and not forgotten.
+ * All of this depends only on the membership, the connections, the role and the log size, so `isDue` skips it when none
+ * of them has changed. It also runs once per election timeout, so a missed change is delayed rather than lost.
  */
 import { Effect } from "effect"
-import { isRemoved, memberOf, type RaftState } from "../raft/RaftState.ts"
-import { introduce } from "./administration/Introducing.ts"
-import type { Host } from "./Host.ts"
+import { isLeading, isRemoved, memberOf, type RaftState } from "../raft/RaftState.ts"
+import type { Administration } from "./administration/Administration.ts"
+import type { Environment } from "./Environment.ts"
 import { NodeRefused } from "./NodeErrors.ts"
-import * as DialedPeers from "./peers/DialedPeers.ts"
-import * as GoneBack from "./peers/GoneBack.ts"
+import type { DialedPeers } from "./peers/DialedPeers.ts"
+import type { Outbox } from "./peers/Outbox.ts"
+import type { Peers } from "./peers/Peers.ts"
 import type { Replicators } from "./peers/Replicators.ts"
-import type { Replica } from "./Replica.ts"
-import * as Offering from "./snapshots/Offering.ts"
-import * as Taking from "./snapshots/Taking.ts"
+import type { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
+import type { SnapshotSender } from "./snapshots/SnapshotSender.ts"
+import type { Snapshotter } from "./snapshots/Snapshotter.ts"
 
-/** How everything was when the node last looked. */
-export interface Kept extends Pick<RaftState, "configs" | "links" | "snapshot" | "term"> {
+interface Dependencies {
+  readonly env: Environment
+  readonly administration: Pick<Administration, "sponsorJoiningNodes">
+  readonly dialedPeers: DialedPeers
+  readonly outbox: Pick<Outbox, "post">
+  readonly peers: Pick<Peers, "get">
+  readonly snapshotSender: Pick<SnapshotSender, "hasOffers" | "withdrawUnneeded">
+  readonly snapshotter: Pick<Snapshotter, "isLogOverThreshold" | "takeIfDue">
+  readonly staleStores: Pick<StaleStoreDetector, "takeBroadcast">
+}
+
+/** What the previous run saw. */
+interface LastRun extends Pick<RaftState, "configs" | "links" | "snapshot" | "term"> {
   readonly role: RaftState["role"]["_tag"]
-  /** The latest membership is committed, and names all nodes that this one deals with. */
-  readonly isSettled: boolean
-  /** The size of the log from which on a snapshot may be due. */
-  readonly full: Taking.LogSize
-  readonly marks: GoneBack.Spread | null
-  readonly untilMillis: number
+  /** The latest membership is committed and includes every node that this one dials or is connected to. */
+  readonly isStable: boolean
 }
 
-export const isDue = ({ host, kept, lastApplied, snapshots }: Replica, state: RaftState): boolean =>
-  kept === null || !kept.isSettled || state.configs !== kept.configs || state.links !== kept.links ||
-  state.term !== kept.term || state.role._tag !== kept.role || state.snapshot !== kept.snapshot ||
-  snapshots.offers.size > 0 || snapshots.bytesSince >= kept.full.bytes || lastApplied >= kept.full.index ||
-  host.now() >= kept.untilMillis
+export class Housekeeping {
+  readonly #deps: Dependencies
+  #last: LastRun | null = null
+  #nextPeriodicRunMillis = -Infinity
 
-/** Called at the end of a turn. Fails if the cluster has removed this node. */
-export const run = Effect.fnUntraced(
-  function*(replica: Replica, replicators: Replicators | null, state: RaftState) {
-    const { host, kept } = replica
-    const now = host.now()
-    const isTime = kept === null || now >= kept.untilMillis
-    const last = kept?.marks ?? null
-    const marks = isTime ? GoneBack.spread(host, state, last) : last
-    introduce(replica, state)
-    yield* DialedPeers.follow(host, state)
-    if (isRemoved(state)) yield* removed(state)
-    if (replicators) yield* replicators.follow(state)
-    yield* Offering.tidy(replica, state)
-    yield* Taking.takeIfDue(replica)
-    replica.kept = {
-      configs: state.configs,
-      links: state.links,
-      snapshot: state.snapshot,
-      term: state.term,
-      role: state.role._tag,
-      isSettled: isSettled(host, state),
-      full: Taking.fullFrom(replica),
-      marks,
-      untilMillis: isTime ? now + host.config.timings.electionMillisMin : kept.untilMillis
-    }
+  constructor(deps: Dependencies) {
+    this.#deps = deps
   }
-)
 
-const isSettled = ({ peers }: Host, state: RaftState): boolean => {
-  const latest = state.configs.at(-1)
-  return latest !== undefined && latest.index <= state.commitIndex &&
-    [state.self, ...peers.keys(), ...state.links.keys()].every((id) => memberOf(state, id))
+  isDue(state: RaftState): boolean {
+    const { env, snapshotSender, snapshotter } = this.#deps
+    const last = this.#last
+    return last === null || !last.isStable || state.configs !== last.configs || state.links !== last.links ||
+      state.term !== last.term || state.role._tag !== last.role || state.snapshot !== last.snapshot ||
+      snapshotSender.hasOffers || snapshotter.isLogOverThreshold || env.now() >= this.#nextPeriodicRunMillis
+  }
+
+  /** Fails if the cluster has removed this node. */
+  run(state: RaftState, replicators: Replicators | null): Effect.Effect<void, NodeRefused> {
+    return Effect.gen({ self: this }, function*() {
+      const { administration, dialedPeers, env, snapshotSender, snapshotter } = this.#deps
+      const now = env.now()
+      if (now >= this.#nextPeriodicRunMillis) {
+        this.#nextPeriodicRunMillis = now + env.config.timings.electionMillisMin
+        this.#broadcastMarks(state)
+      }
+      administration.sponsorJoiningNodes(state)
+      yield* dialedPeers.update(state)
+      if (isRemoved(state)) yield* removedError(state)
+      if (replicators) yield* replicators.update(state)
+      yield* snapshotSender.withdrawUnneeded(state)
+      yield* snapshotter.takeIfDue(snapshotSender.hasOffers)
+      const { configs, links, role, snapshot, term } = state
+      this.#last = { configs, links, snapshot, term, role: role._tag, isStable: this.#isStable(state) }
+    })
+  }
+
+  #broadcastMarks(state: RaftState): void {
+    const { outbox, peers, staleStores } = this.#deps
+    const message = staleStores.takeBroadcast(state)
+    if (message === null || !isLeading(state)) return
+    for (const to of state.role.progress.keys()) if (peers.get(to).isConnected) outbox.post(to, message)
+  }
+
+  #isStable(state: RaftState): boolean {
+    const latest = state.configs.at(-1)
+    return latest !== undefined && latest.index <= state.commitIndex &&
+      [state.self, ...this.#deps.dialedPeers.addresses.keys(), ...state.links.keys()].every((id) => memberOf(state, id))
+  }
 }
 
-/** The cluster has gone on without this node (dissertation §4.2.2). */
-const removed = ({ self }: RaftState) =>
+/** A removed node shuts down (dissertation §4.2.2). */
+const removedError = ({ self }: RaftState): NodeRefused =>
   new NodeRefused({
     by: [],
     message:

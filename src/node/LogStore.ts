@@ -27,6 +27,9 @@ export interface LogWrite {
   readonly peers?: ReadonlyMap<StoreId, PeerMark>
 }
 
+/** The number of high-water marks that a store keeps: far more than the stores of a cluster over the years. */
+export const peerMarksMax = 64
+
 /** The content of the store when it was opened. */
 export interface Recovered {
   readonly nodeId: NodeId

@@ -1,18 +1,18 @@
 /**
- * A node's own view of itself and its cluster. It is cheap, because the node asks no other node.
+ * A node's local view of itself and its cluster. Computing it involves no other node.
  */
 import { LogIndex, type Term } from "../raft/Entry.ts"
 import type { Member, NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState } from "../raft/RaftState.ts"
 import { ownAddresses, ownCompatAddresses } from "./config/OwnAddresses.ts"
 import { formatAddress } from "./config/Peers.ts"
-import * as Memory from "./Memory.ts"
-import * as Awaited from "./peers/Awaited.ts"
+import type { MemoryUsage } from "./MemoryQuota.ts"
+import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
 import type { Replica } from "./Replica.ts"
 
 export interface MemberStatus {
   readonly nodeId: NodeId
-  /** Where this node reaches it, or has reached it last; until then the address in the log. */
+  /** Where this node last reached the member; before that, the address in the log. */
   readonly raft: string
   /** Known once the member has connected. */
   readonly http: string | null
@@ -25,48 +25,45 @@ export interface NodeStatus {
   readonly role: "Leader" | "Follower" | "Candidate" | "PreCandidate" | "Learner"
   readonly term: Term
   readonly leaderId: NodeId | null
-  /** For how long that has been so. */
+  /** The time since the leader or the term last changed. */
   readonly leaderMillis: number
-  /** For how long this node has heard of no leader, and so of no change; 0 while it has one. */
+  /** How long this node has had no leader, and so how stale its state may be; 0 while it has one. */
   readonly ageMillis: number
   readonly commitIndex: LogIndex
   readonly lastApplied: LogIndex
   readonly lastLogIndex: LogIndex
-  /** The last entry that its latest snapshot covers; 0 if it has none. */
+  /** The last entry in the latest snapshot; 0 if there is none. */
   readonly snapshotIndex: LogIndex
   readonly members: ReadonlyArray<MemberStatus>
   readonly upMillis: number
-  /**
-   * A follower has caught up if it has applied what its leader has committed; a leader, if it has applied what it has
-   * committed itself.
-   */
+  /** Whether this node has applied everything that the leader has committed. */
   readonly isCaughtUp: boolean
   /** Why the node accepts no writes; null while it does. */
   readonly stalled: string | null
   /**
-   * For room on the disk, or for other nodes if there is no leader. Null if there is one, and while too few nodes are
-   * missing to explain it.
+   * What the node is waiting for: disk space or, without a leader, other nodes. Null if it has a leader, or if too few
+   * nodes are missing to explain why it has none.
    */
   readonly waitsFor: string | null
   /** The oldest lock snapshot format that can hold the applied state. It decides which releases can read the data. */
   readonly stateFormat: number
-  readonly memory: Memory.Use
-  /** How long no lock is granted yet, as of the latest entry, because the cluster is made from a backup. */
+  readonly memory: MemoryUsage
+  /** After a restore from backup, the time until locks are granted again, as of the latest entry. */
   readonly heldBackMillis: number
 }
 
 export const statusOf = (replica: Replica): NodeStatus => {
-  const { host, state } = replica
-  const millisSince = (at: number) => Math.max(0, Math.floor(host.now() - at))
+  const { applier, env, leaderTracker, logWriter, state } = replica
+  const millisSince = (at: number) => Math.max(0, Math.floor(env.now() - at))
   return {
     nodeId: state.self,
     role: roleOf(state),
     term: state.term,
     leaderId: leaderOf(state),
-    leaderMillis: millisSince(replica.leaderTurnedAt),
-    ageMillis: replica.leaderlessSince === null ? 0 : millisSince(replica.leaderlessSince),
+    leaderMillis: millisSince(leaderTracker.changedAt),
+    ageMillis: leaderTracker.leaderlessSince === null ? 0 : millisSince(leaderTracker.leaderlessSince),
     commitIndex: state.commitIndex,
-    lastApplied: replica.lastApplied,
+    lastApplied: applier.index,
     lastLogIndex: state.log.lastIndex,
     snapshotIndex: state.snapshot?.index ?? LogIndex.make(0),
     members: membersOf(state).map((member) => ({
@@ -75,35 +72,35 @@ export const statusOf = (replica: Replica): NodeStatus => {
       voter: member.voter,
       ...addressesOf(replica, member.nodeId)
     })),
-    upMillis: millisSince(host.startedAtMillis),
-    isCaughtUp: isLeading(state)
-      ? replica.lastApplied >= state.commitIndex
-      : replica.caughtUp.isSo(state.term, replica.host.now()),
-    stalled: host.stalled,
-    waitsFor: host.stalled === null ? Awaited.inWords(host, state) : forRoom,
+    upMillis: millisSince(replica.startedAtMillis),
+    isCaughtUp: isLeading(state) ? applier.index >= state.commitIndex : leaderTracker.isCaughtUp(state.term),
+    stalled: logWriter.stallReason,
+    waitsFor: logWriter.stallReason === null ? NoLeaderReason.describe(replica, state) : diskFull,
     stateFormat: replica.lockStore.format(),
-    memory: Memory.useOf(replica),
+    memory: replica.memoryQuota.usage(state),
     heldBackMillis: replica.lockStore.heldBackMillis()
   }
 }
 
-const forRoom = "The disk of this node is full, so it takes no writes. Make room there, and it goes on."
+const diskFull = "The disk of this node is full, so it takes no writes. Make room there, and it goes on."
 
 const roleOf = (state: RaftState): NodeStatus["role"] => {
   const isVoter = memberOf(state, state.self)?.voter ?? false
   return state.role._tag === "Follower" && !isVoter ? "Learner" : state.role._tag
 }
 
-const raftOf = ({ host: { addresses, config, hellos }, state }: Replica, { nodeId, raft, storeId }: Member): string => {
+const raftOf = ({ env: { config }, peers, state }: Replica, { nodeId, raft, storeId }: Member): string => {
   const own = config.peers.get(state.self)
   if (nodeId === state.self) return own === undefined ? raft : formatAddress(own)
-  return hellos.get(nodeId)?.storeId === storeId ? addresses.get(nodeId) ?? raft : raft
+  const { address, hello } = peers.get(nodeId)
+  return hello?.storeId === storeId ? address ?? raft : raft
 }
 
-const addressesOf = ({ host: { config, hellos }, state }: Replica, id: NodeId): Pick<MemberStatus, "http" | "rpc"> =>
-  id === state.self
-    ? ownAddresses(config)
-    : { http: hellos.get(id)?.http ?? null, rpc: hellos.get(id)?.rpc ?? null }
+const addressesOf = ({ env: { config }, peers, state }: Replica, id: NodeId): Pick<MemberStatus, "http" | "rpc"> => {
+  if (id === state.self) return ownAddresses(config)
+  const { hello } = peers.get(id)
+  return { http: hello?.http ?? null, rpc: hello?.rpc ?? null }
+}
 
 /** A member's compatibility ports, `host:port`. An address is absent if the port is closed or was never reported. */
 export interface MemberPorts {
@@ -115,9 +112,10 @@ export interface MemberPorts {
   readonly etcd: string | undefined
 }
 
-export const compatPortsOf = ({ host: { config, hellos, linked }, state }: Replica): ReadonlyArray<MemberPorts> =>
+export const compatPortsOf = ({ env: { config }, peers, state }: Replica): ReadonlyArray<MemberPorts> =>
   membersOf(state).map(({ nodeId }) => {
     const isSelf = nodeId === state.self
-    const ports = isSelf ? ownCompatAddresses(config) : hellos.get(nodeId)
-    return { nodeId, isSelf, isConnected: isSelf || linked.has(nodeId), redis: ports?.redis, etcd: ports?.etcd }
+    const { hello, isConnected } = peers.get(nodeId)
+    const ports = isSelf ? ownCompatAddresses(config) : hello
+    return { nodeId, isSelf, isConnected: isSelf || isConnected, redis: ports?.redis, etcd: ports?.etcd }
   })

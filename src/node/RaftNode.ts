@@ -1,73 +1,72 @@
 /**
- * A node as the rest of the process uses it. Ask it for a change or a read, and it answers when the cluster has
- * decided, wherever the leader is.
+ * The service through which the rest of the process uses a node. It accepts commands and reads on any node, and
+ * responds when the cluster has decided, wherever the leader is.
  *
- * The node lives as long as the layer's scope. If it stops by itself, `join` fails.
+ * The layer recovers the node from its stores, opens the transport and forks the role state machine (`Role.ts`). The
+ * node runs until the layer's scope closes. If it stops by itself, `join` fails.
  */
-import { Cause, Clock, Context, Effect, Fiber, FiberMap, Layer, Queue, Random, Stream, Tracer } from "effect"
+import { Cause, Clock, Context, Effect, Fiber, Layer, Option, Queue, Random, Stream, Tracer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
 import type { AccessAnswer, AccessCommand, AccessReply } from "../access/AccessCommand.ts"
 import type { AccessTable } from "../access/AccessTable.ts"
 import type { LockName, Owner, RequestId, SessionHash } from "../lock/Identifiers.ts"
+import type { LockCommand } from "../lock/LockCommand.ts"
 import type { LockAnswer, LockQuery } from "../lock/LockQuery.ts"
 import type { LockReply } from "../lock/LockReply.ts"
 import type { Place } from "../lock/LockView.ts"
 import type { Member } from "../raft/Membership.ts"
-import { defaultSettings, initial, type RaftState } from "../raft/RaftState.ts"
+import { defaultSettings, initial, isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
+import type { Snapshot } from "../raft/Snapshot.ts"
 import type { AdminAsk, AdminOutcome } from "./administration/AdminAsk.ts"
-import * as AdminRequests from "./administration/AdminRequests.ts"
-import * as HandingOver from "./administration/HandingOver.ts"
+import type { Answer, Query } from "./Command.ts"
 import { ownAddresses, ownCompatAddresses } from "./config/OwnAddresses.ts"
 import { formatAddress } from "./config/Peers.ts"
+import { type Environment, makeFibers } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
-import * as Host from "./Host.ts"
+import { inboxLengthMax, type NodeEvent } from "./Inbox.ts"
 import { ClusterKeys } from "./keys/ClusterKeys.ts"
 import { mint } from "./keys/FoundedClosed.ts"
 import * as Keyless from "./keys/Keyless.ts"
 import { LockStore } from "./LockStore.ts"
 import { LogStore, type LogStoreError } from "./LogStore.ts"
-import * as Memory from "./Memory.ts"
-import type { Readings } from "./metrics/Readings.ts"
-import * as ReadingsOf from "./metrics/Readings.ts"
+import { MemoryLimit } from "./MemoryQuota.ts"
+import { NodeMetrics } from "./metrics/NodeMetrics.ts"
+import { type Readings, readingsOf } from "./metrics/Readings.ts"
 import { NodeConfig } from "./NodeConfig.ts"
-import { type NodeRefused, RequestFailed, SnapshotRefused } from "./NodeErrors.ts"
-import { NodeEvent } from "./NodeEvent.ts"
+import type { NodeRefused, RequestFailed, SnapshotRefused } from "./NodeErrors.ts"
 import { compatPortsOf, type MemberPorts, type NodeStatus, statusOf } from "./NodeStatus.ts"
-import * as Admission from "./peers/Admission.ts"
-import * as Awaited from "./peers/Awaited.ts"
 import * as KeyHolders from "./peers/KeyHolders.ts"
+import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
 import * as Replica from "./Replica.ts"
-import { inboxLengthMax } from "./Replica.ts"
-import * as Entrance from "./requests/Entrance.ts"
 import type { Outcome } from "./requests/Requests.ts"
-import * as Sweeping from "./requests/Sweeping.ts"
+import * as Submitter from "./requests/Submitter.ts"
 import * as Role from "./Role.ts"
-import * as Restored from "./snapshots/Restored.ts"
-import type { Settle } from "./snapshots/SnapshotWork.ts"
+import * as Recovery from "./snapshots/Restored.ts"
 import { SnapshotStore, type SnapshotStoreError, type StoredSnapshot } from "./SnapshotStore.ts"
-import { TaskWatcher } from "./Tasks.ts"
-import * as Alarm from "./time/Alarm.ts"
-import * as ElectionDelay from "./time/ElectionDelay.ts"
+import { monotonicMillis } from "./time/Alarm.ts"
 import { RequestTraces } from "./tracing/RequestTraces.ts"
 import { Tracing } from "./tracing/Tracing.ts"
 import { Transport } from "./Transport.ts"
 import { version } from "./Version.ts"
 
-export type Request = Entrance.Request
+/** A lock command that has a reply: every command except the tick. */
+export type Request = Exclude<LockCommand, { readonly _tag: "Tick" }>
+
+type NodeTooOld = Extract<LockReply, { readonly _tag: "NodeTooOld" }>
 
 export class RaftNode extends Context.Service<RaftNode, {
-  /** An id that no other request of any node ever has. */
+  /** A request id that is unique across all nodes and restarts. */
   readonly nextRequest: Effect.Effect<RequestId>
   /**
-   * Proposes a command and waits for its reply, at most `waitMillis` longer than requests usually take. An
-   * interruption ends the wait, but not the command.
+   * Proposes a command and waits for its reply. `waitMillis` extends the usual request timeout. Interruption ends the
+   * wait but not the command.
    */
   readonly submit: (command: Request, waitMillis?: number) => Effect.Effect<LockReply, RequestFailed>
   /**
-   * As `submit`, but without a fiber. `settle` is called once with the outcome, or at once if there is no room. The
-   * returned function drops the outcome, but does not stop the command. `parent` is the parent of the node's spans,
-   * if it traces.
+   * Like `submit`, but without a fiber. Calls `settle` once with the outcome, synchronously if the node is overloaded.
+   * The returned function discards the outcome but does not cancel the command. `parent` is the parent of the node's
+   * spans, if tracing is enabled.
    */
   readonly propose: (
     commandOf: (request: RequestId) => Request,
@@ -75,218 +74,215 @@ export class RaftNode extends Context.Service<RaftNode, {
     settle: (outcome: Outcome) => void,
     parent?: Tracer.AnySpan
   ) => () => void
-  /** Calls the listener whenever a turn has settled what it could. Returns a function that removes it. */
+  /** Calls the listener after each batch of settled requests. Returns a function that removes it. */
   readonly onSettled: (listener: () => void) => () => void
   /**
-   * Calls the listener for each session that should renew at once, because the answer has a notice. Returns a
+   * Calls the listener for each session that should renew immediately to receive a revocation notice. Returns a
    * function that removes it.
    */
   readonly onNotice: (listener: (session: SessionHash) => void) => () => void
   /** A linearizable read. */
   readonly query: (query: LockQuery) => Effect.Effect<LockAnswer, RequestFailed>
-  /** A read of what this node has applied, which may be outdated. */
+  /** A read of this node's applied state, which may be stale. */
   readonly queryStale: (query: LockQuery) => Effect.Effect<LockAnswer>
-  /**
-   * The place in the queue of this owner of the session, as far as this node has applied the log; null if it does not
-   * wait.
-   */
+  /** The queue position of this owner in the session, in this node's applied state; null if it is not waiting. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
-  /** Whether there is such a session, as far as this node has applied the log. */
+  /** Whether the session exists in this node's applied state. */
   readonly hasSession: (session: SessionHash) => boolean
-  /** How long no lock is granted yet after a restore from a backup, as far as this node has applied the log. */
+  /** After a restore from backup, the time until locks are granted again, in this node's applied state. */
   readonly heldBackMillis: () => number
-  /** The members with their Redis and etcd addresses, as far as they have connected to this node. */
+  /** The members, with the Redis and etcd addresses of those that have connected to this node. */
   readonly compatPorts: () => ReadonlyArray<MemberPorts>
-  /** The accounts and their rights, as far as this node has applied the log. */
+  /** The accounts and their permissions in this node's applied state. */
   readonly access: () => AccessTable
-  /** Changes accounts and rights. */
+  /** Changes accounts and permissions. */
   readonly changeAccess: (
     commandOf: (request: string) => AccessCommand
   ) => Effect.Effect<AccessReply | NodeTooOld, RequestFailed>
-  /** Whether this node takes only peers with the cluster key: its cluster is closed, or is about to be. */
+  /** Whether peers must have the cluster key, because the cluster requires authentication or is about to. */
   readonly needsKey: () => boolean
-  /** How the members stand with the cluster key, as this node knows them. It is asked only if it has the key itself. */
+  /** What this node knows about each member's use of the cluster key. Call it only if this node has the key. */
   readonly keyHolders: () => ReadonlyArray<KeyHolders.KeyHolder>
-  /** How many such changes the leader has applied. */
+  /** The number of changes to accounts and permissions that the leader has applied. */
   readonly accessChanges: Effect.Effect<number, RequestFailed>
   readonly status: Effect.Effect<NodeStatus>
-  /** The present values of this node's metrics. */
+  /** The current values of this node's metrics. */
   readonly readings: Effect.Effect<Readings>
-  /** The events of locks and of leaders, as this node applies them. */
+  /** Lock and leader events, as this node applies them. */
   readonly events: Pick<EventLog, "read" | "end" | "listen">
-  /** A snapshot of everything that this node has applied when it is asked. */
+  /** A snapshot that contains everything this node had applied at the time of the call. */
   readonly takeSnapshot: Effect.Effect<StoredSnapshot, SnapshotStoreError | SnapshotRefused>
-  /** The file of a snapshot, byte for byte. Fails with `gone` if a later one has replaced it meanwhile. */
+  /** The bytes of a snapshot file. Fails with `gone` if a newer snapshot has replaced it. */
   readonly readSnapshot: (stored: StoredSnapshot) => Stream.Stream<Uint8Array, SnapshotStoreError>
-  /** An operator's request. The leader does it, wherever it is. */
+  /** Executes an administrative request on the leader. */
   readonly administer: (ask: AdminAsk) => Effect.Effect<AdminOutcome, RequestFailed>
-  /** Call it before this node stops: if it leads, it transfers leadership. Takes a bounded time. */
+  /** Call before a graceful shutdown. If this node is leader, it transfers leadership. Takes a bounded time. */
   readonly handOver: Effect.Effect<void>
-  /** Never succeeds. Fails with the reason when the node has stopped by itself. */
+  /** Never succeeds. Fails with the reason if the node stops by itself. */
   readonly join: Effect.Effect<never, LogStoreError | SnapshotStoreError | NodeRefused>
 }>()("node/RaftNode") {
-  static readonly layer = Layer.effect(RaftNode, Effect.suspend(() => make))
+  static readonly layer = Layer.effect(RaftNode, Effect.suspend(() => start))
 }
 
-const make = Effect.gen(function*() {
-  const restored = yield* Restored.restore
-  yield* Keyless.refuse((yield* LockStore).access(), restored.entries)
-  const replica = yield* makeReplica(yield* recover(restored), restored)
-  const { host } = replica
-  armFirstElection(replica)
-  const keyNeededUpTo = KeyHolders.lastToRequire(restored.entries)
-  const needsKey = () => replica.lastApplied < keyNeededUpTo || replica.lockStore.access().needsKey
+const start = Effect.gen(function*() {
+  const recovered = yield* Recovery.restore
+  yield* Keyless.refuse((yield* LockStore).access(), recovered.entries)
+  const replica = yield* makeReplica(yield* initialState(recovered), recovered.snapshot)
+  const { administration, applier, env, inbox, lockStore, memoryQuota, requests, router } = replica
+  const state = () => replica.state
+  replica.electionTimer.start(replica.state)
+
+  const keyRequiredUntil = KeyHolders.lastIndexRequiringKey(recovered.entries)
+  const needsKey = () => applier.index < keyRequiredUntil || lockStore.access().needsKey
   const processId = yield* randomHex(6)
-  host.links = yield* open(replica, needsKey, processId)
-  const fiber = yield* Effect.forkScoped(Role.run(replica))
-  for (const work of [Sweeping.sweep, Memory.watch, Awaited.tell]) yield* Host.forkBeside(host, work(replica))
-  const entrance = yield* Entrance.make(replica)
-  const requestId = makeRequestIds(host.config.nodeId, processId)
-  const nextRequest = Effect.sync(requestId)
-  const queryStale = (query: LockQuery) => Effect.sync(() => replica.lockStore.answer(query, replica.lastAppliedTime))
-  return RaftNode.of({
+  replica.outbox.attach(yield* openTransport(replica, needsKey, processId))
+
+  const roles = yield* Effect.forkScoped(Role.run(replica))
+  yield* env.fibers.forkScoped(router.sweep(() => administration.hasPending))
+  yield* env.fibers.forkScoped(memoryQuota.monitor(env.now, state))
+  yield* env.fibers.forkScoped(NoLeaderReason.monitor(replica, state))
+  const submitter = yield* Submitter.make(env, requests, inbox)
+  return RaftNode.of({ ...makeOperations(replica, submitter, processId), needsKey, join: Fiber.join(roles) })
+})
+
+const makeOperations = (
+  replica: Replica.Replica,
+  submitter: Submitter.Submitter,
+  processId: string
+): Omit<RaftNode["Service"], "join" | "needsKey"> => {
+  const { administration, applier, env, lockStore } = replica
+  let count = 0
+  // The process id keeps a restarted node from reusing request ids.
+  const newRequestId = () => `${env.config.nodeId}/${processId}/${(count += 1)}` as RequestId
+  const nextRequest = Effect.sync(newRequestId)
+  const read = <A extends Answer>(query: Query) =>
+    Effect.flatMap(nextRequest, (request) => submitter.run<A>(request, { query }, 0))
+  const queryStale = (query: LockQuery) => Effect.sync(() => lockStore.answer(query, applier.time))
+  return {
     nextRequest,
-    submit: (command, waitMillis = 0) => Entrance.submit(entrance, command, waitMillis),
+    submit: (command, waitMillis = 0) => {
+      const run = (parent?: Tracer.AnySpan) =>
+        submitter.run<LockReply>(command.request, { command }, waitMillis, parent)
+      if (env.traces === null) return run()
+      return Effect.flatMap(Effect.serviceOption(Tracer.ParentSpan), (parent) => run(Option.getOrUndefined(parent)))
+    },
     propose: (commandOf, waitMillis, settle, parent) => {
-      const command = commandOf(requestId())
-      return Entrance.tell(entrance, command.request, { command }, waitMillis, settle, parent)
+      const command = commandOf(newRequestId())
+      return submitter.start(command.request, { command }, waitMillis, settle, parent)
     },
     onSettled: (listener) => replica.requests.onSettled(listener),
-    onNotice: (listener) => {
-      replica.noticeListeners.add(listener)
-      return () => replica.noticeListeners.delete(listener)
-    },
-    query: (query) =>
-      Effect.flatMap(nextRequest, (request) => Entrance.ask<LockAnswer>(entrance, request, { query }, 0)),
+    onNotice: (listener) => applier.onNotice(listener),
+    query: (query) => read<LockAnswer>(query),
     queryStale,
-    place: (lock, session, owner) =>
-      Effect.sync(() => replica.lockStore.place(lock, session, owner, replica.lastAppliedTime)),
-    hasSession: (session) => replica.lockStore.hasSession(session),
-    heldBackMillis: () => replica.lockStore.heldBackMillis(),
+    place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
+    hasSession: (session) => lockStore.hasSession(session),
+    heldBackMillis: () => lockStore.heldBackMillis(),
     compatPorts: () => compatPortsOf(replica),
-    access: () => replica.lockStore.access(),
+    access: () => lockStore.access(),
     changeAccess: (commandOf) =>
-      Effect.flatMap(
-        nextRequest,
-        (request) => Entrance.ask<AccessReply | NodeTooOld>(entrance, request, { command: commandOf(request) }, 0)
-      ),
-    needsKey,
-    keyHolders: () => KeyHolders.all(replica),
-    accessChanges: Effect.flatMap(nextRequest, (request) =>
-      Effect.map(
-        Entrance.ask<AccessAnswer>(entrance, request, { query: { _tag: "AccessChanges" } }, 0),
-        ({ changes }) => changes
-      )),
+      Effect.flatMap(nextRequest, (id) => submitter.run<AccessReply | NodeTooOld>(id, { command: commandOf(id) }, 0)),
+    keyHolders: () => KeyHolders.list(replica.state, replica.peers, replica.staleStores),
+    accessChanges: Effect.map(read<AccessAnswer>({ _tag: "AccessChanges" }), ({ changes }) => changes),
     status: Effect.sync(() => statusOf(replica)),
-    readings: Effect.sync(() => ReadingsOf.read(replica)),
-    events: replica.events,
-    takeSnapshot: takeSnapshot(replica),
-    readSnapshot: (stored) => readSnapshot(replica, stored),
-    administer: (ask) => Effect.flatMap(nextRequest, (request) => AdminRequests.ask(replica, request, ask)),
-    handOver: Effect.flatMap(nextRequest, (request) => HandingOver.handOver(replica, request)),
-    join: Fiber.join(fiber)
-  })
-})
-
-type NodeTooOld = Extract<LockReply, { readonly _tag: "NodeTooOld" }>
-
-const makeReplica = Effect.fnUntraced(function*(state: RaftState, { snapshot }: Restored.Restored) {
-  const clock = yield* Clock.Clock
-  const random = yield* Random.Random
-  const tracing = yield* Tracing
-  const inbox = yield* Queue.bounded<NodeEvent, LogStoreError>(inboxLengthMax)
-  const host = Host.make({
-    config: yield* NodeConfig,
-    room: yield* Memory.OwnRoom,
-    now: () => Alarm.monotonicMillis(clock),
-    wallNow: () => clock.currentTimeMillisUnsafe(),
-    random: () => random.nextDoubleUnsafe(),
-    logStore: yield* LogStore,
-    beside: yield* FiberMap.make<string>(),
-    watch: yield* TaskWatcher,
-    guard: (effect) => Effect.tapDefect(effect, (defect) => Queue.failCause(inbox, Cause.die(defect)))
-  }, state)
-  const parts = {
-    inbox,
-    lockStore: yield* LockStore,
-    snapshotStore: yield* SnapshotStore,
-    traces: tracing === null ? null : new RequestTraces(tracing)
+    readings: Effect.sync(() => readingsOf(replica)),
+    events: applier.events,
+    takeSnapshot: replica.snapshotter.take(),
+    readSnapshot: (stored) => readSnapshot(replica.snapshotStore, stored),
+    administer: (ask) => Effect.flatMap(nextRequest, (request) => administration.submit(request, ask)),
+    handOver: Effect.flatMap(nextRequest, (request) => handOver(replica, request))
   }
-  return Replica.make(host, parts, state, snapshot)
-})
+}
 
-/** The state to start from: the content of the disk, and the configured members. */
-const recover = Effect.fnUntraced(function*({ entries, hardState, snapshot, start }: Restored.Restored) {
+/** The core's initial state, from the stores and the configured peers. */
+const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot, start }: Recovery.Restored) {
   const { joins, nodeId: self, peers, snapshots: { retainedEntries } } = yield* NodeConfig
   const { recovered: { storeId } } = yield* LogStore
-  // A node that joins founds no cluster. It waits for a leader, and knows the addresses of some nodes.
-  const founders = [...peers].filter(([id]) => !joins || id !== self)
-  const initialMembers = founders.map(([nodeId, address]): Member => ({
-    nodeId,
-    raft: formatAddress(address),
-    voter: true,
-    storeId: null
-  }))
+  // A joining node does not bootstrap a cluster. It knows the addresses of some members and waits for a leader.
+  const initialMembers = [...peers]
+    .filter(([id]) => !joins || id !== self)
+    .map(([nodeId, address]): Member => ({ nodeId, raft: formatAddress(address), voter: true, storeId: null }))
   const settings = { ...defaultSettings, retainedEntries }
   const clusterIdToMint = mint(yield* randomHex(16), (yield* ClusterKeys) !== null)
   return initial({ self, storeId, clusterIdToMint, initialMembers, hardState, snapshot, start, entries, settings })
 })
 
+const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snapshot | null) {
+  const clock = yield* Clock.Clock
+  const random = yield* Random.Random
+  const tracing = yield* Tracing
+  const inbox = yield* Queue.bounded<NodeEvent, LogStoreError>(inboxLengthMax)
+  const env: Environment = {
+    config: yield* NodeConfig,
+    now: () => monotonicMillis(clock),
+    wallNow: () => clock.currentTimeMillisUnsafe(),
+    random: () => random.nextDoubleUnsafe(),
+    metrics: new NodeMetrics(state.log.lastIndex),
+    traces: tracing === null ? null : new RequestTraces(tracing),
+    fibers: yield* makeFibers((defect) => Queue.failCause(inbox, Cause.die(defect)))
+  }
+  const stores = { lockStore: yield* LockStore, logStore: yield* LogStore, snapshotStore: yield* SnapshotStore }
+  return Replica.make({ env, inbox, ...stores, memoryLimit: yield* MemoryLimit }, state, snapshot)
+})
+
+const openTransport = Effect.fnUntraced(
+  function*(replica: Replica.Replica, needsKey: () => boolean, processId: string) {
+    const { admission, env: { config }, inbox } = replica
+    const { nodeId: self, peers } = config
+    const transport = yield* Transport
+    return yield* transport.open({
+      self,
+      peers: replica.dialedPeers.addresses,
+      hello: Effect.sync(() => ({
+        ...admission.describeSelf(replica.state),
+        boots: replica.logStore.recovered.boots,
+        raft: formatAddress(peers.get(self) ?? { host: config.host, port: config.raftPort }),
+        ...ownAddresses(config),
+        ...ownCompatAddresses(config),
+        version,
+        listed: [...peers.keys()],
+        room: replica.memoryLimit,
+        processId
+      })),
+      admit: (hello) => Effect.sync(() => admission.check(replica.state, hello)),
+      needsKey,
+      deliver: (event) => Effect.asVoid(Queue.offer(inbox, { _tag: "Transport", event }))
+    })
+  }
+)
+
+/**
+ * Transfers leadership, so that clients need not wait for an election, and gives the new leader time to answer the
+ * pending requests (dissertation §3.10). The timeout also covers a transfer that cannot succeed, as in a single-node
+ * cluster or without a quorum.
+ */
+const handOver = (replica: Replica.Replica, request: string): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    if (!isLeading(replica.state)) return Effect.void
+    const startedAt = replica.env.now()
+    const isDrained = Effect.sync(() =>
+      leaderOf(replica.state) !== replica.state.self && !replica.requests.hasUnsettledFrom(startedAt)
+    )
+    const drain = Effect.repeat(Effect.sleep(drainPollMillis), { until: () => isDrained })
+    return replica.administration.submit(request, { _tag: "Transfer", to: null }).pipe(
+      Effect.tap(({ _tag }) => Effect.annotateLogs(Effect.logInfo("hands over before it stops"), { outcome: _tag })),
+      Effect.flatMap(({ _tag }) => _tag === "Done" ? drain : Effect.void),
+      Effect.timeoutOption(handOverTimeoutMillis),
+      Effect.ignore
+    )
+  })
+
+const drainPollMillis = 5
+const handOverTimeoutMillis = 1_000
+
+const readSnapshot = (store: SnapshotStore["Service"], stored: StoredSnapshot) =>
+  Stream.unfold(0, (offset) =>
+    offset >= stored.bytes
+      ? Effect.undefined
+      : Effect.map(store.read(stored, offset, readBytes), (bytes) => [bytes, offset + bytes.length] as const))
+
+const readBytes = 256 * 1024
+
 const randomHex = Effect.fnUntraced(function*(bytes: number) {
   const random = yield* SecureRandom.SecureRandom
   return Hex.encode(yield* random.randomBytes(bytes))
 })
-
-// Each process has its own id, so a restarted node never repeats a request id.
-const makeRequestIds = (nodeId: string, processId: string) => {
-  let count = 0
-  return () => `${nodeId}/${processId}/${(count += 1)}` as RequestId
-}
-
-/** A node that starts waits for a whole random timeout, because there may be a leader (§5.2). */
-const armFirstElection = (replica: Replica.Replica): void => {
-  const { config: { timings: { electionMillisMax, electionMillisMin } }, now, random } = replica.host
-  const delay = ElectionDelay.draw(random, [electionMillisMin, electionMillisMax])
-  const at = now()
-  replica.election = { ...replica.election, silentAtMillis: at + electionMillisMin, timeoutAtMillis: at + delay }
-}
-
-const open = Effect.fnUntraced(function*(replica: Replica.Replica, needsKey: () => boolean, processId: string) {
-  const { host } = replica
-  const { config } = host
-  const { nodeId: self, peers } = config
-  const transport = yield* Transport
-  return yield* transport.open({
-    self,
-    peers: host.peers,
-    hello: Effect.sync(() => ({
-      ...Admission.introduce(host, replica.state),
-      boots: host.logStore.recovered.boots,
-      raft: formatAddress(peers.get(self) ?? { host: config.host, port: config.raftPort }),
-      ...ownAddresses(config),
-      ...ownCompatAddresses(config),
-      version,
-      listed: [...peers.keys()],
-      room: host.room,
-      processId
-    })),
-    admit: (hello) => Effect.sync(() => Admission.judge(host, replica.state, hello)),
-    needsKey,
-    deliver: (event) => Effect.asVoid(Queue.offer(replica.inbox, { _tag: "Linked", event }))
-  })
-})
-
-const readSnapshot = ({ snapshotStore }: Replica.Replica, stored: StoredSnapshot) =>
-  Stream.unfold(0, (offset) =>
-    offset >= stored.bytes
-      ? Effect.undefined
-      : Effect.map(snapshotStore.read(stored, offset, readBytes), (bytes) => [bytes, offset + bytes.length] as const))
-
-const readBytes = 256 * 1024
-
-const takeSnapshot = (replica: Replica.Replica) =>
-  Effect.callback<StoredSnapshot, SnapshotStoreError | SnapshotRefused>((resume) => {
-    const settle: Settle = (outcome) => resume("_tag" in outcome ? Effect.fail(outcome) : Effect.succeed(outcome))
-    const isTaken = Queue.offerUnsafe(replica.inbox, NodeEvent.SnapshotAsked({ settle }))
-    if (!isTaken) settle(new SnapshotRefused({ message: "this node is overloaded; ask again" }))
-  })

@@ -1,125 +1,113 @@
 /**
- * This node's part in one Raft group: the core's state, the state machine, and the requests that wait for either.
- * Only turns change it; all other code only reads.
+ * Wires together the parts of a node. Each part keeps its state private and receives only the collaborators that it
+ * needs; none of them knows this record. The only mutable field is the core's state, which only `Turn.ts` assigns.
  */
-import type { Queue } from "effect"
-import type { SessionHash } from "../lock/Identifiers.ts"
-import { LogIndex, Term } from "../raft/Entry.ts"
-import type { NodeId } from "../raft/Membership.ts"
 import type { RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/Snapshot.ts"
-import type { Administered } from "./administration/Administration.ts"
-import { CaughtUp } from "./CaughtUp.ts"
-import { EventLog } from "./EventLog.ts"
-import type { Host } from "./Host.ts"
-import type { Kept } from "./Housekeeping.ts"
+import { Administration } from "./administration/Administration.ts"
+import { Applier } from "./Applier.ts"
+import type { Environment } from "./Environment.ts"
+import { Housekeeping } from "./Housekeeping.ts"
+import type { Inbox } from "./Inbox.ts"
+import { LeaderTracker } from "./LeaderTracker.ts"
 import type { LockStore } from "./LockStore.ts"
-import type { LogStoreError } from "./LogStore.ts"
-import { Underway } from "./Memory.ts"
-import type { NodeEvent } from "./NodeEvent.ts"
-import { Copies } from "./requests/Copies.ts"
+import type { LogStore } from "./LogStore.ts"
+import { LogWriter } from "./LogWriter.ts"
+import { MemoryQuota } from "./MemoryQuota.ts"
+import { Admission, wantsToJoin } from "./peers/Admission.ts"
+import { DialedPeers } from "./peers/DialedPeers.ts"
+import { Outbox } from "./peers/Outbox.ts"
+import { Peers } from "./peers/Peers.ts"
+import { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
+import { Proposer } from "./Proposer.ts"
+import { Reads } from "./requests/Reads.ts"
 import { Requests } from "./requests/Requests.ts"
-import * as SnapshotWork from "./snapshots/SnapshotWork.ts"
+import { Router } from "./requests/Router.ts"
+import { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
+import { SnapshotSender } from "./snapshots/SnapshotSender.ts"
+import { Snapshotter } from "./snapshots/Snapshotter.ts"
 import type { SnapshotStore } from "./SnapshotStore.ts"
-import * as LeaderClock from "./time/LeaderClock.ts"
-import type { RequestTraces } from "./tracing/RequestTraces.ts"
+import { ElectionTimer } from "./time/ElectionTimer.ts"
 
-/** Reads that wait until the state machine has reached an index. Some of them have to wait for a tick first. */
-export interface WaitingRead {
-  readonly index: LogIndex
-  readonly requests: ReadonlyArray<string>
-  /** The entry at the index ends everything that was due when the read was asked for. */
-  readonly isDecided: boolean
-}
-
-export interface ElectionDeadlines {
-  readonly arming: number
-  readonly silentAtMillis: number
-  readonly timeoutAtMillis: number
-}
-
-/** What a replica is made from. */
-export interface Parts {
-  /** Fails if the log cannot be written any more. */
-  readonly inbox: Queue.Queue<NodeEvent, LogStoreError>
+export interface ReplicaOptions {
+  readonly env: Environment
+  readonly inbox: Inbox
   readonly lockStore: LockStore["Service"]
+  readonly logStore: LogStore["Service"]
   readonly snapshotStore: SnapshotStore["Service"]
-  /** Null if this node does not trace. */
-  readonly traces: RequestTraces | null
+  /** The most bytes that the lock state may use in this process; 0 means unlimited. */
+  readonly memoryLimit: number
 }
 
-export interface Replica extends Parts {
-  readonly host: Host
-  readonly requests: Requests
-  /** The requests of other nodes that this leader has put into its log. */
-  readonly copies: Copies
-  readonly underway: Underway
-  /** The events of locks, for watchers. */
-  readonly events: EventLog
-  /** Called for sessions that should renew at once. */
-  readonly noticeListeners: Set<(session: SessionHash) => void>
-  readonly caughtUp: CaughtUp
-  /** The latest state, for readers outside the turns. */
+export interface Replica extends ReplicaOptions {
+  /** The core's state as of the latest turn. */
   state: RaftState
-  lastApplied: LogIndex
-  lastAppliedTerm: Term
-  /** The stamp of the last applied entry. Stale reads use it as the time. */
-  lastAppliedTime: number
-  clock: LeaderClock.LeaderClock
-  /** When an entry last moved the replicated clock, on the monotonic clock. */
-  movedAtMillis: number
-  /** Since when no leader is known; null while one is. */
-  leaderlessSince: number | null
-  /** Since when the leader is the present one, or there is none. Only for people. */
-  leaderTurnedAt: number
-  /** Operators' requests without an outcome so far. */
-  readonly administered: Map<string, Administered>
-  /** When this node last asked the leader to admit a new node. */
-  readonly introduced: Map<NodeId, number>
-  /** The reads that the core has not confirmed yet, by their number. */
-  readonly unconfirmed: Map<number, ReadonlyArray<string>>
-  confirmed: Array<WaitingRead>
-  readCount: number
-  readonly snapshots: SnapshotWork.SnapshotWork
-  /** Null before the first housekeeping. */
-  kept: Kept | null
-  /** When the election timer fires. It is kept when the role changes; the role's fiber watches it. */
-  election: ElectionDeadlines
+  readonly startedAtMillis: number
+
+  readonly peers: Peers
+  readonly outbox: Outbox
+  readonly admission: Admission
+  readonly dialedPeers: DialedPeers
+  readonly staleStores: StaleStoreDetector
+
+  readonly electionTimer: ElectionTimer
+  readonly leaderTracker: LeaderTracker
+  readonly proposer: Proposer
+  readonly logWriter: LogWriter
+  readonly applier: Applier
+
+  readonly requests: Requests
+  readonly router: Router
+  readonly reads: Reads
+  readonly memoryQuota: MemoryQuota
+  readonly administration: Administration
+
+  readonly snapshotter: Snapshotter
+  readonly snapshotSender: SnapshotSender
+  readonly snapshotFetcher: SnapshotFetcher
+  readonly housekeeping: Housekeeping
 }
 
-/** `snapshot` is the one with which the state machine starts. */
-export const make = (host: Host, parts: Parts, state: RaftState, snapshot: Snapshot | null): Replica => {
-  const now = host.now()
-  return {
-    ...parts,
-    host,
-    requests: new Requests({ countMax: requestsMax, bytesMax: requestBytesMax }),
-    copies: new Copies(),
-    underway: new Underway(),
-    events: new EventLog(host.config.eventsKept, snapshot?.index ?? 0),
-    noticeListeners: new Set(),
-    caughtUp: new CaughtUp(),
-    state,
-    lastApplied: snapshot?.index ?? LogIndex.make(0),
-    lastAppliedTerm: snapshot?.term ?? Term.make(0),
-    lastAppliedTime: snapshot?.time ?? 0,
-    clock: LeaderClock.start(0, now),
-    movedAtMillis: now,
-    leaderlessSince: now,
-    leaderTurnedAt: now,
-    administered: new Map(),
-    introduced: new Map(),
-    unconfirmed: new Map(),
-    confirmed: [],
-    readCount: 0,
-    snapshots: SnapshotWork.idle(),
-    kept: null,
-    election: { arming: state.arming, silentAtMillis: Infinity, timeoutAtMillis: Infinity }
+/** `snapshot` is the one that the lock store was restored from. */
+export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snapshot | null): Replica => {
+  const { env, inbox, lockStore, logStore, memoryLimit, snapshotStore } = options
+  const state = (): RaftState => replica.state
+  const peers = new Peers(env.now)
+  const outbox = new Outbox()
+  const staleStores = new StaleStoreDetector(logStore.recovered)
+  const admission = new Admission({ peers, staleStores, wantsToJoin: wantsToJoin(env.config, initial) })
+  const dialedPeers = new DialedPeers({ admission, config: env.config, outbox, peers })
+  const leaderTracker = new LeaderTracker(env.now)
+  const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax })
+  const memoryQuota = new MemoryQuota({ lockStore, memoryLimit, peers })
+  const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
+  const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
+  const administration = new Administration({ env, inbox, outbox, peers, proposer })
+  const snapshotter = new Snapshotter({ applier, env, inbox, lockStore, snapshotStore, state })
+  const snapshotSender = new SnapshotSender({ env, inbox, outbox, snapshotStore, snapshotter })
+  const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
+  const replica: Replica = {
+    ...options,
+    ...maintained,
+    state: initial,
+    startedAtMillis: env.now(),
+    admission,
+    electionTimer: new ElectionTimer(env, initial.arming),
+    leaderTracker,
+    proposer,
+    logWriter: new LogWriter({ env, inbox, leaderTracker, logStore }),
+    applier,
+    requests,
+    router: new Router({ env, inbox, leaderTracker, lockStore, memoryQuota, outbox, peers, requests }),
+    reads: new Reads({ applier, env, lockStore, requests }),
+    memoryQuota,
+    snapshotFetcher: new SnapshotFetcher({ env, inbox, lockStore, outbox, snapshotStore }),
+    housekeeping: new Housekeeping({ env, ...maintained })
   }
+  return replica
 }
 
-/** Above these limits callers get `overloaded` at once, and the connections of peers are not read. */
-export const inboxLengthMax = 16_384
+/** Above these limits, callers get `overloaded` immediately. */
 const requestsMax = 200_000
-/** The bytes of all values that requests bring for their locks. */
+/** The total size of the lock values in pending requests. */
 const requestBytesMax = 64 * 1024 * 1024

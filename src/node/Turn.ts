@@ -1,145 +1,154 @@
 /**
- * One turn of a replica, as a plain function: it takes the content of the inbox, and yields one task after the other.
- * The caller does each task before it asks for the next one. Only the caller may wait, for a connection or for the
- * disk.
+ * One turn of a node, as a plain generator: it steps the core through a batch of events and yields tasks. The caller
+ * performs each task before it takes the next one, and only the caller waits for the network or the disk.
  *
- * So the order that Raft's promises need is written here (figure 2; dissertation §10.2.1). First the messages without
- * a promise are sent, then everything is written together, and then the messages that promise durability are sent.
+ * The ordering that Raft's safety requires is therefore written in one place (figure 2; dissertation §10.2.1): send
+ * the messages that promise nothing, write everything in one transaction, then send the messages that promise
+ * durability.
  */
 import type { Action } from "../raft/Action.ts"
 import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
 import * as RaftCore from "../raft/RaftCore.ts"
 import { isLeading, type RaftState } from "../raft/RaftState.ts"
-import type { Step } from "../raft/Step.ts"
-import * as Administration from "./administration/Administration.ts"
-import * as Applying from "./Applying.ts"
-import type { Host } from "./Host.ts"
-import type { Intake } from "./Intake.ts"
+import { andThen, nothing, type Step } from "../raft/Step.ts"
+import type { TurnInput } from "./Dispatcher.ts"
 import type { LogWrite } from "./LogStore.ts"
-import * as PeerMarks from "./peers/PeerMarks.ts"
-import * as Proposals from "./Proposals.ts"
 import type { Replica } from "./Replica.ts"
-import * as Routing from "./requests/Routing.ts"
-import * as Fetching from "./snapshots/Fetching.ts"
-import * as Installing from "./snapshots/Installing.ts"
-import * as LeaderClock from "./time/LeaderClock.ts"
+import type { Pending } from "./requests/Requests.ts"
 
-type Of<Tag extends Action["_tag"]> = Extract<Action, { readonly _tag: Tag }>
+type ActionOf<Tag extends Action["_tag"]> = Extract<Action, { readonly _tag: Tag }>
 
 export type Task =
-  /** The core has reached this state. Its messages without a promise leave now. */
+  /** The core has reached this state. Send the messages that promise nothing. */
   | { readonly _tag: "Stepped"; readonly state: RaftState; readonly actions: ReadonlyArray<Action> }
   /**
-   * All of this is on disk before the next task: first the snapshot, whose state is loaded, and then the log. With
-   * `mayEndLater` the caller may go on before. Then it answers true, and reports `Persisted` when the log is written.
+   * Make the snapshot and then the log durable, and load the snapshot's state, before the next task. With
+   * `maySyncLater` the caller may continue before the sync. It then resumes the generator with true, and enqueues
+   * `Persisted` when the sync completes.
    */
   | {
     readonly _tag: "Write"
     readonly write: LogWrite | null
-    readonly install: Of<"InstallSnapshot"> | null
-    readonly mayEndLater: boolean
+    readonly install: ActionOf<"InstallSnapshot"> | null
+    readonly maySyncLater: boolean
   }
-  /** What these messages promise is on disk, so they leave now. */
+  /** Everything that these messages promise is on disk. Send them. */
   | {
     readonly _tag: "Written"
     readonly state: RaftState
-    readonly messages: ReadonlyArray<Of<"SendAfterSync">>
-    readonly arming: Of<"ArmElectionTimer"> | undefined
+    readonly messages: ReadonlyArray<ActionOf<"SendAfterSync">>
+    readonly arming: ActionOf<"ArmElectionTimer"> | undefined
   }
 
-type OfTask<Tag extends Task["_tag"]> = Extract<Task, { readonly _tag: Tag }>
+export type TaskOf<Tag extends Task["_tag"]> = Extract<Task, { readonly _tag: Tag }>
 
 type Tasks = Generator<Task, RaftState, boolean | undefined>
 
-export function* turn(replica: Replica, before: RaftState, intake: Pick<Intake, TurnsOn>): Tasks {
-  moveClock(replica, before)
-  const stepped = RaftCore.steps(before, intake.events)
+export function* turn(replica: Replica, before: RaftState, input: TurnInput): Tasks {
+  const { administration, applier, proposer, reads, router } = replica
+  proposer.advanceClock(before)
+  const stepped = RaftCore.steps(before, input.events)
   const [state] = stepped
-  if (before.role !== state.role) Proposals.changed(replica, before, state)
-  replica.traces?.acknowledged(state)
-  // Older requests first. New ones have not been sent either, and are still sent only once.
-  const again = Routing.toSendAgain(replica, before, state, intake.isResendDue)
-  const asked = again.length + intake.submitted.length
-  const own = asked === 0 ? [] : Routing.route(replica, state, new Set([...again, ...intake.submitted]))
-  const served = Proposals.serve(replica, stepped, own, intake.isTickDue)
-  let after = yield* carryOut(
-    replica,
-    replica.administered.size === 0 ? served : Administration.advance(replica, served)
-  )
-  while (replica.confirmed.length > 0) {
-    const undecided = Applying.answerReads(replica)
-    if (undecided.length === 0) break
-    after = yield* carryOut(replica, Proposals.decideFirst(replica, after, undecided))
+  if (before.role !== state.role) handleLeadershipChange(replica, before, state)
+  replica.env.traces?.acknowledged(state)
+  // Older requests go first. The retries can include the new requests, so the set keeps each from being sent twice.
+  const retries = router.retries(before, state, input.isRetryDue, applier.term)
+  const count = retries.length + input.submitted.length
+  const accepted = count === 0 ? [] : router.route(state, new Set([...retries, ...input.submitted]))
+  let after = yield* execute(replica, administration.advance(serve(replica, stepped, accepted, input.isTickDue)))
+  while (reads.hasConfirmed) {
+    const blocked = reads.answer(proposer.time)
+    if (blocked.length === 0) break
+    after = yield* execute(replica, tickBeforeReads(replica, after, blocked))
   }
-  replica.requests.toldAll()
-  replica.caughtUp.applied(replica.lastApplied)
+  replica.requests.notifySettled()
+  replica.leaderTracker.applied(applier.index)
   return after
 }
 
-type TurnsOn = "events" | "submitted" | "isTickDue" | "isResendDue"
-
-const moveClock = (replica: Replica, state: RaftState): void => {
-  const { config, metrics, now } = replica.host
-  const clock = LeaderClock.advance(replica.clock, now(), config.timings.clockStepMillisMax)
-  // While another node leads, this node's clock does not count.
-  if (isLeading(state)) metrics.clockDroppedMicros += clock.droppedMicros - replica.clock.droppedMicros
-  replica.clock = clock
+/** A new leader starts the clock from its log. A leader that steps down leaves its pending work to the next one. */
+const handleLeadershipChange = (replica: Replica, before: RaftState, after: RaftState): void => {
+  if (before.term === after.term && isLeading(before) === isLeading(after)) return
+  if (isLeading(after)) replica.proposer.startClock(after)
+  if (!isLeading(before)) return
+  replica.reads.clear()
+  replica.router.stepDown()
+  replica.memoryQuota.clear()
 }
 
-/** Does the actions of the core, and then the actions that follow from their being written. */
-function* carryOut(replica: Replica, [first, wanted]: Step): Tasks {
-  let state = first
-  let actions = wanted
-  const all: Array<Action> = []
+/** On a leader, the turn's commands become entries and its queries share one ReadIndex round. */
+const serve = (
+  { proposer, reads }: Replica,
+  stepped: Step,
+  accepted: ReadonlyArray<Pending>,
+  isTickDue: boolean
+): Step => {
+  if (!isLeading(stepped[0]) || (accepted.length === 0 && !isTickDue)) return stepped
+  const commands = accepted.flatMap(({ operation }) => "command" in operation ? [operation.command] : [])
+  const queries = accepted.flatMap(({ operation, request }) => "query" in operation ? [request] : [])
+  const proposed = proposer.propose(stepped, commands, isTickDue)
+  return queries.length > 0 ? andThen(proposed, (state) => reads.begin(state, queries)) : proposed
+}
+
+/** A deadline has passed, and a read must not expire anything. An entry does that, and the reads wait for it. */
+const tickBeforeReads = ({ proposer, reads }: Replica, state: RaftState, blocked: ReadonlyArray<string>): Step => {
+  if (!isLeading(state)) return nothing(state)
+  const step = proposer.tickIfBehind(state)
+  reads.deferUntil(step[0].log.lastIndex, blocked)
+  return step
+}
+
+/** Executes the core's actions, and then the actions that follow once they are written. */
+function* execute(replica: Replica, step: Step): Tasks {
+  let [state, actions] = step
+  const executed: Array<Action> = []
   while (actions.length > 0) {
     yield { _tag: "Stepped", state, actions }
-    all.push(...actions)
-    const write = writeOf(replica.host, actions)
+    executed.push(...actions)
+    const write = logWriteOf(replica, actions)
     const install = actions.findLast((action) => action._tag === "InstallSnapshot") ?? null
     if (write === null && install === null) break
-    // The requests in entries that are committed by now do not have to wait for this write.
-    if (isLeading(state)) Applying.apply(replica, state)
-    const endsLater = yield { _tag: "Write", write, install, mayEndLater: mayEndLater(state, actions) }
-    if (install) Installing.installed(replica, install)
-    if (endsLater) break
+    // Requests whose entries are already committed need not wait for this write.
+    if (isLeading(state)) replica.applier.apply(state)
+    const syncsLater = yield { _tag: "Write", write, install, maySyncLater: maySyncLater(state, actions) }
+    if (install) {
+      replica.snapshotter.installed()
+      replica.applier.skipTo(install.snapshot)
+    }
+    if (syncsLater) break
     const synced = RaftCore.step(state, { _tag: "Persisted", term: state.term, index: state.log.lastIndex })
     state = synced[0]
     actions = synced[1]
   }
   replica.state = state
-  yield written(state, all)
-  confirmReads(replica, all)
-  Applying.apply(replica, state)
-  if (replica.snapshots.fetched !== null) Fetching.over(replica)
+  yield {
+    _tag: "Written",
+    state,
+    messages: executed.filter((action) => action._tag === "SendAfterSync"),
+    // Only the last timer reset of a turn matters.
+    arming: executed.findLast((action) => action._tag === "ArmElectionTimer")
+  }
+  replica.reads.confirm(executed)
+  replica.applier.apply(state)
+  replica.snapshotFetcher.release()
   return state
 }
 
-const written = (state: RaftState, actions: ReadonlyArray<Action>): OfTask<"Written"> => ({
-  _tag: "Written",
-  state,
-  messages: actions.filter((action) => action._tag === "SendAfterSync"),
-  // Only the last arming of a turn counts.
-  arming: actions.findLast((action) => action._tag === "ArmElectionTimer")
-})
-
 /**
- * True if no message of this turn promises that data is on this disk, as when a leader only appends to its log.
- * Others may even commit the entries before (dissertation §10.2.1).
+ * True if no message of this turn promises that data is on this node's disk, as when a leader only appends to its
+ * log. The followers may even commit the entries before the leader's sync completes (dissertation §10.2.1).
  *
- * But first it has the entry that opens its term. The very first entry founds the cluster, and has the stores of the
- * nodes that are linked then. If only a node that came later had it after a crash, that node could not stand for
- * election, and would keep the others from founding the cluster anew.
+ * The entry that opens the leader's term is always synced first. The very first entry bootstraps the cluster and names
+ * the stores of the nodes connected at that time. If, after a crash, only a node that connected later had that entry,
+ * it could not campaign, and it would prevent the others from bootstrapping again.
  */
-const mayEndLater = (state: RaftState, actions: ReadonlyArray<Action>): boolean =>
-  isLeading(state) && state.role.persisted >= state.role.opening && actions.every(({ _tag }) => appending.has(_tag))
+const maySyncLater = (state: RaftState, actions: ReadonlyArray<Action>): boolean =>
+  isLeading(state) && state.role.persisted >= state.role.opening && actions.every(({ _tag }) => appendOnly.has(_tag))
 
-const appending: ReadonlySet<Action["_tag"]> = new Set(["PersistEntries", "Send", "Commit", "ConfirmRead"])
+const appendOnly: ReadonlySet<Action["_tag"]> = new Set(["PersistEntries", "Send", "Commit", "ConfirmRead"])
 
-/**
- * Everything that the turn has to write, as one write. A later truncation also removes earlier entries of the same
- * batch.
- */
-const writeOf = ({ marks }: Host, actions: ReadonlyArray<Action>): LogWrite | null => {
+/** Combines the actions into one write. A later truncation also removes earlier entries of the same batch. */
+const logWriteOf = ({ staleStores }: Replica, actions: ReadonlyArray<Action>): LogWrite | null => {
   let hardState: LogWrite["hardState"] = null
   let reset: Position | null = null
   let compactTo: LogIndex | null = null
@@ -147,7 +156,9 @@ const writeOf = ({ marks }: Host, actions: ReadonlyArray<Action>): LogWrite | nu
   for (const action of actions) {
     if (action._tag === "PersistHardState") hardState = action.hardState
     if (action._tag === "InstallSnapshot" && !action.keepsLog) {
-      reset = Installing.endOf(action)
+      // The log lacks the snapshot's last entry, so it restarts after that entry (figure 13, step 7).
+      const { index, term, time } = action.snapshot
+      reset = { index, term, time }
       entries.length = 0
     }
     if (action._tag === "CompactLog") compactTo = action.to
@@ -156,19 +167,6 @@ const writeOf = ({ marks }: Host, actions: ReadonlyArray<Action>): LogWrite | nu
     while (entries.length > 0 && entries.at(-1)!.index >= from) entries.pop()
     entries.push(...action.entries)
   }
-  const isNothing = !hardState && entries.length === 0 && !reset && compactTo === null
-  if (isNothing) return null
-  const peers = marks.unwritten.size === 0 ? noMarks : PeerMarks.takeUnwritten(marks)
-  return { hardState, reset, entries, compactTo, peers }
-}
-
-const noMarks: NonNullable<LogWrite["peers"]> = new Map()
-
-const confirmReads = (replica: Replica, actions: ReadonlyArray<Action>): void => {
-  for (const action of actions) {
-    if (action._tag !== "ConfirmRead") continue
-    const requests = replica.unconfirmed.get(action.read)
-    replica.unconfirmed.delete(action.read)
-    if (requests) replica.confirmed.push({ index: action.index, requests, isDecided: false })
-  }
+  const isEmpty = !hardState && entries.length === 0 && !reset && compactTo === null
+  return isEmpty ? null : { hardState, reset, entries, compactTo, peers: staleStores.takeUnwritten() }
 }

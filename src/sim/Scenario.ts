@@ -2,7 +2,7 @@
  * What one run is like, as plain data: size, network, disks, clocks, clients, and the faults with their times. The
  * seed draws everything. Each kind of fault is absent in some runs, so that none can hide another ("swarm testing").
  */
-import { unpacedMax } from "../node/requests/RenewalPace.ts"
+import { unpacedMax } from "../node/requests/RenewalPacer.ts"
 import { defaultSettings, type Settings } from "../raft/RaftState.ts"
 import { drawFaults, type Fault, type FaultKind, faultKinds } from "./Fault.ts"
 import { Rng } from "./Rng.ts"

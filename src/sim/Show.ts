@@ -2,7 +2,7 @@
  * A simulated cluster to look at, which `holdfast simulate` runs: a number of nodes for a number of hours under one
  * fault after the other, told line by line, with every invariant checked after every step.
  */
-import { unpacedMax } from "../node/requests/RenewalPace.ts"
+import { unpacedMax } from "../node/requests/RenewalPacer.ts"
 import { defaultSettings } from "../raft/RaftState.ts"
 import { simulate } from "./core/Simulation.ts"
 import { type Fault, type FaultKind, pickAt } from "./Fault.ts"

@@ -3,7 +3,7 @@
  * rule of the same kind. What is left is what the failure needs.
  */
 import { Effect } from "effect"
-import { unpacedMax } from "../node/requests/RenewalPace.ts"
+import { unpacedMax } from "../node/requests/RenewalPacer.ts"
 import type { Fault } from "./Fault.ts"
 import type { Scenario } from "./Scenario.ts"
 

@@ -4,13 +4,13 @@
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Result } from "effect"
-import { OwnRoom } from "../../src/node/Memory.ts"
+import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import * as InSession from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 /** Every node has room for so many bytes of locks. */
-const withRoom = (bytes: number) => Effect.provideService(OwnRoom, bytes)
+const withRoom = (bytes: number) => Effect.provideService(MemoryLimit, bytes)
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 

@@ -1,17 +1,13 @@
 /**
- * When a node looks after its peers and its snapshots: as soon as something has changed on which they depend, and not
- * with each request.
+ * Tests that housekeeping runs as soon as something it depends on changes, and not after every request.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import * as Housekeeping from "../../src/node/Housekeeping.ts"
-import type { Replica } from "../../src/node/Replica.ts"
-import type { Offer } from "../../src/node/snapshots/SnapshotWork.ts"
+import { TestClock } from "effect/testing"
+import { entryBytes, LogIndex } from "../../src/raft/Entry.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
+import * as RaftLog from "../../src/raft/RaftLog.ts"
 import type { RaftState } from "../../src/raft/RaftState.ts"
-import { SimMachine } from "../../src/sim/core/SimMachine.ts"
-import { makeReplica } from "../../src/sim/core/SimReplica.ts"
-import { draw } from "../../src/sim/Scenario.ts"
 import {
   appended,
   disconnected,
@@ -24,80 +20,80 @@ import {
   snapshotTaken,
   synced
 } from "../raft/support/build.ts"
+import { makeReplica, type Overrides } from "./support/replica.ts"
 
-const entries = 10
+const leading = leader({ log: [1, 1] })
+const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
 
-/** A leader whose log is committed, after it has looked at everything. */
-const makeLeader = Effect.gen(function*() {
-  const leading = leader({ log: [1, 1] })
-  const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
-  const clock = { millis: 0 }
-  const place = { scenario: draw(1), now: () => clock.millis, machine: () => new SimMachine(), applied: () => {} }
-  const made = makeReplica(place, state, snapshotOf(3, state.term))
-  const config = { ...made.host.config, snapshots: { entries, bytesMin: 1000, retainedEntries: 0 } }
-  const replica: Replica = {
-    ...made,
-    host: { ...made.host, config, peers: new Map() },
-    snapshotStore: { latest: () => null } as never
-  }
-  yield* Housekeeping.run(replica, null, state)
-  return { clock, replica, state }
+/** A leader with a committed log, just after housekeeping has run. */
+const makeLeader = Effect.fnUntraced(function*(overrides: Overrides = {}) {
+  const { replica } = yield* makeReplica(state, overrides)
+  yield* replica.housekeeping.run(state, null)
+  assert.isFalse(replica.housekeeping.isDue(state))
+  return replica
 })
 
 const changes = [
-  ["a link has ended", () => disconnected("n3")],
-  ["the membership is another one", () => removeRequested("n3")],
-  ["it leads no more", ({ term }: RaftState) => from("n2", appended({ term: term + 1, match: 0 }))],
-  ["it has a snapshot", ({ term }: RaftState) => snapshotTaken(snapshotOf(3, term))]
+  ["a peer has disconnected", () => disconnected("n3")],
+  ["the membership has changed", () => removeRequested("n3")],
+  ["the leader has stepped down", ({ term }: RaftState) => from("n2", appended({ term: term + 1, match: 0 }))],
+  ["a snapshot has been taken", ({ term }: RaftState) => snapshotTaken(snapshotOf(3, term))]
 ] as const
 
-const growths: ReadonlyArray<readonly [string, (replica: Replica) => void]> = [
-  ["entries", (replica) => Object.assign(replica, { lastApplied: entries })],
-  ["bytes", ({ snapshots }) => void (snapshots.bytesSince = 1000)]
-]
+const thresholds = [
+  ["entries", { entries: 3, bytesMin: Infinity }],
+  ["bytes", { entries: Infinity, bytesMin: entryBytes(RaftLog.entryAt(state.log, LogIndex.make(3))!) }]
+] as const
 
-describe("A node looks after its peers and snapshots", () => {
-  it.effect("not when it has only appended and committed an entry", () =>
+describe("Housekeeping", () => {
+  it.effect("is not due after an entry is appended and committed", () =>
     Effect.gen(function*() {
-      const { replica, state } = yield* makeLeader
+      const { housekeeping } = yield* makeLeader()
       const { state: after } = play(state, proposed(1), from("n2", appended({ term: state.term, match: 4 })))
       assert.strictEqual(after.log.lastIndex, state.log.lastIndex + 1)
-      assert.isFalse(Housekeeping.isDue(replica, after))
+      assert.isFalse(housekeeping.isDue(after))
     }))
 
-  it.effect.each(changes)("when %s", ([, change]) =>
+  it.effect.each(changes)("is due when %s", ([, change]) =>
     Effect.gen(function*() {
-      const { replica, state } = yield* makeLeader
-      assert.isTrue(Housekeeping.isDue(replica, play(state, change(state)).state))
+      const { housekeeping } = yield* makeLeader()
+      assert.isTrue(housekeeping.isDue(play(state, change(state)).state))
     }))
 
-  it.effect.each(growths)(
-    "when its log has grown by so many %s that a snapshot may be due",
-    ([, grow]) =>
+  it.effect.each(thresholds)(
+    "is due when the applied log reaches the snapshot threshold in %s",
+    ([, threshold]) =>
       Effect.gen(function*() {
-        const { replica, state } = yield* makeLeader
-        grow(replica)
-        assert.isTrue(Housekeeping.isDue(replica, state))
+        const config = { snapshots: { ...threshold, retainedEntries: 0 } }
+        const { applier, housekeeping } = yield* makeLeader({ config, applied: snapshotOf(2, 1) })
+        applier.apply(state)
+        assert.isTrue(housekeeping.isDue(state))
       })
   )
 
-  it.effect("with each turn as long as a new membership is not committed, or a snapshot is offered", () =>
+  it.effect("is due after every turn while a snapshot is offered", () =>
     Effect.gen(function*() {
-      const { replica, state } = yield* makeLeader
-      replica.snapshots.offers.set(NodeId.make("n2"), {} as Offer)
-      assert.isTrue(Housekeeping.isDue(replica, state))
-      replica.snapshots.offers.clear()
-      const { state: changing } = play(state, removeRequested("n3"))
-      yield* Housekeeping.run(replica, null, changing)
-      assert.isTrue(Housekeeping.isDue(replica, changing))
+      const snapshot = snapshotOf(3, state.term)
+      const latest = () => ({ snapshot, bytes: 1, checksum: "" })
+      const { housekeeping, snapshotSender } = yield* makeLeader({ snapshotStore: { latest } })
+      yield* snapshotSender.offer(NodeId.make("n2"), { _tag: "InstallSnapshot", term: state.term, round: 0, snapshot })
+      assert.isTrue(housekeeping.isDue(state))
     }))
 
-  it.effect("after an election timeout in any case", () =>
+  it.effect("is due after every turn while a membership change is uncommitted", () =>
     Effect.gen(function*() {
-      const { clock, replica, state } = yield* makeLeader
-      clock.millis = replica.host.config.timings.electionMillisMin - 1
-      assert.isFalse(Housekeeping.isDue(replica, state))
-      clock.millis += 1
-      assert.isTrue(Housekeeping.isDue(replica, state))
+      const { housekeeping } = yield* makeLeader()
+      const { state: changing } = play(state, removeRequested("n3"))
+      yield* housekeeping.run(changing, null)
+      assert.isTrue(housekeeping.isDue(changing))
+    }))
+
+  it.effect("is due after an election timeout, even if nothing has changed", () =>
+    Effect.gen(function*() {
+      const { env, housekeeping } = yield* makeLeader()
+      yield* TestClock.adjust(env.config.timings.electionMillisMin - 1)
+      assert.isFalse(housekeeping.isDue(state))
+      yield* TestClock.adjust(1)
+      assert.isTrue(housekeeping.isDue(state))
     }))
 })

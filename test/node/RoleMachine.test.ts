@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { RaftNode } from "../../src/node/RaftNode.ts"
-import { TaskWatcher } from "../../src/node/Tasks.ts"
+import { TaskObserver } from "../../src/node/TurnRunner.ts"
 import { Term } from "../../src/raft/Entry.ts"
 import { RaftMessage } from "../../src/raft/RaftMessage.ts"
 import { appended, appendEntries } from "../raft/support/build.ts"
@@ -53,7 +53,7 @@ describe("The inbox", () => {
   it.effect("is drained by one fiber, which steps the core for all messages and timers in all roles", () => {
     const fibers = new Set<number | undefined>()
     const roles = new Set<string>()
-    const watcher = Layer.succeed(TaskWatcher, (before) => {
+    const observer = Layer.succeed(TaskObserver, (before) => {
       fibers.add(Fiber.getCurrent()?.id)
       roles.add(before.role._tag)
     })
@@ -67,14 +67,19 @@ describe("The inbox", () => {
       for (let count = 0; count < 3; count++) yield* settled(wire.receive(three, heartbeat(3)))
       assert.deepStrictEqual([...roles], ["Follower", "PreCandidate", "Candidate", "Leader"])
       assert.strictEqual(fibers.size, 1)
-    }).pipe(Effect.provide(Layer.provide(layer(timings), watcher)))
+    }).pipe(Effect.provide(Layer.provide(layer(timings), observer)))
   })
 
   it("cannot be bypassed: only the modules that make up a turn import RaftCore", () => {
     const cwd = join(import.meta.dirname, "..", "..", "src")
     const importers = globSync("{node,older,server}/**/*.ts", { cwd })
       .filter((path) => readFileSync(join(cwd, path), "utf8").includes("/RaftCore.ts\""))
-    assert.sameMembers(importers, ["node/Turn.ts", "node/Proposals.ts", "node/administration/Administration.ts"])
+    assert.sameMembers(importers, [
+      "node/Turn.ts",
+      "node/Proposer.ts",
+      "node/requests/Reads.ts",
+      "node/administration/Administration.ts"
+    ])
   })
 })
 

@@ -1,11 +1,14 @@
 /**
- * The turn as a plain function: two replicas beside each other, without links, disks or fibers. What it asks for comes
- * in the order that keeps Raft's promises (figure 2).
+ * Tests the turn as a plain function, without connections, disks or fibers: it yields its tasks in the order that
+ * Raft's safety requires (figure 2).
  */
 import { assert, describe, it } from "@effect/vitest"
-import type { Intake } from "../../src/node/Intake.ts"
+import { RequestId } from "../../src/lock/Identifiers.ts"
+import type { TurnInput } from "../../src/node/Dispatcher.ts"
 import type { Replica } from "../../src/node/Replica.ts"
+import { makePending, type Outcome, type Pending } from "../../src/node/requests/Requests.ts"
 import { type Task, turn } from "../../src/node/Turn.ts"
+import { LogIndex } from "../../src/raft/Entry.ts"
 import { Event } from "../../src/raft/Event.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import type { RaftMessage } from "../../src/raft/RaftMessage.ts"
@@ -13,25 +16,26 @@ import type { RaftState } from "../../src/raft/RaftState.ts"
 import { encode, SimMachine } from "../../src/sim/core/SimMachine.ts"
 import { makeReplica } from "../../src/sim/core/SimReplica.ts"
 import { draw } from "../../src/sim/Scenario.ts"
+import { open } from "../lock/support/commands.ts"
 import { appended, from, leader, node, play, requestVote, snapshotOf, synced } from "../raft/support/build.ts"
 
-/** It has applied its log up to here. */
-const replicaOf = (state: RaftState, appliedTo: number, now = () => 0): Replica => {
+/** A replica that has applied its log up to `appliedTo`. */
+const replicaOf = (state: RaftState, appliedTo: number): Replica => {
   const machine = new SimMachine()
   machine.index = appliedTo
-  const place = { scenario: draw(1), now, machine: () => machine, applied: () => {} }
+  const place = { scenario: draw(1), now: () => 0, machine: () => machine, applied: () => {} }
   return makeReplica(place, state, snapshotOf(appliedTo, state.term))
 }
 
-const nothing: Pick<Intake, "events" | "isResendDue" | "isTickDue" | "submitted"> = {
+const nothing: TurnInput = {
   events: [],
   submitted: [],
   isTickDue: false,
-  isResendDue: false
+  isRetryDue: false
 }
 
-/** Each task in a word, with the messages that leave with it. */
-const wordsOf = (task: Task): string => {
+/** Summarizes a task and the messages that it sends. */
+const summaryOf = (task: Task): string => {
   if (task._tag === "Write") return `write ${task.write?.entries.length} entries`
   return [task._tag, ...messagesOf(task).map(([to, { _tag }]) => `${_tag} to ${to}`)].join(", ")
 }
@@ -44,40 +48,40 @@ const messagesOf = (task: Task): ReadonlyArray<readonly [NodeId, RaftMessage]> =
 
 const take = (replica: Replica, events: ReadonlyArray<Event>) => {
   const tasks = [...turn(replica, replica.state, { ...nothing, events: [...events] })]
-  return { words: tasks.map(wordsOf), sent: tasks.flatMap(messagesOf) }
+  return { summaries: tasks.map(summaryOf), sent: tasks.flatMap(messagesOf) }
 }
 
-/** Goes on before a write has ended wherever it may, and returns for each write whether it might. */
+/** Defers every sync that may be deferred, and returns for each write whether that was allowed. */
 const takeWithoutWaiting = (replica: Replica, event: Event) => {
   const tasks = turn(replica, replica.state, { ...nothing, events: [event] })
-  const might: Array<boolean> = []
-  let endsLater = false
-  for (let next = tasks.next(); next.done !== true; next = tasks.next(endsLater)) {
-    endsLater = next.value._tag === "Write" && next.value.mayEndLater
-    if (next.value._tag === "Write") might.push(next.value.mayEndLater)
+  const allowed: Array<boolean> = []
+  let syncsLater = false
+  for (let next = tasks.next(); next.done !== true; next = tasks.next(syncsLater)) {
+    syncsLater = next.value._tag === "Write" && next.value.maySyncLater
+    if (next.value._tag === "Write") allowed.push(next.value.maySyncLater)
   }
-  return might
+  return allowed
 }
 
 describe("A turn", () => {
-  it("lets entries go before the write, and an acknowledgement after it", () => {
+  it("sends entries before the write, and the acknowledgment after it", () => {
     const leading = leader({ log: [1, 1] })
     const { term } = leading
     const { state } = play(leading, synced(leading), from("n2", appended({ term, match: 3 })))
     const [one, two] = [replicaOf(state, 3), replicaOf(node({ self: "n2", log: [1, 1, term] }), 3)]
     const proposed = take(one, [Event.Proposed({ bytes: encode([]), time: 0 })])
-    assert.deepStrictEqual(proposed.words.slice(0, 2), [
+    assert.deepStrictEqual(proposed.summaries.slice(0, 2), [
       "Stepped, AppendEntries to n2",
       "write 1 entries"
     ])
     const [, message] = proposed.sent.find(([to]) => to === "n2")!
-    const heard = take(two, [Event.Received({ from: NodeId.make("n1"), message })])
-    assert.strictEqual(heard.words.at(-1), "Written, Appended to n1")
-    assert.notInclude(heard.words.slice(0, -1).join(), "Appended to")
+    const received = take(two, [Event.Received({ from: NodeId.make("n1"), message })])
+    assert.strictEqual(received.summaries.at(-1), "Written, Appended to n1")
+    assert.notInclude(received.summaries.slice(0, -1).join(), "Appended to")
     assert.strictEqual(two.state.log.lastIndex, one.state.log.lastIndex)
   })
 
-  it("does not wait for the leader's own write, if the caller does not, and counts the leader only after it", () => {
+  it("may defer the leader's sync, and counts the leader toward the quorum only after it", () => {
     const leading = leader({ log: [1, 1] })
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const replica = replicaOf(state, 3)
@@ -90,33 +94,45 @@ describe("A turn", () => {
     assert.strictEqual(replica.state.commitIndex, lastIndex + 1)
   })
 
-  it("waits for the entry that opens the leader's term, so that nobody who comes later has it before", () => {
+  it("never defers the sync of the entry that opens the leader's term", () => {
     const opening = leader({ log: [1, 1] })
     assert.deepStrictEqual(takeWithoutWaiting(replicaOf(opening, 2), Event.Proposed({ bytes: encode([]), time: 0 })), [
       false
     ])
   })
 
-  it("waits for every write that a message promises", () => {
+  it("never defers a sync that a message promises", () => {
     const follower = replicaOf(node({ self: "n2", log: [1, 1, 1] }), 3)
     const vote = requestVote({ term: follower.state.term + 1, last: [3, 1] })
     assert.deepStrictEqual(takeWithoutWaiting(follower, from("n1", vote)), [false])
   })
 })
 
-describe("An idle leader", () => {
-  it("advances its clock with each heartbeat, so no step exceeds the bound", () => {
+describe("A leader that steps down", () => {
+  it("drops its read rounds, forwarded requests and duplicate history, and settles none of them", () => {
     const leading = leader({ log: [1, 1] })
-    const responses = ["n2", "n3"].map((name) => from(name, appended({ term: leading.term, match: 3 })))
-    const { state: idle } = play(leading, synced(leading), ...responses)
-    let now = 0
-    const replica = replicaOf(idle, 3, () => now)
-    const { clockStepMillisMax } = replica.host.config.timings
-    for (const part of [0.9, 1.8, 2.7]) {
-      now = part * clockStepMillisMax
-      take(replica, [Event.HeartbeatDue({ term: idle.term })])
+    const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
+    const replica = replicaOf(state, 3)
+    const { reads, requests, router } = replica
+    const settled: Array<Outcome> = []
+    const add = (request: string, origin: NodeId | null): Pending => {
+      const operation = { command: { ...open("ann", 1_000), request: RequestId.make(request) } }
+      const fields = { request, operation, origin, trace: undefined, deadlineMillis: 1 }
+      const pending = makePending({ ...fields, settle: (outcome) => settled.push(outcome) }, 0)
+      assert.isTrue(requests.add(pending))
+      return pending
     }
-    assert.strictEqual(replica.clock.droppedMicros, 0)
-    assert.strictEqual(replica.clock.readAt, now)
+    const forward = () => router.route(state, new Set([add("n2/boot/1", NodeId.make("n2"))]))
+    add("local", null)
+    assert.lengthOf(forward(), 1)
+    reads.begin(state, ["a"])
+    reads.deferUntil(LogIndex.make(9), ["b"])
+
+    take(replica, [from("n2", appended({ term: state.term + 1, match: 0 }))])
+    reads.confirm([{ _tag: "ConfirmRead", read: 1, index: LogIndex.make(3) }])
+    assert.isFalse(reads.hasConfirmed)
+    assert.deepStrictEqual([requests.get("local")?.request, requests.get("n2/boot/1")], ["local", undefined])
+    assert.lengthOf(forward(), 1, "the same request is not a duplicate in a later leadership")
+    assert.deepStrictEqual(settled, [])
   })
 })

@@ -56,7 +56,7 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   {
     name: "a leader counts itself before its write has ended",
     file: "node/Turn.ts",
-    from: "    if (endsLater) break\n",
+    from: "    if (syncsLater) break\n",
     to: ""
   },
   {

@@ -7,28 +7,28 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   {
     name: "what promises durability leaves before the write",
     file: "node/Turn.ts",
-    from: "    const endsLater = yield { _tag: \"Write\",",
+    from: "    const syncsLater = yield { _tag: \"Write\",",
     to: "    const messages = actions.filter((action) => action._tag === \"SendAfterSync\")\n" +
       "    yield { _tag: \"Written\", state, messages, arming: undefined }\n" +
-      "    const endsLater = yield { _tag: \"Write\","
+      "    const syncsLater = yield { _tag: \"Write\","
   },
   {
     name: "a vote may leave before its write has ended",
     file: "node/Turn.ts",
     from: "  isLeading(state) && state.role.persisted >= state.role.opening && actions.every(({ _tag }) => " +
-      "appending.has(_tag))",
+      "appendOnly.has(_tag))",
     to: "  actions.length > 0"
   },
   {
     name: "a write that failed counts as done",
-    file: "node/Tasks.ts",
-    from: "waitForRoom(replica, write, error) : Effect.fail(error)",
-    to: "waitForRoom(replica, write, error) : Effect.void"
+    file: "node/LogWriter.ts",
+    from: "this.#retryWhenFull(write, error) : Effect.fail(error)",
+    to: "this.#retryWhenFull(write, error) : Effect.void"
   },
   {
     name: "a full disk counts as written",
-    file: "node/Tasks.ts",
-    from: "error.reason === \"full\" ? waitForRoom(replica, write, error)",
+    file: "node/LogWriter.ts",
+    from: "error.reason === \"full\" ? this.#retryWhenFull(write, error)",
     to: "error.reason === \"full\" ? Effect.void"
   },
   {
@@ -39,32 +39,32 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   },
   {
     name: "a read is answered before what it waits for is applied",
-    file: "node/Applying.ts",
-    from: "replica.confirmed.filter(({ index }) => index <= replica.lastApplied)",
-    to: "replica.confirmed.splice(0)"
+    file: "node/requests/Reads.ts",
+    from: "this.#confirmed.filter(({ index }) => index <= applier.index)",
+    to: "this.#confirmed.splice(0)"
   },
   {
     name: "a read is answered by whoever is asked",
     file: "node/RaftNode.ts",
-    from: "Effect.flatMap(nextRequest, (request) => Entrance.ask<LockAnswer>(entrance, request, { query }, 0))",
+    from: "read<LockAnswer>(query)",
     to: "queryStale(query)"
   },
   {
     name: "an installed snapshot leaves the old state in place",
-    file: "node/snapshots/Installing.ts",
-    from: "snapshots.fetched?.restoring.install()",
-    to: "void snapshots"
+    file: "node/snapshots/SnapshotFetcher.ts",
+    from: "    this.#accepted?.loaded.install()\n",
+    to: ""
   },
   {
     name: "entries that an installed snapshot covers are applied again",
-    file: "node/snapshots/Installing.ts",
-    from: "  replica.lastApplied = snapshot.index\n",
+    file: "node/Applier.ts",
+    from: "  this.#index = snapshot.index\n",
     to: ""
   },
   {
     name: "the term of an installed snapshot is not noted, so that later events have other ids",
-    file: "node/snapshots/Installing.ts",
-    from: "  replica.lastAppliedTerm = snapshot.term\n",
+    file: "node/Applier.ts",
+    from: "  this.#term = snapshot.term\n",
     to: ""
   },
   {
@@ -99,15 +99,14 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   },
   {
     name: "nothing moves the replicated clock when nobody asks",
-    file: "node/Proposals.ts",
-    from: "if (!isTicking(replica, state)) return null",
-    to: "if (isTicking(replica, state) || state.term >= 0) return null"
+    file: "node/Proposer.ts",
+    from: "if (!isLeading(state)) return null",
+    to: "if (isLeading(state) || state.term >= 0) return null"
   },
   {
     name: "a new leader goes on with the clock of its last leadership",
-    file: "node/Proposals.ts",
-    from:
-      "  if (isLeading(after)) replica.clock = LeaderClock.start(RaftLog.lastTime(after.log), replica.host.now())\n",
+    file: "node/Turn.ts",
+    from: "  if (isLeading(after)) replica.proposer.startClock(after)\n",
     to: ""
   },
   {

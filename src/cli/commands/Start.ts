@@ -10,7 +10,7 @@ import { flagName, type Setting } from "../../node/config/Setting.ts"
 import { settings } from "../../node/config/Settings.ts"
 import * as TraceSettings from "../../node/config/TraceSettings.ts"
 import { setAsideOnce } from "../../node/logstore/Rejoining.ts"
-import { OwnRoom } from "../../node/Memory.ts"
+import { MemoryLimit } from "../../node/MemoryQuota.ts"
 import { NodeConfig } from "../../node/NodeConfig.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import * as Otlp from "../../node/tracing/Otlp.ts"
@@ -88,7 +88,7 @@ export const start = Command.make(
       const prepare = rejoin ? setAsideOnce(nodeConfig.dataDir) : Effect.void
       yield* Effect.andThen(prepare, serve([...warnings, ...traces.warnings], untilStdinEnds)).pipe(
         Effect.provideService(NodeConfig, nodeConfig),
-        Effect.provideService(OwnRoom, HeapRoom.own(nodeConfig)),
+        Effect.provideService(MemoryLimit, HeapRoom.own(nodeConfig)),
         Effect.provide(Otlp.layer(traces.settings, nodeConfig.nodeId)),
         Effect.annotateLogs({ node: nodeConfig.nodeId }),
         Effect.provide(Logging.layer(logging))

@@ -7,9 +7,9 @@
 import { Effect, Layer, Random } from "effect"
 import type { Entry, Term } from "../../raft/Entry.ts"
 import { type NodeId, StoreId } from "../../raft/Membership.ts"
-import { LogStore, type LogStoreError, type Recovered } from "../LogStore.ts"
+import { LogStore, type LogStoreError, peerMarksMax, type Recovered } from "../LogStore.ts"
 import { failure } from "./Failure.ts"
-import { type Change, type Disk, logStart, makeWriting, peersMax } from "./Writing.ts"
+import { type Change, type Disk, logStart, makeWriting } from "./Writing.ts"
 
 export interface MemoryDisk {
   /** What was synced; null until a store was first opened on this disk. */
@@ -135,4 +135,4 @@ const keep = (before: Recovered, boots: number, { cutAfter, entries, peers, tail
 
 /** The latest marks come last, and the oldest are dropped. */
 const noteLast = (before: Recovered["peers"], noted: Recovered["peers"]): Recovered["peers"] =>
-  new Map([...before].filter(([storeId]) => !noted.has(storeId)).concat([...noted]).slice(-peersMax))
+  new Map([...before].filter(([storeId]) => !noted.has(storeId)).concat([...noted]).slice(-peerMarksMax))

@@ -8,9 +8,10 @@ import type { DatabaseSync } from "node:sqlite"
 import type { HardState } from "../../raft/Action.ts"
 import type { Position } from "../../raft/Entry.ts"
 import type { StoreId } from "../../raft/Membership.ts"
+import { peerMarksMax } from "../LogStore.ts"
 import type { PeerMark } from "../peers/PeerMark.ts"
 import { checksumOfBoots, checksumOfHardState, checksumOfPeer, checksumOfStart, type EntryRow } from "./Row.ts"
-import { type Change, peersMax } from "./Writing.ts"
+import type { Change } from "./Writing.ts"
 
 /**
  * The additional bytes that a write leaves for a checkpoint. Each write adds at least a page to the write-ahead log,
@@ -74,7 +75,7 @@ const makeBeside = (database: DatabaseSync) => {
   const start = database.prepare("UPDATE start SET log_index = ?, term = ?, time = ?, sequence = ?, checksum = ?")
   const peer = database.prepare("INSERT OR REPLACE INTO peer VALUES (?, ?, ?, ?, ?)")
   const forget = database.prepare(
-    `DELETE FROM peer WHERE store_id NOT IN (SELECT store_id FROM peer ORDER BY sequence DESC LIMIT ${peersMax})`
+    `DELETE FROM peer WHERE store_id NOT IN (SELECT store_id FROM peer ORDER BY sequence DESC LIMIT ${peerMarksMax})`
   )
   return {
     hardState: (to: HardState, sequence: number) =>

@@ -14,9 +14,6 @@ import type { PeerMark } from "../peers/PeerMark.ts"
 /** The place before the very first entry. */
 export const logStart: Position = { index: 0 as LogIndex, term: 0 as Term, time: 0 }
 
-/** How many stores of other nodes are remembered: far more than a cluster has over the years. */
-export const peersMax = 64
-
 /** What is known of a store without reading its disk. */
 export interface Tail {
   readonly hardState: HardState

@@ -1,20 +1,21 @@
 /**
- * The present values of everything that can be measured on a node. Reading them changes nothing.
+ * A point-in-time sample of a node's metrics. Taking a sample has no side effects.
  */
 import { Queue } from "effect"
 import type { Totals } from "../../lock/LockView.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, membersOf } from "../../raft/RaftState.ts"
+import { inboxLengthMax } from "../Inbox.ts"
 import { type NodeStatus, statusOf } from "../NodeStatus.ts"
-import { inboxLengthMax, type Replica } from "../Replica.ts"
+import type { Replica } from "../Replica.ts"
 import type { NodeMetrics } from "./NodeMetrics.ts"
 
 export interface PeerReading {
   readonly nodeId: NodeId
   readonly isLinked: boolean
-  /** For how long that has been so, as far as this node has run. */
+  /** The time since the peer connected or disconnected, or else since this node started. */
   readonly linkMillis: number
-  /** How many entries of the log the peer has not acknowledged; null unless this node leads. */
+  /** The number of entries that the peer has not acknowledged; null unless this node is leader. */
   readonly lagEntries: number | null
 }
 
@@ -22,42 +23,40 @@ export interface Readings {
   readonly status: NodeStatus
   readonly metrics: NodeMetrics
   readonly totals: Totals
-  /** The longest present wait for a lock; 0 if nobody waits. */
+  /** How long the oldest waiter has been waiting; 0 if there is none. */
   readonly longestWaitMillis: number
   readonly peers: ReadonlyArray<PeerReading>
   readonly inboxLength: number
   readonly inboxLengthMax: number
   readonly requestsPending: number
-  /** How many commands were refused because the memory is full. */
+  /** The number of commands rejected because memory was full. */
   readonly refusals: number
   readonly snapshotBytes: number
 }
 
-export const read = (replica: Replica): Readings => {
-  const { host, inbox, lockStore, requests, snapshotStore, state, underway } = replica
-  const { linked, linkTurnedAt, metrics, startedAtMillis } = host
+export const readingsOf = (replica: Replica): Readings => {
+  const { applier, env: { metrics, now }, inbox, lockStore, peers, requests, snapshotStore, state } = replica
   const progress = isLeading(state) ? state.role.progress : null
   const lagOf = (id: NodeId) => {
     const matchIndex = progress?.get(id)?.matchIndex
     return matchIndex === undefined ? null : Math.max(0, state.log.lastIndex - matchIndex)
   }
   const totals = lockStore.totals()
-  const { lastAppliedTime } = replica
   return {
     status: statusOf(replica),
     metrics,
     totals,
-    longestWaitMillis: Math.max(0, lastAppliedTime - (totals.waitingSince ?? lastAppliedTime)),
+    longestWaitMillis: Math.max(0, applier.time - (totals.waitingSince ?? applier.time)),
     peers: membersOf(state).filter(({ nodeId }) => nodeId !== state.self).map(({ nodeId }) => ({
       nodeId,
-      isLinked: linked.has(nodeId),
-      linkMillis: Math.floor(host.now() - (linkTurnedAt.get(nodeId) ?? startedAtMillis)),
+      isLinked: peers.get(nodeId).isConnected,
+      linkMillis: Math.floor(now() - (peers.get(nodeId).changedAtMillis ?? replica.startedAtMillis)),
       lagEntries: lagOf(nodeId)
     })),
     inboxLength: Queue.sizeUnsafe(inbox),
     inboxLengthMax,
     requestsPending: requests.size,
-    refusals: underway.refusals,
+    refusals: replica.memoryQuota.rejections,
     snapshotBytes: snapshotStore.latest()?.bytes ?? 0
   }
 }

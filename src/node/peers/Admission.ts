@@ -1,104 +1,119 @@
 /**
- * How nodes introduce themselves, and what a node knows about a peer that does: the facts on which `Verdicts`
- * decides, and the messages for refused peers.
+ * The node's side of the peer handshake: what it reports about itself, and whether it admits a connecting peer. This
+ * module collects the facts and words the rejections; `AdmissionRules.ts` decides.
  */
 import { mayBeVain } from "../../older/node/VainFounding.ts"
 import { LogIndex } from "../../raft/Entry.ts"
 import type { ClusterId, Member } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import { clusterIdOf, configAt, memberOf, type RaftState, wasMember } from "../../raft/RaftState.ts"
-import type { Host } from "../Host.ts"
 import type { Hello, Refusal } from "../Transport.ts"
-import * as GoneBack from "./GoneBack.ts"
-import * as PeerMarks from "./PeerMarks.ts"
-import { type Standing, type Verdict, verdictOn } from "./Verdicts.ts"
+import { decide, type Decision, type MembershipStatus } from "./AdmissionRules.ts"
+import type { Peers } from "./Peers.ts"
+import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
 
-/** What a node reports to a peer about itself, besides its addresses. */
-export const introduce = (
-  host: Pick<Host, "asksToJoin">,
-  state: RaftState
-): Pick<Hello, "nodeId" | "storeId" | "clusterId" | "hasEntries" | "lastIndex" | "joins"> => ({
-  nodeId: state.self,
-  storeId: state.storeId,
-  clusterId: clusterOf(state),
-  hasEntries: state.log.lastIndex > 0,
-  lastIndex: state.log.lastIndex,
-  // The node asks until its own log has it as a voter on this disk. The log that it gets may be old and name its
-  // previous disk, and peers that are behind admit it only because it asks.
-  joins: host.asksToJoin && !isVoter(state)
-})
+interface Dependencies {
+  readonly peers: Pick<Peers, "connectedHello">
+  readonly staleStores: Pick<StaleStoreDetector, "checkPeer">
+  readonly wantsToJoin: boolean
+}
 
-/** The cluster that this node reports; null if it has none for certain. */
-const clusterOf = (state: RaftState): ClusterId | null =>
-  state.commitIndex === 0 && state.log.lastIndex === 1 && mayBeVain(RaftLog.slice(state.log, first, first))
-    ? null
-    : clusterIdOf(state)
+export class Admission {
+  readonly #deps: Dependencies
 
-const first = LogIndex.make(1)
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
 
-/** Whether this node's log has it as a voter on this disk. */
+  /** This node was started to join a cluster, and its log does not record its removal. */
+  get wantsToJoin(): boolean {
+    return this.#deps.wantsToJoin
+  }
+
+  /** The part of this node's hello that depends on its Raft state. */
+  describeSelf(
+    state: RaftState
+  ): Pick<Hello, "nodeId" | "storeId" | "clusterId" | "hasEntries" | "lastIndex" | "joins"> {
+    return {
+      nodeId: state.self,
+      storeId: state.storeId,
+      clusterId: confirmedClusterId(state),
+      hasEntries: state.log.lastIndex > 0,
+      lastIndex: state.log.lastIndex,
+      // Keep asking until the log lists this store as a voter. The log received so far may be old and name this node's
+      // previous store, and lagging peers admit the node only because it asks.
+      joins: this.wantsToJoin && !isVoter(state)
+    }
+  }
+
+  /** Returns null to admit the peer. */
+  check(state: RaftState, hello: Hello): Refusal | null {
+    const clusterId = confirmedClusterId(state)
+    const stale = this.#deps.staleStores.checkPeer(state, hello)
+    const decision = decide({
+      isForeign: clusterId !== null && hello.clusterId !== null && clusterId !== hello.clusterId,
+      isStale: stale !== null,
+      isNameInUse: this.#isNameInUse(state, hello),
+      status: membershipStatus(state, hello),
+      claim: hello.joins ? "asks to join" : this.mayBeAhead(state, hello) ? "may be ahead" : "none"
+    })
+    if (decision === "admitted") return null
+    return decision === "gone-back" ? stale : { reason: decision, message: messages[decision](hello, state) }
+  }
+
+  /**
+   * Whether the peer has entries that this node does not know to be committed. One of them may be a membership that
+   * includes the peer, and the peer may even be the leader that this node is waiting for (dissertation §4.1). The core
+   * treats it as a non-member, whose votes and acknowledgments do not count. A joining node accepts any peer that has a
+   * cluster.
+   */
+  mayBeAhead(state: RaftState, { hasEntries, lastIndex }: Hello): boolean {
+    return hasEntries && (clusterIdOf(state) === null ? this.wantsToJoin : lastIndex > state.commitIndex)
+  }
+
+  /** Two processes with the same name would keep replacing each other's connections. The rejected one may retry. */
+  #isNameInUse(state: RaftState, { nodeId, storeId }: Hello): boolean {
+    const current = nodeId === state.self ? state : this.#deps.peers.connectedHello(nodeId)
+    return current !== undefined && current.storeId !== storeId
+  }
+}
+
+/**
+ * Decided once, at startup. A removed node does not rejoin by itself. A node that its log still lists asks again,
+ * because the entry that added it may be uncommitted and missing on the next leader.
+ */
+export const wantsToJoin = (config: { readonly joins: boolean }, state: RaftState): boolean =>
+  config.joins &&
+  !(wasMember(state, state.self, state.storeId) && memberOf(state, state.self)?.storeId !== state.storeId)
+
+/** Whether this node's log lists it, with its current store, as a voter. */
 export const isVoter = (state: RaftState): boolean => {
   const member = memberOf(state, state.self)
   return member?.voter === true && member.storeId === state.storeId
 }
 
-/** Null admits the peer. */
-export const judge = (
-  host: Pick<Host, "asksToJoin" | "hellos" | "linked" | "marks">,
-  state: RaftState,
-  hello: Hello
-): Refusal | null => {
-  const ours = clusterOf(state)
-  // The marks may be behind what a follower has just acknowledged.
-  PeerMarks.observe(host.marks, state)
-  const goneBack = GoneBack.judge(host, hello)
-  const verdict = verdictOn({
-    isForeign: ours !== null && hello.clusterId !== null && ours !== hello.clusterId,
-    hasGoneBack: goneBack !== null,
-    isNameInUse: isNameInUse(host, state, hello),
-    standing: standingOf(state, hello),
-    claim: hello.joins ? "asks to join" : mayKnowMore(host, state, hello) ? "may know more" : "none"
-  })
-  if (verdict === "admitted") return null
-  return verdict === "gone-back" ? goneBack : { reason: verdict, message: sentences[verdict](hello, state) }
-}
-
-/** Two processes with the same name would replace each other on every link. The refused one may try again. */
-const isNameInUse = (
-  { hellos, linked }: Pick<Host, "hellos" | "linked">,
-  state: RaftState,
-  { nodeId, storeId }: Hello
-): boolean => {
-  const present = nodeId === state.self ? state : linked.has(nodeId) ? hellos.get(nodeId) : undefined
-  return present !== undefined && present.storeId !== storeId
-}
-
 /** A member counts until its removal is committed: the cluster may need it, and it has to learn of the removal. */
-export const standingOf = (state: RaftState, hello: Hello): Standing => {
+export const membershipStatus = (state: RaftState, hello: Hello): MembershipStatus => {
   const { hasEntries, joins, nodeId, storeId } = hello
-  const member = memberOf(state, nodeId) ?? committed(state, hello)
+  const member = memberOf(state, nodeId) ?? committedMember(state, hello)
   if (member) return member.storeId === null || member.storeId === storeId ? "member" : "member on another disk"
-  const wasHere = joins ? wasMember(state, nodeId, storeId) : clusterIdOf(state) !== null && hasEntries
-  return wasHere ? "removed" : "unknown"
+  const wasRemoved = joins ? wasMember(state, nodeId, storeId) : clusterIdOf(state) !== null && hasEntries
+  return wasRemoved ? "removed" : "unknown"
 }
 
-const committed = (state: RaftState, { nodeId }: Hello): Member | undefined =>
+const committedMember = (state: RaftState, { nodeId }: Hello): Member | undefined =>
   configAt(state, state.commitIndex)?.membership.members.find((member) => member.nodeId === nodeId)
 
-/**
- * Whether the peer has entries that this node does not know to be committed. One of them may be a membership that
- * names the peer, and the peer may even be the leader that this node waits for (dissertation §4.1). The core treats
- * it as a stranger, whose votes and acknowledgements do not count. A node that asks to join listens to every peer
- * with a cluster.
- */
-export const mayKnowMore = (
-  { asksToJoin }: Pick<Host, "asksToJoin">,
-  state: RaftState,
-  { hasEntries, lastIndex }: Hello
-): boolean => hasEntries && (clusterIdOf(state) === null ? asksToJoin : lastIndex > state.commitIndex)
+/** Null if this node has no cluster, or only the first entry of a bootstrap that may have been abandoned. */
+const confirmedClusterId = (state: RaftState): ClusterId | null =>
+  state.commitIndex === 0 && state.log.lastIndex === 1 && mayBeVain(RaftLog.slice(state.log, firstIndex, firstIndex))
+    ? null
+    : clusterIdOf(state)
 
-/** The message for a refused peer: the cause, and what to do. */
-const sentences: Record<Exclude<Verdict, "admitted" | "gone-back">, (peer: Hello, state: RaftState) => string> = {
+const firstIndex = LogIndex.make(1)
+
+/** The message for a rejected peer: the cause and the remedy. */
+const messages: Record<Exclude<Decision, "admitted" | "gone-back">, (peer: Hello, state: RaftState) => string> = {
   "wrong-cluster": ({ clusterId, nodeId }, state) =>
     `${nodeId} has the data of cluster ${clusterId}, and ${state.self} belongs to cluster ` +
     `${clusterIdOf(state)}: point one of them at the right data directory, or empty the wrong one`,

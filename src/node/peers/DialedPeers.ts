@@ -1,103 +1,122 @@
 /**
- * Which peers this node dials. The log says who belongs to the cluster. The addresses here are those of the
- * configuration, and then of the log. The transport prefers the one that a peer announces itself (`Whereabouts`).
+ * Decides which peers this node dials. Membership comes from the log. A configured address takes precedence over the
+ * one in the log, and the transport prefers the address that a peer announces itself.
  */
 import { Effect, Option } from "effect"
 import type { Member, NodeId } from "../../raft/Membership.ts"
 import { type Config, configAt, isLeading, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
 import { parseAddress } from "../config/Peers.ts"
-import type { Host } from "../Host.ts"
+import type { NodeConfig } from "../NodeConfig.ts"
 import type { Address } from "../Transport.ts"
-import { mayKnowMore, standingOf } from "./Admission.ts"
+import { type Admission, membershipStatus } from "./Admission.ts"
+import type { Outbox } from "./Outbox.ts"
+import type { Peers } from "./Peers.ts"
 
-/** Updates the transport when the peers have changed. */
-export const follow = (host: Host, state: RaftState): Effect.Effect<void> =>
-  Effect.suspend(() => {
-    const peers = peersOf(host, state)
-    const isNews = peers.size !== host.peers.size || [...peers].some(([id, address]) => {
-      const before = host.peers.get(id)
-      return before?.host !== address.host || before.port !== address.port
+interface Dependencies {
+  readonly admission: Pick<Admission, "mayBeAhead">
+  readonly config: Pick<NodeConfig["Service"], "nodeId" | "peers">
+  readonly outbox: Pick<Outbox, "links">
+  readonly peers: Pick<Peers, "all" | "connectedHello">
+}
+
+export class DialedPeers {
+  readonly #deps: Dependencies
+  /** Addresses are needed on every update and rarely change, so parsed ones are cached. */
+  readonly #parsed = new Map<string, Address>()
+  #addresses: ReadonlyMap<NodeId, Address>
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+    this.#addresses = new Map([...deps.config.peers].filter(([id]) => id !== deps.config.nodeId))
+  }
+
+  get addresses(): ReadonlyMap<NodeId, Address> {
+    return this.#addresses
+  }
+
+  /** Reconfigures the transport if the peers or their addresses have changed. */
+  update(state: RaftState): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const next = this.#select(state)
+      const hasChanged = next.size !== this.#addresses.size || [...next].some(([id, { host, port }]) => {
+        const before = this.#addresses.get(id)
+        return before?.host !== host || before.port !== port
+      })
+      if (!hasChanged) return Effect.void
+      this.#addresses = next
+      return this.#deps.outbox.links.setPeers(next)
     })
-    if (!isNews) return Effect.void
-    host.peers = peers
-    return host.links.setPeers(peers)
-  })
+  }
 
-const peersOf = (host: Host, state: RaftState): ReadonlyMap<NodeId, Address> => {
-  const peers = new Map<NodeId, Address>()
-  const add = (id: NodeId, address: Address | undefined) => {
-    if (id !== state.self && address) peers.set(id, address)
-  }
-  // Configured peers are always dialed: this node may have the data of another cluster, or of one from which it was
-  // removed, and the peers tell it so.
-  for (const [id, address] of host.config.peers) {
-    if (!hasLeft(state, id) && !isToBeTold(host, state, id)) add(id, address)
-  }
-  // If this node is no member by its own log, that log is old or empty, so every known peer may know more.
-  if (!memberOf(state, state.self)) { for (const [id, address] of host.peers) add(id, address) }
-  // A linked stranger may know more. As soon as this node knows as much, the link is dropped: see `isToBeTold`.
-  for (const id of host.linked) {
-    const hello = host.hellos.get(id)
-    if (hello && !hello.joins && !memberOf(state, id) && mayKnowMore(host, state, hello)) {
-      add(id, addressIn(hello.raft))
+  #select(state: RaftState): ReadonlyMap<NodeId, Address> {
+    const { admission, config, peers } = this.#deps
+    const selected = new Map<NodeId, Address>()
+    const add = (id: NodeId, address: Address | undefined) => {
+      if (id !== state.self && address) selected.set(id, address)
     }
+    // Dial the configured peers even if the log does not list them. This node may have the data of another cluster, or
+    // of one that removed it, and it learns that from their rejections.
+    for (const [id, address] of config.peers) {
+      if (!isRemovalCommitted(state, id) && !this.#wasAdmittedInError(state, id)) add(id, address)
+    }
+    // A log that does not list this node is old or empty, so any known peer may be ahead.
+    if (!memberOf(state, state.self)) {
+      for (const [id, address] of this.#addresses) add(id, address)
+    }
+    // Keep a connected non-member while it may be ahead of this node.
+    for (const [id, { hello, isConnected }] of peers.all()) {
+      if (!isConnected || !hello || hello.joins || memberOf(state, id)) continue
+      if (admission.mayBeAhead(state, hello)) add(id, this.#parse(hello.raft))
+    }
+    // Keep a removed follower until it has learned of its removal.
+    if (isLeading(state)) {
+      for (const id of state.role.progress.keys()) add(id, this.#addresses.get(id))
+    }
+    for (const { nodeId, raft } of [...committedMembers(state), ...membersOf(state)]) {
+      add(nodeId, config.peers.get(nodeId) ?? this.#parse(raft))
+    }
+    return selected
   }
-  // A removed peer is kept until it has learned of its removal.
-  const leaving = isLeading(state) ? state.role.progress.keys() : []
-  for (const id of leaving) add(id, host.peers.get(id))
-  for (const member of agreedMembers(state)) add(member.nodeId, addressOf(host, member))
-  for (const member of membersOf(state)) add(member.nodeId, addressOf(host, member))
-  return peers
+
+  /**
+   * The peer was admitted before this node's log caught up, but it is neither a member nor ahead. Dropping the
+   * connection makes it redial and receive the rejection.
+   */
+  #wasAdmittedInError(state: RaftState, id: NodeId): boolean {
+    const hello = this.#deps.peers.connectedHello(id)
+    if (!hello || hello.joins || !memberOf(state, state.self)) return false
+    const status = membershipStatus(state, hello)
+    return (status === "removed" || status === "unknown") && !this.#deps.admission.mayBeAhead(state, hello)
+  }
+
+  #parse(text: string): Address | undefined {
+    const cached = this.#parsed.get(text)
+    if (cached !== undefined) return cached
+    const address = Option.getOrUndefined(parseAddress(text))
+    if (this.#parsed.size >= parsedMax) this.#parsed.clear()
+    if (address) this.#parsed.set(text, address)
+    return address
+  }
 }
 
+const parsedMax = 64
+
 /**
- * The members by the latest committed entry, if a later entry has removed some of them. They are dialed until the
- * removal is committed. At the start of a node no entry is known to be committed.
+ * The members of the latest committed membership, if a later one is pending. They are dialed until their removal is
+ * committed. At startup no entry is known to be committed.
  */
-const agreedMembers = (state: RaftState): ReadonlyArray<Member> => {
-  const agreed = configAt(state, state.commitIndex)
-  return agreed === undefined || agreed === state.configs.at(-1) ? none : agreed.membership.members
+const committedMembers = (state: RaftState): ReadonlyArray<Member> => {
+  const committed = configAt(state, state.commitIndex)
+  return committed === undefined || committed === state.configs.at(-1) ? [] : committed.membership.members
 }
 
-const none: ReadonlyArray<Member> = []
-
-/**
- * We admitted this peer before our log caught up. It is no member, and its log is no newer than ours. Drop the link:
- * when it redials, it gets the reason.
- */
-const isToBeTold = (host: Host, state: RaftState, id: NodeId): boolean => {
-  const hello = host.linked.has(id) ? host.hellos.get(id) : undefined
-  if (!hello || hello.joins || !memberOf(state, state.self)) return false
-  const standing = standingOf(state, hello)
-  return (standing === "removed" || standing === "unknown") && !mayKnowMore(host, state, hello)
-}
-
-/**
- * The peer's removal is committed. Drop the link: every node that the peer dials from then on tells it so, whichever
- * node leads by then.
- */
-export const hasLeft = (
+/** Once this holds, the connection is dropped. Any node that the peer then dials rejects it, whoever is leader. */
+export const isRemovalCommitted = (
   { commitIndex, configs }: Pick<RaftState, "commitIndex" | "configs">,
   id: NodeId
 ): boolean => {
   const committed = configs.findLastIndex(({ index }) => index <= commitIndex)
   if (committed < 1) return false
-  const names = ({ membership: { members } }: Config) => members.some(({ nodeId }) => nodeId === id)
-  return configs.slice(0, committed).some(names) && !configs.slice(committed).some(names)
+  const includesPeer = ({ membership: { members } }: Config) => members.some(({ nodeId }) => nodeId === id)
+  return configs.slice(0, committed).some(includesPeer) && !configs.slice(committed).some(includesPeer)
 }
-
-const addressIn = (text: string): Address | undefined => {
-  const known = parsed.get(text)
-  if (known !== undefined) return known
-  const address = Option.getOrUndefined(parseAddress(text))
-  if (parsed.size >= parsedMax) parsed.clear()
-  if (address) parsed.set(text, address)
-  return address
-}
-
-/** Every turn needs all addresses, and they hardly ever change, so parsed ones are kept. */
-const parsed = new Map<string, Address>()
-const parsedMax = 64
-
-const addressOf = ({ config }: Host, { nodeId, raft }: Member): Address | undefined =>
-  config.peers.get(nodeId) ?? addressIn(raft)

@@ -1,49 +1,55 @@
 /**
- * Which members are sure to take only peers that have the cluster key, so that none of them is a way into a closed
- * cluster.
+ * Reports which members are certain to accept only peers that have the cluster key. Authentication can be required
+ * only when no member is an unauthenticated way into the cluster.
  */
 import { oldestThatReads } from "../../older/node/OldMembers.ts"
 import { type Entry, LogIndex } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
-import { membersOf } from "../../raft/RaftState.ts"
+import { membersOf, type RaftState } from "../../raft/RaftState.ts"
 import * as Codec from "../codec/Codec.ts"
 import { founds } from "../keys/FoundedClosed.ts"
-import type { Replica } from "../Replica.ts"
+import type { Peers } from "./Peers.ts"
+import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
 
 /**
- * The last entry that asks for the key; 0 if there is none. A node that starts does not know yet what is committed, and
- * keeps to the key until it has come so far.
+ * The index of the last entry that requires the key; 0 if there is none. A starting node does not know yet what is
+ * committed, so it requires the key until it has applied that entry.
  */
-export const lastToRequire = (entries: ReadonlyArray<Entry>): LogIndex =>
-  entries.findLast((entry) => founds(entry) || (entry.payload._tag === "Command" && requires(entry.payload.bytes)))
+export const lastIndexRequiringKey = (entries: ReadonlyArray<Entry>): LogIndex =>
+  entries.findLast((entry) => founds(entry) || (entry.payload._tag === "Command" && requiresKey(entry.payload.bytes)))
     ?.index ?? LogIndex.make(0)
 
-const requires = (bytes: Uint8Array): boolean =>
+const requiresKey = (bytes: Uint8Array): boolean =>
   Codec.hasAccess(bytes) &&
   Codec.batch.decode(bytes).access?.some((command) =>
       command._tag === "Close" || (command._tag === "RequireKey" && command.isRequired)
     ) === true
 
-/** What this node knows of a member. */
+/** What this node knows about a member's use of the cluster key. */
 export interface KeyHolder {
   readonly nodeId: NodeId
   readonly isLinked: boolean
-  /** Its release knows no cluster key. */
+  /** The member runs a release without cluster keys. */
   readonly isOld: boolean
   readonly hasKey: boolean
-  /** Up to here it surely has the log on its disk. A leader may have applied more. */
+  /** The member certainly has the log on disk up to this index. A leader may have applied more. */
   readonly matchIndex: LogIndex
 }
 
-/** All members, with this node. The caller has seen that this node has the key. */
-export const all = ({ host, state }: Pick<Replica, "host" | "state">): ReadonlyArray<KeyHolder> =>
+/** All members, including this node. The caller has checked that this node has the key. */
+export const list = (
+  state: RaftState,
+  peers: Pick<Peers, "get">,
+  staleStores: Pick<StaleStoreDetector, "markOf">
+): ReadonlyArray<KeyHolder> =>
   membersOf(state).map(({ nodeId, storeId }) => {
     const isSelf = nodeId === state.self
+    const { isConnected, isEncrypted, version = 0 } = peers.get(nodeId)
     return {
       nodeId,
-      isLinked: isSelf || host.linked.has(nodeId),
-      isOld: !isSelf && (host.versions.get(nodeId) ?? 0) < oldestThatReads,
-      hasKey: isSelf || host.encrypted.has(nodeId),
-      matchIndex: (storeId === null ? undefined : host.marks.known.get(storeId)?.matchIndex) ?? LogIndex.make(0)
+      isLinked: isSelf || isConnected,
+      isOld: !isSelf && version < oldestThatReads,
+      hasKey: isSelf || isEncrypted,
+      matchIndex: staleStores.markOf(storeId)?.matchIndex ?? LogIndex.make(0)
     }
   })

@@ -1,48 +1,51 @@
 /**
- * The messages for a follower whose connection is congested, in order. The core limits the entries that are on their
- * way to a follower, so beyond that there are only heartbeats. Of successive heartbeats only the latest is kept.
- *
- * Entries are never dropped in favour of heartbeats: otherwise the leader would have to probe the follower again and
- * again.
+ * Collects a turn's outgoing messages, so that each peer gets one socket write per flush. A leader's AppendEntries and
+ * snapshot chunks go directly to the links instead, because they need backpressure.
  */
-import { Effect, Queue } from "effect"
-import type { RaftMessage } from "../../raft/RaftMessage.ts"
+import { Effect } from "effect"
+import type { NodeId } from "../../raft/Membership.ts"
+import type { Links } from "../Transport.ts"
+import type { PeerMessage } from "./PeerMessage.ts"
 
-export interface Outbox {
-  readonly add: (messages: ReadonlyArray<RaftMessage>) => void
-  /** Waits for a message, and takes all messages. */
-  readonly take: Effect.Effect<ReadonlyArray<RaftMessage>>
-  readonly isEmpty: () => boolean
-  readonly shutdown: Effect.Effect<void>
+export class Outbox {
+  readonly #messages = new Map<NodeId, Array<PeerMessage>>()
+  #links: Links = closedLinks
+
+  /** The open transport. Until `attach` is called, it drops all messages. */
+  get links(): Links {
+    return this.#links
+  }
+
+  get isEmpty(): boolean {
+    return this.#messages.size === 0
+  }
+
+  /** The transport is opened after the node's parts exist, because it calls them to admit peers. */
+  attach(links: Links): void {
+    this.#links = links
+  }
+
+  post(to: NodeId, message: PeerMessage): void {
+    const messages = this.#messages.get(to)
+    if (messages) messages.push(message)
+    else this.#messages.set(to, [message])
+  }
+
+  /** Writes what the connections accept right away. The returned effect offers the rest, and never waits. */
+  flush(): Effect.Effect<void> {
+    if (this.isEmpty) return Effect.void
+    const batches = [...this.#messages]
+    this.#messages.clear()
+    const unwritten = batches.filter(([to, messages]) => this.#links.write([to], messages).length > 0)
+    return unwritten.length === 0
+      ? Effect.void
+      : Effect.forEach(unwritten, ([to, messages]) => this.#links.offer(to, messages), { discard: true })
+  }
 }
 
-export const make = Effect.gen(function*() {
-  const bell = yield* Queue.sliding<void>(1)
-  let waiting: Array<RaftMessage> = []
-  return {
-    add: (messages) => {
-      for (const message of messages) {
-        const last = waiting.at(-1)
-        if (last !== undefined && saysAll(message, last)) waiting[waiting.length - 1] = message
-        else waiting.push(message)
-      }
-      Queue.offerUnsafe(bell, undefined)
-    },
-    take: Effect.map(Queue.take(bell), () => {
-      const all = waiting
-      waiting = []
-      return all
-    }),
-    isEmpty: () => waiting.length === 0,
-    shutdown: Effect.asVoid(Queue.shutdown(bell))
-  } satisfies Outbox as Outbox
-})
-
-/**
- * Whether a later heartbeat at the same place makes the earlier one unnecessary: its round and its commit index are
- * not lower.
- */
-const saysAll = (later: RaftMessage, before: RaftMessage): boolean =>
-  later._tag === "AppendEntries" && before._tag === "AppendEntries" &&
-  later.entries.length === 0 && before.entries.length === 0 &&
-  later.term === before.term && later.prevLogIndex === before.prevLogIndex
+const closedLinks: Links = {
+  offer: () => Effect.void,
+  send: () => Effect.void,
+  write: () => [],
+  setPeers: () => Effect.void
+}

@@ -47,3 +47,5 @@ export const PeerMessage = Schema.TaggedUnion({
   SnapshotEnded: { checksum: Schema.String }
 })
 export type PeerMessage = typeof PeerMessage.Type
+
+export type PeerMessageOf<Tag extends PeerMessage["_tag"]> = Extract<PeerMessage, { readonly _tag: Tag }>

@@ -1,120 +1,146 @@
 /**
- * Sends a leader's messages to its followers: the core decides what to send, and this decides when. What the
- * connections accept leaves within the turn, and equal messages are encoded once. If a connection is congested, a
- * fiber waits until it accepts more, and then sends everything that has collected meanwhile in one write.
+ * Sends a leader's AppendEntries to its followers. The core decides what to send; this module decides when.
+ *
+ * Whatever a connection accepts is written within the turn, and identical messages are encoded once. Each follower
+ * also has a fiber. While the connection is congested, that fiber waits for it to drain and then sends the backlog
+ * in one write.
  */
-import { Effect, Scope } from "effect"
+import { Effect, Queue, Scope } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
-import { forkBeside, type Host } from "../Host.ts"
-import * as Outbox from "./Outbox.ts"
+import type { Fibers } from "../Environment.ts"
+import type { Links } from "../Transport.ts"
 import type { PeerMessage } from "./PeerMessage.ts"
 
 export interface Replicators {
   readonly has: (to: NodeId) => boolean
-  /** Sends each follower its messages, in order. Returns whether some of them have to wait. */
+  /** Sends each follower its messages, in order. Returns whether any of them had to be queued. */
   readonly replicate: (messages: ReadonlyMap<NodeId, ReadonlyArray<RaftMessage>>) => boolean
-  /** Makes one replicator for each follower, and removes those of former followers. All of them end with the scope. */
-  readonly follow: (state: RaftState) => Effect.Effect<void>
+  /** Starts a replicator for each new follower, and stops those of former followers. */
+  readonly update: (state: RaftState) => Effect.Effect<void>
 }
 
-type Followers = ReadonlyMap<NodeId, unknown>
+type Connections = Pick<Links, "send" | "write">
 
-const haveSameKeys = (left: Followers, right: Followers): boolean => {
-  if (left.size !== right.size) return false
-  for (const id of left.keys()) if (!right.has(id)) return false
-  return true
-}
-
-interface Replicator {
-  readonly outbox: Outbox.Outbox
-  /** A message waits in the outbox, or is being sent by the fiber. No later one may overtake it. */
-  isWaiting: boolean
-}
-
-export const make = Effect.fnUntraced(function*(host: Host) {
+/** All replicator fibers end with the scope. */
+export const make = Effect.fnUntraced(function*(
+  fibers: Fibers,
+  links: Connections
+): Effect.fn.Return<Replicators, never, Scope.Scope> {
   const scope = yield* Effect.scope
   const replicators = new Map<NodeId, Replicator>()
-  const change = Effect.fnUntraced(function*(followers: Followers) {
+  const reconcile = Effect.fnUntraced(function*(followers: ReadonlyMap<NodeId, unknown>) {
     for (const id of followers.keys()) {
-      if (!replicators.has(id)) replicators.set(id, yield* Scope.provide(replicator(host, id), scope))
+      if (!replicators.has(id)) replicators.set(id, yield* Scope.provide(forkReplicator(fibers, links, id), scope))
     }
-    for (const [id, { outbox }] of replicators) {
+    for (const [id, replicator] of replicators) {
       if (followers.has(id)) continue
       replicators.delete(id)
-      yield* outbox.shutdown
+      yield* replicator.stop
     }
   })
-  // Called after every turn. As a rule each follower has a replicator already.
-  const follow = ({ role }: RaftState): Effect.Effect<void> =>
-    role._tag !== "Leader" || haveSameKeys(role.progress, replicators) ? Effect.void : change(role.progress)
   return {
     has: (to) => replicators.has(to),
-    replicate: (messages) => replicate(host, replicators, messages),
-    follow
-  } satisfies Replicators as Replicators
+    replicate: (messages) => replicate(links, replicators, messages),
+    update: ({ role }) =>
+      role._tag !== "Leader" || haveSameKeys(role.progress, replicators) ? Effect.void : reconcile(role.progress)
+  }
 })
 
+const haveSameKeys = (left: ReadonlyMap<NodeId, unknown>, right: ReadonlyMap<NodeId, unknown>): boolean =>
+  left.size === right.size && [...left.keys()].every((id) => right.has(id))
+
 const replicate = (
-  host: Host,
+  links: Connections,
   replicators: ReadonlyMap<NodeId, Replicator>,
   messages: ReadonlyMap<NodeId, ReadonlyArray<RaftMessage>>
 ): boolean => {
-  const free = [...messages].filter(([to]) => replicators.get(to)?.isWaiting === false)
-  const congested = new Set(grouped(free).flatMap(({ messages, to }) => host.links.write(to, messages.map(toPeer))))
-  let mustWait = false
-  for (const [to, more] of messages) {
-    const one = replicators.get(to)
-    if (one === undefined || (!one.isWaiting && !congested.has(to))) continue
-    one.isWaiting = true
-    mustWait = true
-    one.outbox.add(more)
+  const direct = [...messages].filter(([to]) => replicators.get(to)?.isBusy() === false)
+  const congested = new Set(groupIdentical(direct).flatMap(({ messages, to }) => links.write(to, messages.map(wrap))))
+  let isQueued = false
+  for (const [to, batch] of messages) {
+    const replicator = replicators.get(to)
+    if (replicator === undefined || (!replicator.isBusy() && !congested.has(to))) continue
+    replicator.enqueue(batch)
+    isQueued = true
   }
-  return mustWait
+  return isQueued
 }
 
-const toPeer = (message: RaftMessage): PeerMessage => ({ _tag: "Raft", message })
+const wrap = (message: RaftMessage): PeerMessage => ({ _tag: "Raft", message })
 
 interface Group {
   readonly to: Array<NodeId>
   readonly messages: ReadonlyArray<RaftMessage>
 }
 
-/** Followers that keep up get the same messages, which are encoded once. */
-const grouped = (all: ReadonlyArray<readonly [NodeId, ReadonlyArray<RaftMessage>]>): ReadonlyArray<Group> => {
+/** Followers that keep up get identical messages. */
+const groupIdentical = (all: ReadonlyArray<readonly [NodeId, ReadonlyArray<RaftMessage>]>): ReadonlyArray<Group> => {
   const groups: Array<Group> = []
   for (const [to, messages] of all) {
-    const group = groups.find((group) => areSame(group.messages, messages))
+    const group = groups.find((group) => areIdentical(group.messages, messages))
     if (group) group.to.push(to)
     else groups.push({ to: [to], messages })
   }
   return groups
 }
 
-const areSame = (left: ReadonlyArray<RaftMessage>, right: ReadonlyArray<RaftMessage>): boolean =>
-  left.length === right.length && left.every((message, at) => isSame(message, right[at]!))
+const areIdentical = (left: ReadonlyArray<RaftMessage>, right: ReadonlyArray<RaftMessage>): boolean =>
+  left.length === right.length && left.every((message, at) => isIdentical(message, right[at]!))
 
-/**
- * For messages of one leader in one turn: its log is the same for all, so messages after the same entry begin with
- * the same entry.
- */
-const isSame = (left: RaftMessage, right: RaftMessage): boolean =>
+/** Both messages come from the same log in the same turn, so equal positions and lengths imply equal entries. */
+const isIdentical = (left: RaftMessage, right: RaftMessage): boolean =>
   left._tag === "AppendEntries" && right._tag === "AppendEntries" &&
   left.prevLogIndex === right.prevLogIndex && left.prevLogTerm === right.prevLogTerm &&
   left.entries.length === right.entries.length && left.term === right.term &&
   left.leaderCommit === right.leaderCommit && left.round === right.round
 
-const replicator = Effect.fnUntraced(function*(host: Host, to: NodeId) {
-  const outbox = yield* Outbox.make
-  const one: Replicator = { outbox, isWaiting: false }
-  const passOn = Effect.flatMap(
-    outbox.take,
-    (messages) => messages.length > 0 ? host.links.send(to, messages.map(toPeer)) : Effect.void
-  )
-  const rest = Effect.sync(() => {
-    one.isWaiting = !outbox.isEmpty()
+interface Replicator {
+  /** A message is queued or being sent, and no later message may overtake it. */
+  readonly isBusy: () => boolean
+  readonly enqueue: (messages: ReadonlyArray<RaftMessage>) => void
+  readonly stop: Effect.Effect<unknown>
+}
+
+/**
+ * The backlog is bounded: the core limits the entries in flight to a follower, and consecutive heartbeats replace each
+ * other. Entries are never dropped in favor of heartbeats, or the leader would have to probe the follower repeatedly.
+ */
+const forkReplicator = Effect.fnUntraced(function*(
+  fibers: Fibers,
+  links: Connections,
+  to: NodeId
+): Effect.fn.Return<Replicator, never, Scope.Scope> {
+  const wakeups = yield* Queue.sliding<void>(1)
+  let backlog: Array<RaftMessage> = []
+  let isBusy = false
+  const sendBacklog = Effect.suspend(() => {
+    const messages = backlog
+    backlog = []
+    return messages.length > 0 ? links.send(to, messages.map(wrap)) : Effect.void
   })
-  yield* forkBeside(host, Effect.forever(Effect.andThen(passOn, rest)))
-  return one
+  const markIdle = Effect.sync(() => void (isBusy = backlog.length > 0))
+  yield* fibers.forkScoped(
+    Queue.take(wakeups).pipe(Effect.andThen(sendBacklog), Effect.andThen(markIdle), Effect.forever)
+  )
+  return {
+    isBusy: () => isBusy,
+    enqueue: (messages) => {
+      isBusy = true
+      for (const message of messages) {
+        const last = backlog.at(-1)
+        if (last !== undefined && supersedes(message, last)) backlog[backlog.length - 1] = message
+        else backlog.push(message)
+      }
+      Queue.offerUnsafe(wakeups, undefined)
+    },
+    stop: Queue.shutdown(wakeups)
+  }
 })
+
+/** A later heartbeat at the same log position has a round and a commit index that are at least as high. */
+const supersedes = (later: RaftMessage, earlier: RaftMessage): boolean =>
+  later._tag === "AppendEntries" && earlier._tag === "AppendEntries" &&
+  later.entries.length === 0 && earlier.entries.length === 0 &&
+  later.term === earlier.term && later.prevLogIndex === earlier.prevLogIndex

@@ -1,8 +1,8 @@
 /**
- * The requests that this node has not answered yet: those of its own callers, and those that peers have forwarded.
+ * The table of pending requests: those of local callers, and those that followers have forwarded to this leader.
  *
- * A request is settled once, by its first outcome: from this node's own state machine, or from the leader's answer.
- * Before that, it is sent to each new leader, once it is certain that no earlier leader has it in a log that counts.
+ * A request is settled exactly once, by its first outcome: a reply from the local state machine or a response from the
+ * leader. Until then it is retried with each new leader, once it is certain that no earlier attempt can still commit.
  */
 import { BriefMap } from "../../data/BriefMap.ts"
 import type { Term } from "../../raft/Entry.ts"
@@ -10,13 +10,13 @@ import type { NodeId } from "../../raft/Membership.ts"
 import type { Answer, Command, Query, Reply } from "../Command.ts"
 import type { RequestTrace } from "../tracing/RequestTraces.ts"
 
-export type Ask = { readonly command: Command } | { readonly query: Query }
+export type Operation = { readonly command: Command } | { readonly query: Query }
 
 export type Failure = "no-leader" | "overloaded" | "outcome-unknown"
 
 export type Outcome = { readonly reply: Reply | Answer } | { readonly failure: Failure }
 
-/** A leader and its term. A request is with one of them at a time. */
+/** The destination of a request. The same node in a later term is a different destination. */
 export interface LeaderOfTerm {
   readonly leader: NodeId
   readonly term: Term
@@ -24,32 +24,39 @@ export interface LeaderOfTerm {
 
 export interface Pending {
   readonly request: string
-  /** Fields that a member of the cluster could not read may be removed from a command. */
-  ask: Ask
-  /** The peer that forwarded it; null for a caller of this node. */
+  /** Mutable because optional fields that an older member cannot decode are removed from a command. */
+  operation: Operation
+  /** The peer that forwarded the request; null for a local caller. */
   readonly origin: NodeId | null
-  /** The term in which it may be done, if it was forwarded for one. In another term its node has to send it again. */
-  readonly meantFor?: Term | undefined
-  /** When it came, and when it is given up, on the monotonic clock. */
-  readonly sinceMillis: number
-  readonly untilMillis: number
+  /** The only term in which a forwarded command may be executed. In a later term the sender must retry it. */
+  readonly targetTerm?: Term | undefined
+  /** Both on the monotonic clock. */
+  readonly receivedAtMillis: number
+  readonly deadlineMillis: number
   readonly settle: (outcome: Outcome) => void
   /** Set if this node traces the request. */
   readonly trace: RequestTrace | undefined
-  /** To which leader it was sent last, and when. */
+  /** Where and when the request was last sent. */
   sentTo: LeaderOfTerm | null
   sentAtMillis: number
-  /** How many copies were sent and not refused. While there are any, the request may have been done. */
-  copies: number
-  /** The state machine has it as a waiter in a queue, and will settle it. */
-  queued: boolean
+  /** The attempts that were sent and not rejected. While there are any, the request may have been executed. */
+  attempts: number
+  /** The request is waiting in a lock's queue, and the state machine will settle it. */
+  isQueued: boolean
 }
 
-/** A new request that was not sent anywhere yet. */
-export const pendingOf = (
-  asked: Pick<Pending, "ask" | "meantFor" | "origin" | "request" | "settle" | "trace" | "untilMillis">,
+/** A request that has not been sent yet. */
+export const makePending = (
+  fields: Pick<Pending, "deadlineMillis" | "operation" | "origin" | "request" | "settle" | "targetTerm" | "trace">,
   nowMillis: number
-): Pending => ({ ...asked, sinceMillis: nowMillis, sentTo: null, sentAtMillis: nowMillis, copies: 0, queued: false })
+): Pending => ({
+  ...fields,
+  receivedAtMillis: nowMillis,
+  sentTo: null,
+  sentAtMillis: nowMillis,
+  attempts: 0,
+  isQueued: false
+})
 
 export class Requests {
   readonly #table = new BriefMap<string, Pending>()
@@ -67,7 +74,7 @@ export class Requests {
     return this.#table.size
   }
 
-  /** False if there is no room, or if another request has the same id. Then nothing was done. */
+  /** Returns false and changes nothing if the table is full or already has a request with this id. */
   add(pending: Pending): boolean {
     const bytes = this.#bytes + bytesOf(pending)
     const isFull = this.#table.size >= this.#countMax || bytes > this.#bytesMax
@@ -81,22 +88,22 @@ export class Requests {
     return this.#table.get(request)
   }
 
-  /** False if, while it was queued, its caller left, it was answered, or it was sent already. */
-  isToSend(pending: Pending): boolean {
+  /** False once the request has been sent, settled or abandoned by its caller. */
+  isUnsent(pending: Pending): boolean {
     return this.#table.get(pending.request) === pending && pending.sentTo === null
   }
 
-  /** Whether a caller of this node that came before this time still has no answer, and does not wait in a queue. */
-  owesSince(millis: number): boolean {
-    for (const { origin, queued, sinceMillis } of this.#table.values()) {
-      if (sinceMillis > millis) return false
-      if (origin === null && !queued) return true
+  /** Whether a local request received at or before `millis` is still unsettled and not waiting for a lock. */
+  hasUnsettledFrom(millis: number): boolean {
+    for (const { isQueued, origin, receivedAtMillis } of this.#table.values()) {
+      if (receivedAtMillis > millis) return false
+      if (origin === null && !isQueued) return true
     }
     return false
   }
 
-  /** The caller no longer waits. */
-  forget(request: string): void {
+  /** Removes the request without settling it. */
+  remove(request: string): void {
     this.#take(request)
   }
 
@@ -104,79 +111,72 @@ export class Requests {
     this.#take(request)?.settle({ reply })
   }
 
-  /** The state machine has it, and a later entry will settle it. */
-  queued(request: string): void {
+  /** The state machine has applied the request, and a later entry will settle it. */
+  markQueued(request: string): void {
     const pending = this.#table.get(request)
-    if (pending) pending.queued = true
+    if (pending) pending.isQueued = true
   }
 
-  /** Calls the listener at each `toldAll`. Returns a function that removes it. */
+  /** Calls the listener on each `notifySettled`. Returns a function that removes it. */
   onSettled(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  /** Everything that can be settled for now is settled. */
-  toldAll(): void {
+  /** Signals the end of a batch of settled requests. */
+  notifySettled(): void {
     for (const listener of this.#listeners) listener()
   }
 
-  /** A peer did not do the request. It may go to the next leader, or back to the caller if there was no room. */
-  refused(request: string, reason: "not-leader" | "overloaded"): void {
+  /** One attempt was not executed. The request waits for the next leader, or fails if this one is overloaded. */
+  rejected(request: string, reason: "not-leader" | "overloaded"): void {
     const pending = this.#table.get(request)
     if (!pending) return
-    pending.copies -= 1
-    if (reason === "overloaded") this.#fail(pending, pending.copies === 0 ? "overloaded" : "outcome-unknown")
+    pending.attempts -= 1
+    if (reason === "overloaded") this.#fail(pending, pending.attempts === 0 ? "overloaded" : "outcome-unknown")
   }
 
   /**
-   * The requests to send to this leader: those that no other leader can have, and those that this one has not
-   * answered for long. With `isDecided` this node has applied an entry of the leader's term. Then every request of an
-   * earlier leader was applied, and is settled or queued, or it will never be committed (§5.4.3).
+   * The local requests to send to this leader: those that no other leader can have, and those that were sent to this
+   * one before `retryBefore`. `hasAppliedTerm` means that this node has applied an entry of the leader's term. Every
+   * request sent to an earlier leader has then been applied (it is settled or queued) or will never commit (§5.4.3).
    */
-  unsent(to: LeaderOfTerm, resendBefore: number, isDecided: boolean): ReadonlyArray<Pending> {
-    const isUnsent = ({ ask, copies, origin, queued, sentAtMillis, sentTo }: Pending) => {
-      if (origin !== null || queued) return false
-      if (sentTo?.leader === to.leader && sentTo.term === to.term) return sentAtMillis < resendBefore
-      return copies === 0 || isDecided || "query" in ask
+  toSend(to: LeaderOfTerm, retryBefore: number, hasAppliedTerm: boolean): ReadonlyArray<Pending> {
+    const shouldSend = ({ attempts, isQueued, operation, origin, sentAtMillis, sentTo }: Pending) => {
+      if (origin !== null || isQueued) return false
+      if (sentTo?.leader === to.leader && sentTo.term === to.term) return sentAtMillis < retryBefore
+      return attempts === 0 || hasAppliedTerm || "query" in operation
     }
-    return [...this.#table.values()].filter(isUnsent)
+    return [...this.#table.values()].filter(shouldSend)
   }
 
-  /**
-   * A snapshot has replaced entries that decided requests. Requests that were sent fail as `outcome-unknown`; the
-   * others go on.
-   */
-  loseTrack(): void {
+  /** Fails every request that may have been executed with `outcome-unknown`. The others stay pending. */
+  failSent(): void {
     for (const pending of this.#table.values()) {
-      if (pending.copies > 0 || pending.queued) this.#fail(pending, "outcome-unknown")
+      if (pending.attempts > 0 || pending.isQueued) this.#fail(pending, "outcome-unknown")
     }
   }
 
-  /**
-   * This node has stepped down. Its peers send their requests to the next leader themselves. Returns the dropped
-   * ones.
-   */
-  dropForeign(): ReadonlyArray<Pending> {
-    const foreign = [...this.#table.values()].filter(({ origin }) => origin !== null)
-    for (const { request } of foreign) this.#take(request)
-    return foreign
+  /** Removes and returns all forwarded requests, without settling them. */
+  dropForwarded(): ReadonlyArray<Pending> {
+    const forwarded = [...this.#table.values()].filter(({ origin }) => origin !== null)
+    for (const { request } of forwarded) this.#take(request)
+    return forwarded
   }
 
   /**
-   * Gives up requests that have waited too long: in total, or for a leader if they came before `leaderlessBefore`. It
-   * handles only some of them and returns whether there may be more, because answering very many at once would block
-   * the node.
+   * Fails the requests that are past their deadline, and the local ones received at or before `leaderlessBefore`.
+   * Settling very many at once would block the node, so this handles one batch and returns whether there may be more.
    */
-  sweep(nowMillis: number, leaderlessBefore: number | null): boolean {
-    let givenUp = 0
+  expire(nowMillis: number, leaderlessBefore: number | null): boolean {
+    let expired = 0
     for (const pending of this.#table.values()) {
       const isLeaderless = pending.origin === null && leaderlessBefore !== null &&
-        pending.sinceMillis <= leaderlessBefore
-      if (!isLeaderless && pending.untilMillis > nowMillis) continue
-      this.#fail(pending, pending.copies === 0 && !pending.queued ? "no-leader" : "outcome-unknown")
-      givenUp += 1
-      if (givenUp === givenUpMax) return true
+        pending.receivedAtMillis <= leaderlessBefore
+      if (!isLeaderless && pending.deadlineMillis > nowMillis) continue
+      this.#fail(pending, pending.attempts === 0 && !pending.isQueued ? "no-leader" : "outcome-unknown")
+      expired += 1
+      if (expired === expiryBatchSize) return true
     }
     return false
   }
@@ -195,20 +195,19 @@ export class Requests {
   }
 }
 
-/**
- * How long a leader keeps a forwarded request. The node that sent it gives up long before, after a limit of its own.
- */
-export const foreignUntil = (ask: Ask, nowMillis: number): number =>
-  nowMillis + foreignMillisMax + ("command" in ask && ask.command._tag === "Acquire" ? ask.command.waitMs : 0)
+/** How long a leader keeps a forwarded request. The sender's own timeout is much shorter. */
+export const forwardedDeadline = (operation: Operation, nowMillis: number): number =>
+  nowMillis + forwardedTimeoutMillis +
+  ("command" in operation && operation.command._tag === "Acquire" ? operation.command.waitMs : 0)
 
-const foreignMillisMax = 3_600_000
+const forwardedTimeoutMillis = 3_600_000
 
-/** Only the value of a lock can be long. The rest of a request is short, and limited by the number of requests. */
-const bytesOf = ({ ask }: Pending): number => "query" in ask ? 0 : valueOf(ask.command)?.length ?? 0
+/** Only a lock's value can be large. The rest of a request is small, and bounded by the request count. */
+const bytesOf = ({ operation }: Pending): number => "query" in operation ? 0 : valueOf(operation.command)?.length ?? 0
 
 const valueOf = (command: Command): string | undefined => {
   if (command._tag === "SetValue") return command.value
   return command._tag === "Acquire" ? command.wish.value : undefined
 }
 
-const givenUpMax = 256
+const expiryBatchSize = 256

@@ -1,38 +1,38 @@
 /**
- * A timer that can be moved. Moving it later costs one assignment; moving it earlier wakes its fiber once. It fires
- * once each time it is set, never early, and ends with its scope.
+ * A resettable one-shot timer, backed by a scoped fiber. Postponing it costs one assignment; moving it earlier wakes
+ * the fiber once. It fires once each time it is set, and never early.
  */
 import { Clock, Effect, Latch } from "effect"
 
-export interface Alarm {
-  /** Fires at this reading of the monotonic clock, in milliseconds; null disarms it. */
+export interface Timer {
+  /** Fires at this monotonic time, in milliseconds. Null cancels the timer. */
   readonly set: (atMillis: number | null) => void
 }
 
-/** Runs `fire` whenever the alarm fires. */
-export const make = Effect.fnUntraced(function*(fire: Effect.Effect<unknown>) {
+/** Runs `onFire` each time the timer fires. */
+export const make = Effect.fnUntraced(function*(onFire: Effect.Effect<unknown>) {
   const clock = yield* Clock.Clock
-  const moved = yield* Latch.make()
+  const movedEarlier = yield* Latch.make()
   let at: number | null = null
   let sleepsUntil = Infinity
   const set = (atMillis: number | null) => {
-    // In whole microseconds, as the clock has them. Of a smaller part, which a sum of floats can have, nothing would be
-    // slept, again and again.
+    // Round up to the clock's resolution. A sub-microsecond remainder would cause endless zero-length sleeps.
     at = atMillis === null ? null : Math.ceil(atMillis * 1000) / 1000
-    if (at !== null && at < sleepsUntil) moved.openUnsafe()
+    if (at !== null && at < sleepsUntil) movedEarlier.openUnsafe()
   }
   const wait = Effect.suspend(() => {
-    moved.closeUnsafe()
+    movedEarlier.closeUnsafe()
     sleepsUntil = at ?? Infinity
-    return at === null ? moved.await : Effect.raceFirst(Effect.sleep(at - monotonicMillis(clock)), moved.await)
+    if (at === null) return movedEarlier.await
+    return Effect.raceFirst(Effect.sleep(at - monotonicMillis(clock)), movedEarlier.await)
   })
-  const ring = Effect.suspend(() => {
+  const fireIfDue = Effect.suspend(() => {
     if (at === null || monotonicMillis(clock) < at) return Effect.void
     at = null
-    return fire
+    return onFire
   })
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(wait, ring)), { startImmediately: true })
-  return { set } satisfies Alarm
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(wait, fireIfDue)), { startImmediately: true })
+  return { set } satisfies Timer
 })
 
 /** Monotonic time in milliseconds. Only differences are meaningful. */

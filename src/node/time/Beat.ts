@@ -1,16 +1,16 @@
 /**
- * The pauses of everything that a node does now and then. They end at common moments, so an idle process wakes up once
- * for all of it. That costs much more than the work itself.
+ * Timer coalescing for periodic work. Sleeps end at shared instants, so an idle process wakes once for all of its
+ * periodic tasks. A wakeup costs far more than the work itself.
  */
 import { Clock, Effect } from "effect"
-import * as Alarm from "./Alarm.ts"
+import { monotonicMillis } from "./Alarm.ts"
 
 /**
- * Sleeps until the monotonic clock reaches a multiple of this time: the first time for half to one and a half of it,
- * and then always for as long.
+ * Sleeps until the monotonic clock reaches a multiple of `millis`. In a loop, the first sleep lasts 0.5 to 1.5 periods
+ * and each later one a full period.
  */
 export const pause = (millis: number): Effect.Effect<void> =>
   Effect.flatMap(Clock.Clock, (clock) => {
-    const now = Alarm.monotonicMillis(clock)
+    const now = monotonicMillis(clock)
     return Effect.sleep(Math.ceil(Math.round(now / millis + 1) * millis - now))
   })

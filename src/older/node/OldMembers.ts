@@ -7,9 +7,15 @@ import { formatFor } from "../../lock/LockCommand.ts"
 import type { FormatVersion } from "../../lock/snapshot/Format.ts"
 import { wishOf } from "../../lock/Wish.ts"
 import { type Answer, type Command, isAccess, type Query, type Reply } from "../../node/Command.ts"
-import type { Replica } from "../../node/Replica.ts"
+import type { LockStore } from "../../node/LockStore.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, membersOf, type RaftState } from "../../raft/RaftState.ts"
+
+interface Cluster {
+  /** The protocol version of each peer's last connection. */
+  readonly versions: Pick<ReadonlyMap<NodeId, number>, "get">
+  readonly lockStore: LockStore["Service"]
+}
 
 /** The first protocol version whose nodes can read entries of format 4 and lock snapshots of format 3. */
 export const oldestThatReads = 3
@@ -43,7 +49,7 @@ const oldestByQuery: Partial<Record<Query["_tag"], number>> = {
  * query. A leader that knows no accounts has made no changes to them.
  */
 export const answerFor = (
-  { host: { versions } }: Pick<Replica, "host">,
+  { versions }: Cluster,
   leader: NodeId,
   query: Query
 ): Answer | NodeTooOld | null => {
@@ -60,7 +66,7 @@ type NodeTooOld = Extract<Reply, { readonly _tag: "NodeTooOld" }>
  * node checks only the leader, which would misread the command.
  */
 export const unableToRead = (
-  { host: { versions }, lockStore }: Pick<Replica, "host" | "lockStore">,
+  { lockStore, versions }: Cluster,
   state: RaftState,
   command: Command,
   leader: NodeId
@@ -78,15 +84,15 @@ type Readable = { readonly command: Command } | { readonly tooOld: NodeId }
 
 /** The command in a form that all members can read, or the node that can read it in no form. */
 export const readable = (
-  replica: Parameters<typeof unableToRead>[0],
+  cluster: Cluster,
   state: RaftState,
   command: Command,
   leader: NodeId
 ): Readable => {
-  const tooOld = unableToRead(replica, state, command, leader)
+  const tooOld = unableToRead(cluster, state, command, leader)
   if (tooOld === null) return { command }
   const less = withoutHint(command)
-  return less === null || unableToRead(replica, state, less, leader) !== null ? { tooOld } : { command: less }
+  return less === null || unableToRead(cluster, state, less, leader) !== null ? { tooOld } : { command: less }
 }
 
 /**

@@ -5,10 +5,9 @@
 import { Queue } from "effect"
 import { RequestId } from "../../lock/Identifiers.ts"
 import type { LockCommand } from "../../lock/LockCommand.ts"
-import * as Intake from "../../node/Intake.ts"
+import { dispatch } from "../../node/Dispatcher.ts"
+import type { NodeEvent } from "../../node/Inbox.ts"
 import type { LogWrite } from "../../node/LogStore.ts"
-import type { NodeEvent } from "../../node/NodeEvent.ts"
-import * as Proposals from "../../node/Proposals.ts"
 import type { Replica } from "../../node/Replica.ts"
 import type { Pending } from "../../node/requests/Requests.ts"
 import { type Task, turn } from "../../node/Turn.ts"
@@ -85,7 +84,7 @@ export class SimNode {
     this.#writes = new SimWrites(emptyDisk(this.#storeId()))
     const ticking = {
       offer: (event: Event) => this.offer(event),
-      tickDue: () => this.#enter({ _tag: "TickDue", term: this.state!.term }),
+      tickDue: () => this.offer({ _tag: "TickDue", term: this.state!.term }),
       now: () => this.#context.schedule.now * this.#clockRate,
       leads: (term: number) => this.state?.term === term && this.isLeader,
       later: (millis: number, run: () => void) => this.#inThisLife(millis / this.#clockRate, run)
@@ -151,11 +150,7 @@ export class SimNode {
     this.#clockBack += millis
   }
 
-  offer(event: Event): void {
-    this.#enter({ _tag: "Timed", event })
-  }
-
-  #enter(event: NodeEvent): void {
+  offer(event: NodeEvent): void {
     if (!this.#replica) return
     Queue.offerUnsafe(this.#replica.inbox, event)
     this.#wake()
@@ -185,7 +180,7 @@ export class SimNode {
     return StoreId.make(`store-${this.id}-${this.wipes}`)
   }
 
-  /** In whole microseconds, as `Alarm.monotonicMillis` gives it. */
+  /** In whole microseconds, as `Timer.monotonicMillis` gives it. */
   #now(): number {
     const millis = this.#context.schedule.now * this.#clockRate - this.#clockBack + this.#workedMillis
     return Math.floor(millis * 1000) / 1000
@@ -207,9 +202,9 @@ export class SimNode {
     this.#isBusy = true
     // The snapshot is on the disk before the core knows of it.
     this.#writes.keep(this.#taking.next())
-    const intake = Intake.sort(replica, takeAll(replica.inbox))
-    this.#submitted = intake.submitted
-    this.#tasks = turn(replica, state, intake)
+    const batch = dispatch(replica, takeAll(replica.inbox))
+    this.#submitted = batch.submitted
+    this.#tasks = turn(replica, state, batch)
     this.#goOn()
   }
 
@@ -218,7 +213,7 @@ export class SimNode {
     let endsLater = false
     for (let next = this.#tasks!.next(); next.done !== true; next = this.#tasks!.next(endsLater)) {
       const task = next.value
-      endsLater = task._tag === "Write" && task.mayEndLater && this.#rng.chance(0.5)
+      endsLater = task._tag === "Write" && task.maySyncLater && this.#rng.chance(0.5)
       if (task._tag !== "Write") this.#perform(task)
       else if (endsLater) this.#writeBeside(task)
       else return this.#write(task)
@@ -270,7 +265,7 @@ export class SimNode {
   }
 
   #end(): void {
-    const tickAt = Proposals.tickAt(this.#replica!, this.state!)
+    const tickAt = this.#replica!.proposer.nextTickAt(this.state!)
     this.#timers.setTick(tickAt === null ? Infinity : Math.max(0, tickAt - this.#now()))
     refuseUnsent(this.#replica!.requests, this.#submitted)
     if (this.#workedMillis === 0) return this.#rest()

@@ -2,18 +2,19 @@
  * A replica of the product without a host around it: no links, no stores, and the simulation's own clock and state
  * machine. A turn needs no more: `SimNode` takes the turns and does their tasks.
  */
-import { Effect, FiberMap, identity, Queue } from "effect"
+import { Effect, Queue } from "effect"
 import type { RequestId } from "../../lock/Identifiers.ts"
 import { type LockCommand, renewalsFirst } from "../../lock/LockCommand.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import { isOfLocks } from "../../node/Command.ts"
-import * as Host from "../../node/Host.ts"
+import type { Environment } from "../../node/Environment.ts"
+import type { NodeEvent } from "../../node/Inbox.ts"
 import type { LockStore } from "../../node/LockStore.ts"
 import type { LogStoreError } from "../../node/LogStore.ts"
+import { NodeMetrics } from "../../node/metrics/NodeMetrics.ts"
 import type { NodeConfig } from "../../node/NodeConfig.ts"
-import type { NodeEvent } from "../../node/NodeEvent.ts"
 import * as Replica from "../../node/Replica.ts"
-import { type Outcome, type Pending, pendingOf, type Requests } from "../../node/requests/Requests.ts"
+import { makePending, type Outcome, type Pending, type Requests } from "../../node/requests/Requests.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
 import type { Scenario } from "../Scenario.ts"
@@ -30,20 +31,24 @@ export interface Place {
 
 export const makeReplica = (place: Place, state: RaftState, snapshot: Snapshot | null): Replica.Replica => {
   const { now, scenario } = place
-  const host = Host.make({
+  const env: Environment = {
     config: configOf(scenario, state),
-    room: 0,
     now,
     wallNow: () => 0,
     random: unasked,
+    metrics: new NodeMetrics(state.log.lastIndex),
+    traces: null,
+    fibers: { forkScoped: unasked, run: unasked, interrupt: unasked }
+  }
+  const options: Replica.ReplicaOptions = {
+    env,
+    inbox: Effect.runSync(Queue.unbounded<NodeEvent, LogStoreError>()),
+    lockStore: lockStoreOf(place),
     logStore: { recovered: { boots: 1, peers: new Map() } } as never,
-    beside: undefined as never as FiberMap.FiberMap<string>,
-    watch: () => {},
-    guard: identity
-  }, state)
-  const inbox = Effect.runSync(Queue.unbounded<NodeEvent, LogStoreError>())
-  const parts = { inbox, lockStore: lockStoreOf(place), snapshotStore: undefined as never, traces: null }
-  return Replica.make(host, parts, state, snapshot)
+    snapshotStore: undefined as never,
+    memoryLimit: 0
+  }
+  return Replica.make(options, state, snapshot)
 }
 
 /** The settings that a turn reads. */
@@ -93,7 +98,7 @@ const unasked = () => {
 export type Answer = LockReply | { readonly _tag: "NotLeader" }
 
 export const submit = (
-  { host, inbox, requests }: Replica.Replica,
+  { env, inbox, requests }: Replica.Replica,
   request: RequestId,
   command: LockCommand,
   answer: (answer: Answer) => void
@@ -102,8 +107,8 @@ export const submit = (
     if ("reply" in outcome) answer(outcome.reply as LockReply)
     else if (outcome.failure !== "outcome-unknown") answer({ _tag: "NotLeader" })
   }
-  const asked = { request, ask: { command }, origin: null, trace: undefined }
-  const pending = pendingOf({ ...asked, untilMillis: Infinity, settle }, host.now())
+  const asked = { request, operation: { command }, origin: null, trace: undefined }
+  const pending = makePending({ ...asked, deadlineMillis: Infinity, settle }, env.now())
   requests.add(pending)
   Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })
 }
@@ -111,8 +116,8 @@ export const submit = (
 /** Simulated nodes do not forward requests: a client finds the leader by itself. */
 export const refuseUnsent = (requests: Requests, submitted: ReadonlyArray<Pending>): void => {
   for (const pending of submitted) {
-    if (!requests.isToSend(pending)) continue
-    requests.forget(pending.request)
+    if (!requests.isUnsent(pending)) continue
+    requests.remove(pending.request)
     pending.settle({ failure: "no-leader" })
   }
 }

@@ -10,7 +10,7 @@ import { noTls } from "../../node/config/Tls.ts"
 import { ClusterKeys } from "../../node/keys/ClusterKeys.ts"
 import { NodeConfig } from "../../node/NodeConfig.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
-import * as RenewalPace from "../../node/requests/RenewalPace.ts"
+import * as RenewalPacer from "../../node/requests/RenewalPacer.ts"
 import { Network } from "../../node/transport/Network.ts"
 import * as TransportMemory from "../../node/transport/TransportMemory.ts"
 import type { Member, NodeId } from "../../raft/Membership.ts"
@@ -180,7 +180,7 @@ export class NodeHost implements Watched {
         this.disk.snapshotLayer,
         turns.layer(this, transport),
         Layer.succeed(NodeConfig, this.#config()),
-        Layer.succeed(RenewalPace.UnpacedMax, scenario.unpacedMax)
+        Layer.succeed(RenewalPacer.UnpacedMax, scenario.unpacedMax)
       ]),
       Layer.provide(Layer.succeed(ClusterKeys, this.keys === null ? null : keys)),
       Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make(bytesFrom(rng)))),

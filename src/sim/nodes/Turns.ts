@@ -4,9 +4,9 @@
  */
 import { Effect, Layer } from "effect"
 import type { PeerMessage } from "../../node/peers/PeerMessage.ts"
-import { TaskWatcher } from "../../node/Tasks.ts"
 import { type Links, Transport } from "../../node/Transport.ts"
 import type { Task } from "../../node/Turn.ts"
+import { TaskObserver } from "../../node/TurnRunner.ts"
 import type { Action } from "../../raft/Action.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
@@ -51,7 +51,7 @@ export class Turns {
     }
     return Layer.merge(
       Layer.provide(Layer.effect(Transport, watched), transport),
-      Layer.succeed(TaskWatcher, watcher)
+      Layer.succeed(TaskObserver, watcher)
     )
   }
 

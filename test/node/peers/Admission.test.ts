@@ -1,10 +1,10 @@
 /**
- * Whom a node lets in, by what the other side says of itself and by what this one has in its log.
+ * Tests which peers a node admits, given the peer's hello and the node's own log.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { introduce, judge } from "../../../src/node/peers/Admission.ts"
-import * as GoneBack from "../../../src/node/peers/GoneBack.ts"
-import * as PeerMarks from "../../../src/node/peers/PeerMarks.ts"
+import { Admission } from "../../../src/node/peers/Admission.ts"
+import { Peers } from "../../../src/node/peers/Peers.ts"
+import { StaleStoreDetector } from "../../../src/node/peers/StaleStoreDetector.ts"
 import type { Hello } from "../../../src/node/Transport.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../../../src/raft/Membership.ts"
@@ -20,13 +20,14 @@ import {
   storeOf,
   synced
 } from "../../raft/support/build.ts"
+import { connect } from "../support/replica.ts"
 
-interface Said extends Partial<Omit<Hello, "lastIndex">> {
+interface HelloOverrides extends Partial<Omit<Hello, "lastIndex">> {
   readonly lastIndex?: number
 }
 
-/** Of a member with three entries, unless it says otherwise. */
-const hello = (id: string, said: Said = {}): Hello => ({
+/** By default, the hello of a member with three entries. */
+const hello = (id: string, overrides: HelloOverrides = {}): Hello => ({
   nodeId: NodeId.make(id),
   storeId: storeOf(id),
   clusterId: ClusterId.make("cluster"),
@@ -40,38 +41,34 @@ const hello = (id: string, said: Said = {}): Hello => ({
   listed: null,
   processId: "",
   room: 0,
-  ...said,
-  lastIndex: LogIndex.make(said.lastIndex ?? 3)
+  ...overrides,
+  lastIndex: LogIndex.make(overrides.lastIndex ?? 3)
 })
 
-const hostOf = (asksToJoin = false) => ({
-  hellos: new Map<NodeId, Hello>(),
-  linked: new Set<NodeId>(),
-  asksToJoin,
-  marks: PeerMarks.make({ peers: new Map() })
-})
+const admissionOf = (wantsToJoin = false, peers = new Peers(() => 0)) =>
+  new Admission({ peers, staleStores: new StaleStoreDetector({ boots: 1, peers: new Map() }), wantsToJoin })
 
-const reasonOf = (state: RaftState, said: Hello, asksToJoin = false) =>
-  judge(hostOf(asksToJoin), state, said)?.reason ?? "admitted"
+const reasonOf = (state: RaftState, peer: Hello, wantsToJoin = false) =>
+  admissionOf(wantsToJoin).check(state, peer)?.reason ?? "admitted"
 
-/** A follower with three entries of which it knows two to be committed. */
+/** A follower with three entries, two of which it knows to be committed. */
 const follower = play(
   node({ log: [1, 1, 1] }),
   from("n2", appendEntries({ term: 1, prev: [3, 1], commit: 2 })),
   from("n2", appendEntries({ term: 1, prev: [2, 1], commit: 2 }))
 ).state
 
-describe("A node that the membership does not name", () => {
-  it("is let in while it has entries of which this node does not know whether they are committed", () => {
+describe("A peer that is not a member", () => {
+  it("is admitted while its log is ahead of this node's commit index", () => {
     assert.isAbove(4, follower.commitIndex)
     assert.strictEqual(reasonOf(follower, hello("n4", { lastIndex: follower.commitIndex + 1 })), "admitted")
   })
 
-  it("learns that it was removed when all its entries are committed without it", () => {
+  it("is rejected as removed once this node has committed as far as the peer's log", () => {
     assert.strictEqual(reasonOf(follower, hello("n4", { lastIndex: follower.commitIndex })), "removed")
   })
 
-  it("is unknown with an empty log, and of another cluster never let in", () => {
+  it("is rejected as unknown with an empty log, and always with another cluster's id", () => {
     assert.strictEqual(
       reasonOf(follower, hello("n4", { hasEntries: false, clusterId: null, lastIndex: 0 })),
       "unknown-node"
@@ -80,65 +77,63 @@ describe("A node that the membership does not name", () => {
     assert.strictEqual(reasonOf(follower, hello("n4", { clusterId: other, lastIndex: 100 })), "wrong-cluster")
   })
 
-  it("is unknown to a node without a log, unless that node asks to join a cluster", () => {
+  it("is rejected as unknown by a node with an empty log, unless that node is joining", () => {
     assert.strictEqual(reasonOf(node(), hello("n4")), "unknown-node")
     assert.strictEqual(reasonOf(node(), hello("n4"), true), "admitted")
     assert.strictEqual(reasonOf(node(), hello("n4", { hasEntries: false, lastIndex: 0 }), true), "unknown-node")
   })
 })
 
-describe("A name that the membership has with another disk", () => {
+describe("A peer with a member's name and a different store", () => {
   const newer = (lastIndex: number) => hello("n2", { storeId: StoreId.make("another"), lastIndex })
 
-  it("is let in as a stranger while it has entries of which this node does not know whether they are committed", () => {
+  it("is admitted as a non-member while its log is ahead of this node's commit index", () => {
     assert.strictEqual(reasonOf(follower, newer(follower.commitIndex + 1)), "admitted")
     assert.strictEqual(reasonOf(follower, newer(follower.commitIndex)), "disk-replaced")
   })
 
-  it("is in use while another process is linked under it, or when it is this node's own", () => {
+  it("is rejected while another process is connected under that name, or if the name is this node's", () => {
     const joining = hello("n2", { storeId: StoreId.make("another"), hasEntries: false, joins: true, lastIndex: 0 })
-    const linked = {
-      ...hostOf(),
-      hellos: new Map([[joining.nodeId, hello("n2")]]),
-      linked: new Set([joining.nodeId])
-    }
-    assert.match(judge(linked, follower, joining)?.message ?? "", /n2 is in use/)
-    assert.strictEqual(judge(linked, follower, joining)?.reason, "name-in-use")
-    assert.isNull(judge({ ...linked, linked: new Set() }, follower, joining))
-    // A link of its own that is made anew.
-    assert.isNull(judge(linked, follower, hello("n2")))
-    assert.match(judge(hostOf(), follower, { ...joining, nodeId: follower.self })?.message ?? "", /n1 is in use/)
+    const peers = new Peers(() => 0)
+    const admission = admissionOf(false, peers)
+    connect(peers, "n2", hello("n2"))
+    assert.match(admission.check(follower, joining)?.message ?? "", /n2 is in use/)
+    assert.strictEqual(admission.check(follower, joining)?.reason, "name-in-use")
+    assert.isNull(admission.check(follower, hello("n2")), "the same process may reconnect")
+    peers.disconnected(joining.nodeId)
+    assert.isNull(admission.check(follower, joining))
+    assert.match(admissionOf().check(follower, { ...joining, nodeId: follower.self })?.message ?? "", /n1 is in use/)
   })
 })
 
-describe("The first entry of a release whose majorities could found a cluster", () => {
+describe("A bootstrap entry from the first release, which needed only a majority", () => {
   const other = ClusterId.make("other")
   const founder = node({ log: [1] })
 
-  it("may be in vain while it is alone and not known to be committed: its node gives way", () => {
-    assert.isNull(introduce(hostOf(), founder).clusterId)
+  it("does not fix the cluster id while it is the only entry and not known to be committed", () => {
+    assert.isNull(admissionOf().describeSelf(founder).clusterId)
     assert.strictEqual(reasonOf(founder, hello("n2", { clusterId: other })), "admitted")
     assert.strictEqual(reasonOf(follower, hello("n2", { clusterId: null, lastIndex: 1 })), "admitted")
   })
 
-  it("names the cluster as soon as anything else does, or where nobody else can know of it", () => {
+  it("fixes the cluster id once it is followed by an entry or committed, or in a single-node cluster", () => {
     for (const state of [node({ log: [1, 1] }), node({ log: [1], voters: 1 }), node({ log: [1], snapshot: 1 })]) {
-      assert.strictEqual(introduce(hostOf(), state).clusterId, "cluster")
+      assert.strictEqual(admissionOf().describeSelf(state).clusterId, "cluster")
       assert.strictEqual(reasonOf(state, hello("n2", { clusterId: other })), "wrong-cluster")
     }
   })
 })
 
-describe("A member that came back on another disk", () => {
+describe("A member that returns with a new store", () => {
   const storeId = StoreId.make("another")
 
-  it("asks to join until its log names the new disk, even if the log names the old one", () => {
+  it("asks to join until its log lists the new store, even if it lists the old one", () => {
     const voter = node({ log: [1, 1] })
-    assert.isFalse(introduce(hostOf(true), voter).joins)
-    assert.isTrue(introduce(hostOf(true), { ...voter, storeId }).joins)
+    assert.isFalse(admissionOf(true).describeSelf(voter).joins)
+    assert.isTrue(admissionOf(true).describeSelf({ ...voter, storeId }).joins)
   })
 
-  it("learns that it was removed, even if it was removed before it knew that it had been admitted", () => {
+  it("is rejected as removed even if it never learned that it had been added", () => {
     const leading = leader({ log: [1, 1] })
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const removing = play(state, removeRequested("n3")).state
@@ -150,7 +145,7 @@ describe("A member that came back on another disk", () => {
 })
 
 describe("A member whose removal is not committed", () => {
-  it("is let in, because it may be needed, or has to hear of it", () => {
+  it("is admitted, because the cluster may need it and it must learn of the removal", () => {
     const leading = leader({ log: [1, 1] })
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const removing = play(state, removeRequested("n3")).state
@@ -162,12 +157,12 @@ describe("A member whose removal is not committed", () => {
   })
 })
 
-describe("A store that was put back to an older copy of itself", () => {
+describe("A peer whose store was replaced by an older copy", () => {
   const leading = leader({ log: [1, 1] })
   const acknowledged = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 }))).state
 
-  it("is recognised by its leader, who tells it what to do", () => {
-    const refusal = judge(hostOf(), acknowledged, hello("n2", { lastIndex: 2 }))
+  it("is rejected by the leader, with the remedy in the message", () => {
+    const refusal = admissionOf().check(acknowledged, hello("n2", { lastIndex: 2 }))
     assert.strictEqual(refusal?.reason, "gone-back")
     assert.match(
       refusal?.message ?? "",
@@ -176,52 +171,18 @@ describe("A store that was put back to an older copy of itself", () => {
     assert.strictEqual(reasonOf(acknowledged, hello("n2", { lastIndex: 3 })), "admitted")
   })
 
-  it("is recognised also when it asks to join", () => {
+  it("is rejected even if it asks to join", () => {
     assert.strictEqual(
       reasonOf(acknowledged, hello("n2", { lastIndex: 0, joins: true, hasEntries: false })),
       "gone-back"
     )
   })
 
-  it("is not accused of what was never committed, of another's acknowledgements, or if it does not tell", () => {
+  it("is not suspected over uncommitted entries or other peers' marks, or without a boot count", () => {
     const uncommitted = play(leading, from("n2", appended({ term: leading.term, match: 3 }))).state
     assert.isBelow(uncommitted.commitIndex, 3)
     assert.strictEqual(reasonOf(uncommitted, hello("n2", { lastIndex: 2 })), "admitted")
     assert.strictEqual(reasonOf(acknowledged, hello("n3", { lastIndex: 0 })), "admitted")
     assert.strictEqual(reasonOf(acknowledged, hello("n2", { lastIndex: 0, boots: 0 })), "admitted")
-  })
-
-  it("is for itself to confirm: its hello may have been overtaken by what it acknowledged since", () => {
-    const host = { ...hostOf(), logStore: { recovered: { boots: 1 } } }
-    const mark = (matchIndex: number) => ({ boots: 1, matchIndex: LogIndex.make(matchIndex) })
-    const refusedFor = (matchIndex: number) =>
-      GoneBack.ofSelf(host, follower, { reason: "gone-back", message: "", mark: mark(matchIndex) })
-    assert.isNull(refusedFor(3))
-    assert.match(refusedFor(4)?.message ?? "", /n1 has gone back in time: its log ends with entry 3/)
-    assert.isNull(GoneBack.ofSelf(host, follower, { reason: "unknown-node", message: "" }))
-    PeerMarks.note(host.marks, follower.storeId, mark(4))
-    assert.match(GoneBack.ofSelf(host, follower, null)?.message ?? "", /has acknowledged entry 4/)
-  })
-})
-
-describe("The marks of stores", () => {
-  const mark = (boots: number, matchIndex: number) => ({ boots, matchIndex: LogIndex.make(matchIndex) })
-
-  it("only ever move forward, and what is new is written once", () => {
-    const marks = PeerMarks.make({ peers: new Map([[storeOf("n2"), mark(2, 5)]]) })
-    for (const seen of [mark(1, 6), mark(3, 4), mark(0, 0)]) PeerMarks.note(marks, storeOf("n2"), seen)
-    const both = new Map([[storeOf("n2"), mark(3, 6)]])
-    assert.deepStrictEqual(marks.known, both)
-    assert.deepStrictEqual(PeerMarks.takeUnwritten(marks), both)
-    PeerMarks.note(marks, storeOf("n2"), mark(3, 6))
-    assert.strictEqual(PeerMarks.takeUnwritten(marks).size, 0)
-  })
-
-  it("are kept of the 64 stores that were heard of last", () => {
-    const marks = PeerMarks.make({ peers: new Map() })
-    for (let n = 1; n <= 65; n++) PeerMarks.note(marks, storeOf(`n${n}`), mark(1, n))
-    assert.strictEqual(marks.known.size, 64)
-    assert.isFalse(marks.known.has(storeOf("n1")))
-    assert.strictEqual(PeerMarks.takeUnwritten(marks).size, 64)
   })
 })

@@ -1,8 +1,8 @@
 /**
- * Which peers a node disconnects: those that were certainly removed, and none whose removal may still be undone.
+ * Tests which peers a node disconnects: those whose removal is committed, and none whose removal could be undone.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { hasLeft } from "../../../src/node/peers/DialedPeers.ts"
+import { isRemovalCommitted } from "../../../src/node/peers/DialedPeers.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { ClusterId, NodeId } from "../../../src/raft/Membership.ts"
 import type { Config } from "../../../src/raft/RaftState.ts"
@@ -15,23 +15,23 @@ const config = (index: number, ...names: ReadonlyArray<string>): Config => ({
   }
 })
 
-const left = (commitIndex: number, configs: ReadonlyArray<Config>) =>
-  hasLeft({ commitIndex: LogIndex.make(commitIndex), configs }, NodeId.make("b"))
+const isRemoved = (commitIndex: number, configs: ReadonlyArray<Config>) =>
+  isRemovalCommitted({ commitIndex: LogIndex.make(commitIndex), configs }, NodeId.make("b"))
 
-describe("A peer", () => {
+describe("isRemovalCommitted", () => {
   const configs = [config(1, "a", "b", "c"), config(5, "a", "c")]
 
-  it("has left when its removal is committed, and not before", () => {
-    assert.isTrue(left(5, configs))
-    assert.isFalse(left(4, configs))
+  it("is true once the entry that removes the peer is committed, and not before", () => {
+    assert.isTrue(isRemoved(5, configs))
+    assert.isFalse(isRemoved(4, configs))
   })
 
-  it("has not left as long as nothing is known to be committed, as at the start of a node", () => {
-    assert.isFalse(left(0, configs))
+  it("is false while nothing is known to be committed, as at startup", () => {
+    assert.isFalse(isRemoved(0, configs))
   })
 
-  it("has not left when it has come back, or was never there", () => {
-    assert.isFalse(left(9, [...configs, config(8, "a", "b", "c")]))
-    assert.isFalse(left(9, [config(1, "a", "c"), config(5, "a", "c", "d")]))
+  it("is false for a peer that was added again, or was never a member", () => {
+    assert.isFalse(isRemoved(9, [...configs, config(8, "a", "b", "c")]))
+    assert.isFalse(isRemoved(9, [config(1, "a", "c"), config(5, "a", "c", "d")]))
   })
 })

@@ -1,7 +1,9 @@
-/** A follower whose connection is congested, under many reads: each turn has a heartbeat for it. */
+/**
+ * Tests the backlog of a follower with a congested connection. Under heavy reads, every turn adds a heartbeat to it.
+ */
 import { assert, describe, it } from "@effect/vitest"
-import { Deferred, Effect, identity } from "effect"
-import type { Host } from "../../../src/node/Host.ts"
+import { Deferred, Effect } from "effect"
+import { makeFibers } from "../../../src/node/Environment.ts"
 import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
 import * as Replicators from "../../../src/node/peers/Replicators.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
@@ -10,54 +12,51 @@ import { appendEntries, entriesOf, leader } from "../../raft/support/build.ts"
 
 const follower = NodeId.make("n2")
 
-/**
- * Replicators to one follower, which accepts nothing until the test says so, and the messages that were sent by then.
- */
+/** Replicators whose connection accepts nothing until `drain`, which returns the messages that were queued. */
 const congested = Effect.gen(function*() {
-  const said: Array<RaftMessage> = []
+  const sent: Array<RaftMessage> = []
   const drained = yield* Deferred.make<void>()
-  const hear = (messages: ReadonlyArray<PeerMessage>) => {
-    said.push(...messages.flatMap((one) => one._tag === "Raft" ? [one.message] : []))
+  const record = (messages: ReadonlyArray<PeerMessage>) => {
+    sent.push(...messages.flatMap((one) => one._tag === "Raft" ? [one.message] : []))
   }
   const links = {
     write: (to: ReadonlyArray<NodeId>) => to,
     send: (_: NodeId, messages: ReadonlyArray<PeerMessage>) =>
-      Effect.andThen(Deferred.await(drained), Effect.sync(() => hear(messages)))
+      Effect.andThen(Deferred.await(drained), Effect.sync(() => record(messages)))
   }
-  const host = { guard: identity, links } as unknown as Host
-  const replicators = yield* Replicators.make(host)
-  yield* replicators.follow(leader())
-  // It is in the hands of the fiber, which waits for the connection.
+  const replicators = yield* Replicators.make(yield* makeFibers(Effect.die), links)
+  yield* replicators.update(leader())
+  // The fiber takes this message and blocks on the connection.
   replicators.replicate(new Map([[follower, [appendEntries({ term: 1, prev: [1, 1] })]]]))
   yield* Effect.yieldNow
   return {
-    say: (...messages: ReadonlyArray<RaftMessage>) => replicators.replicate(new Map([[follower, messages]])),
+    replicate: (...messages: ReadonlyArray<RaftMessage>) => replicators.replicate(new Map([[follower, messages]])),
     drain: Effect.gen(function*() {
       yield* Deferred.succeed(drained, undefined)
       for (let turn = 0; turn < 20; turn++) yield* Effect.yieldNow
-      return said.slice(1)
+      return sent.slice(1)
     })
   }
 })
 
-const beat = (prev: number, round: number) => appendEntries({ term: 1, prev: [prev, 1], round })
+const heartbeat = (prev: number, round: number) => appendEntries({ term: 1, prev: [prev, 1], round })
 
-describe("What waits for a follower", () => {
-  it.effect("keeps its entries and the last heartbeat, however many heartbeats follow", () =>
+describe("A congested follower's backlog", () => {
+  it.effect("keeps all entries but only the last of many heartbeats", () =>
     Effect.gen(function*() {
-      const { drain, say } = yield* congested
+      const { drain, replicate } = yield* congested
       const entry = appendEntries({ term: 1, prev: [1, 1], entries: entriesOf([1], {}, 2) })
-      say(entry)
-      for (let round = 1; round <= 5000; round++) say(beat(2, round))
-      assert.deepStrictEqual(yield* drain, [entry, beat(2, 5000)])
+      replicate(entry)
+      for (let round = 1; round <= 5000; round++) replicate(heartbeat(2, round))
+      assert.deepStrictEqual(yield* drain, [entry, heartbeat(2, 5000)])
     }).pipe(Effect.scoped))
 
-  it.effect("leaves in order, and a heartbeat at another place stays", () =>
+  it.effect("is sent in order, and keeps heartbeats at different log positions", () =>
     Effect.gen(function*() {
-      const { drain, say } = yield* congested
+      const { drain, replicate } = yield* congested
       const entry = appendEntries({ term: 1, prev: [2, 1], entries: entriesOf([1], {}, 3) })
-      say(beat(1, 1), beat(2, 2))
-      say(beat(2, 3), entry, beat(3, 4))
-      assert.deepStrictEqual(yield* drain, [beat(1, 1), beat(2, 3), entry, beat(3, 4)])
+      replicate(heartbeat(1, 1), heartbeat(2, 2))
+      replicate(heartbeat(2, 3), entry, heartbeat(3, 4))
+      assert.deepStrictEqual(yield* drain, [heartbeat(1, 1), heartbeat(2, 3), entry, heartbeat(3, 4)])
     }).pipe(Effect.scoped))
 })

@@ -1,33 +1,39 @@
 /**
- * The table of unanswered requests by itself: which requests are given up, when, and with which answer.
+ * Tests the table of pending requests: when a request times out, with which failure, and when it is retried.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import { plain } from "../../../src/lock/Wish.ts"
-import { type Ask, foreignUntil, type Outcome, type Pending, Requests } from "../../../src/node/requests/Requests.ts"
+import {
+  forwardedDeadline,
+  type Operation,
+  type Outcome,
+  type Pending,
+  Requests
+} from "../../../src/node/requests/Requests.ts"
 import { Term } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 
 const peer = NodeId.make("node2")
 
-/** A request that came at 0 and may wait until 1000, and what it was told. */
+/** A request received at 0 with a deadline of 1000, and its outcomes. */
 const waiting = (request: string, more: Partial<Pending> = {}) => {
-  const told: Array<Outcome> = []
+  const outcomes: Array<Outcome> = []
   const pending: Pending = {
     request,
-    ask: { query: { _tag: "Sessions", limit: 1, cursor: null } },
+    operation: { query: { _tag: "Sessions", limit: 1, cursor: null } },
     origin: null,
     trace: undefined,
-    sinceMillis: 0,
-    untilMillis: 1000,
-    settle: (outcome) => told.push(outcome),
+    receivedAtMillis: 0,
+    deadlineMillis: 1000,
+    settle: (outcome) => outcomes.push(outcome),
     sentTo: null,
     sentAtMillis: 0,
-    copies: 0,
-    queued: false,
+    attempts: 0,
+    isQueued: false,
     ...more
   }
-  return { pending, told }
+  return { pending, outcomes }
 }
 
 const table = (...all: ReadonlyArray<{ readonly pending: Pending }>) => {
@@ -39,8 +45,8 @@ const table = (...all: ReadonlyArray<{ readonly pending: Pending }>) => {
 const noLeader: Outcome = { failure: "no-leader" }
 const unknown: Outcome = { failure: "outcome-unknown" }
 
-describe("a request that a peer has passed on", () => {
-  const acquire = (waitMs: number): Ask => ({
+describe("A forwarded request", () => {
+  const acquire = (waitMs: number): Operation => ({
     command: {
       _tag: "Acquire",
       request: RequestId.make("a"),
@@ -52,42 +58,42 @@ describe("a request that a peer has passed on", () => {
     }
   })
 
-  it("is kept for longer than it may wait, however long that is", () => {
+  it("is kept longer than its wait time, however long that is", () => {
     const day = 86_400_000
-    assert.isAbove(foreignUntil(acquire(24 * day), 5), 5 + 24 * day + 60_000)
-    assert.isAbove(foreignUntil(acquire(0), 5), 5 + 60_000)
-    assert.isAbove(foreignUntil({ query: { _tag: "Sessions", limit: 1, cursor: null } }, 5), 5 + 60_000)
+    assert.isAbove(forwardedDeadline(acquire(24 * day), 5), 5 + 24 * day + 60_000)
+    assert.isAbove(forwardedDeadline(acquire(0), 5), 5 + 60_000)
+    assert.isAbove(forwardedDeadline({ query: { _tag: "Sessions", limit: 1, cursor: null } }, 5), 5 + 60_000)
   })
 })
 
-describe("a request that waits", () => {
-  it("is given up when its time is over, and not before", () => {
+describe("A pending request", () => {
+  it("expires at its deadline, and not before", () => {
     const one = waiting("a")
     const requests = table(one)
-    requests.sweep(999, null)
-    assert.deepStrictEqual(one.told, [])
-    requests.sweep(1000, null)
-    assert.deepStrictEqual(one.told, [noLeader])
+    requests.expire(999, null)
+    assert.deepStrictEqual(one.outcomes, [])
+    requests.expire(1000, null)
+    assert.deepStrictEqual(one.outcomes, [noLeader])
     assert.strictEqual(requests.size, 0)
   })
 
-  it("is given up when it came before the time that it may be without a leader, and not if it came later", () => {
+  it("expires for lack of a leader only if it was received before the cutoff", () => {
     const early = waiting("a")
-    const late = waiting("b", { sinceMillis: 11 })
-    table(early, late).sweep(500, 10)
-    assert.deepStrictEqual([early.told, late.told], [[noLeader], []])
+    const late = waiting("b", { receivedAtMillis: 11 })
+    table(early, late).expire(500, 10)
+    assert.deepStrictEqual([early.outcomes, late.outcomes], [[noLeader], []])
   })
 
-  it("hears that nothing was done only if no copy of it is out and nothing has taken it in", () => {
-    const out = waiting("a", { copies: 1 })
-    const refused = waiting("b", { copies: 1 })
-    const queued = waiting("c", { copies: 1 })
-    const requests = table(out, refused, queued)
-    requests.refused("b", "not-leader")
-    requests.refused("c", "not-leader")
-    requests.queued("c")
-    requests.sweep(1000, null)
-    assert.deepStrictEqual([out.told, refused.told, queued.told], [[unknown], [noLeader], [unknown]])
+  it("fails with no-leader only if no attempt is in flight and it is not queued", () => {
+    const out = waiting("a", { attempts: 1 })
+    const rejected = waiting("b", { attempts: 1 })
+    const queued = waiting("c", { attempts: 1 })
+    const requests = table(out, rejected, queued)
+    requests.rejected("b", "not-leader")
+    requests.rejected("c", "not-leader")
+    requests.markQueued("c")
+    requests.expire(1000, null)
+    assert.deepStrictEqual([out.outcomes, rejected.outcomes, queued.outcomes], [[unknown], [noLeader], [unknown]])
   })
 
   it("gets one outcome, however often it is settled", () => {
@@ -95,53 +101,53 @@ describe("a request that waits", () => {
     const requests = table(one)
     requests.settle("a", { _tag: "SessionEnded" })
     requests.settle("a", { _tag: "SessionExpired" })
-    requests.sweep(1000, 1000)
-    assert.deepStrictEqual(one.told, [{ reply: { _tag: "SessionEnded" } }])
+    requests.expire(1000, 1000)
+    assert.deepStrictEqual(one.outcomes, [{ reply: { _tag: "SessionEnded" } }])
   })
 })
 
-describe("very many requests", () => {
-  it("are given up a few at a time", () => {
+describe("Large numbers of requests", () => {
+  it("expire in batches", () => {
     const all = Array.from({ length: 1000 }, (_, at) => waiting(`${at}`))
     const requests = table(...all)
-    assert.isTrue(requests.sweep(1000, null))
-    const first = all.filter(({ told }) => told.length > 0).length
+    assert.isTrue(requests.expire(1000, null))
+    const first = all.filter(({ outcomes }) => outcomes.length > 0).length
     assert.isBelow(first, 500)
     let rounds = 1
-    while (requests.sweep(1000, null)) rounds += 1
+    while (requests.expire(1000, null)) rounds += 1
     assert.isAtMost(rounds, 1000 / first)
-    assert.deepStrictEqual(all.map(({ told }) => told), all.map(() => [noLeader]))
+    assert.deepStrictEqual(all.map(({ outcomes }) => outcomes), all.map(() => [noLeader]))
   })
 
-  it("are refused when there is no room", () => {
+  it("are rejected when the table is full", () => {
     const requests = new Requests({ countMax: 1, bytesMax: 1 })
     assert.isTrue(requests.add(waiting("a").pending))
     assert.isFalse(requests.add(waiting("b").pending))
   })
 
-  it("are refused when their values are too long together, until one is gone, however it goes", () => {
+  it("are rejected while their values exceed the byte limit, until one is removed in any way", () => {
     const requests = new Requests({ countMax: 10, bytesMax: 100 })
     const add = (request: string, more?: Partial<Pending>) =>
-      requests.add(waiting(request, { ask: acquiring("v".repeat(60)), ...more }).pending)
-    const ways: ReadonlyArray<() => unknown> = [
-      () => requests.forget("a"),
+      requests.add(waiting(request, { operation: acquiring("v".repeat(60)), ...more }).pending)
+    const removals: ReadonlyArray<() => unknown> = [
+      () => requests.remove("a"),
       () => requests.settle("a", { _tag: "Released" }),
-      () => requests.sweep(1000, null),
-      () => requests.dropForeign(),
-      () => requests.refused("a", "overloaded")
+      () => requests.expire(1000, null),
+      () => requests.dropForwarded(),
+      () => requests.rejected("a", "overloaded")
     ]
-    for (const goes of ways) {
-      assert.isTrue(add("a", { origin: peer, copies: 1 }))
+    for (const remove of removals) {
+      assert.isTrue(add("a", { origin: peer, attempts: 1 }))
       assert.isFalse(add("b"))
-      goes()
-      // A second time it is not there to go.
-      goes()
+      remove()
+      // Removing it again must not free its bytes twice.
+      remove()
     }
     assert.isTrue(add("b"))
   })
 })
 
-const acquiring = (value: string): Pending["ask"] => ({
+const acquiring = (value: string): Pending["operation"] => ({
   command: {
     _tag: "Acquire",
     request: RequestId.make("a"),
@@ -153,47 +159,47 @@ const acquiring = (value: string): Pending["ask"] => ({
   }
 })
 
-describe("a new leader", () => {
+describe("A new leader", () => {
   const old = { leader: NodeId.make("node2"), term: Term.make(1) }
   const leader = { leader: NodeId.make("node3"), term: Term.make(2) }
-  const sent = { sentTo: old, copies: 1 }
+  const sent = { sentTo: old, attempts: 1 }
   const names = (pending: ReadonlyArray<Pending>) => pending.map(({ request }) => request)
-  const command: Pending["ask"] = {
+  const command: Pending["operation"] = {
     command: { _tag: "RenewSession", request: RequestId.make("a"), session: SessionHash.make("session") }
   }
 
-  it("gets at once reads, and requests that no other node can have", () => {
+  it("is immediately sent reads, and commands that no other node can have", () => {
     const requests = table(
-      waiting("new", { ask: command }),
-      waiting("refused", { ask: command, sentTo: old }),
+      waiting("new", { operation: command }),
+      waiting("rejected", { operation: command, sentTo: old }),
       waiting("read", sent),
-      waiting("sent", { ask: command, ...sent })
+      waiting("sent", { operation: command, ...sent })
     )
-    assert.deepStrictEqual(names(requests.unsent(leader, 0, false)), ["new", "refused", "read"])
+    assert.deepStrictEqual(names(requests.toSend(leader, 0, false)), ["new", "rejected", "read"])
   })
 
-  it("is another one in each term, though it be the same node", () => {
+  it("is a new destination in each term, even if it is the same node", () => {
     const requests = table(
-      waiting("read", { sentTo: { ...leader, term: Term.make(1) }, copies: 1 }),
-      waiting("refused", { ask: command, sentTo: { ...leader, term: Term.make(1) } })
+      waiting("read", { sentTo: { ...leader, term: Term.make(1) }, attempts: 1 }),
+      waiting("rejected", { operation: command, sentTo: { ...leader, term: Term.make(1) } })
     )
-    assert.deepStrictEqual(names(requests.unsent(leader, -Infinity, false)), ["read", "refused"])
+    assert.deepStrictEqual(names(requests.toSend(leader, -Infinity, false)), ["read", "rejected"])
   })
 
-  it("is sent what an earlier one may have had once that is decided, unless it waits in a queue", () => {
+  it("is sent an earlier leader's commands once its term is applied, unless they are queued", () => {
     const requests = table(
-      waiting("sent", { ask: command, ...sent }),
-      waiting("queued", { ask: command, ...sent, queued: true })
+      waiting("sent", { operation: command, ...sent }),
+      waiting("queued", { operation: command, ...sent, isQueued: true })
     )
-    assert.deepStrictEqual(names(requests.unsent(leader, 0, true)), ["sent"])
+    assert.deepStrictEqual(names(requests.toSend(leader, 0, true)), ["sent"])
   })
 
-  it("is sent the same again only after a while, and never what a peer has passed on", () => {
+  it("is sent a retry only after a delay, and never a forwarded request", () => {
     const requests = table(
-      waiting("sent", { ask: command, sentTo: leader, sentAtMillis: 10, copies: 1 }),
-      waiting("passed on", { ask: command, origin: peer })
+      waiting("sent", { operation: command, sentTo: leader, sentAtMillis: 10, attempts: 1 }),
+      waiting("forwarded", { operation: command, origin: peer })
     )
-    assert.deepStrictEqual(names(requests.unsent(leader, 10, true)), [])
-    assert.deepStrictEqual(names(requests.unsent(leader, 11, true)), ["sent"])
+    assert.deepStrictEqual(names(requests.toSend(leader, 10, true)), [])
+    assert.deepStrictEqual(names(requests.toSend(leader, 11, true)), ["sent"])
   })
 })

@@ -2,21 +2,20 @@
  * What release 0.1.0 cannot read is refused for as long as a member may be of that release, and the member is named.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import { LockName, RequestId } from "../../../src/lock/Identifiers.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { FormatVersion } from "../../../src/lock/snapshot/Format.ts"
 import { plain } from "../../../src/lock/Wish.ts"
 import type { Command } from "../../../src/node/Command.ts"
-import type { Host } from "../../../src/node/Host.ts"
 import type { LockStore } from "../../../src/node/LockStore.ts"
-import type { Replica } from "../../../src/node/Replica.ts"
-import { type Outcome, pendingOf, Requests } from "../../../src/node/requests/Requests.ts"
-import { route } from "../../../src/node/requests/Routing.ts"
+import { makePending, type Outcome } from "../../../src/node/requests/Requests.ts"
 import { readable, unableToRead } from "../../../src/older/node/OldMembers.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import { acquire, open, renew } from "../../lock/support/commands.ts"
+import { connect, makeReplica } from "../../node/support/replica.ts"
 import { leader, node } from "../../raft/support/build.ts"
 
 const two = NodeId.make("n2")
@@ -48,7 +47,7 @@ const givesBackup: AccessCommand = {
 const follower = () => node()
 
 const replicaOf = (versions: Readonly<Record<string, number>>, format: FormatVersion = 2) => ({
-  host: { versions: new Map(Object.entries(versions)) } as unknown as Host,
+  versions: new Map(Object.entries(versions)),
   lockStore: { format: () => format } as LockStore["Service"]
 })
 
@@ -105,21 +104,22 @@ describe("A command that came after release 0.1.0", () => {
 })
 
 describe("A question about access", () => {
-  it("that came before there was a leader is answered here if that leader knows no accounts", () => {
-    const outcomes: Array<Outcome> = []
-    const requests = new Requests({ countMax: 1, bytesMax: 1 })
-    const host = { linked: new Set([two]), versions: new Map([[two, 2]]) } as unknown as Host
-    const pending = pendingOf({
-      ask: { query: { _tag: "AccessChanges" } },
-      origin: null,
-      request: "n1/boot/3",
-      settle: (outcome) => outcomes.push(outcome),
-      trace: undefined,
-      untilMillis: 1
-    }, 0)
-    requests.add(pending)
-    const state = { ...follower(), role: { _tag: "Follower", leader: two } } as RaftState
-    route({ host, requests } as Replica, state, new Set([pending]))
-    assert.deepStrictEqual(outcomes, [{ reply: { _tag: "AccessChanges", changes: 0 } }])
-  })
+  it.effect("that came before there was a leader is answered here if that leader knows no accounts", () =>
+    Effect.gen(function*() {
+      const outcomes: Array<Outcome> = []
+      const state = { ...follower(), role: { _tag: "Follower", leader: two } } as RaftState
+      const { replica: { peers, requests, router } } = yield* makeReplica(state)
+      connect(peers, two, {}, 2)
+      const pending = makePending({
+        operation: { query: { _tag: "AccessChanges" } },
+        origin: null,
+        request: "n1/boot/3",
+        settle: (outcome) => outcomes.push(outcome),
+        trace: undefined,
+        deadlineMillis: 1
+      }, 0)
+      requests.add(pending)
+      router.route(state, new Set([pending]))
+      assert.deepStrictEqual(outcomes, [{ reply: { _tag: "AccessChanges", changes: 0 } }])
+    }))
 })

@@ -1,0 +1,149 @@
+/**
+ * Applies committed entries to the lock store, settles the requests that they decide, and publishes their events.
+ */
+import { Queue } from "effect"
+import type { SessionHash } from "../lock/Identifiers.ts"
+import { entryBytes, LogIndex, logIndex, Term } from "../raft/Entry.ts"
+import { Event } from "../raft/Event.ts"
+import * as RaftLog from "../raft/RaftLog.ts"
+import { leaderOf, type RaftState } from "../raft/RaftState.ts"
+import type { Snapshot } from "../raft/Snapshot.ts"
+import type { Environment } from "./Environment.ts"
+import { EventLog, type Happening } from "./EventLog.ts"
+import type { LockStore } from "./LockStore.ts"
+import type { MemoryQuota } from "./MemoryQuota.ts"
+import type { Requests } from "./requests/Requests.ts"
+import type { RetryDue } from "./requests/Router.ts"
+
+/** A turn ran out of time with committed entries left to apply. */
+export interface ApplyDue {
+  readonly _tag: "ApplyDue"
+}
+
+interface Dependencies {
+  readonly env: Environment
+  readonly inbox: Queue.Enqueue<ApplyDue | RetryDue | Event>
+  readonly lockStore: LockStore["Service"]
+  readonly memoryQuota: Pick<MemoryQuota, "applied">
+  readonly requests: Requests
+}
+
+export class Applier {
+  /** Lock and leader events, for watchers. */
+  readonly events: EventLog
+  readonly #deps: Dependencies
+  readonly #noticeListeners = new Set<(session: SessionHash) => void>()
+  #index: LogIndex
+  #term: Term
+  #time: number
+  #bytes = 0
+
+  /** `snapshot` is the one that the lock store was restored from. */
+  constructor(deps: Dependencies, snapshot: Snapshot | null) {
+    this.#deps = deps
+    this.#index = snapshot?.index ?? LogIndex.make(0)
+    this.#term = snapshot?.term ?? Term.make(0)
+    this.#time = snapshot?.time ?? 0
+    this.events = new EventLog(deps.env.config.eventsKept, this.#index)
+  }
+
+  /** The index of the last applied entry. */
+  get index(): LogIndex {
+    return this.#index
+  }
+
+  /** The term of the last applied entry. */
+  get term(): Term {
+    return this.#term
+  }
+
+  /** The timestamp of the last applied entry. Stale reads use it as the current time. */
+  get time(): number {
+    return this.#time
+  }
+
+  /** The total size of the entries that this process has applied. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Calls the listener for each session that has a new revocation notice. Returns a function that removes it. */
+  onNotice(listener: (session: SessionHash) => void): () => void {
+    this.#noticeListeners.add(listener)
+    return () => this.#noticeListeners.delete(listener)
+  }
+
+  /**
+   * Applies committed entries for a bounded time, so that a node that starts with a long log still responds to its
+   * peers. The next turn continues.
+   */
+  apply(state: RaftState): void {
+    if (this.#index >= state.commitIndex) return
+    const { env, inbox } = this.#deps
+    const deadline = env.now() + applyMillisMax
+    while (this.#index < state.commitIndex) {
+      if (env.now() >= deadline) {
+        Queue.offerUnsafe(inbox, { _tag: "ApplyDue" })
+        break
+      }
+      this.#applyNext(state)
+    }
+    this.events.wake()
+  }
+
+  /** Called when an installed snapshot has replaced the state of the lock store. */
+  skipTo(snapshot: Snapshot): void {
+    this.#index = snapshot.index
+    this.#term = snapshot.term
+    this.#time = snapshot.time
+    // The skipped entries may have decided requests, whose replies are now lost.
+    this.#deps.requests.failSent()
+    this.events.jump(snapshot.index)
+  }
+
+  #applyNext(state: RaftState): void {
+    const { env: { metrics, now, traces }, lockStore, memoryQuota, requests } = this.#deps
+    const index = logIndex(this.#index + 1)
+    const entry = RaftLog.entryAt(state.log, index)!
+    const startedAt = traces?.now()
+    const { access, events, requests: contained, settled, toTell } = lockStore.apply(entry)
+    if (startedAt !== undefined) traces?.applied(index, startedAt, settled, (request) => requests.get(request))
+    memoryQuota.applied(index)
+    this.#bytes += entryBytes(entry)
+    this.#index = index
+    this.#time = entry.time
+    const startsTerm = entry.term !== this.#term
+    metrics.applied(index, now, settled, events)
+    this.events.add(index, startsTerm ? [leaderEvent(state, entry.term), ...events] : events)
+    for (const session of toTell) for (const listener of this.#noticeListeners) listener(session)
+    if (startsTerm) this.#startTerm(state, entry.term)
+    // A node that replays a long log at startup has no requests yet.
+    if (requests.size === 0) return
+    // A request that its own entry does not settle is waiting for a lock. A later entry settles it.
+    for (const request of contained) requests.markQueued(request)
+    for (const { reply, request } of settled) requests.settle(request, reply)
+    for (const { reply, request } of access ?? []) requests.settle(request, reply)
+    // Notify after each entry, so that clients can continue while the next one is applied.
+    requests.notifySettled()
+  }
+
+  /**
+   * The requests sent to earlier leaders are now decided, so the unsettled ones can be retried. A leader announces its
+   * commit index immediately, because its followers have requests that wait for the same condition.
+   */
+  #startTerm({ role, term }: RaftState, appliedTerm: Term): void {
+    const { inbox } = this.#deps
+    this.#term = appliedTerm
+    Queue.offerUnsafe(inbox, { _tag: "RetryDue" })
+    if (role._tag === "Leader" && appliedTerm === term) Queue.offerUnsafe(inbox, Event.HeartbeatDue({ term }))
+  }
+}
+
+/** The log does not record who led a term, so the leader of a past term is unknown. */
+const leaderEvent = (state: RaftState, term: Term): Happening => ({
+  kind: "leader",
+  term,
+  leaderId: state.term === term ? leaderOf(state) : null
+})
+
+const applyMillisMax = 10

@@ -1,0 +1,149 @@
+/**
+ * Dispatches a batch of inbox events to the parts of the node, and collects what remains for the turn: events for the
+ * core and requests to route. A response from the leader settles its request here.
+ */
+import type { Effect } from "effect"
+import { LogIndex } from "../raft/Entry.ts"
+import { Event } from "../raft/Event.ts"
+import type { NodeId } from "../raft/Membership.ts"
+import type { RaftMessage } from "../raft/RaftMessage.ts"
+import type { NodeEvent } from "./Inbox.ts"
+import type { PeerMessage } from "./peers/PeerMessage.ts"
+import type { ReceivedRejection } from "./peers/Rejections.ts"
+import type { Replica } from "./Replica.ts"
+import type { Pending } from "./requests/Requests.ts"
+import type { TransportEvent } from "./Transport.ts"
+
+export interface TurnInput {
+  readonly events: Array<Event>
+  readonly submitted: Array<Pending>
+  isTickDue: boolean
+  isRetryDue: boolean
+}
+
+interface Batch extends TurnInput {
+  readonly rejections: Array<ReceivedRejection>
+  /** Run before the core is stepped, in arrival order. */
+  readonly snapshotWork: Array<Effect.Effect<void>>
+}
+
+export const dispatch = (replica: Replica, events: ReadonlyArray<NodeEvent>): Batch => {
+  const batch: Batch = {
+    events: [],
+    submitted: [],
+    rejections: [],
+    snapshotWork: [],
+    isTickDue: false,
+    isRetryDue: false
+  }
+  for (const event of events) dispatchEvent(replica, batch, event)
+  return batch
+}
+
+const dispatchEvent = (replica: Replica, batch: Batch, event: NodeEvent): void => {
+  switch (event._tag) {
+    case "Transport":
+      dispatchTransportEvent(replica, batch, event.event)
+      break
+    case "Submitted":
+      if (replica.requests.isUnsent(event.pending)) batch.submitted.push(event.pending)
+      break
+    case "AdminSubmitted":
+      replica.administration.add(event.pending)
+      break
+    case "TickDue":
+      batch.isTickDue ||= event.term === replica.state.term
+      break
+    case "RetryDue":
+      batch.isRetryDue = true
+      break
+    case "ApplyDue":
+      // Every turn applies committed entries; this event only causes a turn.
+      break
+    case "SnapshotFetched": {
+      const install = replica.snapshotFetcher.accept(event.fetched)
+      if (install !== null) batch.events.push(install)
+      break
+    }
+    case "SnapshotRequested":
+      batch.snapshotWork.push(replica.snapshotter.request(event.callback))
+      break
+    default:
+      batch.events.push(event)
+  }
+}
+
+const dispatchTransportEvent = (replica: Replica, batch: Batch, event: TransportEvent): void => {
+  const { peer } = event
+  switch (event._tag) {
+    case "Connected": {
+      const { boots, hasEntries, joins, listed, raft, storeId } = event.hello
+      replica.staleStores.record(storeId, { boots, matchIndex: LogIndex.make(0) })
+      replica.peers.connected(event)
+      batch.isRetryDue = true
+      batch.events.push(Event.PeerConnected({ peer, storeId, hasEntries, joins: joins ? raft : null, listed }))
+      break
+    }
+    case "Disconnected":
+      replica.peers.disconnected(peer)
+      replica.administration.disconnected(peer)
+      batch.events.push(Event.PeerDisconnected({ peer }))
+      batch.snapshotWork.push(replica.snapshotFetcher.cancel(peer))
+      break
+    case "Received":
+      for (const message of event.messages) dispatchMessage(replica, batch, peer, message)
+      break
+    case "Refused":
+      batch.rejections.push(event)
+      break
+  }
+}
+
+const dispatchMessage = (replica: Replica, batch: Batch, from: NodeId, message: PeerMessage): void => {
+  const { administration, router, snapshotFetcher, snapshotSender } = replica
+  switch (message._tag) {
+    case "Raft":
+      dispatchRaftMessage(replica, batch, from, message.message)
+      break
+    case "Propose":
+    case "Query": {
+      const pending = router.receiveRequest(from, message)
+      if (pending !== null) batch.submitted.push(pending)
+      break
+    }
+    case "Answer":
+    case "Refuse":
+      router.receiveResponse(message)
+      break
+    case "Admin":
+      administration.receiveRequest(from, message)
+      break
+    case "AdminAnswer":
+      administration.receiveResponse(message.request, message.outcome)
+      break
+    case "Marks":
+      for (const { storeId, ...mark } of message.marks) replica.staleStores.record(storeId, mark)
+      break
+    case "SnapshotOffer":
+      batch.snapshotWork.push(snapshotFetcher.receiveOffer(replica.state, from, message))
+      break
+    case "SnapshotChunk":
+      batch.snapshotWork.push(snapshotFetcher.receiveChunk(from, message))
+      break
+    case "SnapshotWanted":
+      batch.snapshotWork.push(snapshotSender.receiveChunkRequest(from, message))
+      break
+    case "SnapshotEnded":
+      batch.snapshotWork.push(snapshotSender.receiveAbort(from, message.checksum), snapshotFetcher.cancel(from))
+      break
+  }
+}
+
+const dispatchRaftMessage = (replica: Replica, batch: Batch, from: NodeId, message: RaftMessage): void => {
+  // A snapshot arrives as an offer. The core sees `InstallSnapshot` only from the fetcher, once all bytes are here.
+  if (message._tag === "InstallSnapshot") return
+  if (message._tag === "AppendEntries") {
+    replica.leaderTracker.committed(message.term, message.leaderCommit, replica.applier.index)
+  }
+  batch.events.push({ _tag: "Received", from, message })
+}

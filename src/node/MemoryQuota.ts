@@ -1,0 +1,124 @@
+/**
+ * Keeps the lock state within the memory limit of every voter.
+ *
+ * All nodes hold the same state, so the leader compares the size of its own copy with the smallest limit of any voter.
+ * It rejects a command that would exceed that limit before the command enters the log (`lock/RoomRules.ts`). Memory is
+ * reserved when a command is accepted, not only when it is applied.
+ */
+import { Context, Effect } from "effect"
+import { bytesAskedBy, type NoRoom } from "../lock/RoomRules.ts"
+import type { LogIndex } from "../raft/Entry.ts"
+import { membersOf, type RaftState } from "../raft/RaftState.ts"
+import { type Command, isAccess } from "./Command.ts"
+import type { LockStore } from "./LockStore.ts"
+import type { Peers } from "./peers/Peers.ts"
+import * as CoalescedTimers from "./time/Beat.ts"
+
+/** The most bytes that the lock state may use in this process; 0 means unlimited. */
+export const MemoryLimit = Context.Reference<number>("node/MemoryLimit", { defaultValue: () => 0 })
+
+export interface MemoryUsage {
+  readonly usedBytes: number
+  /** The limit on each node; null if no voter has one. */
+  readonly maxBytes: number | null
+}
+
+interface Dependencies {
+  readonly lockStore: Pick<LockStore["Service"], "bytes" | "noRoomFor">
+  readonly memoryLimit: number
+  readonly peers: Pick<Peers, "get">
+}
+
+export class MemoryQuota {
+  readonly #deps: Dependencies
+  /** Reserved for all commands that this leader has accepted and not yet applied. */
+  #reservedBytes = 0
+  /** The part of the reservation whose commands are not in an entry yet. */
+  #unproposedBytes = 0
+  readonly #bytesByEntry = new Map<LogIndex, number>()
+  #rejections = 0
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  /** The number of commands rejected because memory was full. */
+  get rejections(): number {
+    return this.#rejections
+  }
+
+  usage(state: RaftState): MemoryUsage {
+    return { usedBytes: this.#deps.lockStore.bytes(), maxBytes: this.#limit(state) || null }
+  }
+
+  /** Reserves memory for the command, or returns why it does not fit. Only the leader may call this. */
+  reserve(state: RaftState, command: Command): NoRoom | undefined {
+    const limit = this.#limit(state)
+    if (limit === 0 || isAccess(command)) return undefined
+    const bytes = bytesAskedBy(command)
+    if (bytes === 0) return undefined
+    const rejection = this.#deps.lockStore.noRoomFor(command, this.#reservedBytes + bytes, limit)
+    if (rejection === undefined) {
+      this.#reservedBytes += bytes
+      this.#unproposedBytes += bytes
+    } else if (rejection === "full") this.#rejections++
+    return rejection
+  }
+
+  /** Every accepted command is now in the log, at or before `index`. */
+  proposed(index: LogIndex): void {
+    if (this.#unproposedBytes === 0) return
+    this.#bytesByEntry.set(index, (this.#bytesByEntry.get(index) ?? 0) + this.#unproposedBytes)
+    this.#unproposedBytes = 0
+  }
+
+  applied(index: LogIndex): void {
+    const bytes = this.#bytesByEntry.get(index)
+    if (bytes === undefined) return
+    this.#bytesByEntry.delete(index)
+    this.#reservedBytes -= bytes
+  }
+
+  /** Drops all reservations. Called when the leader steps down, because its entries may never be applied. */
+  clear(): void {
+    this.#reservedBytes = 0
+    this.#unproposedBytes = 0
+    this.#bytesByEntry.clear()
+  }
+
+  /** Logs when this leader starts rejecting commands, once a minute while that continues, and when it ends. */
+  monitor(now: () => number, state: () => RaftState): Effect.Effect<never> {
+    let seen = 0
+    let warnedAtMillis: number | null = null
+    const check = Effect.suspend(() => {
+      const isRejecting = this.#rejections > seen
+      seen = this.#rejections
+      const usage = this.usage(state())
+      if (isRejecting && now() >= (warnedAtMillis ?? -Infinity) + warningIntervalMillis) {
+        warnedAtMillis = now()
+        return Effect.annotateLogs(Effect.logWarning(fullWarning), { ...usage })
+      }
+      if (warnedAtMillis === null || usage.usedBytes > (usage.maxBytes ?? Infinity) * recoveredRatio) return Effect.void
+      warnedAtMillis = null
+      return Effect.annotateLogs(Effect.logInfo("the memory has room for further locks again"), { ...usage })
+    })
+    return Effect.forever(Effect.andThen(check, CoalescedTimers.pause(checkIntervalMillis)))
+  }
+
+  /** The smallest limit of this node and all other voters; 0 if none has one. Older releases do not report theirs. */
+  #limit(state: RaftState): number {
+    let smallest = this.#deps.memoryLimit
+    for (const { nodeId, voter } of membersOf(state)) {
+      const limit = voter && nodeId !== state.self ? this.#deps.peers.get(nodeId).hello?.room ?? 0 : 0
+      if (limit > 0 && (smallest === 0 || limit < smallest)) smallest = limit
+    }
+    return smallest
+  }
+}
+
+const fullWarning =
+  "the memory is full: refuses new sessions, locks and waiters. What is held can be renewed and released"
+
+const checkIntervalMillis = 1_000
+const warningIntervalMillis = 60_000
+const recoveredRatio = 0.9

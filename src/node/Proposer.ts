@@ -1,0 +1,130 @@
+/**
+ * Appends a leader's entries. It batches commands, timestamps each entry with the replicated clock, and appends an
+ * empty entry (a tick) when that clock must advance and there is no command.
+ */
+import type { Term } from "../raft/Entry.ts"
+import * as RaftCore from "../raft/RaftCore.ts"
+import * as RaftLog from "../raft/RaftLog.ts"
+import { isLeading, type RaftState } from "../raft/RaftState.ts"
+import { andThen, nothing, type Step } from "../raft/Step.ts"
+import type { Command } from "./Command.ts"
+import type { Environment } from "./Environment.ts"
+import type { LockStore } from "./LockStore.ts"
+import type { MemoryQuota } from "./MemoryQuota.ts"
+import type { Requests } from "./requests/Requests.ts"
+import * as LeaderClock from "./time/LeaderClock.ts"
+
+/** The replicated clock must advance: a deadline has passed, or no entry was appended for a tick interval. */
+export interface TickDue {
+  readonly _tag: "TickDue"
+  readonly term: Term
+}
+
+interface Dependencies {
+  readonly env: Environment
+  readonly lockStore: LockStore["Service"]
+  readonly memoryQuota: Pick<MemoryQuota, "proposed">
+  readonly requests: Pick<Requests, "get">
+}
+
+export class Proposer {
+  readonly #deps: Dependencies
+  #clock: LeaderClock.LeaderClock
+  /** When this node last appended an entry, on the monotonic clock. */
+  #appendedAtMillis: number
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+    this.#appendedAtMillis = deps.env.now()
+    this.#clock = LeaderClock.start(0, this.#appendedAtMillis)
+  }
+
+  /** The replicated time as of this turn. Meaningful only on the leader. */
+  get time(): number {
+    return LeaderClock.stamp(this.#clock)
+  }
+
+  /** A new leader continues from the last timestamp in its log. */
+  startClock({ log }: RaftState): void {
+    this.#clock = LeaderClock.start(RaftLog.lastTime(log), this.#deps.env.now())
+  }
+
+  /** Called at the start of each turn. */
+  advanceClock(state: RaftState): void {
+    const { config, metrics, now } = this.#deps.env
+    const clock = LeaderClock.advance(this.#clock, now(), config.timings.clockStepMillisMax)
+    if (isLeading(state)) metrics.clockDroppedMicros += clock.droppedMicros - this.#clock.droppedMicros
+    this.#clock = clock
+  }
+
+  /** Appends the commands, or a tick if there are none and one is due. */
+  propose(before: Step, commands: ReadonlyArray<Command>, isTickDue: boolean): Step {
+    let step = before
+    for (let at = 0; at < commands.length; at += commandsPerEntryMax) {
+      step = andThen(step, (state) => this.#append(state, commands.slice(at, at + commandsPerEntryMax)))
+    }
+    this.#deps.memoryQuota.proposed(step[0].log.lastIndex)
+    return commands.length === 0 && isTickDue && this.#needsTick() ? this.tick(step) : step
+  }
+
+  tick(step: Step): Step {
+    return andThen(step, (state) => this.#append(state, []))
+  }
+
+  /** Appends a tick unless the last entry already carries the current time. */
+  tickIfBehind(state: RaftState): Step {
+    return RaftLog.lastTime(state.log) >= this.time ? nothing(state) : this.#append(state, [])
+  }
+
+  /**
+   * When the next tick is due, on the monotonic clock: at the next deadline, and at most one tick interval after the
+   * last entry. Null if nothing depends on the clock.
+   */
+  nextTickAt(state: RaftState): number | null {
+    const { env, lockStore } = this.#deps
+    if (!isLeading(state)) return null
+    const deadline = lockStore.nextDeadline()
+    if (deadline === undefined && !lockStore.hasSessions() && lockStore.heldBackMillis() <= 0) return null
+    // An entry that is not applied yet may already expire everything that is due.
+    if (deadline === undefined || RaftLog.lastTime(state.log) >= deadline) return this.#idleAt()
+    return Math.min(this.#idleAt(), env.now() + LeaderClock.millisUntil(this.#clock, deadline))
+  }
+
+  #append(state: RaftState, commands: ReadonlyArray<Command>): Step {
+    const { env, lockStore, requests } = this.#deps
+    const bytes = lockStore.encode(commands, { wallMillis: env.wallNow(), historyMax: env.config.historyKept })
+    if (bytes.length > entryBytesMax && commands.length > 1) {
+      const half = Math.ceil(commands.length / 2)
+      return andThen(this.#append(state, commands.slice(0, half)), (next) => this.#append(next, commands.slice(half)))
+    }
+    this.#appendedAtMillis = env.now()
+    const step = RaftCore.step(state, {
+      _tag: commands.length === 0 ? "ClockMoved" : "Proposed",
+      bytes,
+      time: this.time
+    })
+    const { lastIndex } = step[0].log
+    env.metrics.proposed(lastIndex, this.#appendedAtMillis)
+    env.traces?.proposed(lastIndex, state.term, commands, (request) => requests.get(request))
+    return step
+  }
+
+  #idleAt(): number {
+    return this.#appendedAtMillis + this.#deps.env.config.timings.clockTickMillis
+  }
+
+  /** Compares against the same value that the timer was set to, so rounding cannot suppress the tick. */
+  #needsTick(): boolean {
+    const { env, lockStore } = this.#deps
+    return env.now() >= this.#idleAt() || (lockStore.nextDeadline() ?? Infinity) <= this.time
+  }
+}
+
+/**
+ * A large burst of requests becomes several entries. Clients, leader and followers can then work on different entries
+ * concurrently instead of waiting for each other.
+ */
+const commandsPerEntryMax = 128
+
+/** An entry is never split across frames, so it must stay well below the frame limit. */
+const entryBytesMax = 4 * 1024 * 1024

@@ -1,0 +1,142 @@
+/**
+ * Runs a turn on the role fiber: dispatches a batch of inbox events, then performs the tasks that `Turn.ts` yields, in
+ * order. This is the only part of a turn that waits, for the network or the disk.
+ */
+import { Context, Effect } from "effect"
+import type { NodeId } from "../raft/Membership.ts"
+import type { RaftMessage } from "../raft/RaftMessage.ts"
+import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
+import { dispatch } from "./Dispatcher.ts"
+import type { NodeEvent } from "./Inbox.ts"
+import type { LogStoreError } from "./LogStore.ts"
+import type { NodeRefused } from "./NodeErrors.ts"
+import type { Outbox } from "./peers/Outbox.ts"
+import * as Rejections from "./peers/Rejections.ts"
+import type { Replicators } from "./peers/Replicators.ts"
+import type { Replica } from "./Replica.ts"
+import type { SnapshotStoreError } from "./SnapshotStore.ts"
+import type { Timer } from "./time/Alarm.ts"
+import { type Task, type TaskOf, turn } from "./Turn.ts"
+
+/** Handles to the fibers that the leader role owns. */
+export interface LeaderFibers {
+  readonly tickTimer: Timer
+  readonly replicators: Replicators
+}
+
+/** Each of these errors stops the node. */
+export type TurnError = LogStoreError | SnapshotStoreError | NodeRefused
+
+/** Observes each task before it is performed. The simulator uses it to check Raft's invariants. */
+export const TaskObserver = Context.Reference<(before: RaftState, task: Task) => void>("node/TaskObserver", {
+  defaultValue: () => () => {}
+})
+
+export const runTurn = Effect.fnUntraced(function*(
+  replica: Replica,
+  leader: LeaderFibers | null,
+  events: ReadonlyArray<NodeEvent>
+): Effect.fn.Return<void, TurnError> {
+  const { env: { metrics, now }, housekeeping, staleStores, state: before } = replica
+  const observe = yield* TaskObserver
+  const startedAt = now()
+  const batch = dispatch(replica, events)
+  if (batch.rejections.length > 0 || staleStores.hasNewMarks) yield* Rejections.check(replica, before, batch.rejections)
+  for (const work of batch.snapshotWork) yield* work
+
+  const tasks = turn(replica, before, batch)
+  let next = tasks.next()
+  while (next.done !== true) {
+    observe(before, next.value)
+    const result = perform(replica, leader, next.value)
+    next = tasks.next(typeof result === "boolean" ? result : yield* result)
+  }
+
+  const after = next.value
+  if (isLeading(after)) leader?.tickTimer.set(replica.proposer.nextTickAt(after))
+  if (housekeeping.isDue(after)) yield* housekeeping.run(after, leader?.replicators ?? null)
+  yield* replica.outbox.flush()
+  metrics.turned(before, after)
+  metrics.turnSeconds.observe((now() - startedAt) / 1000)
+  if (replica.leaderTracker.observe(before, after)) yield* logLeader(after)
+})
+
+const logLeader = (state: RaftState): Effect.Effect<void> =>
+  Effect.annotateLogs(Effect.logInfo(`follows ${leaderOf(state)} in term ${state.term}`), { term: state.term })
+
+/** True for a write whose sync continues in the background. An effect only if there is something to wait for. */
+type TaskResult = boolean | Effect.Effect<boolean, LogStoreError | SnapshotStoreError>
+
+const perform = (replica: Replica, leader: LeaderFibers | null, task: Task): TaskResult => {
+  switch (task._tag) {
+    case "Stepped":
+      return sendBeforeWrite(replica, leader, task)
+    case "Write":
+      return write(replica, task)
+    case "Written":
+      return sendAfterWrite(replica, task)
+  }
+}
+
+const sendBeforeWrite = (
+  { outbox, snapshotSender }: Replica,
+  leader: LeaderFibers | null,
+  task: TaskOf<"Stepped">
+): TaskResult => {
+  const isBacklogged = sendMessages(outbox, leader?.replicators, task)
+  const offers = task.actions.filter((action) => action._tag === "SendSnapshot")
+  // Yield once, so that pending socket writes leave before the disk write blocks this thread.
+  const mustYield = isBacklogged || outbox.links.holdsBack?.() === true
+  if (offers.length === 0) return mustYield && Effect.as(Effect.yieldNow, false)
+  const offered = Effect.forEach(offers, ({ message, to }) => snapshotSender.offer(to, message), { discard: true })
+  return Effect.as(mustYield ? Effect.andThen(offered, Effect.yieldNow) : offered, false)
+}
+
+/**
+ * Sends a leader's AppendEntries immediately, and posts all other messages to the outbox. The last messages to a
+ * removed follower and those of a leader that is stepping down also use the outbox, because their replicators end with
+ * this turn. Returns whether a message is waiting for a congested connection.
+ */
+const sendMessages = (
+  outbox: Outbox,
+  replicators: Replicators | undefined,
+  { actions, state }: TaskOf<"Stepped">
+): boolean => {
+  const replicated = new Map<NodeId, Array<RaftMessage>>()
+  for (const action of actions) {
+    if (action._tag !== "Send") continue
+    const { message, to } = action
+    const isReplicated = message._tag === "AppendEntries" && isLeading(state) && state.role.progress.has(to) &&
+      replicators?.has(to)
+    const messages = replicated.get(to)
+    if (!isReplicated) outbox.post(to, { _tag: "Raft", message })
+    else if (messages) messages.push(message)
+    else replicated.set(to, [message])
+  }
+  return replicated.size > 0 && replicators!.replicate(replicated)
+}
+
+/**
+ * Installs a snapshot in three steps: the file, then the log, then the state machine. After a crash in between, the
+ * file is ahead of the log, and startup recovery completes the installation.
+ */
+const write = Effect.fnUntraced(function*(
+  { logWriter, snapshotFetcher }: Replica,
+  { install, maySyncLater, write }: TaskOf<"Write">
+) {
+  if (install) yield* snapshotFetcher.persist(install.snapshot)
+  if (write && maySyncLater && logWriter.canSyncLater) return yield* logWriter.writeAndSyncLater(write)
+  if (write) yield* logWriter.write(write)
+  if (install) snapshotFetcher.replaceState()
+  return false
+})
+
+const sendAfterWrite = (
+  { electionTimer, outbox }: Replica,
+  { arming, messages, state }: TaskOf<"Written">
+): TaskResult => {
+  for (const { message, to } of messages) outbox.post(to, { _tag: "Raft", message })
+  const flushed = !outbox.isEmpty && Effect.as(outbox.flush(), false)
+  if (arming) electionTimer.reset(state, arming)
+  return flushed
+}

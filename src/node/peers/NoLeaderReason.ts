@@ -1,0 +1,109 @@
+/**
+ * Explains why a node has no leader: which peers it is waiting for, and what to do if they are not coming back. The
+ * text appears in the log, in `status`, in `/readyz` and in failed requests.
+ */
+import { Effect } from "effect"
+import * as Founding from "../../raft/Founding.ts"
+import type { NodeId } from "../../raft/Membership.ts"
+import { leaderOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftState.ts"
+import { formatAddress } from "../config/Peers.ts"
+import type { Environment } from "../Environment.ts"
+import * as CoalescedTimers from "../time/Beat.ts"
+import type { Admission } from "./Admission.ts"
+import type { DialedPeers } from "./DialedPeers.ts"
+import type { Peers } from "./Peers.ts"
+
+interface Dependencies {
+  readonly admission: Pick<Admission, "wantsToJoin">
+  readonly dialedPeers: Pick<DialedPeers, "addresses">
+  readonly env: Pick<Environment, "config">
+  readonly peers: Pick<Peers, "activeRejection" | "get">
+}
+
+/** Null if the node has a leader, or is waiting only for the result of an election. */
+export const describe = (deps: Dependencies, state: RaftState): string | null => {
+  if (leaderOf(state) !== null) return null
+  if (state.log.lastIndex === 0 && deps.admission.wantsToJoin) return describeJoin(state)
+  const awaited = Founding.awaited(state, new Map())
+  if (state.log.lastIndex > 0) {
+    if (awaited.length === 0) return describeQuorum(deps, state)
+    return sentences.restored(awaited.map((id) => withAddress(deps, id)).join(", "))
+  }
+  const missing = awaited.flatMap((id) => {
+    const obstacle = bootstrapObstacle(deps, state, id)
+    return obstacle === null ? [] : [`${withAddress(deps, id)} (${obstacle})`]
+  })
+  if (missing.length > 0) return sentences.founding(missing.join(", "))
+  return awaited.length + 1 < quorumOf(state) ? sentences.joining : null
+}
+
+/** Logs the reason whenever it changes. The interval gives nodes that are started together time to connect. */
+export const monitor = Effect.fnUntraced(function*(deps: Dependencies, state: () => RaftState) {
+  let logged: string | null = null
+  while (true) {
+    yield* CoalescedTimers.pause(checkIntervalMillis)
+    const reason = describe(deps, state())
+    if (reason !== null && reason !== logged) yield* Effect.logWarning(reason)
+    logged = reason
+  }
+})
+
+const checkIntervalMillis = 3_000
+
+const sentences = {
+  founding: (missing: string) =>
+    `A cluster begins when all nodes in peers agree. This one waits for ${missing}. If one of them has data, start ` +
+    "it. If it is new too and will not come, take it out of peers on all nodes, restart them, and add it later with " +
+    "--join.",
+  joining: "A cluster begins when a majority of the nodes in peers is started without --join, and most ask to join.",
+  restored: (missing: string) =>
+    "This node has a restored backup. It begins when all others in peers are linked, each started with --join on an " +
+    `empty data directory. It waits for ${missing}. To begin at once, start it with itself alone in peers.`,
+  minority: (missing: string, voters: number) =>
+    `Missing: ${missing}. Without a majority of the ${voters} voters there is no leader. If they are gone for good, ` +
+    "see \"A majority is lost\" in docs/operate.md.",
+  refused: (by: string) => `Other nodes refuse this one, and its log says why: ${by}.`,
+  outside: (met: string) =>
+    `This node asks to join the cluster of ${met}, and no leader has let it in. If a majority there is gone for ` +
+    "good, see \"A majority is lost\" in docs/operate.md."
+}
+
+/** Null if a quorum is connected. A voter that returns with a new disk has no vote until a leader admits it. */
+const describeQuorum = ({ peers }: Dependencies, state: RaftState): string | null => {
+  const voters = membersOf(state).filter(({ voter }) => voter)
+  const missing = voters.filter(({ nodeId, storeId }) => {
+    const connected = nodeId === state.self ? state.storeId : state.links.get(nodeId)?.storeId
+    return connected === undefined || (storeId !== null && storeId !== connected)
+  })
+  if (voters.length - missing.length >= quorumOf(state)) return null
+  const rejections = missing.flatMap(({ nodeId }) => {
+    const rejection = peers.activeRejection(nodeId)
+    return rejection === undefined ? [] : [`${nodeId} (${rejection.reason})`]
+  })
+  return rejections.length > 0
+    ? sentences.refused(rejections.join(", "))
+    : sentences.minority(listOf(missing.map(({ nodeId }) => nodeId)), voters.length)
+}
+
+/** Null until the node has reached its cluster. Before that, the transport logs which peers are unreachable. */
+const describeJoin = ({ links }: RaftState): string | null => {
+  const reached = [...links].flatMap(([id, { hasEntries }]) => hasEntries ? [id] : [])
+  return reached.length === 0 ? null : sentences.outside(listOf(reached))
+}
+
+/** Null if the peer can vote in the next election. */
+const bootstrapObstacle = ({ peers }: Dependencies, state: RaftState, id: NodeId): string | null => {
+  const link = state.links.get(id)
+  const { rejection } = peers.get(id)
+  if (link === undefined) return rejection === undefined ? "no connection" : `refuses this node: ${rejection.reason}`
+  return link.listed === null || Founding.isSameList(state, link.listed)
+    ? null
+    : `its peers are others: ${link.listed.join(", ")}`
+}
+
+const withAddress = ({ dialedPeers, env }: Dependencies, id: NodeId): string => {
+  const address = dialedPeers.addresses.get(id) ?? env.config.peers.get(id)
+  return address === undefined ? id : `${id} at ${formatAddress(address)}`
+}
+
+const listOf = (ids: ReadonlyArray<NodeId>): string => ids.toSorted().join(", ")

@@ -1,0 +1,80 @@
+/**
+ * What this node knows about each peer from its connections: one record per peer. A record is kept after the peer
+ * disconnects, so its addresses and protocol version remain known.
+ */
+import type { NodeId } from "../../raft/Membership.ts"
+import type { Hello, Refusal, TransportEvent } from "../Transport.ts"
+
+export interface Peer {
+  readonly isConnected: boolean
+  /** The peer is connected and has authenticated with the cluster key. */
+  readonly isEncrypted: boolean
+  /** When the peer last connected or disconnected, on the monotonic clock. */
+  readonly changedAtMillis?: number
+  /** What the peer reported about itself when it last connected. */
+  readonly hello?: Hello
+  /** Where this node last reached the peer, as `host:port`. */
+  readonly address?: string
+  /** The protocol version of the last connection. */
+  readonly version?: number
+  /** Set if the peer rejects this node; cleared when they connect. */
+  readonly rejection?: Rejection | undefined
+}
+
+/** An uninterrupted series of rejections for the same reason. */
+interface Rejection {
+  readonly reason: Refusal["reason"]
+  readonly firstMillis: number
+  readonly lastMillis: number
+}
+
+/** A rejection that is not repeated within this time has ended. A reachable peer is redialed several times as often. */
+export const rejectionWindowMillis = 5_000
+
+const neverConnected: Peer = { isConnected: false, isEncrypted: false }
+
+export class Peers {
+  readonly #now: () => number
+  readonly #records = new Map<NodeId, Peer>()
+
+  constructor(now: () => number) {
+    this.#now = now
+  }
+
+  get(id: NodeId): Peer {
+    return this.#records.get(id) ?? neverConnected
+  }
+
+  /** All peers that have ever connected to this node or rejected it. */
+  all(): Iterable<readonly [NodeId, Peer]> {
+    return this.#records
+  }
+
+  /** The peer's hello, if it is connected now. */
+  connectedHello(id: NodeId): Hello | undefined {
+    const { hello, isConnected } = this.get(id)
+    return isConnected ? hello : undefined
+  }
+
+  connected({ address, hello, isEncrypted, peer, version }: Extract<TransportEvent, { _tag: "Connected" }>): void {
+    this.#records.set(peer, { isConnected: true, isEncrypted, changedAtMillis: this.#now(), hello, address, version })
+  }
+
+  disconnected(id: NodeId): void {
+    this.#records.set(id, { ...this.get(id), isConnected: false, isEncrypted: false, changedAtMillis: this.#now() })
+  }
+
+  /** Records that the peer has rejected this node. */
+  rejectedBy(id: NodeId, reason: Refusal["reason"]): void {
+    const now = this.#now()
+    const previous = this.activeRejection(id)
+    const firstMillis = previous?.reason === reason ? previous.firstMillis : now
+    this.#records.set(id, { ...this.get(id), rejection: { reason, firstMillis, lastMillis: now } })
+  }
+
+  /** The peer's rejection of this node, unless it has ended. */
+  activeRejection(id: NodeId): Rejection | undefined {
+    const { rejection } = this.get(id)
+    return rejection && this.#now() < rejection.lastMillis + rejectionWindowMillis ? rejection : undefined
+  }
+}

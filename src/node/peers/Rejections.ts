@@ -1,0 +1,60 @@
+/**
+ * Stops this node when enough peers reject it (see `AdmissionRules.ts`), or when its own store turns out to be stale.
+ */
+import { Effect } from "effect"
+import type { NodeId } from "../../raft/Membership.ts"
+import { memberOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftState.ts"
+import type { Environment } from "../Environment.ts"
+import { NodeRefused } from "../NodeErrors.ts"
+import type { Refusal } from "../Transport.ts"
+import { type OwnFacts, peersToStop } from "./AdmissionRules.ts"
+import { type Peers, rejectionWindowMillis } from "./Peers.ts"
+import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
+
+export interface ReceivedRejection {
+  readonly peer: NodeId
+  readonly refusal: Refusal
+}
+
+interface Dependencies {
+  readonly env: Pick<Environment, "config" | "now">
+  readonly peers: Peers
+  readonly staleStores: Pick<StaleStoreDetector, "checkSelf" | "checkSelfAgainst">
+}
+
+/** Records the rejections, and fails if this node must stop. */
+export const check = (
+  deps: Dependencies,
+  state: RaftState,
+  received: ReadonlyArray<ReceivedRejection>
+): Effect.Effect<void, NodeRefused> => {
+  const { peers, staleStores } = deps
+  const stale = staleStores.checkSelf(state)
+  if (stale) return Effect.fail(stale)
+  for (const { peer, refusal: { mark, message, reason } } of received) {
+    const confirmedStale = staleStores.checkSelfAgainst(state, mark)
+    if (confirmedStale) return Effect.fail(confirmedStale)
+    peers.rejectedBy(peer, reason)
+    const agreeing = [...peers.all()].flatMap(([id, { rejection }]) =>
+      rejection?.reason === reason ? [{ id, firstMillis: rejection.firstMillis }] : []
+    )
+    const sinceMillis = Math.max(...agreeing.map(({ firstMillis }) => firstMillis))
+    if (agreeing.length >= peersToStop[reason](ownFacts(deps, state, sinceMillis))) {
+      return Effect.fail(new NodeRefused({ by: agreeing.map(({ id }) => id), message }))
+    }
+  }
+  return Effect.void
+}
+
+/** `sinceMillis` is when the last of the peers began to reject this node. */
+const ownFacts = ({ env, peers }: Dependencies, state: RaftState, sinceMillis: number): OwnFacts => ({
+  isEmpty: state.log.lastIndex === 0,
+  isMember: memberOf(state, state.self) !== undefined,
+  isRecent: env.now() < sinceMillis + rejectionWindowMillis,
+  majority: quorumOf(state),
+  majorityConfigured: Math.floor(env.config.peers.size / 2) + 1,
+  informed:
+    membersOf(state).filter(({ nodeId, voter }) =>
+      voter && nodeId !== state.self && peers.get(nodeId).hello?.hasEntries !== false
+    ).length
+})

@@ -1,0 +1,140 @@
+/**
+ * Detects a store that was replaced by an older copy of itself, including this node's own. Such a store has lost votes
+ * and entries that the cluster relies on (§5.2, §5.4), so its peers reject it and its node stops.
+ *
+ * A store never regresses by itself, so one that is behind its high-water mark is stale. The leader records marks for
+ * its followers and itself and broadcasts them, so any surviving node can detect a stale store. A mark stays true
+ * forever, so it does not matter who sends it or when.
+ *
+ * Marks are persisted with the next log write and never cause a sync. A crash can therefore lose only evidence.
+ */
+import { LogIndex } from "../../raft/Entry.ts"
+import type { StoreId } from "../../raft/Membership.ts"
+import { isLeading, membersOf, type RaftState } from "../../raft/RaftState.ts"
+import { peerMarksMax, type Recovered } from "../LogStore.ts"
+import { NodeRefused } from "../NodeErrors.ts"
+import type { Hello, Refusal } from "../Transport.ts"
+import type { PeerMark } from "./PeerMark.ts"
+import type { PeerMessageOf } from "./PeerMessage.ts"
+
+export class StaleStoreDetector {
+  readonly #ownBoots: number
+  /** Ordered from least to most recently updated. */
+  readonly #marks: Map<StoreId, PeerMark>
+  #unwritten = new Map<StoreId, PeerMark>()
+  /** Incremented whenever a mark changes. */
+  #revision = 1
+  #checkedRevision = 0
+  #lastBroadcast: (Pick<RaftState, "links" | "term"> & { readonly revision: number }) | null = null
+
+  constructor({ boots, peers }: Pick<Recovered, "boots" | "peers">) {
+    this.#ownBoots = boots
+    this.#marks = new Map(peers)
+  }
+
+  /** Whether a mark has changed since the last `checkSelf`. */
+  get hasNewMarks(): boolean {
+    return this.#revision !== this.#checkedRevision
+  }
+
+  markOf(storeId: StoreId | null): PeerMark | undefined {
+    return storeId === null ? undefined : this.#marks.get(storeId)
+  }
+
+  /** Raises each field of the store's mark to at least the observed value. */
+  record(storeId: StoreId, { boots, matchIndex }: PeerMark): void {
+    const known = this.#marks.get(storeId)
+    if (known !== undefined && known.boots >= boots && known.matchIndex >= matchIndex) return
+    const mark: PeerMark = {
+      boots: Math.max(known?.boots ?? 0, boots),
+      matchIndex: LogIndex.make(Math.max(known?.matchIndex ?? 0, matchIndex))
+    }
+    this.#revision += 1
+    this.#marks.delete(storeId)
+    this.#marks.set(storeId, mark)
+    this.#unwritten.set(storeId, mark)
+    for (const oldest of this.#marks.keys()) {
+      if (this.#marks.size <= peerMarksMax) return
+      this.#marks.delete(oldest)
+      this.#unwritten.delete(oldest)
+    }
+  }
+
+  /** The marks for the next log write. From now on they count as written. */
+  takeUnwritten(): ReadonlyMap<StoreId, PeerMark> {
+    const marks = this.#unwritten
+    if (marks.size === 0) return noMarks
+    this.#unwritten = new Map()
+    return marks
+  }
+
+  /** On a leader, the marks of all members, unless every connected follower already has them. */
+  takeBroadcast(state: RaftState): PeerMessageOf<"Marks"> | null {
+    this.#recordProgress(state)
+    const { links, term } = state
+    const last = this.#lastBroadcast
+    if (!isLeading(state) || (last?.revision === this.#revision && last.links === links && last.term === term)) {
+      return null
+    }
+    this.#lastBroadcast = { revision: this.#revision, links, term }
+    const marks = membersOf(state).flatMap(({ storeId }) => {
+      const mark = this.markOf(storeId)
+      return storeId === null || mark === undefined ? [] : [{ ...mark, storeId }]
+    })
+    return { _tag: "Marks", marks }
+  }
+
+  /**
+   * Null unless the peer's store is stale. The rejection includes the mark because the peer may have acknowledged more
+   * entries since it sent its hello, and only the peer can verify that.
+   */
+  checkPeer(state: RaftState, hello: Hello): Refusal | null {
+    // The marks may lag behind what a follower has just acknowledged.
+    this.#recordProgress(state)
+    const mark = this.#marks.get(hello.storeId)
+    const reason = mark && staleReason(mark, hello)
+    return mark && reason !== undefined ? { reason: "gone-back", message: messageOf(hello.nodeId, reason), mark } : null
+  }
+
+  /** Checks this node's own store against the marks that it has received. */
+  checkSelf(state: RaftState): NodeRefused | null {
+    this.#checkedRevision = this.#revision
+    return this.checkSelfAgainst(state, this.#marks.get(state.storeId))
+  }
+
+  /** Checks this node's own store against one mark, such as the one in a peer's rejection. */
+  checkSelfAgainst({ log: { lastIndex }, self }: RaftState, mark: PeerMark | undefined): NodeRefused | null {
+    const reason = mark && staleReason(mark, { boots: this.#ownBoots, lastIndex })
+    return reason === undefined ? null : new NodeRefused({ by: [], message: messageOf(self, reason) })
+  }
+
+  /** On a leader, records how far its own store and each follower's have durably reached. */
+  #recordProgress(state: RaftState): void {
+    if (!isLeading(state)) return
+    const { commitIndex, role: { persisted, progress } } = state
+    const markAt = (index: LogIndex): PeerMark => ({
+      boots: 0,
+      matchIndex: LogIndex.make(Math.min(index, commitIndex))
+    })
+    this.record(state.storeId, markAt(persisted))
+    for (const { matchIndex, storeId } of progress.values()) {
+      if (storeId !== null) this.record(storeId, markAt(matchIndex))
+    }
+  }
+}
+
+const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
+
+/** Why a store with this mark cannot be in the reported state; undefined if it can. Older releases report 0 boots. */
+export const staleReason = (mark: PeerMark, reported: Pick<Hello, "boots" | "lastIndex">): string | undefined => {
+  if (reported.boots === 0) return undefined
+  if (reported.boots < mark.boots) return `it has been opened ${reported.boots} times, and was at ${mark.boots} before`
+  return reported.lastIndex < mark.matchIndex
+    ? `its log ends with entry ${reported.lastIndex}, and it has acknowledged entry ${mark.matchIndex}`
+    : undefined
+}
+
+const messageOf = (nodeId: string, reason: string): string =>
+  `${nodeId} has gone back in time: ${reason}. Its data directory is an older copy of itself, which has forgotten ` +
+  "what the cluster counts on. Give it the newest one back; or start it with --rejoin, which sets this data aside " +
+  "and lets it come back as a new member with the data of the others"

@@ -1,0 +1,103 @@
+/**
+ * Linearizable reads on the leader, by the ReadIndex protocol (dissertation §6.4). A read waits until a quorum has
+ * confirmed the leadership, and then until the state machine has applied the commit index of that moment.
+ */
+import type { Action } from "../../raft/Action.ts"
+import type { LogIndex } from "../../raft/Entry.ts"
+import * as RaftCore from "../../raft/RaftCore.ts"
+import type { RaftState } from "../../raft/RaftState.ts"
+import type { Step } from "../../raft/Step.ts"
+import type { Applier } from "../Applier.ts"
+import type { Environment } from "../Environment.ts"
+import type { LockStore } from "../LockStore.ts"
+import type { Requests } from "./Requests.ts"
+
+interface Dependencies {
+  readonly applier: Pick<Applier, "index" | "time">
+  readonly env: Pick<Environment, "metrics">
+  readonly lockStore: Pick<LockStore["Service"], "access" | "answer" | "nextDeadline">
+  readonly requests: Pick<Requests, "get" | "settle">
+}
+
+/** Requests that wait for the state machine to reach `index`. */
+interface ConfirmedRead {
+  readonly index: LogIndex
+  readonly requests: ReadonlyArray<string>
+  /** The entry at `index` expires everything that was due when the read arrived. */
+  readonly isAfterTick: boolean
+}
+
+export class Reads {
+  readonly #deps: Dependencies
+  /** The requests of each round that the core has not confirmed yet, by round number. */
+  readonly #unconfirmed = new Map<number, ReadonlyArray<string>>()
+  #confirmed: Array<ConfirmedRead> = []
+  #rounds = 0
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  get hasConfirmed(): boolean {
+    return this.#confirmed.length > 0
+  }
+
+  /** Starts one round for all of these requests. */
+  begin(state: RaftState, requests: ReadonlyArray<string>): Step {
+    this.#rounds += 1
+    this.#unconfirmed.set(this.#rounds, requests)
+    return RaftCore.step(state, { _tag: "ReadRequested", read: this.#rounds })
+  }
+
+  /** Handles the `ConfirmRead` actions among `actions`. */
+  confirm(actions: ReadonlyArray<Action>): void {
+    for (const action of actions) {
+      if (action._tag !== "ConfirmRead") continue
+      const requests = this.#unconfirmed.get(action.read)
+      this.#unconfirmed.delete(action.read)
+      if (requests) this.#confirmed.push({ index: action.index, requests, isAfterTick: false })
+    }
+  }
+
+  /**
+   * Answers the reads whose index has been applied, as of the replicated time `now`. Returns those that are blocked.
+   *
+   * A read never expires a lease. If a deadline has passed, the read is blocked until a tick has been applied, and is
+   * then answered as of the last applied entry. Later deadlines do not block it again, or it could wait forever.
+   */
+  answer(now: number): ReadonlyArray<string> {
+    const { applier, lockStore } = this.#deps
+    const ready = this.#confirmed.filter(({ index }) => index <= applier.index)
+    if (ready.length === 0) return []
+    this.#confirmed = this.#confirmed.filter(({ index }) => index > applier.index)
+    const isDeadlineDue = (lockStore.nextDeadline() ?? Infinity) <= now
+    for (const { isAfterTick, requests } of ready) {
+      if (isDeadlineDue && !isAfterTick) continue
+      for (const request of requests) this.#answer(request, isDeadlineDue ? applier.time : now)
+    }
+    return isDeadlineDue ? ready.flatMap(({ isAfterTick, requests }) => isAfterTick ? [] : requests) : []
+  }
+
+  /** Makes blocked reads wait for the tick at `index`. */
+  deferUntil(index: LogIndex, requests: ReadonlyArray<string>): void {
+    this.#confirmed.push({ index, requests, isAfterTick: true })
+  }
+
+  /** Called when the leader steps down. The requests are retried with the next leader. */
+  clear(): void {
+    this.#unconfirmed.clear()
+    this.#confirmed = []
+  }
+
+  #answer(request: string, now: number): void {
+    const { env, lockStore, requests } = this.#deps
+    const operation = requests.get(request)?.operation
+    if (!operation || !("query" in operation)) return
+    if (operation.query._tag === "AccessChanges") {
+      return requests.settle(request, { _tag: "AccessChanges", changes: lockStore.access().changes })
+    }
+    const answer = lockStore.answer(operation.query, now)
+    if (answer._tag === "Check" && !answer.valid) env.metrics.fencingRejections++
+    requests.settle(request, answer)
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Detects duplicates among the forwarded commands that this leader has appended in its term. A follower retries a
+ * request that gets no response, and the first attempt may have been executed in the meantime.
+ *
+ * Each process numbers its requests, so one bit per request in a sliding window is enough. A request older than the
+ * window counts as a duplicate: the follower learns its outcome from its own log, or reports it as unknown.
+ */
+export class RequestDedup {
+  readonly #windows = new Map<string, Window>()
+
+  /** Records the request, and returns whether it is new. */
+  add(request: string): boolean {
+    const end = request.lastIndexOf("/")
+    const sequence = Number(request.slice(end + 1))
+    if (end < 0 || !Number.isSafeInteger(sequence) || sequence < 0) return true
+    return this.#windowOf(request.slice(0, end)).add(sequence)
+  }
+
+  /** Called when the term ends. Later duplicates are rejected because they name an earlier term. */
+  clear(): void {
+    this.#windows.clear()
+  }
+
+  #windowOf(sender: string): Window {
+    const found = this.#windows.get(sender)
+    if (found) return found
+    const [oldest] = this.#windows.keys()
+    if (this.#windows.size >= windowsMax && oldest !== undefined) this.#windows.delete(oldest)
+    const window = new Window()
+    this.#windows.set(sender, window)
+    return window
+  }
+}
+
+/** More than the number of nodes and restarts within one term. Each window takes 128 KiB. */
+const windowsMax = 64
+
+/** The requests that a node can forward while one of them is pending: 100,000 per second for ten seconds. */
+const windowSize = 1 << 20
+
+class Window {
+  readonly #bits = new Uint32Array(windowSize / 32)
+  #highest = -1
+
+  /** False if the number was added before or is older than the window. */
+  add(sequence: number): boolean {
+    if (sequence <= this.#highest - windowSize) return false
+    if (sequence > this.#highest) this.#slideTo(sequence)
+    const [word, bit] = [(sequence % windowSize) >>> 5, 1 << (sequence & 31)]
+    const isNew = (this.#bits[word]! & bit) === 0
+    this.#bits[word]! |= bit
+    return isNew
+  }
+
+  /** Clears the bits of the numbers that enter the window. */
+  #slideTo(sequence: number): void {
+    if (sequence - this.#highest >= windowSize) {
+      this.#bits.fill(0)
+    } else {
+      for (let next = this.#highest + 1; next <= sequence; next++) {
+        this.#bits[(next % windowSize) >>> 5]! &= ~(1 << (next & 31))
+      }
+    }
+    this.#highest = sequence
+  }
+}

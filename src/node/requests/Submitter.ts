@@ -1,0 +1,81 @@
+/**
+ * Submits the requests of this node's own callers to the inbox. Each request gets exactly one outcome, which is
+ * `overloaded` if the inbox or the request table is full.
+ */
+import { Effect, Queue, type Scope, type Tracer } from "effect"
+import type { Answer, Reply } from "../Command.ts"
+import type { Environment } from "../Environment.ts"
+import { RequestFailed } from "../NodeErrors.ts"
+import * as RenewalPacer from "./RenewalPacer.ts"
+import { makePending, type Operation, type Outcome, type Pending, type Requests } from "./Requests.ts"
+
+/** A request from a local caller. */
+export interface Submitted {
+  readonly _tag: "Submitted"
+  readonly pending: Pending
+}
+
+/** `waitMillis` extends the request timeout. `parent` is the parent of the request's spans. */
+export interface Submitter {
+  /** Calls `settle` once with the outcome. Returns a function that discards the outcome. */
+  readonly start: (
+    request: string,
+    operation: Operation,
+    waitMillis: number,
+    settle: (outcome: Outcome) => void,
+    parent?: Tracer.AnySpan
+  ) => () => void
+  /** Waits for the outcome. Interruption ends the wait but not the request. */
+  readonly run: <A extends Reply | Answer>(
+    request: string,
+    operation: Operation,
+    waitMillis: number,
+    parent?: Tracer.AnySpan
+  ) => Effect.Effect<A, RequestFailed>
+}
+
+export const make = Effect.fnUntraced(function*(
+  { now, traces }: Environment,
+  requests: Requests,
+  inbox: Queue.Enqueue<Submitted>
+): Effect.fn.Return<Submitter, never, Scope.Scope> {
+  const pacer = yield* RenewalPacer.make((pending) => {
+    // While the pacer held the request, it may have been sent or settled.
+    if (!requests.isUnsent(pending) || Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })) return
+    requests.remove(pending.request)
+    pending.settle({ failure: "overloaded" })
+  })
+
+  const start: Submitter["start"] = (request, operation, waitMillis, onOutcome, parent) => {
+    const nowMillis = now()
+    const trace = traces?.of(parent)
+    const settle = trace === undefined ? onOutcome : (outcome: Outcome) => {
+      traces?.settled(trace, outcome)
+      onOutcome(outcome)
+    }
+    const deadlineMillis = nowMillis + waitMillis + requestTimeoutMillis
+    const pending = makePending({ request, operation, origin: null, trace, deadlineMillis, settle }, nowMillis)
+    if (requests.add(pending)) pacer.offer(pending)
+    else pending.settle({ failure: "overloaded" })
+    return () => {
+      requests.remove(request)
+      traces?.ended(trace, "hung up")
+    }
+  }
+
+  const run: Submitter["run"] = (request, operation, waitMillis, parent) =>
+    Effect.callback((resume) => {
+      const settle = (outcome: Outcome) =>
+        resume(
+          "reply" in outcome
+            ? Effect.succeed(outcome.reply as never)
+            : Effect.fail(new RequestFailed({ reason: outcome.failure }))
+        )
+      return Effect.sync(start(request, operation, waitMillis, settle, parent))
+    })
+
+  return { start, run }
+})
+
+/** A caller gets an outcome after this time, even if a leader exists and does not respond. */
+const requestTimeoutMillis = 10_000

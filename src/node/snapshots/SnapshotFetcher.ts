@@ -1,0 +1,206 @@
+/**
+ * The follower's side of a snapshot transfer (figure 13). It fetches the chunks into a temporary file, verifies the
+ * file, and loads it alongside the current state. Only then does the core see the snapshot; until that point nothing on
+ * this node changes. After a disconnect or a crash, the next offer of the same file resumes from the bytes on disk.
+ */
+import { Effect, Option, Queue, Schedule, Stream } from "effect"
+import { crc32 } from "node:zlib"
+import { Event } from "../../raft/Event.ts"
+import type { NodeId } from "../../raft/Membership.ts"
+import { RaftMessage } from "../../raft/RaftMessage.ts"
+import type { RaftState } from "../../raft/RaftState.ts"
+import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { Environment } from "../Environment.ts"
+import type { LockStore, Restoring } from "../LockStore.ts"
+import type { Outbox } from "../peers/Outbox.ts"
+import type { PeerMessageOf } from "../peers/PeerMessage.ts"
+import { type Receiving, type SnapshotStore, SnapshotStoreError, type StoredSnapshot } from "../SnapshotStore.ts"
+
+/** An offered snapshot is complete and ready to install. */
+export interface SnapshotFetched {
+  readonly _tag: "SnapshotFetched"
+  readonly fetched: Fetched
+}
+
+type Chunk = PeerMessageOf<"SnapshotChunk">
+
+interface Transfer {
+  readonly from: NodeId
+  readonly stored: StoredSnapshot
+  /** From the latest offer: the same node may offer the same file in a later term. */
+  message: RaftMessage
+  readonly chunks: Queue.Queue<Chunk>
+}
+
+interface Fetched {
+  readonly transfer: Transfer
+  readonly file: Receiving
+  readonly loaded: Restoring
+}
+
+interface Dependencies {
+  readonly env: Pick<Environment, "fibers">
+  readonly inbox: Queue.Enqueue<SnapshotFetched>
+  readonly lockStore: Pick<LockStore["Service"], "restoring">
+  readonly outbox: Pick<Outbox, "links">
+  readonly snapshotStore: Pick<SnapshotStore["Service"], "receive">
+}
+
+export class SnapshotFetcher {
+  readonly #deps: Dependencies
+  /** The snapshot that is being fetched, or has been fetched and not yet installed. */
+  #transfer: Transfer | null = null
+  /** The snapshot that the current turn installs, if the core agrees. */
+  #accepted: Fetched | null = null
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  /**
+   * An offer of the same file continues the transfer, and an offer of another file replaces it. Offers are ignored
+   * during an installation, because a new transfer would delete the file.
+   */
+  receiveOffer(state: RaftState, from: NodeId, offer: PeerMessageOf<"SnapshotOffer">): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      const { bytes, checksum, round, snapshot, term } = offer
+      // If this node already has the entries, the leader learns that from its next response.
+      if (term < state.term || snapshot.index <= state.commitIndex) return
+      const message = RaftMessage.cases.InstallSnapshot.make({ term, round, snapshot })
+      if (this.#transfer?.from === from && this.#transfer.stored.checksum === checksum) {
+        this.#transfer.message = message
+        return
+      }
+      if (this.#accepted !== null) return
+      const chunks = yield* Queue.dropping<Chunk>(chunksInFlight)
+      this.#transfer = { from, stored: { snapshot, bytes, checksum }, message, chunks }
+      yield* this.#deps.env.fibers.run(fiberName, this.#fetch(this.#transfer))
+    })
+  }
+
+  receiveChunk(from: NodeId, chunk: Chunk): Effect.Effect<void> {
+    return Effect.sync(() => {
+      const transfer = this.#transfer
+      if (transfer?.from === from && transfer.stored.checksum === chunk.checksum) {
+        Queue.offerUnsafe(transfer.chunks, chunk)
+      }
+    })
+  }
+
+  /**
+   * The sender has disconnected or cannot continue. The sender is compared only when the effect runs, because another
+   * leader may have made an offer in the same turn.
+   */
+  cancel(from: NodeId): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      if (this.#transfer?.from !== from) return Effect.void
+      this.#transfer = null
+      return this.#deps.env.fibers.interrupt(fiberName)
+    })
+  }
+
+  /** Handles `SnapshotFetched`. Returns the event for the core, or null if a later offer has replaced the file. */
+  accept(fetched: Fetched): Event | null {
+    const { transfer } = fetched
+    if (this.#transfer !== transfer) return null
+    this.#accepted = fetched
+    return Event.Received({ from: transfer.from, message: transfer.message })
+  }
+
+  /** Durably makes the accepted file this node's latest snapshot. Retries while the disk is full. */
+  persist({ index }: Snapshot): Effect.Effect<void, SnapshotStoreError> {
+    return Effect.suspend(() => {
+      if (this.#accepted?.transfer.stored.snapshot.index !== index) {
+        return Effect.die(new Error("cannot install a snapshot that has not been fetched"))
+      }
+      return Effect.retry(this.#accepted.file.adopt, {
+        while: ({ reason }) => reason === "full",
+        schedule: Schedule.spaced("500 millis")
+      })
+    })
+  }
+
+  /** Replaces the state of the lock store with that of the accepted snapshot. */
+  replaceState(): void {
+    this.#accepted?.loaded.install()
+  }
+
+  /** Called once the core has installed or declined the accepted snapshot. */
+  release(): void {
+    if (this.#accepted === null) return
+    this.#drop(this.#accepted.transfer)
+    this.#accepted = null
+  }
+
+  #drop(transfer: Transfer): void {
+    if (this.#transfer === transfer) this.#transfer = null
+  }
+
+  #fetch(transfer: Transfer): Effect.Effect<void> {
+    const { inbox, lockStore, snapshotStore } = this.#deps
+    const { from, stored } = transfer
+    return Effect.gen({ self: this }, function*() {
+      yield* Effect.annotateLogs(Effect.logInfo(`fetches a snapshot from ${from}`), {
+        index: stored.snapshot.index,
+        bytes: stored.bytes
+      })
+      const file = yield* snapshotStore.receive(stored)
+      yield* this.#download(transfer, file)
+      const loaded = lockStore.restoring()
+      yield* load(file, loaded)
+      yield* Queue.offer(inbox, { _tag: "SnapshotFetched", fetched: { transfer, file, loaded } })
+    }).pipe(
+      Effect.catch(({ message }) => this.#abort(transfer, message)),
+      Effect.onInterrupt(() => Effect.sync(() => this.#drop(transfer)))
+    )
+  }
+
+  /** Keeps a few chunk requests in flight while it writes the chunks that have arrived. */
+  #download(
+    { chunks, from, stored: { bytes, checksum } }: Transfer,
+    file: Receiving
+  ): Effect.Effect<void, SnapshotStoreError> {
+    const { links } = this.#deps.outbox
+    return Effect.gen(function*() {
+      let requested = file.offset()
+      while (file.offset() < bytes) {
+        for (; requested < Math.min(bytes, file.offset() + chunksInFlight * chunkBytes); requested += chunkBytes) {
+          yield* links.send(from, [{ _tag: "SnapshotWanted", checksum, offset: requested, length: chunkBytes }])
+        }
+        const chunk = yield* Effect.timeoutOption(Queue.take(chunks), retryMillis)
+        // A chunk was lost. Request everything after the end of the file again.
+        if (Option.isNone(chunk)) requested = file.offset()
+        else if (isValidAt(chunk.value, file.offset())) yield* file.append(chunk.value.offset, chunk.value.bytes)
+      }
+    })
+  }
+
+  /** Notifies the leader after a delay, so that a persistent failure is not retried in a tight loop. */
+  #abort(transfer: Transfer, reason: string): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      const { from, stored: { checksum } } = transfer
+      yield* Effect.annotateLogs(Effect.logError(`could not take over a snapshot from ${from}`), { reason })
+      yield* Effect.sleep(retryMillis)
+      this.#drop(transfer)
+      yield* this.#deps.outbox.links.send(from, [{ _tag: "SnapshotEnded", checksum }])
+    })
+  }
+}
+
+/** A duplicate, out-of-order or corrupt chunk is dropped. The timeout for the next chunk detects the gap. */
+const isValidAt = ({ bytes, crc, offset }: Chunk, expectedOffset: number): boolean =>
+  offset === expectedOffset && bytes.length > 0 && crc32(bytes) === crc
+
+/** Yields after each chunk, so that turns run in between. */
+const load = (file: Receiving, into: Restoring): Effect.Effect<void, SnapshotStoreError> =>
+  Stream.runForEach(file.pieces, (chunk) =>
+    Effect.try({
+      try: () => into.add(chunk),
+      catch: (cause) => new SnapshotStoreError({ reason: "corrupt", message: String(cause) })
+    }).pipe(Effect.andThen(Effect.yieldNow)))
+
+const fiberName = "fetch"
+const chunksInFlight = 4
+const retryMillis = 1_000
+/** Large enough to keep the disk and the network busy, and small enough not to delay heartbeats. */
+const chunkBytes = 256 * 1024

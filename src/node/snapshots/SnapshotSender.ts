@@ -1,0 +1,146 @@
+/**
+ * The leader's side of a snapshot transfer (figure 13). The leader offers the snapshot, and the follower pulls chunks
+ * at its own pace. The leader therefore keeps only an open offer per follower, a slow follower delays no other, and a
+ * transfer resumes after a disconnect.
+ */
+import { Effect, Option, Queue } from "effect"
+import { crc32 } from "node:zlib"
+import { Event } from "../../raft/Event.ts"
+import type { NodeId } from "../../raft/Membership.ts"
+import type { RaftMessage } from "../../raft/RaftMessage.ts"
+import type { RaftState } from "../../raft/RaftState.ts"
+import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { Environment } from "../Environment.ts"
+import type { Outbox } from "../peers/Outbox.ts"
+import type { PeerMessage, PeerMessageOf } from "../peers/PeerMessage.ts"
+import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
+import type { Snapshotter } from "./Snapshotter.ts"
+
+interface Dependencies {
+  readonly env: Pick<Environment, "fibers">
+  readonly inbox: Queue.Enqueue<Event>
+  readonly outbox: Pick<Outbox, "links" | "post">
+  readonly snapshotStore: Pick<SnapshotStore["Service"], "latest" | "read">
+  readonly snapshotter: Pick<Snapshotter, "verifyIfSuspect">
+}
+
+type ChunkRequest = PeerMessageOf<"SnapshotWanted">
+
+interface Offer {
+  readonly stored: StoredSnapshot
+  readonly chunkRequests: Queue.Queue<ChunkRequest>
+}
+
+export class SnapshotSender {
+  readonly #deps: Dependencies
+  readonly #offers = new Map<NodeId, Offer>()
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  get hasOffers(): boolean {
+    return this.#offers.size > 0
+  }
+
+  /** Offers the latest snapshot, and forks a fiber that serves the follower's chunk requests. */
+  offer(to: NodeId, { round, snapshot, term }: Extract<RaftMessage, { _tag: "InstallSnapshot" }>): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      const { env, outbox, snapshotStore } = this.#deps
+      const stored = snapshotStore.latest()
+      // A newer snapshot has been written. The core will learn of it and offer that one.
+      if (stored?.snapshot.index !== snapshot.index) return yield* this.#reportFailure(to, snapshot)
+      const { bytes, checksum } = stored
+      const offer: Offer = { stored, chunkRequests: yield* Queue.sliding<ChunkRequest>(chunkRequestsMax) }
+      this.#offers.set(to, offer)
+      const message: PeerMessage = { _tag: "SnapshotOffer", term, round, snapshot, bytes, checksum }
+      outbox.post(to, message)
+      yield* env.fibers.run(fiberName(to), this.#serve(to, offer, message))
+    })
+  }
+
+  receiveChunkRequest(from: NodeId, request: ChunkRequest): Effect.Effect<void> {
+    return Effect.sync(() => {
+      const offer = this.#offers.get(from)
+      if (offer?.stored.checksum === request.checksum) Queue.offerUnsafe(offer.chunkRequests, request)
+      else this.#deps.outbox.post(from, { _tag: "SnapshotEnded", checksum: request.checksum })
+    })
+  }
+
+  /** The follower cannot use the snapshot. */
+  receiveAbort(from: NodeId, checksum: string): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const offer = this.#offers.get(from)
+      if (offer?.stored.checksum !== checksum) return Effect.void
+      return Effect.andThen(this.#withdraw(from), this.#fail(from, offer.stored))
+    })
+  }
+
+  /** Withdraws an offer when the follower has installed the snapshot or is gone, or when this node has stepped down. */
+  withdrawUnneeded({ role }: RaftState): Effect.Effect<void> {
+    if (!this.hasOffers) return Effect.void
+    const isNeeded = (to: NodeId) => role._tag === "Leader" && role.progress.get(to)?.mode === "Snapshot"
+    const unneeded = [...this.#offers.keys()].filter((to) => !isNeeded(to))
+    return Effect.forEach(unneeded, (to) => this.#withdraw(to), { discard: true })
+  }
+
+  #withdraw(to: NodeId): Effect.Effect<void> {
+    return this.#offers.delete(to) ? this.#deps.env.fibers.interrupt(fiberName(to)) : Effect.void
+  }
+
+  /**
+   * A full send buffer drops the offer like any other message, and the follower would then wait forever. An unanswered
+   * offer is therefore repeated; a duplicate is harmless.
+   */
+  #serve(to: NodeId, { chunkRequests, stored }: Offer, offerMessage: PeerMessage): Effect.Effect<void> {
+    const { links } = this.#deps.outbox
+    return Effect.timeoutOption(Queue.take(chunkRequests), repeatOfferMillis).pipe(
+      Effect.flatMap(Option.match({
+        onNone: () => links.send(to, [offerMessage]),
+        onSome: (request) => this.#sendChunk(to, stored, request)
+      })),
+      Effect.forever,
+      Effect.catch(({ message }) =>
+        Effect.logWarning(`could not go on sending a snapshot to ${to}`).pipe(
+          Effect.annotateLogs({ reason: message }),
+          Effect.andThen(() => links.send(to, [{ _tag: "SnapshotEnded", checksum: stored.checksum }])),
+          Effect.andThen(this.#fail(to, stored))
+        )
+      )
+    )
+  }
+
+  #sendChunk(
+    to: NodeId,
+    stored: StoredSnapshot,
+    { length, offset }: ChunkRequest
+  ): Effect.Effect<void, SnapshotStoreError> {
+    const { outbox, snapshotStore } = this.#deps
+    return Effect.flatMap(
+      snapshotStore.read(stored, offset, Math.min(length, chunkBytesMax)),
+      (bytes) =>
+        outbox.links.send(to, [{ _tag: "SnapshotChunk", checksum: stored.checksum, offset, crc: crc32(bytes), bytes }])
+    )
+  }
+
+  #fail(peer: NodeId, stored: StoredSnapshot): Effect.Effect<void> {
+    return Effect.andThen(
+      this.#deps.snapshotter.verifyIfSuspect(stored),
+      () => this.#reportFailure(peer, stored.snapshot)
+    )
+  }
+
+  /** Enqueues from a separate fiber. The inbox may be full, and a turn that waited for it would deadlock. */
+  #reportFailure(peer: NodeId, { index }: Snapshot): Effect.Effect<void> {
+    const { env, inbox } = this.#deps
+    return env.fibers.run(`failure at ${peer}`, Queue.offer(inbox, Event.SnapshotFailed({ peer, index })))
+  }
+}
+
+const fiberName = (to: NodeId): string => `offer to ${to}`
+
+/** Well below the frame limit, whatever length the follower requests. */
+const chunkBytesMax = 1024 * 1024
+const chunkRequestsMax = 16
+/** Longer than a follower needs between chunk requests, except after the last chunk, when it loads the snapshot. */
+const repeatOfferMillis = 2_000

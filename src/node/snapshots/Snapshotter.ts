@@ -1,0 +1,254 @@
+/**
+ * Takes and verifies this node's own snapshots. Each node decides independently when to take one (§7). A turn fixes the
+ * point in the log, and a background fiber writes the file in small chunks.
+ *
+ * The latest snapshot is verified in full before it is used as a backup, and when a follower fails to load it. A
+ * corrupt one is quarantined and replaced from memory, which is safe because that state comes from the log.
+ */
+import { Effect, Queue, Stream } from "effect"
+import type { SnapshotReader } from "../../lock/LockTable.ts"
+import { snapshotAt } from "../../raft/Compaction.ts"
+import type { LogIndex } from "../../raft/Entry.ts"
+import { Event } from "../../raft/Event.ts"
+import type { RaftState } from "../../raft/RaftState.ts"
+import type { Applier } from "../Applier.ts"
+import type { Environment } from "../Environment.ts"
+import type { LockStore } from "../LockStore.ts"
+import { SnapshotRefused } from "../NodeErrors.ts"
+import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
+
+/** A caller requests a snapshot of this node. */
+export interface SnapshotRequested {
+  readonly _tag: "SnapshotRequested"
+  readonly callback: Callback
+}
+
+/** Called exactly once. */
+type Callback = (result: StoredSnapshot | SnapshotStoreError | SnapshotRefused) => void
+
+interface Dependencies {
+  readonly applier: Pick<Applier, "bytes" | "index">
+  readonly env: Environment
+  readonly inbox: Queue.Enqueue<Event | SnapshotRequested>
+  readonly lockStore: Pick<LockStore["Service"], "snapshot">
+  readonly snapshotStore: SnapshotStore["Service"]
+  readonly state: () => RaftState
+}
+
+interface Write {
+  readonly index: LogIndex
+  readonly callbacks: Array<Callback>
+  /** Callers that arrived after further entries were applied. They need the next snapshot. */
+  readonly lateCallbacks: Array<Callback>
+  /** The size of the entries that this snapshot adds to the previous one. */
+  readonly logBytes: number
+}
+
+export class Snapshotter {
+  readonly #deps: Dependencies
+  #write: Write | null = null
+  #verification: { readonly stored: StoredSnapshot; readonly callbacks: Array<Callback> } | null = null
+  #lastVerified: { readonly stored: StoredSnapshot; readonly atMillis: number } | null = null
+  /** After a failed write, no snapshot is taken automatically before this monotonic time. */
+  #retryAtMillis = 0
+  /** The value of `applier.bytes` at the latest snapshot, or at the one being written. */
+  #coveredBytes = 0
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  /** Whether the log has grown enough since the latest snapshot, in bytes or in entries. */
+  get isLogOverThreshold(): boolean {
+    const { applier, env: { config: { snapshots } }, snapshotStore } = this.#deps
+    const latest = snapshotStore.latest()
+    // A larger state is written less often, which keeps snapshot I/O proportional to log I/O.
+    return applier.bytes - this.#coveredBytes >= Math.max(snapshots.bytesMin, latest?.bytes ?? 0) ||
+      applier.index >= (latest?.snapshot.index ?? 0) + snapshots.entries
+  }
+
+  /** `isSending` postpones the snapshot, so that a follower can fetch the latest one before it is replaced. */
+  takeIfDue(isSending: boolean): Effect.Effect<void> {
+    return this.#isDue(isSending) ? this.#startWrite([]) : Effect.void
+  }
+
+  /** Requests a snapshot through the inbox and waits for it. */
+  take(): Effect.Effect<StoredSnapshot, SnapshotStoreError | SnapshotRefused> {
+    return Effect.callback((resume) => {
+      const callback: Callback = (result) => resume("_tag" in result ? Effect.fail(result) : Effect.succeed(result))
+      const isEnqueued = Queue.offerUnsafe(this.#deps.inbox, { _tag: "SnapshotRequested", callback })
+      if (!isEnqueued) callback(new SnapshotRefused({ message: "this node is overloaded; ask again" }))
+    })
+  }
+
+  /**
+   * Handles `SnapshotRequested`. A request shares the write in progress only if nothing was applied since that write
+   * began, so a snapshot contains everything that was acknowledged before it was requested.
+   */
+  request(callback: Callback): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const { applier, snapshotStore, state } = this.#deps
+      if (this.#write !== null) {
+        const { callbacks, index, lateCallbacks } = this.#write
+        const waiting = index === applier.index ? callbacks : lateCallbacks
+        waiting.push(callback)
+        return Effect.void
+      }
+      const latest = snapshotStore.latest()
+      if (latest?.snapshot.index === applier.index) return this.#verify(latest, [callback])
+      if (applier.index > 0) return this.#startWrite([callback])
+      return Effect.sync(() => callback(state().log.lastIndex > 0 ? commitIndexUnknown : nothingApplied))
+    })
+  }
+
+  /** A follower could not use the snapshot. The follower may be at fault, so a recent verification is trusted. */
+  verifyIfSuspect(stored: StoredSnapshot): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const { env, snapshotStore } = this.#deps
+      const last = this.#lastVerified
+      const isTrusted = last?.stored === stored && env.now() - last.atMillis < verifiedForMillis
+      return snapshotStore.latest() !== stored || isTrusted ? Effect.void : this.#verify(stored, [])
+    })
+  }
+
+  /** Called when a snapshot from the leader has been installed. */
+  installed(): void {
+    this.#coveredBytes = this.#deps.applier.bytes
+    this.#deps.env.metrics.snapshotsInstalled++
+  }
+
+  #isDue(isSending: boolean): boolean {
+    const { applier, env, snapshotStore, state } = this.#deps
+    if (this.#write !== null || env.now() < this.#retryAtMillis) return false
+    const latest = snapshotStore.latest()
+    // A corrupt snapshot was quarantined, and its replacement could not be written.
+    if (latest === null && state().snapshot !== null) return true
+    const required = Math.min(env.config.snapshots.entries, entriesMin) * (isSending ? entriesFactorWhileSending : 1)
+    return this.isLogOverThreshold && applier.index - (latest?.snapshot.index ?? 0) >= required
+  }
+
+  #startWrite(callbacks: Array<Callback>): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const { applier, env, lockStore, snapshotStore, state } = this.#deps
+      const write: Write = {
+        index: applier.index,
+        callbacks,
+        lateCallbacks: [],
+        logBytes: applier.bytes - this.#coveredBytes
+      }
+      this.#write = write
+      this.#coveredBytes = applier.bytes
+      const snapshot = snapshotAt(state(), applier.index)
+      const reader = lockStore.snapshot()
+      const written = snapshotStore.write(snapshot, chunksOf(reader)).pipe(
+        Effect.ensuring(Effect.sync(() => reader.end())),
+        Effect.flatMap((stored) => Effect.andThen(this.#reportWritten(stored), () => this.#endWrite(write, stored))),
+        Effect.catch((error) => Effect.andThen(this.#reportFailed(write, error), () => this.#endWrite(write, error)))
+      )
+      return env.fibers.run("snapshot", written)
+    })
+  }
+
+  #reportWritten({ bytes, snapshot }: StoredSnapshot): Effect.Effect<unknown> {
+    this.#deps.env.metrics.snapshotsTaken++
+    return Effect.logInfo("took a snapshot").pipe(
+      Effect.annotateLogs({ index: snapshot.index, bytes }),
+      Effect.andThen(Queue.offer(this.#deps.inbox, Event.SnapshotTaken({ snapshot })))
+    )
+  }
+
+  /** The node keeps its whole log and retries later. */
+  #reportFailed({ logBytes }: Write, { message }: SnapshotStoreError): Effect.Effect<void> {
+    const { metrics, now } = this.#deps.env
+    this.#retryAtMillis = now() + retryMillis
+    this.#coveredBytes -= logBytes
+    metrics.snapshotsFailed++
+    return Effect.annotateLogs(Effect.logError("could not write a snapshot; the log is kept"), { reason: message })
+  }
+
+  #endWrite({ callbacks, lateCallbacks }: Write, result: StoredSnapshot | SnapshotStoreError): Effect.Effect<void> {
+    this.#write = null
+    for (const callback of callbacks) callback(result)
+    return this.#requestAgain(lateCallbacks)
+  }
+
+  #requestAgain(callbacks: ReadonlyArray<Callback>): Effect.Effect<void> {
+    const enqueue = (callback: Callback) => Queue.offer(this.#deps.inbox, { _tag: "SnapshotRequested", callback })
+    return Effect.forEach(callbacks, enqueue, { discard: true })
+  }
+
+  /** Calls back with the snapshot if it is intact, and otherwise with its replacement. */
+  #verify(stored: StoredSnapshot, callbacks: ReadonlyArray<Callback>): Effect.Effect<void> {
+    const { env, snapshotStore } = this.#deps
+    const running = this.#verification
+    this.#verification = { stored, callbacks: [...running?.callbacks ?? [], ...callbacks] }
+    if (running?.stored === stored) return Effect.void
+    const verified = Effect.matchEffect(Stream.runForEach(snapshotStore.pieces, () => Effect.yieldNow), {
+      onFailure: (error) =>
+        error.reason === "corrupt" || error.reason === "io"
+          ? this.#replace(stored, error)
+          : this.#requestAgain(this.#endVerification()),
+      onSuccess: () =>
+        Effect.sync(() => {
+          this.#lastVerified = { stored, atMillis: env.now() }
+          for (const callback of this.#endVerification()) callback(stored)
+        })
+    })
+    return env.fibers.run("verify", verified)
+  }
+
+  /** Returns the callbacks that were waiting for the verification. */
+  #endVerification(): ReadonlyArray<Callback> {
+    const callbacks = this.#verification?.callbacks ?? []
+    this.#verification = null
+    return callbacks
+  }
+
+  /** A node that crashes before the replacement is written cannot start, but nor could it with the corrupt file. */
+  #replace(stored: StoredSnapshot, { message }: SnapshotStoreError): Effect.Effect<void> {
+    const quarantined = Effect.matchEffect(this.#deps.snapshotStore.setAside(stored), {
+      onSuccess: () => {
+        const callbacks = this.#endVerification()
+        // The replacement is needed even if no caller is waiting for it.
+        return this.#requestAgain(callbacks.length > 0 ? callbacks : [() => {}])
+      },
+      // Do not retry: until another entry is applied, that would read the same corrupt file.
+      onFailure: (error) =>
+        Effect.logError("could not set a damaged snapshot aside").pipe(
+          Effect.annotateLogs({ reason: error.message }),
+          Effect.map(() => {
+            for (const callback of this.#endVerification()) callback(error)
+          })
+        )
+    })
+    return Effect.logError("the latest snapshot is damaged; it is set aside and taken anew").pipe(
+      Effect.annotateLogs({ index: stored.snapshot.index, reason: message }),
+      Effect.andThen(quarantined)
+    )
+  }
+}
+
+/** Yields before each chunk, so that turns run in between. */
+const chunksOf = (reader: SnapshotReader): Stream.Stream<Uint8Array> =>
+  Stream.unfold(reader, (reader) =>
+    Effect.map(Effect.yieldNow, () => {
+      const chunk = reader.next()
+      return chunk === null ? undefined : [chunk, reader] as const
+    }))
+
+const nothingApplied = new SnapshotRefused({
+  message:
+    "this node has nothing to take a snapshot of yet: it has not joined its cluster, or the cluster has no leader"
+})
+
+/** Only a leader can determine how much of the log is committed. */
+const commitIndexUnknown = new SnapshotRefused({
+  message: "since its start this node has had no leader, so it does not know which entries of its log count. If a " +
+    "majority is gone for good, restore the latest backup"
+})
+
+/** Fewer entries than this are not worth a snapshot, even if they are large. */
+const entriesMin = 16
+const entriesFactorWhileSending = 4
+const retryMillis = 30_000
+const verifiedForMillis = 60_000

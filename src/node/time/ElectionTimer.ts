@@ -1,0 +1,96 @@
+/**
+ * The election timer of followers and candidates. It fires in two stages: `LeaderSilent` after the minimum election
+ * timeout, and `ElectionTimedOut` after this node's own random delay (§5.2). Safety never depends on the delays.
+ *
+ * The deadlines survive a role change; the fiber that waits for them belongs to the current role.
+ */
+import { Effect, Queue, type Scope } from "effect"
+import type { Action } from "../../raft/Action.ts"
+import { Event } from "../../raft/Event.ts"
+import type { NodeId } from "../../raft/Membership.ts"
+import { membersOf, type RaftState } from "../../raft/RaftState.ts"
+import type { Environment } from "../Environment.ts"
+import type { Timings } from "../NodeConfig.ts"
+import * as Timer from "./Alarm.ts"
+
+type Reset = Extract<Action, { readonly _tag: "ArmElectionTimer" }>
+
+type Range = readonly [min: number, max: number]
+
+export class ElectionTimer {
+  readonly #env: Environment
+  /** The core's number for the current deadlines. The core ignores events that carry an older number. */
+  #arming: number
+  #silentAtMillis = Infinity
+  #timeoutAtMillis = Infinity
+  /** Null unless the current role has forked the timer. */
+  #timer: Timer.Timer | null = null
+
+  constructor(env: Environment, arming: number) {
+    this.#env = env
+    this.#arming = arming
+  }
+
+  /** Sets the first deadlines. A starting node waits for a full timeout, because there may be a leader (§5.2). */
+  start(state: RaftState): void {
+    this.#schedule(delayRange(this.#env.config.timings, state, "timeout"))
+  }
+
+  reset(state: RaftState, { after, arming }: Reset): void {
+    this.#arming = arming
+    this.#schedule(delayRange(this.#env.config.timings, state, after))
+  }
+
+  /** Forks the fiber that enqueues the timer's events, until the scope closes. */
+  fork(inbox: Queue.Enqueue<Event>): Effect.Effect<void, never, Scope.Scope> {
+    return Effect.gen({ self: this }, function*() {
+      this.#timer = yield* Timer.make(Effect.suspend(() => this.#fire(inbox)))
+      yield* Effect.addFinalizer(() => Effect.sync(() => void (this.#timer = null)))
+      this.#setTimer()
+    })
+  }
+
+  /** Each node draws its own delay, to avoid split votes. */
+  #schedule([min, max]: Range): void {
+    const { config, now, random } = this.#env
+    const delay = min + Math.floor(random() * (max - min + 1))
+    const at = now()
+    this.#silentAtMillis = at + config.timings.electionMillisMin
+    this.#timeoutAtMillis = at + delay
+    this.#setTimer()
+  }
+
+  // A heartbeat moves the first stage later, which wakes no fiber. The second stage can move earlier.
+  #setTimer(): void {
+    this.#timer?.set(Math.min(this.#silentAtMillis, this.#timeoutAtMillis))
+  }
+
+  #fire(inbox: Queue.Enqueue<Event>): Effect.Effect<unknown> {
+    const arming = this.#arming
+    const now = this.#env.now()
+    const silent = now < this.#silentAtMillis ? Effect.void : Queue.offer(inbox, Event.LeaderSilent({ arming }))
+    if (now >= this.#timeoutAtMillis) {
+      return Effect.andThen(silent, Queue.offer(inbox, Event.ElectionTimedOut({ arming })))
+    }
+    this.#timer?.set(this.#timeoutAtMillis)
+    return silent
+  }
+}
+
+/** The range from which a node draws its delay before an election. */
+export const delayRange = (timings: Timings, state: RaftState, after: Reset["after"]): Range =>
+  after === "timeout" ? [timings.electionMillisMin, timings.electionMillisMax] : lostLeaderSlot(timings, state)
+
+/**
+ * All followers lose the connection to a failed leader at the same moment. Each one therefore gets its own time slot,
+ * by its position among the voters that it is connected to, and draws from the first quarter of that slot. The rest of
+ * the slot lets its election finish before the next node starts one. Nodes with different connections may pick the
+ * same slot; at worst, the vote is split.
+ */
+const lostLeaderSlot = ({ lostLeaderMillisMax, lostLeaderMillisMin }: Timings, state: RaftState): Range => {
+  const isReachable = (nodeId: NodeId) => nodeId === state.self || state.links.has(nodeId)
+  const voters = membersOf(state).filter(({ nodeId, voter }) => voter && isReachable(nodeId))
+  const width = (lostLeaderMillisMax - lostLeaderMillisMin) / Math.max(1, voters.length)
+  const start = lostLeaderMillisMin + width * Math.max(0, voters.findIndex(({ nodeId }) => nodeId === state.self))
+  return [Math.floor(start), Math.floor(start + width / 4)]
+}

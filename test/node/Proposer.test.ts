@@ -1,0 +1,46 @@
+/**
+ * Tests when a leader appends a tick, and how its replicated clock advances while it is idle.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { turn } from "../../src/node/Turn.ts"
+import { Event } from "../../src/raft/Event.ts"
+import { leader } from "../raft/support/build.ts"
+import { makeReplica } from "./support/replica.ts"
+
+describe("An idle leader", () => {
+  // In floating point, 1951.673 + 250 is 2201.673, but 2201.673 - 1951.673 is slightly less than 250.
+  it.effect.each([[0], [1951.673], [1064.137], [7.1]] as const)(
+    "appends a tick exactly when its timer fires, after an entry at %s ms",
+    ([appendedAt]) =>
+      Effect.gen(function*() {
+        let now: number = appendedAt
+        const state = leader()
+        const { replica: { proposer } } = yield* makeReplica(state, {
+          now: () => now,
+          lockStore: { hasSessions: () => true }
+        })
+        proposer.startClock(state)
+        const ticks = () => proposer.propose([state, []], [], true)[0].log.lastIndex - state.log.lastIndex
+        const tickAt = proposer.nextTickAt(state)
+        assert.isNotNull(tickAt)
+        now = tickAt! - 0.001
+        assert.strictEqual(ticks(), 0)
+        now = tickAt!
+        assert.strictEqual(ticks(), 1)
+      })
+  )
+
+  it.effect("advances its clock with each heartbeat, so no step exceeds the bound", () =>
+    Effect.gen(function*() {
+      let now = 0
+      const { replica } = yield* makeReplica(leader({ log: [1, 1] }), { now: () => now })
+      const events = [Event.HeartbeatDue({ term: replica.state.term })]
+      for (const part of [0.9, 1.8, 2.7]) {
+        now = Math.round(part * replica.env.config.timings.clockStepMillisMax)
+        Array.from(turn(replica, replica.state, { events, submitted: [], isTickDue: false, isRetryDue: false }))
+      }
+      assert.strictEqual(replica.env.metrics.clockDroppedMicros, 0)
+      assert.strictEqual(replica.proposer.time, now)
+    }))
+})

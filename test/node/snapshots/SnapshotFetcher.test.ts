@@ -1,0 +1,217 @@
+/**
+ * Tests a follower that fetches a snapshot: lost chunks, disconnects, and later offers, which must not corrupt a
+ * fetched snapshot before it is installed.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Layer, Queue, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { crc32 } from "node:zlib"
+import { makeLockTable } from "../../../src/lock/LockTable.ts"
+import { dispatch } from "../../../src/node/Dispatcher.ts"
+import type { NodeEvent } from "../../../src/node/Inbox.ts"
+import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
+import { SnapshotStore, type StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
+import { failure } from "../../../src/node/snapshotstore/Failure.ts"
+import * as MemoryDisk from "../../../src/node/snapshotstore/MemoryDisk.ts"
+import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
+import { Term } from "../../../src/raft/Entry.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
+import type { RaftMessage } from "../../../src/raft/RaftMessage.ts"
+import { piecesOf } from "../../lock/support/snapshots.ts"
+import { node } from "../../raft/support/build.ts"
+import { snapshotAt } from "../snapshotstore/Snapshots.ts"
+import { makeReplica } from "../support/replica.ts"
+
+const leader = NodeId.make("n1")
+
+const openStore = (disk = MemoryDisk.make()) =>
+  Effect.map(Layer.build(SnapshotStoreMemory.layer(disk)), Context.get(SnapshotStore))
+
+/** The store of a leader with a snapshot of this index. */
+const storeWith = Effect.fnUntraced(function*(index: number) {
+  const store = yield* openStore()
+  const stored = yield* store.write(snapshotAt(index), Stream.fromIterable(piecesOf(makeLockTable().snapshot())))
+  return { store, stored }
+})
+
+const received = (message: PeerMessage, peer = leader): NodeEvent => ({
+  _tag: "Transport",
+  event: { _tag: "Received", peer, messages: [message] }
+})
+
+const disconnected: NodeEvent = { _tag: "Transport", event: { _tag: "Disconnected", peer: leader } }
+
+const offerOf = ({ bytes, checksum, snapshot }: StoredSnapshot, by = leader): NodeEvent =>
+  received({ _tag: "SnapshotOffer", term: Term.make(1), round: 0, snapshot, bytes, checksum }, by)
+
+const makeFollower = Effect.gen(function*() {
+  const disk = MemoryDisk.make()
+  const { replica, sent: requested } = yield* makeReplica(node({ voters: 3 }), {
+    snapshotStore: yield* openStore(disk)
+  })
+  /** The part of a turn that precedes the core. Returns the messages for the core. */
+  const take = Effect.fnUntraced(function*(events: ReadonlyArray<NodeEvent>) {
+    const batch = dispatch(replica, events)
+    for (const work of batch.snapshotWork) yield* work
+    return batch.events.flatMap((event): ReadonlyArray<RaftMessage> => event._tag === "Received" ? [event.message] : [])
+  })
+  /** Serves chunk requests until there are none left. */
+  const fetch = Effect.fnUntraced(function*({ store, stored }: Effect.Success<ReturnType<typeof storeWith>>) {
+    for (let isIdle = false; !isIdle;) {
+      yield* TestClock.adjust(0)
+      const wanted = requested.splice(0).filter((message) => message._tag === "SnapshotWanted")
+      isIdle = wanted.length === 0
+      for (const { checksum, length, offset } of wanted) {
+        const bytes = yield* store.read(stored, offset, length)
+        yield* take([received({ _tag: "SnapshotChunk", checksum, offset, crc: crc32(bytes), bytes })])
+      }
+    }
+  })
+  const install = ({ snapshot }: StoredSnapshot) => replica.snapshotFetcher.persist(snapshot)
+  return { requested, disk, fetch, install, replica, take }
+})
+
+describe("A follower that has fetched a snapshot", () => {
+  const cases = [
+    ["the same snapshot", 10],
+    ["a newer snapshot", 20]
+  ] as const
+
+  it.effect.each(cases)(
+    "installs it even if the leader offers %s in the same turn",
+    ([, index]) =>
+      Effect.gen(function*() {
+        const [first, second] = [yield* storeWith(10), yield* storeWith(index)]
+        const { fetch, install, replica, take } = yield* makeFollower
+        yield* take([offerOf(first.stored)])
+        yield* fetch(first)
+        const messages = yield* take([...yield* Queue.takeAll(replica.inbox), offerOf(second.stored)])
+        assert.deepStrictEqual(messages.map(({ _tag }) => _tag), ["InstallSnapshot"])
+        yield* TestClock.adjust(0)
+        yield* install(first.stored)
+        assert.deepStrictEqual(replica.snapshotStore.latest(), first.stored)
+      }).pipe(Effect.scoped)
+  )
+
+  it.effect.each(cases)(
+    "installs only the file on disk if the leader offers %s in the previous turn",
+    ([, index]) =>
+      Effect.gen(function*() {
+        const [first, second] = [yield* storeWith(10), yield* storeWith(index)]
+        const { fetch, install, replica, take } = yield* makeFollower
+        yield* take([offerOf(first.stored)])
+        yield* fetch(first)
+        yield* take([offerOf(second.stored)])
+        yield* fetch(second)
+        const messages = yield* take(yield* Queue.takeAll(replica.inbox))
+        assert.deepStrictEqual(messages.map((message) => "snapshot" in message && message.snapshot), [
+          second.stored.snapshot
+        ])
+        yield* install(second.stored)
+        assert.deepStrictEqual(replica.snapshotStore.latest(), second.stored)
+      }).pipe(Effect.scoped)
+  )
+
+  it.effect("retries the installation every 500 ms while the disk is full", () =>
+    Effect.gen(function*() {
+      const only = yield* storeWith(10)
+      const { disk, fetch, install, replica, take } = yield* makeFollower
+      yield* take([offerOf(only.stored)])
+      yield* fetch(only)
+      yield* take(yield* Queue.takeAll(replica.inbox))
+      disk.trouble = Effect.fail(failure("full", "memory", "on demand"))
+      const installing = yield* Effect.forkChild(install(only.stored), { startImmediately: true })
+      yield* TestClock.adjust(4_900)
+      disk.trouble = Effect.void
+      yield* TestClock.adjust(99)
+      assert.isUndefined(installing.pollUnsafe())
+      yield* TestClock.adjust(1)
+      assert.isDefined(installing.pollUnsafe())
+      assert.deepStrictEqual(replica.snapshotStore.latest(), only.stored)
+    }).pipe(Effect.scoped))
+})
+
+describe("A follower that fetches a snapshot", () => {
+  /** A follower that has requested the snapshot's only chunk. */
+  const makeFetching = Effect.gen(function*() {
+    const only = yield* storeWith(10)
+    const follower = yield* makeFollower
+    yield* follower.take([offerOf(only.stored)])
+    yield* TestClock.adjust(0)
+    assert.deepStrictEqual(follower.requested.splice(0).map(({ _tag }) => _tag), ["SnapshotWanted"])
+    return { ...follower, only }
+  })
+
+  const lost = [
+    ["was lost", () => []],
+    ["arrived corrupt", ({ bytes, checksum }: StoredSnapshot) => [
+      received({ _tag: "SnapshotChunk", checksum, offset: 0, crc: 1, bytes: new Uint8Array(bytes) })
+    ]],
+    ["belongs to another file", ({ bytes }: StoredSnapshot) => [
+      received({
+        _tag: "SnapshotChunk",
+        checksum: "0".repeat(64),
+        offset: 0,
+        crc: crc32(new Uint8Array(bytes)),
+        bytes: new Uint8Array(bytes)
+      })
+    ]]
+  ] as const
+
+  it.effect.each(lost)("requests a chunk again after one second if it %s", ([, arrived]) =>
+    Effect.gen(function*() {
+      const { requested, only, take } = yield* makeFetching
+      yield* take(arrived(only.stored))
+      yield* TestClock.adjust(999)
+      const early = requested.splice(0)
+      yield* TestClock.adjust(1001)
+      assert.isAtLeast(requested.length, 1)
+      const again = { _tag: "SnapshotWanted", checksum: only.stored.checksum, offset: 0 } as const
+      for (const message of [...early, ...requested]) assert.deepInclude(message, again)
+    }).pipe(Effect.scoped))
+
+  it.effect("stops requesting chunks when the leader disconnects", () =>
+    Effect.gen(function*() {
+      const { requested, take } = yield* makeFetching
+      yield* take([disconnected])
+      yield* TestClock.adjust(10_000)
+      assert.deepStrictEqual(requested, [])
+    }).pipe(Effect.scoped))
+
+  it.effect("fetches a new leader's snapshot even if the old leader disconnects in the same turn", () =>
+    Effect.gen(function*() {
+      const { requested, take } = yield* makeFetching
+      const { stored } = yield* storeWith(20)
+      yield* take([offerOf(stored, NodeId.make("n2")), disconnected])
+      yield* TestClock.adjust(1001)
+      const { checksum } = stored
+      assert.deepStrictEqual(
+        requested.map((message) => "checksum" in message && message.checksum),
+        [checksum, checksum]
+      )
+    }).pipe(Effect.scoped))
+
+  it.effect("accepts the same offer again after its fiber was interrupted", () =>
+    Effect.gen(function*() {
+      const { requested, only, replica, take } = yield* makeFetching
+      yield* replica.env.fibers.interrupt("fetch")
+      yield* take([offerOf(only.stored)])
+      yield* TestClock.adjust(0)
+      assert.deepStrictEqual(requested.map(({ _tag }) => _tag), ["SnapshotWanted"])
+    }).pipe(Effect.scoped))
+
+  const useless = [
+    ["from an older term", node({ log: [1], term: 2 })],
+    ["of entries that it has already committed", node({ log: Array.from({ length: 30 }, () => 1), snapshot: 20 })]
+  ] as const
+
+  it.effect.each(useless)("ignores an offer %s", ([, state]) =>
+    Effect.gen(function*() {
+      const only = yield* storeWith(10)
+      const { requested, replica, take } = yield* makeFollower
+      replica.state = state
+      yield* take([offerOf(only.stored)])
+      yield* TestClock.adjust(10_000)
+      assert.deepStrictEqual(requested, [])
+    }).pipe(Effect.scoped))
+})

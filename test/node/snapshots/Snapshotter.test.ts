@@ -1,0 +1,70 @@
+/**
+ * Tests the snapshotter on a failing disk: a write that fails, and a corrupt snapshot that cannot be quarantined.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Queue, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { failure } from "../../../src/node/snapshotstore/Failure.ts"
+import { node } from "../../raft/support/build.ts"
+import { snapshotAt } from "../snapshotstore/Snapshots.ts"
+import { makeReplica } from "../support/replica.ts"
+
+describe("A snapshot that could not be written", () => {
+  it.effect("is retried after 30 seconds, even if the log has not grown since", () =>
+    Effect.gen(function*() {
+      const disk = { writes: 0, isFull: true }
+      const write = () =>
+        Effect.suspend(() => {
+          disk.writes += 1
+          return disk.isFull ? failure("full", "disk", "ENOSPC") : Effect.never
+        })
+      const state = node({ log: Array.from({ length: 30 }, () => 1) })
+      const lockStore = { apply: () => ({ requests: [], settled: [], events: [], toTell: [] }) }
+      const config = { snapshots: { bytesMin: 1, entries: 1_000_000, retainedEntries: 0 } }
+      const { replica: { applier, snapshotter } } = yield* makeReplica(state, {
+        config,
+        lockStore,
+        snapshotStore: { write }
+      })
+      applier.apply({ ...state, commitIndex: state.log.lastIndex })
+      const turn = Effect.andThen(Effect.suspend(() => snapshotter.takeIfDue(false)), TestClock.adjust(0))
+      yield* turn
+      assert.strictEqual(disk.writes, 1)
+      disk.isFull = false
+      yield* TestClock.adjust(29_999)
+      yield* turn
+      assert.strictEqual(disk.writes, 1)
+      yield* TestClock.adjust(1)
+      yield* turn
+      assert.strictEqual(disk.writes, 2)
+      assert.isFalse(snapshotter.isLogOverThreshold)
+    }))
+})
+
+describe("A corrupt snapshot on a read-only disk", () => {
+  it.effect("is read once per request, which fails with the disk's error and is not retried", () =>
+    Effect.gen(function*() {
+      const stored = { snapshot: snapshotAt(10), bytes: 1000, checksum: "c".repeat(64) }
+      const results: Array<unknown> = []
+      let reads = 0
+      const { replica: { inbox, snapshotter } } = yield* makeReplica(node(), {
+        applied: stored.snapshot,
+        snapshotStore: {
+          latest: () => stored,
+          pieces: Stream.suspend(() => {
+            reads += 1
+            return Stream.fail(failure("corrupt", "disk", "a flipped bit"))
+          }),
+          setAside: () => Effect.fail(failure("not-writable", "disk", "EROFS"))
+        }
+      })
+      const request = Effect.andThen(snapshotter.request((result) => results.push(result)), TestClock.adjust(0))
+      yield* request
+      assert.lengthOf(results, 1)
+      assert.deepInclude(results[0] as object, { _tag: "SnapshotStoreError", reason: "not-writable" })
+      assert.strictEqual(yield* Queue.size(inbox), 0, "the request is not enqueued again")
+      yield* request
+      assert.lengthOf(results, 2)
+      assert.strictEqual(reads, 2)
+    }))
+})
