@@ -185,7 +185,7 @@ export const healthOf = (nodes: Members): Health => {
   const [first] = faults
   if (first === undefined) {
     const title = nodes.length === 1 ? "The only node is healthy" : `All ${nodes.length} nodes are healthy`
-    const detail = withOnset(`${leader.nodeId} is the leader`, onsetAt(leader, leader.leaderMs))
+    const detail = withOnset(`Led by ${leader.nodeId}`, onsetAt(leader, leader.leaderMs))
     return { tone: "good", title, detail, faults }
   }
   const isTruncated = faults.length > headlineFaultsMax

@@ -58,13 +58,15 @@ const ratesOf = (readings: Sample["readings"], previous: Sample | undefined): Ra
   const locks = deltaOf(newestIn(readings)?.[0] ?? "")
   const leader = deltaOf(leadershipIn(readings.values())?.leaderId ?? "")
   if (locks === undefined) return noRates
+  // A leader's samples are lost when it dies, but its followers wrote the same entries to their disks.
+  const disk = leader ?? locks
   return {
     grants: locks.of("grants") / locks.seconds,
     releases: locks.of("releases") / locks.seconds,
     expiries: locks.of("expiries") / locks.seconds,
     waitMs: meanMs(locks.of("waitSeconds"), locks.of("grants")),
     commitMs: meanMs(leader?.of("commitSeconds"), leader?.of("commits")),
-    appendMs: meanMs(leader?.of("appendSeconds"), leader?.of("appends"))
+    appendMs: meanMs(disk.of("appendSeconds"), disk.of("appends"))
   }
 }
 

@@ -19,7 +19,7 @@ const columns: ReadonlyArray<{ readonly name: string; readonly order: LockOrder;
   { name: "Held by", order: "holder" },
   { name: "Held for", order: "held", isNumeric: true },
   { name: "Waiting", order: "waiting", isNumeric: true },
-  { name: "Longest wait", order: "waited", isNumeric: true }
+  { name: "Max wait", order: "waited", isNumeric: true }
 ]
 
 export const parseOrder = (text: string | null): LockOrder =>

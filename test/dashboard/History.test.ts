@@ -77,6 +77,15 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(rolesOf(history, "node1"), ["LEADER"])
   })
 
+  it("takes the disk latency from a follower if the leader's samples are lost", () => {
+    const samples = [1, 2].map((step) => ({
+      ...sample(15_000 - 5000 * step, "FOLLOWER", step),
+      counts: { ...counts, grants: step, appends: 10 * step, appendSeconds: step }
+    }))
+    const history = fromRecorded([{ nodeId: "node1", samples: [] }, { nodeId: "node2", samples }], 1000)
+    assert.deepInclude(history.at(-1)?.rates, { appendMs: 100, commitMs: null })
+  })
+
   it("marks a leader as stale if a later term has another one", () => {
     const history = append([], [
       { nodeId: "node1", view: sample(0, "LEADER", 1) },

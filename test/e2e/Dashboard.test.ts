@@ -50,7 +50,7 @@ const checkFirstVisit = Effect.fnUntraced(function*({ page }: Browser.Opened, ht
 })
 
 const checkNavigation = Effect.fnUntraced(function*({ hears: subscribed, page }: Browser.Opened, http: string) {
-  yield* waitForText(page, ".band", /All 3 nodes are healthy\s*node\d is the leader/)
+  yield* waitForText(page, ".band", /All 3 nodes are healthy\s*Led by node\d/)
   assert.strictEqual(yield* Effect.promise(() => page.locator("#nodes tbody tr").count()), 3)
   yield* waitForText(page, ".node.leader", /leader since/)
 
