@@ -59,7 +59,9 @@ const fitHeap = () => {
   const own = memory / Number(process.env["HOLDFAST_DEV_NODES"] ?? 1)
   const heap = `--max-old-space-size=${Math.floor(Math.max(own / 2, own * 2 / 3 - 100))}`
   try {
-    process.execve?.(process.execPath, [process.execPath, ...process.execArgv, heap, ...process.argv.slice(1)])
+    const args = [process.execPath, ...process.execArgv, heap, ...process.argv.slice(1)]
+    // Node 22.19 starts the new process with an empty environment unless one is passed.
+    process.execve?.(process.execPath, args, process.env)
   } catch {
     // Windows has no such call, and V8's limit stays.
   }
