@@ -1,6 +1,6 @@
 /**
- * Names of hosts, with a resolver that answers when the test says so: a slow or dead DNS server costs a look-up its
- * time, and nothing else.
+ * Host name resolution, with a resolver that the test controls. A slow or failed DNS server delays the lookup and
+ * affects nothing else.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -12,70 +12,70 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import { makeLogs } from "../node/transport/Logs.ts"
 import { openNode } from "../node/transport/Node.ts"
 import { listening } from "../node/transport/Relay.ts"
-import { host } from "../node/transport/TcpGround.ts"
+import { host } from "../node/transport/TcpHarness.ts"
 
-/** `tell` answers the oldest look-up. */
+/** `respond` completes the oldest pending lookup. */
 const makeNames = () => {
-  const asked: Array<(error: Error | null, addresses: ReadonlyArray<string>) => void> = []
-  const tell = (...addresses: ReadonlyArray<string>) =>
-    asked.shift()!(addresses.length === 0 ? new Error("unknown") : null, addresses)
-  return { asked, tell, names: new HostNames((_, tell) => asked.push(tell)) }
+  const pending: Array<(error: Error | null, addresses: ReadonlyArray<string>) => void> = []
+  const respond = (...addresses: ReadonlyArray<string>) =>
+    pending.shift()!(addresses.length === 0 ? new Error("unknown") : null, addresses)
+  return { pending, respond, names: new HostNames((_, respond) => pending.push(respond)) }
 }
 
 const found = (names: HostNames) =>
   Effect.forkChild(Effect.orElseSucceed(names.find("a.test"), () => "nothing"), { startImmediately: true })
 
-describe("A name", () => {
-  it.effect("is looked up for fifteen seconds, and once for all who wait", () =>
+describe("HostNames.find", () => {
+  it.effect("times out after 15 seconds, and shares one lookup between concurrent callers", () =>
     Effect.gen(function*() {
-      const { asked, names, tell } = makeNames()
+      const { pending, names, respond } = makeNames()
       const first = yield* found(names)
       yield* TestClock.adjust("14 seconds")
       const second = yield* found(names)
       assert.isUndefined(first.pollUnsafe())
       yield* TestClock.adjust("1 second")
       assert.strictEqual(yield* Fiber.join(first), "nothing")
-      assert.lengthOf(asked, 1)
-      tell("10.0.0.1", "10.0.0.2")
+      assert.lengthOf(pending, 1)
+      respond("10.0.0.1", "10.0.0.2")
       assert.deepStrictEqual(yield* Fiber.join(second), ["10.0.0.1", "10.0.0.2"])
     }))
 
-  it.effect("keeps its addresses while a look-up is late or fails, until there are new ones", () =>
+  it.effect("returns cached addresses if a lookup is slow or fails, until one succeeds", () =>
     Effect.gen(function*() {
-      const { names, tell } = makeNames()
+      const { names, respond } = makeNames()
       const first = yield* found(names)
-      tell("10.0.0.1")
+      respond("10.0.0.1")
       assert.deepStrictEqual(yield* Fiber.join(first), ["10.0.0.1"])
       const late = yield* found(names)
       yield* TestClock.adjust("499 millis")
       assert.isUndefined(late.pollUnsafe())
       yield* TestClock.adjust("1 millis")
       assert.deepStrictEqual(yield* Fiber.join(late), ["10.0.0.1"])
-      tell()
+      respond()
       const failed = yield* found(names)
-      tell()
+      respond()
       assert.deepStrictEqual(yield* Fiber.join(failed), ["10.0.0.1"])
       const moved = yield* found(names)
-      tell("10.0.0.9")
+      respond("10.0.0.9")
       assert.deepStrictEqual(yield* Fiber.join(moved), ["10.0.0.9"])
     }))
 
-  it.effect("that is an address needs no look-up", () =>
+  it.effect("returns an IP address without a lookup", () =>
     Effect.gen(function*() {
-      const { asked, names } = makeNames()
+      const { pending, names } = makeNames()
       assert.deepStrictEqual([yield* names.find("10.0.0.1"), yield* names.find("::1")], [["10.0.0.1"], ["::1"]])
-      assert.lengthOf(asked, 0)
+      assert.lengthOf(pending, 0)
     }))
 })
 
 describe("A peer", () => {
-  it.effect("is dialed when its name is found, however long that takes", () =>
+  it.effect("is dialed after a slow lookup, which does not count toward the connect timeout", () =>
     Effect.gen(function*() {
-      const { asked, names, tell } = makeNames()
+      const { pending, names, respond } = makeNames()
       const logs = makeLogs()
-      let hasCome = false
+      let isConnected = false
       const server = yield* listening((socket) => {
-        hasCome = true
+        isConnected = true
         socket.on("error", () => {})
       })
       const { port } = server.address() as AddressInfo
@@ -85,15 +85,15 @@ describe("A peer", () => {
         Effect.provideService(CurrentHostNames, names),
         logs.keep
       )
-      yield* until(() => asked.length > 0)
+      yield* until(() => pending.length > 0)
       yield* TestClock.adjust("14 seconds")
-      tell(host)
-      yield* until(() => hasCome)
+      respond(host)
+      yield* until(() => isConnected)
       assert.deepStrictEqual(logs.lines, [])
     }))
 })
 
-it.live("A socket goes on to the next address", () =>
+it.live("a socket tries the next address if the first one fails", () =>
   Effect.gen(function*() {
     const server = yield* listening(() => {})
     const { port } = server.address() as AddressInfo
@@ -105,7 +105,7 @@ it.live("A socket goes on to the next address", () =>
     assert.strictEqual(socket.remoteAddress, host)
   }))
 
-/** What comes over real sockets comes in real time. */
-const until = Effect.fnUntraced(function*(isSo: () => boolean) {
-  while (!isSo()) yield* Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 1)))
+/** Polls in real time, because real sockets do not follow `TestClock`. */
+const until = Effect.fnUntraced(function*(condition: () => boolean) {
+  while (!condition()) yield* Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 1)))
 })

@@ -1,112 +1,112 @@
 /**
- * What breaks between nodes, and what comes back: links end in pairs of events and begin anew, and
- * nothing of an old link is heard on a new one.
+ * Network faults and recovery. `Connected` and `Disconnected` alternate, and no message from an old link arrives on a
+ * new one.
  */
 import { assert, type Vitest } from "@effect/vitest"
 import { type Duration, Effect, Queue, Scope } from "effect"
 import type { TransportEvent } from "../../../src/node/Transport.ts"
 import { numbered } from "../../node/transport/Node.ts"
-import { collect, expectNext, expectSilence, linked, n1, n2, n3, type On, range } from "./Ground.ts"
+import { collect, expectNext, expectSilence, linked, n1, n2, n3, type On, range } from "./Harness.ts"
 
 export const faults = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   test(
-    "tells both of a broken link, and links them again after the repair; what was said meanwhile is lost",
-    on(Effect.fnUntraced(function*(ground) {
-      const [a, b] = yield* linked(ground)
-      yield* ground.partition(n1, n2)
-      yield* expectNext(ground, a, "Disconnected")
-      yield* expectNext(ground, b, "Disconnected")
+    "a partition disconnects both nodes and drops messages, and the link returns after the repair",
+    on(Effect.fnUntraced(function*(harness) {
+      const [a, b] = yield* linked(harness)
+      yield* harness.partition(n1, n2)
+      yield* expectNext(harness, a, "Disconnected")
+      yield* expectNext(harness, b, "Disconnected")
       yield* a.offer(n2, [numbered(1)])
-      yield* expectSilence(ground, a, "300 millis")
-      yield* expectSilence(ground, b, 0)
-      yield* ground.repair(n1, n2)
-      yield* expectNext(ground, a, "Connected")
-      yield* expectNext(ground, b, "Connected")
+      yield* expectSilence(harness, a, "300 millis")
+      yield* expectSilence(harness, b, 0)
+      yield* harness.repair(n1, n2)
+      yield* expectNext(harness, a, "Connected")
+      yield* expectNext(harness, b, "Connected")
       yield* a.offer(n2, [numbered(2)])
-      assert.deepStrictEqual(yield* collect(ground, b, 1), [2])
+      assert.deepStrictEqual(yield* collect(harness, b, 1), [2])
     }))
   )
 
   test(
-    "lets go of a link that is silent, in time and not before, and speaks again soon after the repair",
-    on(Effect.fnUntraced(function*(ground) {
-      const [a, b] = yield* linked(ground)
-      yield* ground.hold(n1, n2)
-      yield* ground.hold(n2, n1)
+    "an unresponsive link times out, but not early, and returns after the repair",
+    on(Effect.fnUntraced(function*(harness) {
+      const [a, b] = yield* linked(harness)
+      yield* harness.hold(n1, n2)
+      yield* harness.hold(n2, n1)
       yield* a.offer(n2, [numbered(1)])
-      yield* expectSilence(ground, a, "600 millis")
-      yield* expectSilence(ground, b, 0)
-      for (const node of [a, b]) yield* expectNext(ground, node, "Disconnected")
-      yield* ground.pass("800 millis")
-      yield* ground.repair(n1, n2)
-      yield* expectNext(ground, a, "Connected")
-      yield* expectNext(ground, b, "Connected")
+      yield* expectSilence(harness, a, "600 millis")
+      yield* expectSilence(harness, b, 0)
+      for (const node of [a, b]) yield* expectNext(harness, node, "Disconnected")
+      yield* harness.pass("800 millis")
+      yield* harness.repair(n1, n2)
+      yield* expectNext(harness, a, "Connected")
+      yield* expectNext(harness, b, "Connected")
       yield* a.offer(n2, [numbered(2)])
-      assert.deepStrictEqual(yield* collect(ground, b, 1), [2])
+      assert.deepStrictEqual(yield* collect(harness, b, 1), [2])
     }))
   )
 
   test.each([[n1, n2], [n2, n1]])(
-    "lets go of a link that is silent in one direction only: %s to %s",
+    "a link times out if only one direction is unresponsive: %s to %s",
     ([from, to]) =>
-      on(Effect.fnUntraced(function*(ground) {
-        const [a, b] = yield* linked(ground)
-        yield* ground.hold(from!, to!)
-        yield* ground.pass("2 seconds")
-        yield* expectNext(ground, a, "Disconnected")
-        yield* expectNext(ground, b, "Disconnected")
+      on(Effect.fnUntraced(function*(harness) {
+        const [a, b] = yield* linked(harness)
+        yield* harness.hold(from!, to!)
+        yield* harness.pass("2 seconds")
+        yield* expectNext(harness, a, "Disconnected")
+        yield* expectNext(harness, b, "Disconnected")
       }))()
   )
 
   test(
-    "keeps a link that has been silent for less than it may, and loses nothing of it",
-    on(Effect.fnUntraced(function*(ground) {
-      const [a, b] = yield* linked(ground)
-      yield* ground.hold(n1, n2)
+    "a link survives an outage shorter than the timeout without losing messages",
+    on(Effect.fnUntraced(function*(harness) {
+      const [a, b] = yield* linked(harness)
+      yield* harness.hold(n1, n2)
       yield* a.offer(n2, [numbered(1)])
-      yield* expectSilence(ground, b, "500 millis")
-      yield* ground.repair(n1, n2)
-      assert.deepStrictEqual(yield* collect(ground, b, 1), [1])
-      yield* expectSilence(ground, a, "700 millis")
+      yield* expectSilence(harness, b, "500 millis")
+      yield* harness.repair(n1, n2)
+      assert.deepStrictEqual(yield* collect(harness, b, 1), [1])
+      yield* expectSilence(harness, a, "700 millis")
     }))
   )
 
   test(
-    "breaks one link and no other",
-    on(Effect.fnUntraced(function*(ground) {
-      const [a, b] = yield* linked(ground)
-      const c = yield* ground.open(n3)
-      for (const node of [a, b, c, c]) yield* expectNext(ground, node, "Connected")
-      yield* ground.partition(n1, n2)
-      yield* expectNext(ground, a, "Disconnected")
-      yield* expectNext(ground, b, "Disconnected")
+    "a partition between two nodes does not affect their other links",
+    on(Effect.fnUntraced(function*(harness) {
+      const [a, b] = yield* linked(harness)
+      const c = yield* harness.open(n3)
+      for (const node of [a, b, c, c]) yield* expectNext(harness, node, "Connected")
+      yield* harness.partition(n1, n2)
+      yield* expectNext(harness, a, "Disconnected")
+      yield* expectNext(harness, b, "Disconnected")
       yield* a.offer(n3, [numbered(1)])
       yield* c.offer(n2, [numbered(2)])
-      assert.deepStrictEqual(yield* collect(ground, c, 1), [1])
-      assert.deepStrictEqual(yield* collect(ground, b, 1), [2])
-      yield* expectSilence(ground, c, "500 millis")
+      assert.deepStrictEqual(yield* collect(harness, c, 1), [1])
+      assert.deepStrictEqual(yield* collect(harness, b, 1), [2])
+      yield* expectSilence(harness, c, "500 millis")
     }))
   )
 
   test(
-    "reports links in pairs, and messages within them, whatever happens between the nodes",
-    on(Effect.fnUntraced(function*(ground) {
-      const [a, b] = yield* linked(ground)
+    "Connected and Disconnected alternate and enclose all messages under repeated faults",
+    on(Effect.fnUntraced(function*(harness) {
+      const [a, b] = yield* linked(harness)
       for (const round of range(12)) {
         yield* a.offer(n2, [numbered(round)])
         yield* b.offer(n1, [numbered(round)])
-        yield* round % 3 === 2 ? ground.hold(n1, n2) : ground.partition(n1, n2)
-        yield* ground.pass(["0 millis", "15 millis", "60 millis", "150 millis"][round % 4] as Duration.Input)
-        yield* ground.repair(n1, n2)
-        yield* ground.pass(["0 millis", "40 millis", "120 millis"][round % 3] as Duration.Input)
+        yield* round % 3 === 2 ? harness.hold(n1, n2) : harness.partition(n1, n2)
+        yield* harness.pass(["0 millis", "15 millis", "60 millis", "150 millis"][round % 4] as Duration.Input)
+        yield* harness.repair(n1, n2)
+        yield* harness.pass(["0 millis", "40 millis", "120 millis"][round % 3] as Duration.Input)
       }
-      yield* ground.pass("1500 millis")
+      yield* harness.pass("1500 millis")
       for (const node of [a, b]) assertPaired(yield* Queue.clear(node.events))
     }))
   )
 }
 
-/** Starts linked, and must end so. */
+/** The link must be up before the first event and after the last. */
 const assertPaired = (events: ReadonlyArray<TransportEvent>): void => {
   let isLinked = true
   for (const { _tag } of events) {
@@ -114,6 +114,6 @@ const assertPaired = (events: ReadonlyArray<TransportEvent>): void => {
     if (_tag !== "Received") isLinked = !isLinked
   }
   assert.isTrue(isLinked)
-  // How many more there are depends on how busy the machine is.
+  // The exact number depends on the machine's load.
   assert.isAbove(events.filter(({ _tag }) => _tag === "Connected").length, 0)
 }

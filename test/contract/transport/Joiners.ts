@@ -1,44 +1,43 @@
 /**
- * Nodes that are in no list and ask to join: if they are admitted, their messages arrive. When they leave, they are
- * forgotten.
+ * Unlisted nodes that want to join. Once admitted they exchange messages, and they are removed when they disconnect.
  */
 import type { Vitest } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
-import { expectNext, expectSilence, n1, n2, n3, type On, stranger } from "./Ground.ts"
-import { expectLink, name } from "./Peers.ts"
+import { expectNext, expectSilence, n1, n2, n3, type On, unknownNode } from "./Harness.ts"
+import { expectLink, listPeers } from "./Peers.ts"
 
 export const joiners = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   test(
-    "are peers when they are admitted, until they go",
-    on(Effect.fnUntraced(function*(ground) {
-      const a = yield* ground.open(n1, [])
+    "are peers from their admission until they disconnect",
+    on(Effect.fnUntraced(function*(harness) {
+      const a = yield* harness.open(n1, [])
       const scope = yield* Scope.make()
-      const b = yield* Scope.provide(ground.open(n2, [n1], "itself"), scope)
-      yield* expectLink(ground, a, b)
-      yield* name(ground, a, n3)
-      yield* expectSilence(ground, a, "300 millis")
+      const b = yield* Scope.provide(harness.open(n2, [n1], "itself"), scope)
+      yield* expectLink(harness, a, b)
+      yield* listPeers(harness, a, n3)
+      yield* expectSilence(harness, a, "300 millis")
       yield* Scope.close(scope, Exit.void)
-      yield* expectNext(ground, a, "Disconnected")
-      yield* ground.open(n2, [])
-      yield* expectSilence(ground, a, "1500 millis")
+      yield* expectNext(harness, a, "Disconnected")
+      yield* harness.open(n2, [])
+      yield* expectSilence(harness, a, "1500 millis")
     }))
   )
 
   test(
-    "stay when they are named, and are dialed from then on",
-    on(Effect.fnUntraced(function*(ground) {
-      const a = yield* ground.open(n1, [], "itself")
+    "remain peers after a disconnect once they are listed",
+    on(Effect.fnUntraced(function*(harness) {
+      const a = yield* harness.open(n1, [], "itself")
       const scope = yield* Scope.make()
-      const b = yield* Scope.provide(ground.open(n2, [n1], "itself"), scope)
-      yield* expectLink(ground, a, b)
-      yield* name(ground, a, n2)
-      yield* expectSilence(ground, a, "300 millis")
+      const b = yield* Scope.provide(harness.open(n2, [n1], "itself"), scope)
+      yield* expectLink(harness, a, b)
+      yield* listPeers(harness, a, n2)
+      yield* expectSilence(harness, a, "300 millis")
       yield* Scope.close(scope, Exit.void)
-      yield* expectNext(ground, a, "Disconnected")
-      yield* expectLink(ground, a, yield* ground.open(n2, []))
-      a.admit = () => stranger
-      yield* name(ground, a)
-      yield* expectNext(ground, a, "Disconnected")
+      yield* expectNext(harness, a, "Disconnected")
+      yield* expectLink(harness, a, yield* harness.open(n2, []))
+      a.admit = () => unknownNode
+      yield* listPeers(harness, a)
+      yield* expectNext(harness, a, "Disconnected")
     }))
   )
 }

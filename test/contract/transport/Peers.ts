@@ -1,5 +1,5 @@
 /**
- * The list of peers changes while nodes run: new peers are dialed, and removed ones are disconnected.
+ * Changes to the peer list at run time: new peers are dialed, and removed peers are disconnected.
  */
 import { assert, type Vitest } from "@effect/vitest"
 import { Effect, Exit, Latch, Scope } from "effect"
@@ -10,7 +10,7 @@ import {
   collect,
   expectNext,
   expectSilence,
-  type Ground,
+  type Harness,
   linked,
   n1,
   n2,
@@ -18,139 +18,139 @@ import {
   next,
   numbersIn,
   type On,
-  stranger
-} from "./Ground.ts"
+  unknownNode
+} from "./Harness.ts"
 
-/** Names the peers of a node at their usual addresses. */
-export const name = (ground: Ground, node: TestNode, ...peers: ReadonlyArray<NodeId>) =>
-  node.setPeers(new Map(peers.map((peer) => [peer, ground.address(node.id, peer)])))
+/** Sets a node's peers, at their usual addresses. */
+export const listPeers = (harness: Harness, node: TestNode, ...peers: ReadonlyArray<NodeId>) =>
+  node.setPeers(new Map(peers.map((peer) => [peer, harness.address(node.id, peer)])))
 
-export const expectLink = Effect.fnUntraced(function*(ground: Ground, a: TestNode, b: TestNode) {
-  assert.strictEqual((yield* expectNext(ground, a, "Connected")).peer, b.id)
-  assert.strictEqual((yield* expectNext(ground, b, "Connected")).peer, a.id)
+export const expectLink = Effect.fnUntraced(function*(harness: Harness, a: TestNode, b: TestNode) {
+  assert.strictEqual((yield* expectNext(harness, a, "Connected")).peer, b.id)
+  assert.strictEqual((yield* expectNext(harness, b, "Connected")).peer, a.id)
   yield* a.offer(b.id, [numbered(1)])
   yield* b.offer(a.id, [numbered(2)])
-  assert.deepStrictEqual(yield* collect(ground, b, 1), [1])
-  assert.deepStrictEqual(yield* collect(ground, a, 1), [2])
+  assert.deepStrictEqual(yield* collect(harness, b, 1), [1])
+  assert.deepStrictEqual(yield* collect(harness, a, 1), [2])
 })
 
 export const peers = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   test(
-    "are dialed when they are named, and not before",
-    on(Effect.fnUntraced(function*(ground) {
-      const a = yield* ground.open(n1, [])
-      const b = yield* ground.open(n2, [])
-      yield* expectSilence(ground, a, "300 millis")
-      yield* name(ground, a, n2)
-      yield* name(ground, b, n1)
-      yield* expectLink(ground, a, b)
+    "are dialed once they are listed, and not before",
+    on(Effect.fnUntraced(function*(harness) {
+      const a = yield* harness.open(n1, [])
+      const b = yield* harness.open(n2, [])
+      yield* expectSilence(harness, a, "300 millis")
+      yield* listPeers(harness, a, n2)
+      yield* listPeers(harness, b, n1)
+      yield* expectLink(harness, a, b)
     }))
   )
 
   test(
-    "are let go when they are named no more, are told why they do not get in, and come back when they are named",
-    on(Effect.fnUntraced(function*(ground) {
-      const [a, b] = yield* linked(ground)
-      const c = yield* ground.open(n3)
-      for (const node of [a, b, c, c]) yield* expectNext(ground, node, "Connected")
-      a.admit = ({ nodeId }) => nodeId === n2 ? stranger : null
-      yield* name(ground, a, n3)
-      assert.strictEqual((yield* expectNext(ground, a, "Disconnected")).peer, n2)
-      assert.strictEqual((yield* expectNext(ground, b, "Disconnected")).peer, n1)
-      const refused = yield* expectNext(ground, b, "Refused")
-      assert.deepStrictEqual([refused.peer, refused.refusal], [n1, stranger])
+    "are disconnected and rejected with a reason when removed, and linked again when listed",
+    on(Effect.fnUntraced(function*(harness) {
+      const [a, b] = yield* linked(harness)
+      const c = yield* harness.open(n3)
+      for (const node of [a, b, c, c]) yield* expectNext(harness, node, "Connected")
+      a.admit = ({ nodeId }) => nodeId === n2 ? unknownNode : null
+      yield* listPeers(harness, a, n3)
+      assert.strictEqual((yield* expectNext(harness, a, "Disconnected")).peer, n2)
+      assert.strictEqual((yield* expectNext(harness, b, "Disconnected")).peer, n1)
+      const refused = yield* expectNext(harness, b, "Refused")
+      assert.deepStrictEqual([refused.peer, refused.refusal], [n1, unknownNode])
       yield* a.offer(n2, [numbered(7)])
       yield* a.offer(n3, [numbered(8)])
-      assert.deepStrictEqual(yield* collect(ground, c, 1), [8])
-      yield* expectSilence(ground, a, "300 millis")
+      assert.deepStrictEqual(yield* collect(harness, c, 1), [8])
+      yield* expectSilence(harness, a, "300 millis")
       a.admit = () => null
-      yield* name(ground, a, n2, n3)
-      while ((yield* next(ground, b))._tag === "Refused") continue
-      assert.strictEqual((yield* expectNext(ground, a, "Connected")).peer, n2)
+      yield* listPeers(harness, a, n2, n3)
+      while ((yield* next(harness, b))._tag === "Refused") continue
+      assert.strictEqual((yield* expectNext(harness, a, "Connected")).peer, n2)
       yield* b.offer(n1, [numbered(9)])
-      assert.deepStrictEqual(yield* collect(ground, a, 1), [9])
+      assert.deepStrictEqual(yield* collect(harness, a, 1), [9])
     }))
   )
 
   test(
     "keep their link when only their address changes",
-    on(Effect.fnUntraced(function*(ground) {
-      const [a, b] = yield* linked(ground)
-      yield* a.setPeers(new Map([[n2, ground.nowhere]]))
-      yield* expectSilence(ground, a, "300 millis")
-      yield* expectSilence(ground, b, 0)
+    on(Effect.fnUntraced(function*(harness) {
+      const [a, b] = yield* linked(harness)
+      yield* a.setPeers(new Map([[n2, harness.nowhere]]))
+      yield* expectSilence(harness, a, "300 millis")
+      yield* expectSilence(harness, b, 0)
     }))
   )
 
   test(
-    "are found where they say that they are, if nobody is where this node was told, and so again when they come back",
-    on(Effect.fnUntraced(function*(ground) {
-      const a = yield* ground.open(n1, [])
-      yield* a.setPeers(new Map([[n2, ground.nowhere]]))
-      yield* ground.pass("1 second")
+    "are dialed at their announced address if the configured one is unreachable, also after a restart",
+    on(Effect.fnUntraced(function*(harness) {
+      const a = yield* harness.open(n1, [])
+      yield* a.setPeers(new Map([[n2, harness.nowhere]]))
+      yield* harness.pass("1 second")
       for (let times = 0; times < 2; times++) {
         const scope = yield* Scope.make()
-        yield* expectLink(ground, a, yield* Scope.provide(ground.open(n2, [n1], "itself"), scope))
+        yield* expectLink(harness, a, yield* Scope.provide(harness.open(n2, [n1], "itself"), scope))
         yield* Scope.close(scope, Exit.void)
-        yield* expectNext(ground, a, "Disconnected")
+        yield* expectNext(harness, a, "Disconnected")
       }
     }))
   )
 
   test(
-    "are found where this node was told, if nobody is where they say that they are",
-    on(Effect.fnUntraced(function*(ground) {
-      const a = yield* ground.open(n1)
+    "are dialed at their configured address if the announced one is unreachable",
+    on(Effect.fnUntraced(function*(harness) {
+      const a = yield* harness.open(n1)
       for (let times = 0; times < 2; times++) {
         const scope = yield* Scope.make()
-        const b = yield* Scope.provide(ground.open(n2, [n1], "nowhere"), scope)
-        const { address } = yield* expectNext(ground, a, "Connected")
-        assert.strictEqual(address, formatAddress(ground.address(n1, n2)))
-        yield* expectNext(ground, b, "Connected")
-        yield* expectSilence(ground, a, "1 second")
+        const b = yield* Scope.provide(harness.open(n2, [n1], "nowhere"), scope)
+        const { address } = yield* expectNext(harness, a, "Connected")
+        assert.strictEqual(address, formatAddress(harness.address(n1, n2)))
+        yield* expectNext(harness, b, "Connected")
+        yield* expectSilence(harness, a, "1 second")
         yield* Scope.close(scope, Exit.void)
-        yield* expectNext(ground, a, "Disconnected")
+        yield* expectNext(harness, a, "Disconnected")
       }
     }))
   )
 
   test(
-    "are not sought where a node says that was turned away",
-    on(Effect.fnUntraced(function*(ground) {
-      const a = yield* ground.open(n1, [])
-      a.admit = () => stranger
-      yield* a.setPeers(new Map([[n2, ground.nowhere]]))
+    "are not dialed at an address that a rejected node announced",
+    on(Effect.fnUntraced(function*(harness) {
+      const a = yield* harness.open(n1, [])
+      a.admit = () => unknownNode
+      yield* a.setPeers(new Map([[n2, harness.nowhere]]))
       const scope = yield* Scope.make()
-      const b = yield* Scope.provide(ground.open(n2, [n1], "itself"), scope)
-      yield* expectNext(ground, b, "Refused")
+      const b = yield* Scope.provide(harness.open(n2, [n1], "itself"), scope)
+      yield* expectNext(harness, b, "Refused")
       yield* Scope.close(scope, Exit.void)
       a.admit = () => null
-      const c = yield* ground.open(n2, [])
-      yield* expectSilence(ground, a, "1500 millis")
-      yield* expectSilence(ground, c, 0)
+      const c = yield* harness.open(n2, [])
+      yield* expectSilence(harness, a, "1500 millis")
+      yield* expectSilence(harness, c, 0)
     }))
   )
 
   test(
-    "removed and added again at once begin anew, and the node gets both events in order",
-    on(Effect.fnUntraced(function*(ground) {
-      const [a, b] = yield* linked(ground)
+    "that are removed and immediately added get a new link, with Disconnected before Connected",
+    on(Effect.fnUntraced(function*(harness) {
+      const [a, b] = yield* linked(harness)
       const gate = yield* Latch.make()
       a.gate = gate.await
       for (let times = 0; times < 5; times++) {
-        yield* name(ground, a)
-        yield* name(ground, a, n2)
+        yield* listPeers(harness, a)
+        yield* listPeers(harness, a, n2)
       }
-      yield* ground.pass("1 second")
+      yield* harness.pass("1 second")
       yield* gate.open
-      yield* expectNext(ground, a, "Disconnected")
-      yield* expectNext(ground, a, "Connected")
+      yield* expectNext(harness, a, "Disconnected")
+      yield* expectNext(harness, a, "Connected")
       yield* a.offer(n2, [numbered(1)])
-      // The other node may be told of its links later than this one.
-      let event = yield* next(ground, b)
-      while (event._tag !== "Received") event = yield* next(ground, b)
+      // The other node may report its link events later than this one.
+      let event = yield* next(harness, b)
+      while (event._tag !== "Received") event = yield* next(harness, b)
       assert.deepStrictEqual(numbersIn([event]), [1])
-      yield* expectSilence(ground, a, "300 millis")
+      yield* expectSilence(harness, a, "300 millis")
     }))
   )
 }

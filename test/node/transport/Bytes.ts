@@ -1,5 +1,5 @@
 /**
- * Frames as bytes, in the newest version of the protocol, for tests that write them to a wire by hand.
+ * Encoded frames of the newest protocol version, for tests that write directly to a wire.
  */
 import { encodeFrame, Frame } from "../../../src/node/transport/Frame.ts"
 import { encodePreamble } from "../../../src/node/transport/Preamble.ts"
@@ -9,6 +9,6 @@ export const newest = versionOf(ourVersions.newest)
 
 export const bytesOf = (frame: Frame): Uint8Array => encodeFrame(frame, newest)
 
-/** What a node without a cluster key says before its hello. */
+/** The `Keys` frame of a node without a cluster key. */
 export const noKeys = Frame.Keys({ pins: [], isStrict: false })
 export const opening = Buffer.concat([encodePreamble(ourVersions), bytesOf(noKeys)])

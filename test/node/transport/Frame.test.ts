@@ -1,6 +1,6 @@
 /**
- * The bytes between nodes: preamble and frames survive any cutting into pieces, and nothing that
- * comes from outside is taken for a frame unless it is one.
+ * The peer wire format. Preambles and frames survive arbitrary chunking, and invalid input is never accepted as a
+ * frame.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result, Scheduler, Schema, Stream } from "effect"
@@ -46,13 +46,13 @@ const readAll = (chunks: Iterable<Uint8Array>, longest = bodyBytesMax) => {
   return { frames, end: result !== null && Result.isFailure(result) ? result.failure.reason : null }
 }
 
-const framesOf = (pieces: Iterable<Uint8Array>) => {
-  const { end, frames } = readAll(pieces)
+const framesOf = (chunks: Iterable<Uint8Array>) => {
+  const { end, frames } = readAll(chunks)
   assert.isNull(end)
   return frames
 }
 
-/** A frame as a liar writes it. The checksum is right, so that what is wrong is the rest. */
+/** Builds an arbitrary frame with a correct checksum, so that only its other parts can be invalid. */
 const forge = (kind: number, body: Uint8Array, length = body.length): Uint8Array => {
   const bytes = new Uint8Array(frameHeaderBytes + body.length)
   const view = new DataView(bytes.buffer)
@@ -71,15 +71,15 @@ const AnyFrame = Schema.Union([
   Schema.TaggedStruct("Messages", { messages: Schema.Array(PeerMessage) })
 ])
 
-// UTF-8 has no half of a surrogate pair; JSON shows one as an escape.
+// UTF-8 cannot encode a lone surrogate. JSON shows one as an escape sequence.
 const isWritable = (frame: typeof AnyFrame.Type): boolean => !/\\ud[89a-f]/.test(JSON.stringify(frame))
 
 describe("a frame", () => {
-  it.prop("is read as it was written, with any content", { frame: AnyFrame }, ({ frame }) => {
+  it.prop("survives a round trip with any content", { frame: AnyFrame }, ({ frame }) => {
     if (isWritable(frame)) assert.deepStrictEqual(framesOf([bytesOf(frame)]), [frame])
   })
 
-  it("that names cluster keys stays as it is for good, and may get more flags", () => {
+  it("of kind Keys has a fixed layout, and unknown flags are ignored", () => {
     const pins = ["ab".repeat(32), "01".repeat(32)]
     const body = Buffer.from(`01${pins.join("")}`, "hex")
     assert.deepStrictEqual(Buffer.from(bytesOf(Frame.Keys({ pins, isStrict: true }))), Buffer.from(forge(6, body)))
@@ -87,7 +87,7 @@ describe("a frame", () => {
     assert.deepStrictEqual(framesOf([forge(6, Uint8Array.of(0xfe))]), [Frame.Keys({ pins: [], isStrict: false })])
   })
 
-  it("is read the same, wherever it is split", () => {
+  it("decodes the same when split at any position", () => {
     const bytes = bytesOf(votes)
     for (let at = 0; at <= bytes.length; at++) {
       assert.deepStrictEqual(framesOf([bytes.subarray(0, at), bytes.subarray(at)]), [votes])
@@ -95,21 +95,21 @@ describe("a frame", () => {
   })
 
   it.prop(
-    "is read the same among others, however they are cut",
+    "decodes the same in a sequence of frames with arbitrary chunk sizes",
     { frames: Schema.Array(AnyFrame), sizes: Schema.Array(Schema.Int) },
     ({ frames: all, sizes }) => {
       const frames = all.filter(isWritable)
       const bytes = Buffer.concat(frames.map(bytesOf))
-      const pieces: Array<Uint8Array> = []
+      const chunks: Array<Uint8Array> = []
       for (let at = 0, n = 0; at < bytes.length; n++) {
         const size = 1 + Math.abs(sizes[n % sizes.length] ?? 0) % 97
-        pieces.push(bytes.subarray(at, at += size))
+        chunks.push(bytes.subarray(at, at += size))
       }
-      assert.deepStrictEqual(framesOf(pieces), frames)
+      assert.deepStrictEqual(framesOf(chunks), frames)
     }
   )
 
-  it("does not change when the memory that it was read from is used again", () => {
+  it("does not change when its receive buffer is overwritten", () => {
     const command = new Uint8Array([1, 2, 3, 4])
     const frame = Frame.Messages({ messages: [PeerMessage.cases.Propose.make({ request: "r", command })] })
     const bytes = Uint8Array.from(bytesOf(frame))
@@ -118,51 +118,51 @@ describe("a frame", () => {
     assert.deepStrictEqual(read, frame)
   })
 
-  it("that is damaged in any one bit is garbled, too long or not whole, and never another frame", () => {
+  it("with any single bit flipped is rejected or incomplete, and never decodes as another frame", () => {
     const bytes = bytesOf(votes)
     for (let bit = 0; bit < bytes.length * 8; bit++) {
-      const damaged = Uint8Array.from(bytes)
-      damaged[bit >> 3]! ^= 1 << (bit & 7)
-      const { end, frames } = readAll([damaged])
+      const corrupt = Uint8Array.from(bytes)
+      corrupt[bit >> 3]! ^= 1 << (bit & 7)
+      const { end, frames } = readAll([corrupt])
       assert.deepStrictEqual(frames, [], `bit ${bit}`)
-      // A longer length is waited for.
+      // If the length has grown, the reader waits for the rest.
       assert.oneOf(end, bit < 32 ? ["malformed", "too-long", null] : ["malformed"], `bit ${bit}`)
     }
   })
 })
 
-describe("what is no frame", () => {
+describe("the frame stream, given invalid input,", () => {
   const cases: ReadonlyArray<readonly [string, Uint8Array, EndReason]> = [
     ["a length of 4 GiB", forge(5, new Uint8Array(0), 0xffff_ffff), "too-long"],
     ["a body one byte too long", forge(5, new Uint8Array(0), bodyBytesMax + 1), "too-long"],
-    ["a kind that nobody knows", forge(7, new Uint8Array(0)), "unknown-kind"],
-    ["half a pin of a key", forge(6, new Uint8Array(17)), "malformed"],
+    ["an unknown kind", forge(7, new Uint8Array(0)), "unknown-kind"],
+    ["a truncated pin", forge(6, new Uint8Array(17)), "malformed"],
     ["kind 0", forge(0, new Uint8Array(0)), "unknown-kind"],
-    ["a hello of noise", forge(1, new Uint8Array([0x20, 1, 2, 3])), "malformed"],
-    ["messages of noise", forge(5, new Uint8Array(40).fill(0xee)), "malformed"],
-    ["messages of nothing", forge(5, new Uint8Array(0)), "malformed"],
-    ["a keep-alive with luggage", forge(4, new Uint8Array(1)), "malformed"],
-    ["a ready with luggage", forge(3, new Uint8Array(1)), "malformed"],
-    ["a hello in place of messages", forge(5, bytesOf(Frame.Ready())), "malformed"]
+    ["a hello with a random body", forge(1, new Uint8Array([0x20, 1, 2, 3])), "malformed"],
+    ["messages with a random body", forge(5, new Uint8Array(40).fill(0xee)), "malformed"],
+    ["messages with an empty body", forge(5, new Uint8Array(0)), "malformed"],
+    ["a keep-alive with a body", forge(4, new Uint8Array(1)), "malformed"],
+    ["a Ready frame with a body", forge(3, new Uint8Array(1)), "malformed"],
+    ["another frame as the body of messages", forge(5, bytesOf(Frame.Ready())), "malformed"]
   ]
 
-  it.each(cases)("%s", (_, bytes, reason) => {
+  it.each(cases)("rejects %s", (_, bytes, reason) => {
     assert.deepStrictEqual(readAll([bytes]), { frames: [], end: reason })
   })
 
-  it("does not take with it what came before", () => {
+  it("still emits the frames before the invalid one", () => {
     const { end, frames } = readAll([Buffer.concat([bytesOf(votes), forge(9, new Uint8Array(0))])])
     assert.deepStrictEqual({ frames, end }, { frames: [votes], end: "unknown-kind" })
   })
 
-  it("is refused by the limit of the reader: a stranger may send no more than a hello needs", () => {
+  it("applies the reader's size limit, which is smaller during the handshake", () => {
     const length = forge(1, new Uint8Array(0), smallBodyBytesMax + 1)
     assert.strictEqual(readAll([length], smallBodyBytesMax).end, "too-long")
     assert.isNull(readAll([length]).end)
   })
 
   it.prop(
-    "random bytes end in an error or in waiting, and in nothing else",
+    "fails or waits on random bytes, and emits no frame",
     { bytes: Schema.Uint8Array },
     ({ bytes }) => {
       const { end, frames } = readAll([bytes])
@@ -173,7 +173,7 @@ describe("what is no frame", () => {
   )
 
   it.prop(
-    "random bodies under a right checksum end in an error, or are a frame that can be written",
+    "fails or emits an encodable frame on a random body with a correct checksum",
     { kind: Schema.Int, body: Schema.Uint8Array },
     ({ body, kind }) => {
       const { end, frames } = readAll([forge(1 + Math.abs(kind) % 5, body)])
@@ -182,7 +182,7 @@ describe("what is no frame", () => {
     }
   )
 
-  it("real messages with random damage under a right checksum never do more than fail", () => {
+  it("reports only a malformed frame for corrupt messages with a correct checksum", () => {
     const entries = Array.from({ length: 20 }, (_, n) => ({
       index: n + 1,
       term: 1,
@@ -202,16 +202,16 @@ describe("what is no frame", () => {
     const body = bytesOf(Frame.Messages({ messages })).subarray(frameHeaderBytes)
     for (let at = 0; at < body.length; at++) {
       for (const value of [0, 0x7f, 0xff]) {
-        const damaged = Uint8Array.from(body)
-        damaged[at] = value
-        assert.oneOf(readAll([forge(5, damaged)]).end, ["malformed", null], `byte ${at} = ${value}`)
+        const corrupt = Uint8Array.from(body)
+        corrupt[at] = value
+        assert.oneOf(readAll([forge(5, corrupt)]).end, ["malformed", null], `byte ${at} = ${value}`)
       }
     }
   })
 })
 
-describe("what is held of a frame that has not come whole", () => {
-  it("is in proportion to what has come, not to what was announced", () => {
+describe("an incomplete frame", () => {
+  it("uses memory in proportion to the bytes received, not to the announced length", () => {
     const before = process.memoryUsage().arrayBuffers
     const start = forge(5, new Uint8Array(100), bodyBytesMax)
     const readers = Array.from({ length: 200 }, () => {
@@ -222,7 +222,7 @@ describe("what is held of a frame that has not come whole", () => {
     assert.isTrue(readers.every((reader) => reader.pollUnsafe() === undefined))
   })
 
-  it("is put together in time in proportion to its length, though it comes byte by byte", () => {
+  it("of 512 KiB is reassembled from single bytes in linear time", () => {
     const messages = [PeerMessage.cases.Propose.make({ request: "r", command: new Uint8Array(512 * 1024) })]
     const bytes = bytesOf(Frame.Messages({ messages }))
     const byteByByte = function*() {
@@ -236,21 +236,21 @@ describe("the preamble", () => {
   const read = (...chunks: ReadonlyArray<Uint8Array>) => poll(connectionOf(chunks).readPreamble())
   const preamble = (versions: Versions) => read(encodePreamble(versions))!
 
-  it("has a layout that will never change", () => {
+  it("has a fixed layout", () => {
     const hex = Buffer.from(encodePreamble({ oldest: 1, newest: 258 })).toString("hex")
     assert.strictEqual(hex, "484f4c444641535400010102")
   })
 
-  it.prop("is read as it was written", { a: Schema.Int, b: Schema.Int }, ({ a, b }) => {
+  it.prop("survives a round trip", { a: Schema.Int, b: Schema.Int }, ({ a, b }) => {
     const [oldest = 0, newest = 0] = [Math.abs(a) % 65536, Math.abs(b) % 65536].toSorted((x, y) => x - y)
     assert.deepStrictEqual(preamble({ oldest, newest }), Result.succeed({ oldest, newest }))
   })
 
-  it("is not one when the range is empty", () => {
+  it("is rejected if its version range is empty", () => {
     assert.isTrue(Result.isFailure(preamble({ oldest: 3, newest: 2 })))
   })
 
-  it("is waited for byte by byte, and left as soon as it cannot be one", () => {
+  it("can arrive byte by byte, and is rejected at the first wrong byte", () => {
     const bytes = [...encodePreamble({ oldest: 1, newest: 1 })].map((byte) => Uint8Array.of(byte))
     for (let count = 1; count < bytes.length; count++) assert.isNull(read(...bytes.slice(0, count)))
     assert.deepStrictEqual(read(...bytes), Result.succeed({ oldest: 1, newest: 1 }))
@@ -258,7 +258,7 @@ describe("the preamble", () => {
     assert.strictEqual(Result.isFailure(head) && head.failure.reason, "not-holdfast")
   })
 
-  it("lets two releases agree on the newest version that both speak", () => {
+  it("yields the newest version that both sides support", () => {
     assert.strictEqual(agree({ oldest: 1, newest: 3 }, { oldest: 2, newest: 5 }), 3)
     assert.strictEqual(agree({ oldest: 2, newest: 5 }, { oldest: 1, newest: 2 }), 2)
     assert.isNull(agree({ oldest: 1, newest: 1 }, { oldest: 2, newest: 2 }))

@@ -1,5 +1,5 @@
 /**
- * Keeps what is logged, so that a test can say what the log must say and what it must not.
+ * Captures log output, so that a test can assert what was and was not logged.
  */
 import { Effect, Logger } from "effect"
 

@@ -1,6 +1,6 @@
 /**
- * The part of a node that the transport sees: it sends a hello, admits or refuses peers, and keeps what it receives.
- * Tests say what it does, and look at what it got.
+ * A stub for the node above a transport. It supplies a hello, admits or rejects peers, and queues the events that it
+ * receives.
  */
 import { Effect, Queue, type Scope } from "effect"
 import { formatAddress } from "../../../src/node/config/Peers.ts"
@@ -20,15 +20,15 @@ import { type NodeId, StoreId } from "../../../src/raft/Membership.ts"
 export interface TestNode extends Links {
   readonly id: NodeId
   readonly events: Queue.Dequeue<TransportEvent>
-  /** How this node judges others; null admits. */
+  /** The admission check. Null admits the peer. */
   admit: (hello: Hello) => Refusal | null
-  /** What `deliver` does before it takes an event. */
+  /** Runs before each event is queued, so that a test can simulate a full inbox. */
   gate: Effect.Effect<void>
 }
 
 const nothing = Effect.void
 
-/** Without an address it is a node that cannot be dialed unless it is named. */
+/** Without an address, the node can be dialed only by peers that list it. */
 export const helloOf = (nodeId: NodeId, storeId: string, raft = ""): Hello => ({
   nodeId,
   storeId: StoreId.make(storeId),
@@ -54,19 +54,19 @@ export const openNode = Effect.fnUntraced(function*(
 ): Effect.fn.Return<TestNode, TransportError, Scope.Scope | Transport> {
   const transport = yield* Transport
   const events = yield* Queue.unbounded<TransportEvent>()
-  const judge: Pick<TestNode, "admit" | "gate"> = { admit: () => null, gate: nothing }
+  const hooks: Pick<TestNode, "admit" | "gate"> = { admit: () => null, gate: nothing }
   const links = yield* transport.open({
     self: id,
     peers,
     hello: Effect.sync(() => helloOf(id, storeId, address && formatAddress(address))),
     needsKey: () => false,
-    admit: (hello) => Effect.sync(() => judge.admit(hello)),
-    deliver: (event) => Effect.andThen(Effect.suspend(() => judge.gate), Queue.offer(events, event))
+    admit: (hello) => Effect.sync(() => hooks.admit(hello)),
+    deliver: (event) => Effect.andThen(Effect.suspend(() => hooks.gate), Queue.offer(events, event))
   })
-  return Object.assign(judge, { ...links, id, events })
+  return Object.assign(hooks, { ...links, id, events })
 })
 
-/** A message that carries a number and as many bytes as wanted. */
+/** A message with a sequence number and a payload of the given size. */
 export const numbered = (n: number, bytes = 0): PeerMessage => ({
   _tag: "Propose",
   request: String(n),

@@ -1,24 +1,24 @@
 /**
- * A connection in memory, by a clock that is moved only by those who sleep.
+ * An in-memory pipe, on a clock that advances only when a fiber sleeps.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Duration, Effect } from "effect"
 import { Pipe } from "../../../src/node/transport/Network.ts"
 
-/** Ends a reader that sleeps without end. */
+/** Fails a reader that sleeps in an endless loop. */
 const makeClock = Effect.map(Clock.Clock, (clock) => {
   const time = { millis: 0 }
   let sleeps = 0
   const sleep = (duration: Duration.Duration) =>
     Effect.sync(() => {
-      if (++sleeps > 10) throw new Error("sleeps for nothing, again and again")
+      if (++sleeps > 10) throw new Error("the reader sleeps in an endless loop")
       time.millis += Duration.toMillis(duration)
     })
   return { time, clock: { ...clock, currentTimeMillisUnsafe: () => time.millis, sleep } }
 })
 
-describe("Bytes that are under way", () => {
-  it.effect("arrive after their delay, whatever part of a millisecond the clock shows", () =>
+describe("Pipe", () => {
+  it.effect("delivers a chunk after its delay, at any fractional clock reading", () =>
     Effect.gen(function*() {
       for (let part = 0; part < 1000; part++) {
         const { clock, time } = yield* makeClock

@@ -1,21 +1,21 @@
 /**
- * Stands between two nodes on real sockets and can break what is between them: cut it, or let
- * nothing through while both ends see a connection that lives.
+ * A TCP proxy between two nodes that injects faults: it resets connections, or stops forwarding while both ends still
+ * see an open connection.
  */
 import { Effect, type Scope } from "effect"
 import * as Net from "node:net"
 
 export interface Relay {
   readonly port: number
-  /** Where it leads to. A relay that leads nowhere closes what is dialed. */
+  /** The target port. Without one, the relay closes every connection. */
   target: number | null
-  /** Into pieces of how many bytes it cuts what it forwards. */
-  pieceBytes: number
-  /** Breaks all connections, and every new one until it is mended. */
+  /** The maximum size of a forwarded chunk. */
+  chunkBytes: number
+  /** Resets all connections, and rejects new ones until `heal` is called. */
   readonly cut: () => void
-  /** Lets nothing through, from or to the one who dials. */
+  /** Stops forwarding from the dialer (`onward`) or to it (`back`). */
   readonly hold: (direction: "onward" | "back") => void
-  readonly mend: () => void
+  readonly heal: () => void
 }
 
 interface Pair {
@@ -35,7 +35,7 @@ export const makeRelay: Effect.Effect<Relay, never, Scope.Scope> = Effect.gen(fu
   const relay: Relay = {
     port: (server.address() as Net.AddressInfo).port,
     target: null,
-    pieceBytes: Infinity,
+    chunkBytes: Infinity,
     cut: () => {
       state.isCut = true
       for (const pair of state.pairs) destroy(state, pair)
@@ -44,7 +44,7 @@ export const makeRelay: Effect.Effect<Relay, never, Scope.Scope> = Effect.gen(fu
       state.held.add(direction)
       for (const pair of state.pairs) settle(state, pair)
     },
-    mend: () => {
+    heal: () => {
       state.isCut = false
       state.held.clear()
       for (const pair of state.pairs) settle(state, pair)
@@ -54,7 +54,7 @@ export const makeRelay: Effect.Effect<Relay, never, Scope.Scope> = Effect.gen(fu
   return relay
 })
 
-/** A server on a free port of this machine, until the scope closes. */
+/** Listens on a free loopback port until the scope closes. */
 export const listening = (accept: (socket: Net.Socket) => void): Effect.Effect<Net.Server, never, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.callback<Net.Server>((resume) => {
@@ -78,9 +78,9 @@ const accept = (state: State, relay: Relay, dialer: Net.Socket): void => {
   settle(state, pair)
 }
 
-const forward = (state: State, { pieceBytes }: Relay, pair: Pair, from: Net.Socket, to: Net.Socket): void => {
+const forward = (state: State, { chunkBytes }: Relay, pair: Pair, from: Net.Socket, to: Net.Socket): void => {
   from.on("data", (bytes: Buffer) => {
-    for (let at = 0; at < bytes.length; at += pieceBytes) to.write(bytes.subarray(at, at + pieceBytes))
+    for (let at = 0; at < bytes.length; at += chunkBytes) to.write(bytes.subarray(at, at + chunkBytes))
     if (to.writableNeedDrain) from.pause()
   })
   to.on("drain", () => settle(state, pair))
@@ -90,7 +90,7 @@ const forward = (state: State, { pieceBytes }: Relay, pair: Pair, from: Net.Sock
 
 const settle = (state: State, pair: Pair): void => {
   const { dialer, target } = pair
-  // An end is held like everything else.
+  // A close is delayed like any other data.
   const isOver = (dialer.destroyed && !state.held.has("onward")) || (target.destroyed && !state.held.has("back"))
   if (isOver) return finish(state, pair)
   flow(dialer, !state.held.has("onward") && !target.writableNeedDrain)

@@ -7,8 +7,8 @@ import { Effect, Queue } from "effect"
 import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
 import { Frame, frameHeaderBytes } from "../../../src/node/transport/Frame.ts"
 import { bytesOf, newest } from "./Bytes.ts"
+import { endOfLink, expectUndisturbed, link, makeFixture } from "./Fixture.ts"
 import { numbered } from "./Node.ts"
-import { endOfLink, expectUndisturbed, link, stage } from "./Stage.ts"
 
 const unsafe = Number.MAX_SAFE_INTEGER + 1
 
@@ -30,18 +30,18 @@ const invalid: ReadonlyArray<readonly [string, PeerMessage]> = [
 describe("a peer message that its Schema rejects", () => {
   it.effect.each(invalid)("never reaches the inbox, and closes the link: %s", ([, message]) =>
     Effect.gen(function*() {
-      const stages = yield* stage
-      const { spoken } = yield* link(stages)
+      const fixture = yield* makeFixture
+      const { outbound } = yield* link(fixture)
       const frames = [numbered(1), message, numbered(2)].map((one) => bytesOf(Frame.Messages({ messages: [one] })))
       assert.deepStrictEqual(newest.messages.decode(frames[1]!.subarray(frameHeaderBytes)), [message])
-      spoken.write(Buffer.concat(frames))
-      assert.strictEqual(yield* endOfLink(spoken), "closed")
-      const inbox = yield* Queue.clear(stages.node.events)
+      outbound.write(Buffer.concat(frames))
+      assert.strictEqual(yield* endOfLink(outbound), "closed")
+      const inbox = yield* Queue.clear(fixture.node.events)
       assert.deepStrictEqual(inbox.map((event) => event._tag === "Received" ? event.messages : event._tag), [
         [numbered(1)],
         "Disconnected"
       ])
-      assert.deepStrictEqual(stages.logs.warnings(), ["Closed a connection: malformed frame"])
-      yield* expectUndisturbed(stages)
+      assert.deepStrictEqual(fixture.logs.warnings(), ["Closed a connection: malformed frame"])
+      yield* expectUndisturbed(fixture)
     }))
 })

@@ -1,6 +1,6 @@
 /**
- * One connection and one peer by themselves. A closed connection delivers nothing more, and the event of a link
- * always comes before its messages.
+ * `Connection` and `Peer` in isolation. A closed connection emits no more frames, and `Connected` always precedes a
+ * link's messages.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, FiberSet, Scheduler } from "effect"
@@ -10,18 +10,18 @@ import type { Wire } from "../../../src/node/transport/Medium.ts"
 import { Peer } from "../../../src/node/transport/Peer.ts"
 import { ourVersions } from "../../../src/node/transport/Protocol.ts"
 import { bytesOf } from "./Bytes.ts"
-import { pass, until } from "./MemoryGround.ts"
+import { n2 } from "./Fixture.ts"
+import { pass, until } from "./MemoryHarness.ts"
 import { helloOf, numbered } from "./Node.ts"
-import { n2 } from "./Stage.ts"
 
-/** A connection over bytes that are all there, and then nothing. */
+/** A connection that receives these bytes and then nothing more. */
 const connectionOf = (bytes: Uint8Array) => {
-  let hasCome = false
+  let isDelivered = false
   const wire: Wire = {
     remote: "nobody",
     pull: Effect.suspend(() => {
-      if (hasCome) return Effect.never
-      hasCome = true
+      if (isDelivered) return Effect.never
+      isDelivered = true
       return Effect.succeed([bytes] as const)
     }),
     write: () => {},
@@ -38,7 +38,7 @@ const connectionOf = (bytes: Uint8Array) => {
 }
 
 describe("a connection", () => {
-  it.effect("that this side has closed brings no more frames, not even those that have come", () =>
+  it.effect("emits no more frames after a local close, not even buffered ones", () =>
     Effect.gen(function*() {
       const frames = [Frame.KeepAlive(), Frame.Ready()].map(bytesOf)
       const connection = yield* connectionOf(Buffer.concat(frames))
@@ -49,24 +49,24 @@ describe("a connection", () => {
     }))
 })
 
-describe("a message that comes at the moment of linking", () => {
-  it.effect("arrives after the link event, wherever the fiber that reports the link pauses", () =>
+describe("a message that arrives as the link is established", () => {
+  it.effect("is delivered after Connected, wherever the reporting fiber yields", () =>
     Effect.gen(function*() {
       for (let ops = 3; ops < 40; ops++) {
-        const told: Array<string> = []
+        const events: Array<string> = []
         const run = yield* FiberSet.makeRuntime<never>()
         const peer = new Peer(n2, {
-          deliver: ({ _tag }) => Effect.sync(() => told.push(_tag)),
+          deliver: ({ _tag }) => Effect.sync(() => events.push(_tag)),
           fork: (report) => run(Effect.provideService(report, Scheduler.MaxOpsBeforeYield, ops)),
           onRemoved: () => assert.fail("the peer was not removed")
         })
         const [inbound, outbound] = [yield* connectionOf(new Uint8Array()), yield* connectionOf(new Uint8Array())]
-        const introduction = { hello: helloOf(n2, "x"), version: 1 }
-        peer.attach("outbound", outbound, introduction)
-        peer.attach("inbound", inbound, introduction)
+        const handshake = { hello: helloOf(n2, "x"), version: 1 }
+        peer.attach("outbound", outbound, handshake)
+        peer.attach("inbound", inbound, handshake)
         yield* peer.receive(inbound, [numbered(1)])
         yield* pass(0)
-        assert.deepStrictEqual(told, ["Connected", "Received"], `pause after ${ops}`)
+        assert.deepStrictEqual(events, ["Connected", "Received"], `pause after ${ops}`)
       }
     }))
 })

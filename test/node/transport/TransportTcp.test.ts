@@ -1,9 +1,9 @@
 /**
- * The transport over TCP keeps the contract, on real sockets and a real clock.
+ * Runs the transport contract over TCP, with real sockets and the real clock.
  */
 import { it } from "@effect/vitest"
 import { transportContract } from "../../contract/Transport.ts"
-import { tcpGroundOf } from "./TcpGround.ts"
+import { tcpHarnessOf } from "./TcpHarness.ts"
 
-// Most of the time these tests wait, so they wait together.
-transportContract("TransportTcp", it.live, tcpGroundOf, { concurrent: true, speaking: "the present versions" })
+// These tests mostly wait, so they run concurrently.
+transportContract("TransportTcp", it.live, tcpHarnessOf, { concurrent: true, versions: "the current versions" })

@@ -1,6 +1,6 @@
 /**
- * What only real sockets can show: bytes as they come, ports that are taken, the kernel's part, and
- * how soon a node knows that its peer is dead.
+ * Behavior that needs real sockets: arbitrary chunking, ports in use, synchronous writes to the kernel, and fast
+ * detection of a dead peer.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger, Queue, Random, Scope } from "effect"
@@ -15,14 +15,14 @@ import type { Data } from "./listener.worker.ts"
 import { type Logs, makeLogs } from "./Logs.ts"
 import { helloOf, numbered, openNode, type TestNode } from "./Node.ts"
 import { listening, makeRelay } from "./Relay.ts"
-import { heardAt, portTaken, stateAt } from "./slots.ts"
-import { freePort, host, onFreePort } from "./TcpGround.ts"
+import { portTaken, receivedAt, stateAt } from "./slots.ts"
+import { freePort, host, onFreePort } from "./TcpHarness.ts"
 
 const [n1, n2, n3] = [NodeId.make("n1"), NodeId.make("n2"), NodeId.make("n3")]
 
 const portOf = (server: Net.Server): number => (server.address() as Net.AddressInfo).port
 
-/** A node whose peers are where a test says. */
+/** Opens a node with these peer addresses on a free port. */
 const open = (id: NodeId, peers: ReadonlyArray<readonly [NodeId, Address]>) =>
   onFreePort((port) =>
     Effect.provide(openNode(id, new Map(peers), `store-of-${id}`), TransportTcp.layer({ listen: { host, port } }))
@@ -30,7 +30,7 @@ const open = (id: NodeId, peers: ReadonlyArray<readonly [NodeId, Address]>) =>
 
 interface Raw {
   readonly socket: Net.Socket
-  /** All that came, once the other side has closed. */
+  /** Waits until the remote side closes, and returns all received bytes. */
   readonly end: Effect.Effect<Buffer>
 }
 
@@ -48,14 +48,14 @@ const connect = (port: number): Effect.Effect<Raw, never, Scope.Scope> =>
 
 const take = (node: TestNode) =>
   Queue.take(node.events).pipe(
-    Effect.timeoutOrElse({ duration: "60 seconds", orElse: () => Effect.die("it has not come in time") })
+    Effect.timeoutOrElse({ duration: "60 seconds", orElse: () => Effect.die("timed out") })
   )
 
 const preamble = opening
 const hello = bytesOf(Frame.Hello({ hello: helloOf(n2, "raw") }))
 const votes = bytesOf(Frame.Messages({ messages: [numbered(1)] }))
 
-/** Two nodes with a link; the first listens on `port`. */
+/** Two linked nodes. The first listens on `port`. */
 const pair = Effect.gen(function*() {
   const logs = makeLogs()
   const relay = yield* makeRelay
@@ -75,25 +75,25 @@ const expectUndisturbed = Effect.fnUntraced(function*(a: TestNode, b: TestNode) 
   assert.strictEqual((yield* take(b))._tag, "Received")
 })
 
-describe("bytes on the port of a node", () => {
+describe("invalid bytes on the Raft port", () => {
   const http = new TextEncoder().encode("POST /v1/sessions HTTP/1.1\r\nHost: x\r\n\r\n")
   const noise = Uint8Array.from({ length: 100_000 }, (_, n) => (n * 7919) >> 3)
   const giant = Uint8Array.from(votes)
   giant.fill(0xff, 0, 4)
-  const garbled = Uint8Array.from(hello)
-  garbled[20]! ^= 1
+  const corrupt = Uint8Array.from(hello)
+  corrupt[20]! ^= 1
   const notHoldfast = "not the Holdfast peer protocol"
   const cases: ReadonlyArray<readonly [string, ReadonlyArray<Uint8Array>, string]> = [
-    ["of another protocol", [http], notHoldfast],
-    ["of none", [noise], notHoldfast],
-    ["of no protocol after a preamble", [preamble, noise], "frame exceeds the size limit"],
-    ["that announce 4 GiB", [preamble, giant], "frame exceeds the size limit"],
-    ["of a garbled hello", [preamble, garbled], "malformed frame"],
-    ["of messages before a hello", [preamble, votes], "unexpected frame"]
+    ["an HTTP request", [http], notHoldfast],
+    ["noise", [noise], notHoldfast],
+    ["noise after a preamble", [preamble, noise], "frame exceeds the size limit"],
+    ["a length of 4 GiB", [preamble, giant], "frame exceeds the size limit"],
+    ["a corrupt hello", [preamble, corrupt], "malformed frame"],
+    ["messages before a hello", [preamble, votes], "unexpected frame"]
   ]
 
   it.live.each(cases)(
-    "%s end that connection, with one line in the log, and nothing else",
+    "close only that connection, with one warning: %s",
     ([, sent, reason]) =>
       Effect.gen(function*() {
         const { a, b, logs, port } = yield* pair
@@ -105,7 +105,7 @@ describe("bytes on the port of a node", () => {
       })
   )
 
-  it.live("that stop in the middle of a frame end it as well, when the other side closes", () =>
+  it.live("cause one warning if the connection closes in the middle of a frame", () =>
     Effect.gen(function*() {
       const { a, b, logs, port } = yield* pair
       const raw = yield* connect(port)
@@ -116,7 +116,7 @@ describe("bytes on the port of a node", () => {
       yield* expectUndisturbed(a, b)
     }))
 
-  it.live("at random do no harm, five hundred times", () =>
+  it.live("from 500 connections with random input do not disturb an existing link", () =>
     Effect.gen(function*() {
       const { a, b, port } = yield* pair
       for (let times = 0; times < 10; times++) {
@@ -135,10 +135,10 @@ describe("bytes on the port of a node", () => {
 })
 
 describe("a peer on real sockets", () => {
-  it.live("is understood though its bytes come one by one", () =>
+  it.live("links and exchanges messages when bytes arrive one at a time", () =>
     Effect.gen(function*() {
       const relays = [yield* makeRelay, yield* makeRelay]
-      for (const relay of relays) relay.pieceBytes = 1
+      for (const relay of relays) relay.chunkBytes = 1
       const [a, portA] = yield* open(n1, [[n2, { host, port: relays[0]!.port }]])
       const [b, portB] = yield* open(n2, [[n1, { host, port: relays[1]!.port }]])
       relays[0]!.target = portB
@@ -151,20 +151,20 @@ describe("a peer on real sockets", () => {
     }).pipe(Effect.provide(Logger.layer([]))))
 
   it.live(
-    "hears an offer, or a send, before this thread's event loop turns; when killed, it is missed at once",
+    "receives a message before the sender's event loop runs again, and its death is detected immediately",
     () =>
       Effect.gen(function*() {
         const { logs, node, shared, thread } = yield* linkedWithThread
-        for (const say of [node.offer, node.send, node.offer]) {
-          const before = Atomics.load(shared, heardAt)
-          yield* say(n2, [numbered(1)])
-          // Nothing of this thread runs until the other one has heard.
-          assert.oneOf(Atomics.wait(shared, heardAt, before, 30_000), ["ok", "not-equal"])
-          assert.strictEqual(Atomics.load(shared, heardAt), before + 1)
+        for (const send of [node.offer, node.send, node.offer]) {
+          const before = Atomics.load(shared, receivedAt)
+          yield* send(n2, [numbered(1)])
+          // This thread is blocked until the worker has received the message.
+          assert.oneOf(Atomics.wait(shared, receivedAt, before, 30_000), ["ok", "not-equal"])
+          assert.strictEqual(Atomics.load(shared, receivedAt), before + 1)
         }
         yield* Effect.forkChild(Effect.promise(() => thread.terminate()))
         assert.strictEqual((yield* take(node))._tag, "Disconnected")
-        // Not by its silence, which would take long.
+        // The close is detected directly, not by the keep-alive timeout.
         const lost = logs.lines.find(({ message }) => message === "Lost the link to a peer")
         assert.match(
           String(lost?.annotations["reason"]),
@@ -174,24 +174,24 @@ describe("a peer on real sockets", () => {
     120_000
   )
 
-  it.live("that is another node than the dialed one gets a refusal", () =>
+  it.live("is rejected with wrong-node if it is not the node that was dialed", () =>
     Effect.gen(function*() {
       const silent = yield* listening((socket) => socket.on("error", () => {}).resume())
       const [c, port] = yield* open(n3, [[n1, { host, port: portOf(silent) }]])
       yield* open(n1, [[n2, { host, port }]])
-      const told = yield* take(c)
-      assert.deepStrictEqual(told._tag === "Refused" && told.refusal, {
+      const event = yield* take(c)
+      assert.deepStrictEqual(event._tag === "Refused" && event.refusal, {
         reason: "wrong-node",
         message: "n3 responded at the address of n2"
       })
     }).pipe(Effect.provide(Logger.layer([]))))
 })
 
-describe("a port to listen on", () => {
+describe("the Raft port", () => {
   const refusal = (address: Address) =>
     Effect.provide(openNode(n1, new Map(), "store"), TransportTcp.layer({ listen: address })).pipe(Effect.flip)
 
-  it.live("that is in use is named, and what to do about it", () =>
+  it.live("fails with the address and advice if it is in use", () =>
     Effect.gen(function*() {
       const port = portOf(yield* listening(() => {}))
       const error = yield* refusal({ host, port })
@@ -202,13 +202,13 @@ describe("a port to listen on", () => {
       )
     }))
 
-  it.live("on a host that is not this machine is named as well", () =>
+  it.live("fails with the address if the host is not local", () =>
     Effect.gen(function*() {
       const error = yield* refusal({ host: "192.0.2.1", port: 0 })
       assert.include(error.message, "192.0.2.1:0: the host is not an address of this machine")
     }))
 
-  it.live("is free again when the transport closes, without open connections", () =>
+  it.live("is released, and its connections are closed, when the transport closes", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const [, port] = yield* Scope.provide(open(n1, []), scope)
@@ -227,7 +227,7 @@ interface WithThread {
   readonly shared: Int32Array
 }
 
-/** A node that is linked with a peer in another thread, with nothing between them. */
+/** A node that is linked directly, without a relay, to a peer in a worker thread. */
 const linkedWithThread: Effect.Effect<WithThread, TransportError, Scope.Scope> = Effect.gen(function*() {
   const port = yield* freePort
   const logs = makeLogs()
@@ -239,7 +239,7 @@ const linkedWithThread: Effect.Effect<WithThread, TransportError, Scope.Scope> =
     (thread) => Effect.promise(() => thread.terminate())
   )
   yield* Effect.promise(async () => Atomics.waitAsync(shared, stateAt, 0).value)
-  // Another program may have taken the port meanwhile.
+  // Another process may have taken the port in the meantime.
   if (Atomics.load(shared, stateAt) === portTaken) return yield* linkedWithThread
   assert.strictEqual((yield* take(node))._tag, "Connected")
   return { logs, node, thread, shared }

@@ -1,6 +1,6 @@
 /**
- * When a transport acts: each time limit is shown not to have passed, and then to have passed, under
- * a clock that only the test moves.
+ * The transport's timeouts, on `TestClock`. Each test checks that nothing happens just before the deadline, and that
+ * the timeout fires at it.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, FiberSet, Latch, Random } from "effect"
@@ -8,12 +8,12 @@ import { TestClock } from "effect/testing"
 import { Frame, smallBodyBytesMax } from "../../../src/node/transport/Frame.ts"
 import type { OpenWire, Wire } from "../../../src/node/transport/Medium.ts"
 import { bytesOf, opening } from "./Bytes.ts"
-import { memoryGround, pass } from "./MemoryGround.ts"
+import { dial } from "./FakePeer.ts"
+import { link, makeFixture, n1, n2, tags } from "./Fixture.ts"
+import { memoryHarness, pass } from "./MemoryHarness.ts"
 import { helloOf, numbered } from "./Node.ts"
-import { dial } from "./Puppet.ts"
-import { link, n1, n2, stage, tags } from "./Stage.ts"
 
-/** Whether the node has closed a connection by now. */
+/** Returns a function that reports whether the node has closed the connection. */
 const watch = Effect.fnUntraced(function*(wire: Pick<Wire, "pull">) {
   const fiber = yield* Effect.forkChild(Effect.flip(Effect.forever(wire.pull)))
   return () => fiber.pollUnsafe() !== undefined
@@ -22,10 +22,10 @@ const watch = Effect.fnUntraced(function*(wire: Pick<Wire, "pull">) {
 const preamble = opening
 const keepAlive = bytesOf(Frame.KeepAlive())
 
-describe("a stranger", () => {
-  it.effect("who says nothing is let go after a second", () =>
+describe("the handshake timeout", () => {
+  it.effect("closes a connection that sends nothing after one second", () =>
     Effect.gen(function*() {
-      const { logs, medium } = yield* stage
+      const { logs, medium } = yield* makeFixture
       const isClosed = yield* watch(yield* dial(medium, n1))
       yield* pass("999 millis")
       assert.isFalse(isClosed())
@@ -34,9 +34,9 @@ describe("a stranger", () => {
       assert.include(logs.warnings(), "Closed a connection: handshake timed out")
     }))
 
-  it.effect("who introduces itself byte by byte gets no more time", () =>
+  it.effect("is not extended by a handshake that arrives byte by byte", () =>
     Effect.gen(function*() {
-      const { medium } = yield* stage
+      const { medium } = yield* makeFixture
       const wire = yield* dial(medium, n1)
       const isClosed = yield* watch(wire)
       const bytes = Buffer.concat([preamble, bytesOf(Frame.Hello({ hello: helloOf(n2, "slow") }))])
@@ -49,9 +49,9 @@ describe("a stranger", () => {
       assert.isTrue(isClosed())
     }))
 
-  it.effect("who says hello, and is never ready, gets no more time", () =>
+  it.effect("is not extended by a hello that is never followed by Ready", () =>
     Effect.gen(function*() {
-      const { medium } = yield* stage
+      const { medium } = yield* makeFixture
       const wire = yield* dial(medium, n1)
       const isClosed = yield* watch(wire)
       wire.write(preamble)
@@ -63,23 +63,23 @@ describe("a stranger", () => {
     }))
 })
 
-/** When a node dials n2 within some time, if every dial is answered so. */
-const dials = Effect.fnUntraced(function*(millis: number, answer: (wire: Wire) => Effect.Effect<unknown, unknown>) {
-  const ground = yield* memoryGround
+/** Records when a node dials n2 within `millis`, while `onDial` handles each connection. */
+const dials = Effect.fnUntraced(function*(millis: number, onDial: (wire: Wire) => Effect.Effect<unknown, unknown>) {
+  const harness = yield* memoryHarness
   const run = yield* FiberSet.makeRuntime()
   const times: Array<number> = []
   const receive = Effect.fnUntraced(function*(opening: OpenWire) {
     times.push(yield* Clock.currentTimeMillis)
-    yield* answer(yield* opening)
+    yield* onDial(yield* opening)
   }, Effect.scoped)
-  yield* ground.network.medium(n2).listen((opening) => run(Effect.ignore(receive(opening))))
-  const node = yield* ground.open(n1)
+  yield* harness.network.medium(n2).listen((opening) => run(Effect.ignore(receive(opening))))
+  const node = yield* harness.open(n1)
   for (let now = 0; now < millis; now += 10) yield* TestClock.adjust("10 millis")
   return { node, times, pauses: times.slice(1).map((time, index) => time - times[index]!) }
 })
 
-describe("a peer that accepts and never answers", () => {
-  it.effect("is let go after a second, and dialed again", () =>
+describe("a peer that accepts connections but never responds", () => {
+  it.effect("is disconnected after one second and dialed again", () =>
     Effect.gen(function*() {
       const { node, pauses } = yield* dials(10_000, () => Effect.never)
       assert.isAbove(pauses.length, 5)
@@ -88,8 +88,8 @@ describe("a peer that accepts and never answers", () => {
     }))
 })
 
-describe("the pause before the next dial", () => {
-  it.effect("doubles from 20 to 500 ms, and is cut by up to a half", () =>
+describe("the dial backoff", () => {
+  it.effect("doubles from 20 to 500 ms, with jitter of up to half", () =>
     Effect.gen(function*() {
       const { pauses } = yield* Random.withSeed(dials(10_000, (wire) => Effect.sync(wire.destroy)), "pauses")
       const longest = [20, 40, 80, 160, 320, 500]
@@ -100,52 +100,52 @@ describe("the pause before the next dial", () => {
       assert.isAbove(new Set(pauses.slice(5)).size, 5)
     }))
 
-  it.effect("is short again after a link", () =>
+  it.effect("is reset by an established link", () =>
     Effect.gen(function*() {
-      const stages = yield* stage
+      const fixture = yield* makeFixture
       yield* pass("4 seconds")
-      const { spoken } = yield* link(stages)
+      const { outbound } = yield* link(fixture)
       yield* pass("100 millis")
-      spoken.close("closed")
-      const redial = yield* Effect.forkChild(stages.dialed)
+      outbound.close("closed")
+      const redial = yield* Effect.forkChild(fixture.dialed)
       yield* pass("9 millis")
       assert.isUndefined(redial.pollUnsafe())
       yield* pass("11 millis")
       assert.isDefined(redial.pollUnsafe())
     }))
 
-  it.effect("ends at once when the peer dials", () =>
+  it.effect("ends immediately when the peer dials in", () =>
     Effect.gen(function*() {
-      const ground = yield* memoryGround
-      const node = yield* ground.open(n1)
+      const harness = yield* memoryHarness
+      const node = yield* harness.open(n1)
       yield* pass("5 seconds")
-      yield* ground.open(n2)
+      yield* harness.open(n2)
       yield* pass(0)
       assert.deepStrictEqual(yield* tags(node), ["Connected"])
     }))
 })
 
-describe("a dial without an answer", () => {
-  it.effect("is given up after half a second, so that a peer is found soon after the cable is mended", () =>
+describe("a dial without a response", () => {
+  it.effect("times out, so that the link is back within a second after a partition heals", () =>
     Effect.gen(function*() {
-      const ground = yield* memoryGround
-      yield* ground.network.partition(n1, n2, { silent: true })
-      const node = yield* ground.open(n1)
-      yield* ground.open(n2)
+      const harness = yield* memoryHarness
+      yield* harness.network.partition(n1, n2, { silent: true })
+      const node = yield* harness.open(n1)
+      yield* harness.open(n2)
       yield* pass("10 seconds")
-      yield* ground.repair(n1, n2)
+      yield* harness.repair(n1, n2)
       yield* pass("1 seconds")
       assert.deepStrictEqual(yield* tags(node), ["Connected"])
     }))
 })
 
 describe("keep-alives", () => {
-  it.effect("are sent on both connections of a silent link, every quarter of a second", () =>
+  it.effect("are sent every 250 ms on both connections of an idle link", () =>
     Effect.gen(function*() {
-      const stages = yield* stage
-      const { heard, spoken } = yield* link(stages)
+      const fixture = yield* makeFixture
+      const { inbound, outbound } = yield* link(fixture)
       const frames: Array<Frame["_tag"]> = []
-      for (const connection of [heard, spoken]) {
+      for (const connection of [inbound, outbound]) {
         yield* Effect.forkChild(Effect.forever(Effect.tap(
           connection.readFrame(smallBodyBytesMax),
           ({ _tag }) => Effect.sync(() => frames.push(_tag))
@@ -157,53 +157,53 @@ describe("keep-alives", () => {
       yield* pass("10 seconds")
       assert.strictEqual(new Set(frames).size, 1)
       assert.isTrue(frames.length >= 78 && frames.length <= 82, String(frames.length))
-      assert.deepStrictEqual(yield* tags(stages.node), [])
+      assert.deepStrictEqual(yield* tags(fixture.node), [])
     }))
 
-  it.effect("are not sent while there is something to say", () =>
+  it.effect("are not sent while messages are being sent", () =>
     Effect.gen(function*() {
-      const stages = yield* stage
-      const { heard } = yield* link(stages)
+      const fixture = yield* makeFixture
+      const { inbound } = yield* link(fixture)
       const frames: Array<Frame["_tag"]> = []
       yield* Effect.forkChild(Effect.forever(Effect.tap(
-        heard.readFrame(smallBodyBytesMax),
+        inbound.readFrame(smallBodyBytesMax),
         ({ _tag }) => Effect.sync(() => frames.push(_tag))
       )))
       for (let n = 0; n < 5; n++) {
-        yield* stages.node.offer(n2, [numbered(n)])
+        yield* fixture.node.offer(n2, [numbered(n)])
         yield* pass("125 millis")
       }
       assert.deepStrictEqual(frames, Array(5).fill("Messages"))
     }))
 
-  it.effect("are missed after a second, and not before, whatever the last message was", () =>
+  it.effect("time out one second after the last one, and not earlier", () =>
     Effect.gen(function*() {
-      const stages = yield* stage
-      const { heard, spoken } = yield* link(stages)
+      const fixture = yield* makeFixture
+      const { inbound, outbound } = yield* link(fixture)
       for (let quarters = 0; quarters < 20; quarters++) {
-        heard.write(keepAlive)
-        spoken.write(keepAlive)
+        inbound.write(keepAlive)
+        outbound.write(keepAlive)
         yield* pass("999 millis")
-        assert.deepStrictEqual(yield* tags(stages.node), [])
+        assert.deepStrictEqual(yield* tags(fixture.node), [])
       }
       yield* pass("251 millis")
-      assert.deepStrictEqual(yield* tags(stages.node), ["Disconnected"])
-      const lost = stages.logs.lines.find(({ message }) => message === "Lost the link to a peer")
+      assert.deepStrictEqual(yield* tags(fixture.node), ["Disconnected"])
+      const lost = fixture.logs.lines.find(({ message }) => message === "Lost the link to a peer")
       assert.strictEqual(lost?.annotations["reason"], "no data received within the keep-alive timeout")
     }))
 
-  it.effect("are not missed by a node that has no time to listen", () =>
+  it.effect("do not time out while the receiver is blocked on a full inbox", () =>
     Effect.gen(function*() {
-      const stages = yield* stage
-      const { heard, spoken } = yield* link(stages)
+      const fixture = yield* makeFixture
+      const { inbound, outbound } = yield* link(fixture)
       const gate = yield* Latch.make()
-      stages.node.gate = gate.await
-      spoken.write(bytesOf(Frame.Messages({ messages: [numbered(1)] })))
-      yield* Effect.forkScoped(heard.keepAlive())
+      fixture.node.gate = gate.await
+      outbound.write(bytesOf(Frame.Messages({ messages: [numbered(1)] })))
+      yield* Effect.forkScoped(inbound.keepAlive())
       yield* pass("10 seconds")
-      assert.deepStrictEqual(yield* tags(stages.node), [])
+      assert.deepStrictEqual(yield* tags(fixture.node), [])
       yield* gate.open
       yield* pass(0)
-      assert.deepStrictEqual(yield* tags(stages.node), ["Received"])
+      assert.deepStrictEqual(yield* tags(fixture.node), ["Received"])
     }))
 })

@@ -1,14 +1,14 @@
 /**
- * The transport keeps the same contract where all nodes have the cluster key and speak TLS.
+ * Runs the transport contract over TLS, with a cluster key on every node.
  */
 import { it } from "@effect/vitest"
 import { newKey } from "../../../src/cli/NewKey.ts"
 import { transportContract } from "../../contract/Transport.ts"
-import { tcpGroundOf } from "./TcpGround.ts"
+import { tcpHarnessOf } from "./TcpHarness.ts"
 
 const key = newKey([])
 
-transportContract("TransportTcp with a cluster key", it.live, (versionsOf) => tcpGroundOf(versionsOf, [key]), {
+transportContract("TransportTcp with a cluster key", it.live, (versionsOf) => tcpHarnessOf(versionsOf, [key]), {
   concurrent: true,
-  speaking: "the present versions"
+  versions: "the current versions"
 })

@@ -1,5 +1,5 @@
 /**
- * The versions of the protocol: a node does not send messages that the version of a link lacks, and logs that once.
+ * Protocol versions. A node omits the messages that a link's version does not support, and logs that once.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue, Result } from "effect"
@@ -8,13 +8,13 @@ import { decodeFrame, encodeFrame, Frame } from "../../../src/node/transport/Fra
 import { ConnectionEnded } from "../../../src/node/transport/Medium.ts"
 import { ourVersions, versionOf } from "../../../src/node/transport/Protocol.ts"
 import { noKeys } from "./Bytes.ts"
+import { n1, n2, tags } from "./Fixture.ts"
 import { makeLogs } from "./Logs.ts"
-import { memoryGroundOf, pass } from "./MemoryGround.ts"
+import { memoryHarnessOf, pass } from "./MemoryHarness.ts"
 import { numbered } from "./Node.ts"
-import { n1, n2, tags } from "./Stage.ts"
 
-describe("the version of today", () => {
-  it("is known to this release, and so are all before it", () => {
+describe("versionOf", () => {
+  it("returns every supported version, and throws for a newer one", () => {
     for (let number = ourVersions.oldest; number <= ourVersions.newest; number++) assert.isDefined(versionOf(number))
     assert.throws(() => versionOf(ourVersions.newest + 1))
   })
@@ -23,7 +23,7 @@ describe("the version of today", () => {
 describe("version 3", () => {
   const [first, second] = ["11".repeat(32), "22".repeat(32)]
 
-  it("names cluster keys in bytes that stay", () => {
+  it("encodes the Keys frame with fixed bytes", () => {
     const frame = Frame.Keys({ pins: [first, second], isStrict: true })
     const bytes = encodeFrame(frame, versionOf(3))
     assert.strictEqual(Buffer.from(bytes).toString("hex"), `0000004130a06cd30601${first}${second}`)
@@ -31,33 +31,33 @@ describe("version 3", () => {
     assert.strictEqual(Buffer.from(encodeFrame(noKeys, versionOf(3))).toString("hex"), "000000011783b5790600")
   })
 
-  it("alone has a word for them", () => {
+  it("introduced the Keys frame, which version 2 rejects as an unknown kind", () => {
     const end = decodeFrame(encodeFrame(noKeys, versionOf(3)), versionOf(2))
     assert.deepStrictEqual(end, Result.fail(new ConnectionEnded({ reason: "unknown-kind" })))
   })
 })
 
-describe("a message that an older peer does not know", () => {
-  const ofTomorrow = { _tag: "Tomorrow" } as unknown as PeerMessage
+describe("a message that the link's version does not support", () => {
+  const future = { _tag: "Tomorrow" } as unknown as PeerMessage
 
-  it.effect("is left out, the others are said in order, and the log has one line", () =>
+  it.effect("is omitted and logged once, and the other messages are sent in order", () =>
     Effect.gen(function*() {
       const logs = makeLogs()
-      const ground = yield* memoryGroundOf(() => ourVersions)
-      const a = yield* logs.keep(Effect.orDie(ground.open(n1)))
-      const b = yield* Effect.orDie(ground.open(n2))
+      const harness = yield* memoryHarnessOf(() => ourVersions)
+      const a = yield* logs.keep(Effect.orDie(harness.open(n1)))
+      const b = yield* Effect.orDie(harness.open(n2))
       yield* pass("100 millis")
       assert.deepStrictEqual([yield* tags(a), yield* tags(b)], [["Connected"], ["Connected"]])
       logs.lines.length = 0
-      const saying = Effect.gen(function*() {
-        yield* a.offer(n2, [numbered(1), ofTomorrow, numbered(2)])
-        yield* a.send(n2, [ofTomorrow])
-        yield* a.send(n2, [ofTomorrow, numbered(3)])
+      const sendAll = Effect.gen(function*() {
+        yield* a.offer(n2, [numbered(1), future, numbered(2)])
+        yield* a.send(n2, [future])
+        yield* a.send(n2, [future, numbered(3)])
       })
-      yield* logs.keep(saying)
+      yield* logs.keep(sendAll)
       yield* pass(0)
-      const heard = (yield* Queue.clear(b.events)).map((event) => event._tag === "Received" && event.messages)
-      assert.deepStrictEqual(heard, [[numbered(1), numbered(2)], [numbered(3)]])
+      const received = (yield* Queue.clear(b.events)).map((event) => event._tag === "Received" && event.messages)
+      assert.deepStrictEqual(received, [[numbered(1), numbered(2)], [numbered(3)]])
       assert.deepStrictEqual(
         logs.lines.map(({ annotations, message }) => [message, annotations]),
         [["Omitting messages that a peer's protocol version does not support", { peer: n2, kind: "Tomorrow" }]]

@@ -1,6 +1,6 @@
 /**
- * A peer in its own thread. It counts its received messages in shared memory, so that the node's thread can wait for
- * them without a turn of its own event loop. It also records there whether it could listen.
+ * A peer in a worker thread. It counts received messages in shared memory, so that the main thread can wait for them
+ * without running its event loop. It also records there whether it could listen.
  */
 import { Effect, Logger } from "effect"
 import { workerData } from "node:worker_threads"
@@ -8,7 +8,7 @@ import { Transport } from "../../../src/node/Transport.ts"
 import * as TransportTcp from "../../../src/node/transport/TransportTcp.ts"
 import type { NodeId } from "../../../src/raft/Membership.ts"
 import { helloOf } from "./Node.ts"
-import { heardAt, open, portTaken, stateAt } from "./slots.ts"
+import { open, portTaken, receivedAt, stateAt } from "./slots.ts"
 
 export interface Data {
   readonly self: NodeId
@@ -21,7 +21,7 @@ export interface Data {
 const { peer, peerPort, port, self, shared } = workerData as Data
 const host = "127.0.0.1"
 
-const tell = (state: number): void => {
+const report = (state: number): void => {
   Atomics.store(shared, stateAt, state)
   Atomics.notify(shared, stateAt)
 }
@@ -37,17 +37,17 @@ const program = Effect.gen(function*() {
     deliver: (event) =>
       Effect.sync(() => {
         if (event._tag !== "Received") return
-        Atomics.add(shared, heardAt, event.messages.length)
-        Atomics.notify(shared, heardAt)
+        Atomics.add(shared, receivedAt, event.messages.length)
+        Atomics.notify(shared, receivedAt)
       })
   })
-  tell(open)
+  report(open)
   return yield* Effect.never
 })
 
 Effect.runFork(
   Effect.scoped(program).pipe(
-    Effect.catch(() => Effect.sync(() => tell(portTaken))),
+    Effect.catch(() => Effect.sync(() => report(portTaken))),
     Effect.provide([TransportTcp.layer({ listen: { host, port } }), Logger.layer([])])
   )
 )

@@ -1,8 +1,8 @@
 /**
- * The memory that a test shares with a peer in another thread: where it counts the messages that it
- * has heard, and where it says whether it could listen.
+ * The layout of the memory that a test shares with a peer in a worker thread: the number of messages that the peer has
+ * received, and whether it could listen.
  */
-export const heardAt = 0
+export const receivedAt = 0
 export const stateAt = 1
 
 export const open = 1

@@ -1,6 +1,5 @@
 /**
- * A conversation with a client that asks for more than a node has room for: each operation above the limit is
- * refused, and the conversation goes on.
+ * The limits on operations in flight. Each operation beyond a limit is rejected, and the stream stays open.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Redacted } from "effect"
@@ -23,13 +22,13 @@ const acquire = (id: number, waitMs: number): Operation => ({
 
 const release = (id: number): Operation => ({ _tag: "Release", id, seq: id, lock: "a", owner: "", token: 1 })
 
-/** Nothing that is begun comes to an end. */
+/** A stream whose operations never complete. */
 const makeStream = () => {
-  const begun: Array<number> = []
+  const started: Array<number> = []
   const locks = {
     sessionOf: () => ({ session: "" }),
     perform: ({ id }: Operation) => {
-      begun.push(id)
+      started.push(id)
       return () => {}
     }
   } as unknown as Locks["Service"]
@@ -42,7 +41,7 @@ const makeStream = () => {
     onOutcomes: () => {}
   })
   return {
-    begun,
+    started,
     operate: (operations: ReadonlyArray<Operation>): ReadonlyArray<Outcome> => {
       stream.start([{ session, operations }])
       return stream.takeOutcomes()
@@ -53,21 +52,21 @@ const makeStream = () => {
 const tagsOf = (outcomes: ReadonlyArray<Outcome>) =>
   outcomes.map((outcome) => outcome._tag === "Failed" ? [outcome.id, outcome.problem._tag] : [outcome._tag])
 
-describe("A conversation with more under way than a node has room for", () => {
-  it("goes on: waits above the limit are refused, and operations that end a wait are accepted", () => {
-    const { begun, operate } = makeStream()
+describe("a stream at its limit of operations in flight", () => {
+  it("rejects more waiting acquires, but accepts operations that can end a wait", () => {
+    const { started, operate } = makeStream()
     const waiting = Array.from({ length: 131_072 }, (_, at) => acquire(at, 1000))
     assert.deepStrictEqual(operate(waiting), [])
     const outcomes = operate([acquire(200_001, 1000), acquire(200_002, 0), release(200_003), acquire(200_004, 1000)])
     assert.deepStrictEqual(tagsOf(outcomes), [[200_001, "Overloaded"], [200_004, "Overloaded"]])
-    assert.deepStrictEqual(begun.slice(131_072), [200_002, 200_003])
+    assert.deepStrictEqual(started.slice(131_072), [200_002, 200_003])
   })
 
-  it("has a bound for everything", () => {
+  it("rejects every operation at twice the limit for waiting acquires", () => {
     const { operate } = makeStream()
     operate(Array.from({ length: 262_144 }, (_, at) => release(at)))
     assert.deepStrictEqual(tagsOf(operate([release(300_001)])), [[300_001, "Overloaded"]])
-    const asking = (id: number): Operation => ({ _tag: "Look", id, lock: "a" })
-    assert.deepStrictEqual(tagsOf(operate([asking(300_002)])), [[300_002, "Overloaded"]])
+    const look = (id: number): Operation => ({ _tag: "Look", id, lock: "a" })
+    assert.deepStrictEqual(tagsOf(operate([look(300_002)])), [[300_002, "Overloaded"]])
   })
 })

@@ -1,5 +1,5 @@
 /**
- * Events over client RPC are encoded once for all clients that get them, and into the same bytes as ever.
+ * Watch events are encoded once for all RPC clients that receive them, into the same bytes as without the cache.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
@@ -8,12 +8,12 @@ import type { WatchEvent } from "../../../src/api/Events.ts"
 import { NodeRpcs } from "../../../src/api/rpc/NodeRpcs.ts"
 import { shareEventEncoding } from "../../../src/server/rpc/RpcTcp.ts"
 
-it.effect("a list of events is encoded once, however many clients get it", () =>
+it.effect("a list of events is encoded once for 100 clients", () =>
   Effect.gen(function*() {
     const { codecFor } = yield* RpcSerialization.RpcSerialization
-    // As `effect/rpc` finds it.
+    // Derives the Schema in the same way as `effect/rpc`.
     const stream = NodeRpcs.requests.get("watch")?.successSchema
-    if (stream === undefined || !RpcSchema.isStreamSchema(stream)) return assert.fail("watching is no stream")
+    if (stream === undefined || !RpcSchema.isStreamSchema(stream)) return assert.fail("watch is not a streaming RPC")
     const schema = Schema.NonEmptyArray(stream.success as typeof WatchEvent)
     let reads = 0
     const event = {

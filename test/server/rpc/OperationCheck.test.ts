@@ -1,6 +1,5 @@
 /**
- * What a node refuses in a conversation is what the fields of its API refuse, whichever way a text is looked at: the
- * short way for plain texts must never say yes where the schema says no.
+ * The stream protocol applies the same field Schemas as the HTTP API, and reports the same field names.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
@@ -32,21 +31,21 @@ const texts = [
 const release = { _tag: "Release", id: 1, seq: 1, lock: "lock", owner: "own", token: 1 } as const
 const acquire = { _tag: "Acquire", id: 1, seq: 1, lock: "lock", owner: "own", waitMs: 0 } as const
 
-describe("What is wrong with an operation", () => {
-  it.each(texts)("is in the name %j what the field says", (lock) => {
+describe("the operation limits", () => {
+  it.each(texts)("agree with the API's Schema on the lock name %j", (lock) => {
     const wrong = Schema.is(fields.name)(lock) ? undefined : "name"
     assert.strictEqual(check({ ...acquire, lock })?.field, wrong)
     assert.strictEqual(check({ ...release, lock })?.field, wrong)
     assert.strictEqual(check({ _tag: "Look", id: 1, lock })?.field, wrong)
   })
 
-  it.each(texts)("is in the owner %j what the field says", (owner) => {
+  it.each(texts)("agree with the API's Schema on the owner %j", (owner) => {
     const wrong = Schema.is(fields.owner)(owner) ? undefined : "owner"
     assert.strictEqual(check({ ...acquire, owner })?.field, wrong)
     assert.strictEqual(check({ ...release, owner })?.field, wrong)
   })
 
-  it.each(texts)("is in the value %j what the field says", (value) => {
+  it.each(texts)("agree with the API's Schema on the value %j", (value) => {
     assert.strictEqual(check({ ...acquire, value })?.field, Schema.is(fields.value)(value) ? undefined : "value")
   })
 })

@@ -1,5 +1,5 @@
 /**
- * Client RPC by hand: bytes as a test wants them, and frames as a client of ours would send them.
+ * A low-level RPC client for tests. It writes arbitrary bytes, or request frames as a real client would.
  */
 import { Effect } from "effect"
 import { RpcSerialization } from "effect/rpc"
@@ -8,10 +8,10 @@ import { layerSerialization, preamble } from "../../../src/api/rpc/Wire.ts"
 
 export interface Raw {
   readonly socket: Socket
-  /** What the server has sent, and whether it has ended the connection. */
+  /** All bytes that the server has sent. */
   readonly received: () => Buffer
   readonly isEnded: () => boolean
-  /** Sends requests, which the server has to answer. */
+  /** Sends one request without a payload for each tag. */
   readonly ask: (...tags: ReadonlyArray<string>) => void
 }
 
@@ -53,7 +53,7 @@ export const open = Effect.fnUntraced(function*(port: number) {
 /** `undefined`, as the binary codec writes it. */
 const voidPayload = Uint8Array.of(1, 0x20)
 
-/** A connection that has begun as a client's does. */
+/** A connection that has sent the client preamble. */
 export const openAsClient = Effect.fnUntraced(function*(port: number) {
   const raw = yield* open(port)
   raw.socket.write(preamble)

@@ -1,6 +1,5 @@
 /**
- * A real RPC server on a free port, in front of a fake cluster and a node that says the same of itself for ever. It
- * stops with its scope.
+ * A real RPC server on a free port, backed by fake services and a constant node status. It stops with its scope.
  */
 import { Effect, Layer } from "effect"
 import type { Status } from "../../../src/api/Cluster.ts"
@@ -25,7 +24,7 @@ export interface Options extends Partial<TcpOptions> {
   readonly admin?: Partial<ClusterAdmin["Service"]>
   readonly says?: Partial<Status>
   readonly goesBackTo?: string
-  /** What every caller is answered; null unless it is given. */
+  /** If set, every caller is rejected with this error. */
   readonly refuses?: NotAllowed
 }
 

@@ -1,5 +1,6 @@
 /**
- * An operator over client RPC: every request with its answer, and every refusal as the error that it was on the node.
+ * Administration over client RPC: each request returns its response, and each failure arrives as the node's original
+ * error.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect, Exit, Layer, Stream } from "effect"
@@ -19,8 +20,8 @@ const client = Layer.unwrap(
 
 const served = Layer.provideMerge(client, RpcTestServer.layer({ recorder }))
 
-layer(served, live)("An operator over RPC", (it) => {
-  it.effect("looks", () =>
+layer(served, live)("AdminClient over RPC", (it) => {
+  it.effect("reads the status and the members", () =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       assert.deepStrictEqual(yield* admin.status, status)
@@ -33,7 +34,7 @@ layer(served, live)("An operator over RPC", (it) => {
       ])
     }))
 
-  it.effect("adds, removes and hands over", () =>
+  it.effect("adds and removes a member, and transfers leadership", () =>
     Effect.gen(function*() {
       recorder.changes.length = 0
       const admin = yield* AdminClient
@@ -50,7 +51,7 @@ layer(served, live)("An operator over RPC", (it) => {
       ])
     }))
 
-  it.effect.each(Object.entries(adminOutcomes))("hears of %s", ([name, outcome]) =>
+  it.effect.each(Object.entries(adminOutcomes))("receives the error %s", ([name, outcome]) =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       const nodeId = NodeId.make(name)
@@ -62,14 +63,14 @@ layer(served, live)("An operator over RPC", (it) => {
       for (const attempt of attempts) assert.deepEqual(yield* Effect.flip(attempt), outcome)
     }))
 
-  it.effect("hears that there is no such member", () =>
+  it.effect("receives NotFound for an unknown member", () =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       const error = yield* Effect.flip(admin.removeMember(NodeId.make("node9")))
       assert.deepInclude(error, { _tag: "NotFound", detail: "No node9." })
     }))
 
-  it.effect("takes a snapshot and gets one, byte for byte", () =>
+  it.effect("takes a snapshot, and downloads one byte for byte", () =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       assert.deepStrictEqual(yield* admin.takeSnapshot, { index: 10, bytes: 10 })
@@ -79,7 +80,7 @@ layer(served, live)("An operator over RPC", (it) => {
       assert.isTrue(got.equals(Buffer.concat(recorder.snapshot.pieces)))
     }))
 
-  it.effect("hears of a snapshot that fails, at its start and in the middle", () =>
+  it.effect("receives SnapshotFailed before or during a download", () =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       recorder.snapshot = null

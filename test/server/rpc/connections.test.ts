@@ -1,9 +1,10 @@
 /**
- * Other programs, and clients that exceed a limit, at the port of client RPC: the node ends that one connection, and
- * serves the next client.
+ * Protocol violations and exceeded limits on the RPC port. The node closes only that connection and keeps serving other
+ * clients.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer } from "effect"
+import { TestClock } from "effect/testing"
 import { conversationPreamble, framed, preamble } from "../../../src/api/rpc/Wire.ts"
 import { AdminClient } from "../../../src/client/AdminClient.ts"
 import { until } from "../http/RawHttp.ts"
@@ -22,36 +23,35 @@ const assertServed = Effect.gen(function*() {
   assert.strictEqual(leaderId, "node2")
 })
 
-/** A frame whose length is said to be far more than any request's. */
+/** A frame that announces a length far above the limit. */
 const endless = Uint8Array.of(0xff, 0xff, 0xff, 0x7f, 1, 2, 3)
 
-const strangers: ReadonlyArray<readonly [what: string, bytes: Uint8Array]> = [
+const violations: ReadonlyArray<readonly [what: string, bytes: Uint8Array]> = [
   ["HTTP", Buffer.from("GET / HTTP/1.1\r\nhost: x\r\n\r\n")],
-  ["a client of another version", Uint8Array.of(...preamble.subarray(0, 7), 99)],
-  ["bytes that are no frame", Uint8Array.of(...preamble, ...Buffer.from("\x04nope"))],
-  ["a frame without an end", Uint8Array.of(...preamble, ...endless)],
-  ["a conversation without a batch", Uint8Array.of(...conversationPreamble(1), ...framed(Buffer.from("nope")))],
-  ["a conversation without an end", Uint8Array.of(...conversationPreamble(1), 0xff, 0xff, 0xff, 0x7f)],
-  ["bytes at random", Uint8Array.from({ length: 4096 }, (_, i) => (i * 7919) % 251)]
+  ["another protocol version", Uint8Array.of(...preamble.subarray(0, 7), 99)],
+  ["a malformed frame", Uint8Array.of(...preamble, ...Buffer.from("\x04nope"))],
+  ["an oversized frame", Uint8Array.of(...preamble, ...endless)],
+  ["a malformed batch", Uint8Array.of(...conversationPreamble(1), ...framed(Buffer.from("nope")))],
+  ["an oversized batch", Uint8Array.of(...conversationPreamble(1), 0xff, 0xff, 0xff, 0x7f)],
+  ["random bytes", Uint8Array.from({ length: 4096 }, (_, i) => (i * 7919) % 251)]
 ]
 
-layer(RpcTestServer.layer(), live)("The port", (it) => {
-  it.effect.each(strangers)("ends the connection of %s, and that one alone", ([, bytes]) =>
+layer(RpcTestServer.layer(), live)("the RPC port", (it) => {
+  it.effect.each(violations)("closes only the connection that sends %s", ([, bytes]) =>
     Effect.gen(function*() {
       const before = yield* client
-      const stranger = yield* open(yield* RpcTestServer.port)
-      stranger.socket.write(bytes)
-      yield* until(stranger.isEnded)
-      // Each side first sends which protocol it uses, and a conversation continues with the leader; a stranger gets
-      // nothing more.
-      const heard = new Uint8Array(stranger.received())
-      assert.deepEqual(heard.subarray(0, preamble.length), preamble)
-      if (!Buffer.from(bytes).includes("hold-cv")) assert.lengthOf(heard, preamble.length)
+      const invalid = yield* open(yield* RpcTestServer.port)
+      invalid.socket.write(bytes)
+      yield* until(invalid.isEnded)
+      // The node sends its preamble, and on a stream also the leader. An invalid client gets nothing else.
+      const received = new Uint8Array(invalid.received())
+      assert.deepEqual(received.subarray(0, preamble.length), preamble)
+      if (!Buffer.from(bytes).includes("hold-cv")) assert.lengthOf(received, preamble.length)
       assert.strictEqual((yield* before.members).leaderId, "node2")
       yield* assertServed
     }))
 
-  it.effect("answers a request that it does not know, and the ones beside it", () =>
+  it.effect("responds to an unknown request with an error, and serves the next request", () =>
     Effect.gen(function*() {
       const raw = yield* openAsClient(yield* RpcTestServer.port)
       raw.ask("inventedLater", "members")
@@ -77,30 +77,35 @@ layer(RpcTestServer.layer(), live)("The port", (it) => {
     }))
 })
 
-describe("The port", () => {
+describe("the RPC port, with low limits,", () => {
   const limited = (options: RpcTestServer.Options) => Effect.provide(RpcTestServer.layer(options))
 
-  it.live("ends a connection on which nothing comes", () =>
+  it.effect("closes a connection that sends no message within the handshake timeout, and not earlier", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
-      const silent = yield* open(port)
-      const halfway = yield* openAsClient(port)
-      yield* until(() => silent.isEnded() && halfway.isEnded())
+      const clients = [yield* open(port), yield* openAsClient(port)]
+      yield* TestClock.withLive(until(() => clients.every(({ received }) => received().length > 0)))
+      yield* TestClock.adjust("99 millis")
+      yield* assertServed
+      assert.isFalse(clients.some(({ isEnded }) => isEnded()))
+      yield* TestClock.adjust("1 millis")
+      yield* TestClock.withLive(until(() => clients.every(({ isEnded }) => isEnded())))
       yield* assertServed
     }).pipe(Effect.scoped, limited({ handshakeMillisMax: 100 })))
 
-  it.live("ends a connection on which nothing comes any more, and not before", () =>
+  it.effect("closes a connection after a whole idle interval without a message, and not earlier", () =>
     Effect.gen(function*() {
       const raw = yield* openAsClient(yield* RpcTestServer.port)
-      const from = performance.now()
       raw.ask("members")
-      yield* until(raw.isEnded)
-      // Counted from the connection, or from the request: the difference is what a busy machine takes between them.
-      assert.isAtLeast(performance.now() - from, 900)
-      assert.isTrue(raw.received().includes("node2"))
+      yield* TestClock.withLive(until(() => raw.received().includes("node2")))
+      yield* TestClock.adjust("1999 millis")
+      yield* assertServed
+      assert.isFalse(raw.isEnded())
+      yield* TestClock.adjust("1 millis")
+      yield* TestClock.withLive(until(raw.isEnded))
     }).pipe(Effect.scoped, limited({ handshakeMillisMax: 500, silenceMillisMax: 1500 })))
 
-  it.live("takes no more connections than it may", () =>
+  it.live("closes connections beyond the limit", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const first = yield* openAsClient(port)
@@ -112,61 +117,61 @@ describe("The port", () => {
       yield* Effect.retry(assertServed, { times: 100 })
     }).pipe(Effect.scoped, limited({ connectionsMax: 1 })))
 
-  it.live("ends a connection that asks for too much at a time", () =>
+  it.live("closes a connection with too many requests in flight", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const greedy = yield* openAsClient(port)
       greedy.ask("takeSnapshot", "takeSnapshot", "takeSnapshot")
       yield* Effect.sleep("100 millis")
       assert.isFalse(greedy.isEnded())
-      // What has been answered does not count.
+      // The fourth request in flight exceeds the limit.
       greedy.ask("members")
       yield* until(greedy.isEnded)
       yield* assertServed
     }).pipe(Effect.scoped, limited({ requestsMax: 3, admin: { takeSnapshot: Effect.never } })))
 
-  it.live("does not count what it has answered", () =>
+  it.live("does not count completed requests toward that limit", () =>
     Effect.gen(function*() {
       const modest = yield* openAsClient(yield* RpcTestServer.port)
-      for (let asked = 1; asked <= 10; asked++) {
+      for (let sent = 1; sent <= 10; sent++) {
         modest.ask("members")
-        yield* until(() => modest.received().toString("latin1").split("node2").length > asked)
+        yield* until(() => modest.received().toString("latin1").split("node2").length > sent)
       }
       assert.isFalse(modest.isEnded())
     }).pipe(Effect.scoped, limited({ requestsMax: 1 })))
 
-  it.live("ends a connection that does not read its answers", () =>
+  it.live("closes a connection that does not read its responses", () =>
     Effect.gen(function*() {
-      const deaf = yield* openAsClient(yield* RpcTestServer.port)
-      deaf.socket.pause()
-      const flood = Effect.sync(() => deaf.ask(...Array.from({ length: 500 }, () => "members")))
-      yield* Effect.repeat(Effect.andThen(flood, Effect.sleep("5 millis")), { until: () => deaf.socket.destroyed })
-      assert.isTrue(deaf.socket.destroyed)
+      const stalled = yield* openAsClient(yield* RpcTestServer.port)
+      stalled.socket.pause()
+      const flood = Effect.sync(() => stalled.ask(...Array.from({ length: 500 }, () => "members")))
+      yield* Effect.repeat(Effect.andThen(flood, Effect.sleep("5 millis")), { until: () => stalled.socket.destroyed })
+      assert.isTrue(stalled.socket.destroyed)
       yield* assertServed
     }).pipe(Effect.scoped, limited({ unreadBytesMax: 100_000 })))
 
-  it.live("takes back what a client asked for that has gone", () => {
-    let withdrawn = 0
-    const takeSnapshot = Effect.onInterrupt(Effect.never, () => Effect.sync(() => void withdrawn++))
+  it.live("interrupts the requests of a client that disconnects", () => {
+    let interrupted = 0
+    const takeSnapshot = Effect.onInterrupt(Effect.never, () => Effect.sync(() => void interrupted++))
     return Effect.gen(function*() {
       const raw = yield* openAsClient(yield* RpcTestServer.port)
       raw.ask("takeSnapshot", "members")
       yield* until(() => raw.received().includes("node2"))
-      assert.strictEqual(withdrawn, 0)
+      assert.strictEqual(interrupted, 0)
       raw.socket.destroy()
-      yield* until(() => withdrawn === 1)
-      assert.strictEqual(withdrawn, 1)
+      yield* until(() => interrupted === 1)
+      assert.strictEqual(interrupted, 1)
     }).pipe(Effect.scoped, limited({ admin: { takeSnapshot } }))
   })
 
-  it.live("survives a defect, which one request alone feels", () => {
+  it.live("fails only the affected request after a defect", () => {
     const slow = Effect.delay(Effect.succeed({ leaderId: "node1", term: 9 }), "100 millis")
     const broken = { takeSnapshot: Effect.die(new Error("the fake is broken")), transferLeadership: () => slow }
     return Effect.gen(function*() {
       const admin = yield* client
-      const beside = yield* Effect.forkChild(admin.transferLeadership(null), { startImmediately: true })
+      const concurrent = yield* Effect.forkChild(admin.transferLeadership(null), { startImmediately: true })
       assert.isTrue(Exit.hasDies(yield* Effect.exit(admin.takeSnapshot)))
-      assert.deepStrictEqual(yield* Fiber.join(beside), { leaderId: "node1", term: 9 })
+      assert.deepStrictEqual(yield* Fiber.join(concurrent), { leaderId: "node1", term: 9 })
     }).pipe(Effect.scoped, limited({ admin: broken }))
   })
 })

@@ -1,6 +1,6 @@
 /**
- * Start and stop of the port of client RPC. If it cannot start, the message says why. A stop lets requests finish and
- * ends in bounded time, whatever the clients do.
+ * Startup and shutdown of the RPC port. A failed start explains why. A shutdown lets requests finish and completes in
+ * bounded time, whatever the clients do.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Duration, Effect, Exit, Fiber, Layer, Scope, Stream } from "effect"
@@ -9,10 +9,10 @@ import { until } from "../http/RawHttp.ts"
 import { open, openAsClient } from "./RawRpc.ts"
 import * as RpcTestServer from "./RpcTestServer.ts"
 
-/** How long a stop may wait for clients: far longer than anything takes that does not wait for them. */
+/** Far longer than any shutdown that does not wait for a client. */
 const drainMillisMax = 60_000
 
-/** A server of its own scope, a client of it, and how long its stop takes. */
+/** Starts a server in its own scope, and a client. `stop` returns the duration of the shutdown. */
 const start = Effect.fnUntraced(function*(options: RpcTestServer.Options) {
   const scope = yield* Scope.make()
   const server = yield* Layer.buildWithScope(RpcTestServer.layer(options), scope)
@@ -22,8 +22,8 @@ const start = Effect.fnUntraced(function*(options: RpcTestServer.Options) {
   return { port, stop, admin: Context.get(client, AdminClient) }
 })
 
-describe("A node that stops", () => {
-  it.live("stops at once when there are no requests", () =>
+describe("shutdown of the RPC port", () => {
+  it.live("does not wait if no request is in flight", () =>
     Effect.gen(function*() {
       const { admin, port, stop } = yield* start({ drainMillisMax })
       const idle = yield* open(port)
@@ -32,47 +32,47 @@ describe("A node that stops", () => {
       assert.strictEqual((yield* Effect.flip(admin.members))._tag, "NodeLost")
     }))
 
-  it.live("lets a request on its way finish", () =>
+  it.live("lets a request in flight finish", () =>
     Effect.gen(function*() {
-      let begun = false
+      let hasStarted = false
       const takeSnapshot = Effect.sync(() => {
-        begun = true
+        hasStarted = true
       }).pipe(Effect.andThen(Effect.sleep("200 millis")), Effect.as({ index: 3, bytes: 4 }))
       const { admin, stop } = yield* start({ drainMillisMax, admin: { takeSnapshot } })
-      const asked = yield* Effect.forkChild(admin.takeSnapshot)
-      yield* until(() => begun)
+      const request = yield* Effect.forkChild(admin.takeSnapshot)
+      yield* until(() => hasStarted)
       assert.isBelow(yield* stop, drainMillisMax)
-      assert.deepStrictEqual(yield* Fiber.join(asked), { index: 3, bytes: 4 })
+      assert.deepStrictEqual(yield* Fiber.join(request), { index: 3, bytes: 4 })
     }))
 
-  it.live("does not wait longer than it may for one that does not finish", () =>
+  it.live("gives up on a request after the drain timeout", () =>
     Effect.gen(function*() {
-      let begun = false
-      const transferLeadership = () => Effect.andThen(Effect.sync(() => void (begun = true)), Effect.never)
+      let hasStarted = false
+      const transferLeadership = () => Effect.andThen(Effect.sync(() => void (hasStarted = true)), Effect.never)
       const { admin, stop } = yield* start({ drainMillisMax: 200, admin: { transferLeadership } })
-      const asked = yield* Effect.forkChild(Effect.flip(admin.transferLeadership(null)))
-      yield* until(() => begun)
-      // Node's timers go by whole milliseconds of their own.
+      const request = yield* Effect.forkChild(Effect.flip(admin.transferLeadership(null)))
+      yield* until(() => hasStarted)
+      // Node.js timers round to whole milliseconds of their own clock.
       assert.isAtLeast(yield* stop, 199)
-      assert.strictEqual((yield* Fiber.join(asked))._tag, "OutcomeUnknown")
+      assert.strictEqual((yield* Fiber.join(request))._tag, "OutcomeUnknown")
     }))
 
-  it.live("does not wait for a client that does not read what it asked for", () =>
+  it.live("does not wait for a client that does not read its responses", () =>
     Effect.gen(function*() {
       const piece = new Uint8Array(256 * 1024)
       const downloadSnapshot = Effect.succeed(Stream.forever(Stream.make(piece)))
       const { port, stop } = yield* start({ drainMillisMax: 200, admin: { downloadSnapshot } })
-      const deaf = yield* openAsClient(port)
-      deaf.socket.pause()
-      deaf.ask(...Array.from({ length: 40 }, () => "downloadSnapshot"))
+      const stalled = yield* openAsClient(port)
+      stalled.socket.pause()
+      stalled.ask(...Array.from({ length: 40 }, () => "downloadSnapshot"))
       yield* Effect.sleep("200 millis")
       assert.isBelow(yield* stop, drainMillisMax)
-      yield* until(() => deaf.socket.resume().destroyed)
+      yield* until(() => stalled.socket.resume().destroyed)
     }))
 })
 
-describe("A node that starts", () => {
-  it.live("says that its port is in use, and what to do", () =>
+describe("startup of the RPC port", () => {
+  it.live("fails with an explanation if the port is in use", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const error = yield* Effect.flip(Effect.scoped(Layer.build(RpcTestServer.layer({ port }))))

@@ -1,9 +1,9 @@
 /**
- * Nodes on real sockets of this machine, with a slowed clock: every time-out takes several times longer than it says,
- * so that a stall of a busy machine does not look like a silent peer.
+ * The transport harness for loopback sockets. Its clock is slowed down by a constant factor, so that a stall on a busy
+ * machine does not trigger a keep-alive timeout.
  *
- * Between any two nodes there is a relay for each direction, because sockets cannot be broken from outside. Its port
- * is held from the beginning, so that no other program can take it.
+ * Each direction between two nodes passes through a relay that can inject faults. The relays bind their ports first, so
+ * no other process can take them.
  */
 import { assert } from "@effect/vitest"
 import { Clock, Context, Duration, Effect, Layer, Logger, type Scope } from "effect"
@@ -12,7 +12,7 @@ import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
 import type { Address, TransportError } from "../../../src/node/Transport.ts"
 import * as TransportTcp from "../../../src/node/transport/TransportTcp.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import type { Ground, VersionsOf } from "../../contract/transport/Ground.ts"
+import type { Harness, VersionsOf } from "../../contract/transport/Harness.ts"
 import { openNode, type TestNode } from "./Node.ts"
 import { listening, makeRelay, type Relay } from "./Relay.ts"
 
@@ -20,16 +20,16 @@ export const host = "127.0.0.1"
 
 const ids = ["n1", "n2", "n3"].map((id) => NodeId.make(id))
 
-/** The relay by which one node dials another. */
+/** The relay through which one node dials another. */
 type Relays = ReadonlyMap<NodeId, ReadonlyMap<NodeId, Relay>>
 
-/** Each node speaks versions of its own, and all have these keys. */
-export const tcpGroundOf = Effect.fnUntraced(function*(
+/** Each node offers its own range of protocol versions. All nodes have the same keys. */
+export const tcpHarnessOf = Effect.fnUntraced(function*(
   versionsOf: VersionsOf,
   keys: ReadonlyArray<ClusterKey> = []
-): Effect.fn.Return<Ground, never, Scope.Scope> {
+): Effect.fn.Return<Harness, never, Scope.Scope> {
   const relays = yield* makeRelays
-  // It leads nowhere, and so closes what is dialed.
+  // A relay without a target closes every connection.
   const nowhere = { host, port: (yield* makeRelay).port }
   const between = (from: NodeId, to: NodeId): Relay => relays.get(from)!.get(to)!
   let stores = 0
@@ -49,16 +49,15 @@ export const tcpGroundOf = Effect.fnUntraced(function*(
         between(from, to).hold("onward")
         between(to, from).hold("back")
       }),
-    repair: (a, b) => Effect.sync(() => [between(a, b), between(b, a)].forEach((relay) => relay.mend())),
+    repair: (a, b) => Effect.sync(() => [between(a, b), between(b, a)].forEach((relay) => relay.heal())),
     pass: (time) => Effect.provideService(Effect.sleep(time), Clock.Clock, slow),
-    until: (effect) =>
-      Effect.timeoutOrElse(effect, { duration: "60 seconds", orElse: () => assert.fail("it has not come in time") })
+    until: (effect) => Effect.timeoutOrElse(effect, { duration: "60 seconds", orElse: () => assert.fail("timed out") })
   }
 })
 
 const slowness = 3
 
-/** What keeps the time of nodes. The transport asks it for nothing but to wait. */
+/** The nodes' clock. The transport uses only `sleep`. */
 const slow: Clock.Clock = ((clock) =>
   Object.assign(Object.create(clock), {
     sleep: (time: Duration.Duration) => clock.sleep(Duration.times(time, slowness))
@@ -74,20 +73,20 @@ const makeRelays = Effect.gen(function*() {
   return relays
 })
 
-/** Opens a node on any free port, and forwards to it all connections of its peers. */
+/** Opens a node on a free port, and points its peers' relays at that port. */
 const open = Effect.fnUntraced(function*(
   id: NodeId,
   peers: ReadonlyMap<NodeId, Address>,
   relays: Relays,
   storeId: string,
-  { announced, ...speaking }: Pick<TransportTcp.Config, "keys" | "versions"> & {
+  { announced, ...config }: Pick<TransportTcp.Config, "keys" | "versions"> & {
     readonly announced: (listen: Address) => Address | undefined
   }
 ) {
   const [node, port] = yield* onFreePort((port) => {
     const listen = { host, port }
     return Effect.provide(openNode(id, peers, storeId, announced(listen)), [
-      TransportTcp.layer({ listen, ...speaking }),
+      TransportTcp.layer({ listen, ...config }),
       Logger.layer([]),
       Layer.succeed(Clock.Clock, slow)
     ])
@@ -99,7 +98,7 @@ const open = Effect.fnUntraced(function*(
   return node
 })
 
-/** Another process may take a free port before it is used; then another port is found. */
+/** Retries with another port if a different process takes the free port first. */
 export const onFreePort = <R>(
   use: (port: number) => Effect.Effect<TestNode, TransportError, R>
 ): Effect.Effect<readonly [TestNode, number], TransportError, R> =>

@@ -1,5 +1,5 @@
 /**
- * Nodes on a network in memory, under a clock that only the test moves.
+ * The transport harness for the in-memory network, on `TestClock`.
  */
 import { assert } from "@effect/vitest"
 import { Context, type Duration, Effect, Fiber, Layer, type Scope } from "effect"
@@ -8,22 +8,22 @@ import { Network } from "../../../src/node/transport/Network.ts"
 import { ourVersions } from "../../../src/node/transport/Protocol.ts"
 import * as TransportMemory from "../../../src/node/transport/TransportMemory.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import type { Ground, VersionsOf } from "../../contract/transport/Ground.ts"
+import type { Harness, VersionsOf } from "../../contract/transport/Harness.ts"
 import { openNode } from "./Node.ts"
 
 const ids = ["n1", "n2", "n3"].map((id) => NodeId.make(id))
-/** Each node has an address of its own only by its name. */
+/** All nodes use the same address. The network routes by node ID. */
 const [address, nowhere] = [{ host: "memory", port: 1 }, { host: "memory", port: 2 }]
 const announced = { nothing: undefined, itself: address, nowhere }
 
-export interface MemoryGround extends Ground {
+export interface MemoryHarness extends Harness {
   readonly network: Network["Service"]
 }
 
-/** Each node speaks versions of its own. */
-export const memoryGroundOf = Effect.fnUntraced(function*(
+/** Each node offers its own range of protocol versions. */
+export const memoryHarnessOf = Effect.fnUntraced(function*(
   versionsOf: VersionsOf
-): Effect.fn.Return<MemoryGround, never, Scope.Scope> {
+): Effect.fn.Return<MemoryHarness, never, Scope.Scope> {
   const network = Context.get(yield* Layer.build(Network.layer), Network)
   let stores = 0
   return {
@@ -45,22 +45,22 @@ export const memoryGroundOf = Effect.fnUntraced(function*(
   }
 })
 
-export const memoryGround = memoryGroundOf(() => ourVersions)
+export const memoryHarness = memoryHarnessOf(() => ourVersions)
 
 /**
- * Lets time pass, and first lets come to rest what is under way: the clock waits for the fibers that
- * it wakes, and not for those that the test has woken.
+ * Advances the clock after letting runnable fibers settle. `TestClock` waits only for the fibers that it wakes itself,
+ * not for those that the test woke.
  */
-export const pass = (time: Duration.Input): Effect.Effect<void> => Effect.andThen(rest, TestClock.adjust(time))
+export const pass = (time: Duration.Input): Effect.Effect<void> => Effect.andThen(settle, TestClock.adjust(time))
 
-const restTurns = 100
-const rest = Effect.replicateEffect(Effect.yieldNow, restTurns, { discard: true })
+const settleYields = 100
+const settle = Effect.replicateEffect(Effect.yieldNow, settleYields, { discard: true })
 
-/** Moves the clock until an effect has ended, but not for ever. */
+/** Advances the clock until the effect completes, by at most 20 seconds. */
 export const until = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, R>) {
   const fiber = yield* Effect.forkChild(effect)
-  for (let turns = 0; turns < restTurns && fiber.pollUnsafe() === undefined; turns++) yield* Effect.yieldNow
+  for (let turns = 0; turns < settleYields && fiber.pollUnsafe() === undefined; turns++) yield* Effect.yieldNow
   for (let millis = 0; millis < 20_000 && fiber.pollUnsafe() === undefined; millis += 5) yield* TestClock.adjust(5)
-  assert.isDefined(fiber.pollUnsafe(), "it has come within 20 seconds")
+  assert.isDefined(fiber.pollUnsafe(), "the effect completes within 20 seconds")
   return yield* Fiber.join(fiber)
 })

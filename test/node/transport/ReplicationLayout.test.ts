@@ -1,5 +1,6 @@
 /**
- * The plain layout of replication: it carries exactly what it takes, and takes nothing that it cannot carry.
+ * The fixed layout for replication messages. It preserves every message that it accepts, and leaves all others to
+ * `SchemaBinary`.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Result, Schema } from "effect"
@@ -14,7 +15,7 @@ const { messages: codec } = versionOf(2)
 
 const bytesOf = (messages: ReadonlyArray<PeerMessage>): Uint8Array => Uint8Array.from(codec.encode(messages))
 
-/** What replication sends: entries that follow each other, and none that changes the membership. */
+/** Makes a message fit the layout: consecutive entries, and no membership change. */
 const replicated = (message: RaftMessage): PeerMessage => {
   if (message._tag !== "AppendEntries") return { _tag: "Raft", message }
   const prevLogIndex = LogIndex.make(Math.min(message.prevLogIndex, Number.MAX_SAFE_INTEGER - message.entries.length))
@@ -26,20 +27,20 @@ const replicated = (message: RaftMessage): PeerMessage => {
 
 const Replicated = Schema.Union([RaftMessage.cases.AppendEntries, RaftMessage.cases.Appended])
 
-describe("what replication sends", () => {
-  it.prop("is read as it was written", { all: Schema.Array(Replicated) }, ({ all }) => {
+describe("a message in the replication layout", () => {
+  it.prop("survives a round trip", { all: Schema.Array(Replicated) }, ({ all }) => {
     const messages = all.map(replicated)
     assert.isNotNull(ReplicationLayout.sizeOf(messages))
     assert.deepStrictEqual(codec.decode(bytesOf(messages)), messages)
   })
 
-  it.prop("is read when it is whole and nothing follows", { message: Replicated }, ({ message }) => {
+  it.prop("is rejected if truncated or followed by extra bytes", { message: Replicated }, ({ message }) => {
     const bytes = bytesOf([replicated(message)])
     for (let length = 2; length < bytes.length; length++) assert.throws(() => codec.decode(bytes.subarray(0, length)))
     assert.throws(() => codec.decode(Uint8Array.from([...bytes, 3])))
   })
 
-  it("holds no number that is no safe integer", () => {
+  it("is rejected by the frame Schema if a number is not a safe integer", () => {
     const roundTrip = (matchIndex: number) => {
       const message = { _tag: "Appended", term: 1, matchIndex, round: 0 } as never
       const bytes = encodeFrame({ _tag: "Messages", messages: [{ _tag: "Raft", message }] }, versionOf(2))
@@ -50,7 +51,7 @@ describe("what replication sends", () => {
   })
 })
 
-describe("what replication does not take", () => {
+describe("a list that the replication layout cannot represent", () => {
   const entry = { index: 5, term: 1, time: 0, payload: { _tag: "Noop" } }
   const append = (entries: ReadonlyArray<object>): PeerMessage => ({
     _tag: "Raft",
@@ -70,7 +71,7 @@ describe("what replication does not take", () => {
     ["an entry with a gap before it", append([{ ...entry, index: 6 }])],
     ["a membership", append([{ ...entry, payload: config }])],
     ["another message", PeerMessage.cases.Refuse.make({ request: "r", reason: "overloaded" })]
-  ])("is written by its schema: %s", (_, message) => {
+  ])("falls back to SchemaBinary: %s", (_, message) => {
     const messages = [append([entry]), message]
     assert.isNull(ReplicationLayout.sizeOf(messages))
     assert.deepStrictEqual(codec.decode(bytesOf(messages)), messages)

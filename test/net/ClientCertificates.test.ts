@@ -1,4 +1,6 @@
-/** With a PKI in place of the cluster key the HTTP port asks operators for a certificate, and no browser. */
+/**
+ * With a private PKI, the HTTP port requests a client certificate from operators but not from browsers.
+ */
 import { assert, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
@@ -19,21 +21,21 @@ const listening = Effect.acquireRelease(
   (server) => Effect.sync(() => server.close())
 )
 
-/** How the HTTP port of a node judges clients, if this authority has signed those of its cluster. */
-const entrance = Effect.fnUntraced(function*(signer: string) {
+/** The TLS detection of an HTTP port whose cluster trusts this CA. */
+const httpPort = Effect.fnUntraced(function*(signer: string) {
   const server = yield* listening
   const keys = Result.getOrThrow(authorityFiles(files).parse(signer, a.certificate, a.privateKey))
-  const enter = Entrance.make({ keys: Effect.succeed(keys), asksForKey: false })
+  const negotiate = Entrance.make({ keys: Effect.succeed(keys), asksForKey: false })
   const isOperator = (dial: (port: number) => Effect.Effect<unknown, Error>) =>
     Effect.gen(function*() {
-      const came = Effect.callback<Socket>((resume) =>
+      const accepted = Effect.callback<Socket>((resume) =>
         void server.once("connection", (net) => resume(Effect.succeed(net)))
       )
       yield* Effect.forkScoped(Effect.ignore(dial((server.address() as AddressInfo).port)))
-      const entered = yield* Effect.flatMap(came, (net) => enter(net, new IdleConnections()))
-      assert.isNotNull(entered)
-      yield* Effect.addFinalizer(() => Effect.sync(() => entered!.destroy()))
-      return provenBy(entered!).isOperator
+      const socket = yield* Effect.flatMap(accepted, (net) => negotiate(net, new IdleConnections()))
+      assert.isNotNull(socket)
+      yield* Effect.addFinalizer(() => Effect.sync(() => socket!.destroy()))
+      return provenBy(socket!).isOperator
     })
   return { isOperator }
 })
@@ -41,9 +43,9 @@ const entrance = Effect.fnUntraced(function*(signer: string) {
 const command = (host: string, own: Pair) => (port: number) =>
   dialProven({ host, port, addresses: ["127.0.0.1"] }, [{ pin: null, key: null, own: ownOf(own), ca: authority }])
 
-it.live("The HTTP port asks operators for a certificate, and no browser that has one", () =>
+it.live("the HTTP port requests a certificate from an operator, but not from a browser that has one", () =>
   Effect.gen(function*() {
-    const { isOperator } = yield* entrance(authority)
+    const { isOperator } = yield* httpPort(authority)
     const browser = (port: number) =>
       Effect.sync(() =>
         connect({ port, host: "127.0.0.1", ca: authority, ALPNProtocols: ["h2", "http/1.1"], ...ownOf(web) })
@@ -51,9 +53,9 @@ it.live("The HTTP port asks operators for a certificate, and no browser that has
     assert.deepStrictEqual([yield* isOperator(browser), yield* isOperator(command("localhost", web))], [false, true])
   }))
 
-it.live("It knows operators by an intermediate authority alone, at a name and at an address", () =>
+it.live("the HTTP port verifies operators against an intermediate CA, whether dialed by name or by IP address", () =>
   Effect.gen(function*() {
-    const { isOperator } = yield* entrance(intermediate)
+    const { isOperator } = yield* httpPort(intermediate)
     assert.isTrue(yield* isOperator(command("localhost", e)))
     assert.isTrue(yield* isOperator(command("127.0.0.1", e)))
   }))

@@ -1,6 +1,6 @@
 /**
- * A peer that the test controls. It introduces itself as a node does, and then sends what the test says, right or
- * wrong.
+ * A peer that the test controls. It performs the normal handshake, and then sends whatever the test specifies, valid or
+ * not.
  */
 import { Effect, Queue, type Scope } from "effect"
 import type { Hello } from "../../../src/node/Transport.ts"
@@ -14,32 +14,32 @@ import { helloOf } from "./Node.ts"
 
 type Failure = ConnectionEnded | HandshakeRejected
 
-const party = (self: NodeId, says: Partial<Hello> = {}) => ({
-  hello: Effect.succeed({ ...helloOf(self, "puppet"), ...says }),
+const localNode = (self: NodeId, overrides: Partial<Hello> = {}) => ({
+  hello: Effect.succeed({ ...helloOf(self, "fake"), ...overrides }),
   needsKey: () => false,
   admit: () => Effect.succeed(null),
   versions: ourVersions
 })
 
-/** Dials a node, and is ready. */
-export const speakTo = Effect.fnUntraced(function*(
+/** Dials a node and completes the handshake. */
+export const connectTo = Effect.fnUntraced(function*(
   medium: Medium,
   self: NodeId,
   node: NodeId,
-  says?: Partial<Hello>
+  overrides?: Partial<Hello>
 ): Effect.fn.Return<Connection, Failure, Scope.Scope> {
   const connection = yield* Connection.open(dial(medium, node))
-  yield* asDialer(connection, party(self, says), node)
+  yield* asDialer(connection, localNode(self, overrides), node)
   connection.send(Frame.Ready())
   return connection
 })
 
-/** Dials, and says nothing. */
+/** Dials a node without sending anything. */
 export const dial = (medium: Medium, node: NodeId): OpenWire =>
   Effect.flatten(medium.dial(node, { host: "memory", port: 1 }))
 
-/** Listens, and says nothing: the latest connection that has come from a node. */
-export const answer = Effect.fnUntraced(function*(medium: Medium, node: NodeId) {
+/** Listens without sending anything. The returned effect yields the latest connection from `node`. */
+export const listenFor = Effect.fnUntraced(function*(medium: Medium, node: NodeId) {
   const openings = yield* Queue.unbounded<OpenWire>()
   yield* Effect.orDie(medium.listen((opening) => Queue.offerUnsafe(openings, opening)))
   const latest: Effect.Effect<Connection, ConnectionEnded, Scope.Scope> = Effect.gen(function*() {
@@ -49,6 +49,6 @@ export const answer = Effect.fnUntraced(function*(medium: Medium, node: NodeId) 
   return latest
 })
 
-/** Admits a node that dials, and receives its messages. */
-export const listenTo = (self: NodeId, connection: Connection, says?: Partial<Hello>) =>
-  asAcceptor(connection, party(self, says))
+/** Completes the handshake on a connection that a node has dialed. */
+export const acceptAsPeer = (self: NodeId, connection: Connection, overrides?: Partial<Hello>) =>
+  asAcceptor(connection, localNode(self, overrides))

@@ -1,6 +1,6 @@
 /**
- * Clients that send very much and read nothing, at the ports for programs: how much of it begins before all others have
- * their turn. `test/server/http/inLine.test.ts` has the same for HTTP.
+ * Fair scheduling on the RPC and Redis ports: how many pipelined requests of one client start before other clients get
+ * a turn. The HTTP tests cover the same for HTTP.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
@@ -17,24 +17,24 @@ import type { StartBatch } from "../../src/server/rpc/Conversations.ts"
 import { batchSchema } from "../../src/server/rpc/OperationCheck.ts"
 import { RpcConnection } from "../../src/server/rpc/RpcConnection.ts"
 
-/** Counts what begins between two turns. */
+/** Counts the requests that start between two turns. */
 class Pace {
-  #begun = 0
+  #started = 0
   most = 0
   total = 0
   readonly begin = (count = 1): void => {
     this.total += count
-    this.#begun += count
-    this.most = Math.max(this.most, this.#begun)
+    this.#started += count
+    this.most = Math.max(this.most, this.#started)
   }
   readonly turn = Effect.sync(() => {
-    this.#begun = 0
+    this.#started = 0
   })
 }
 
 const limits = { handshakeMillisMax: 1e4, silenceMillisMax: 1e4, requestsMax: 1e5, unreadBytesMax: 1e9 }
 
-/** A socket whose client reads nothing. Each answer to an empty frame counts. */
+/** A socket whose client reads nothing. Each echoed keep-alive counts as a request. */
 const socketOf = (pace: Pace) =>
   ({ writable: true, writableLength: 0, remoteAddress: "127.0.0.1", write: () => pace.begin() }) as unknown as Socket
 
@@ -48,16 +48,16 @@ const ping = (id: number): Operation => ({ _tag: "Ping", id })
 const pings = Array.from({ length: 10_000 }, (_, id) => ping(id))
 const packed = (groups: ReadonlyArray<Group>) => framed(Packed.batch.encode(groups))
 
-const conversations: ReadonlyArray<readonly [what: string, frames: ReadonlyArray<Uint8Array>]> = [
+const inputs: ReadonlyArray<readonly [what: string, frames: ReadonlyArray<Uint8Array>]> = [
   ["small batches", pings.map((one) => packed([{ operations: [one] }]))],
-  ["one long batch", [packed([{ operations: pings }])]],
-  ["a batch for very many sessions", [packed(pings.map((one) => ({ operations: [one] })))]],
-  ["empty frames", pings.map(() => keepAliveFrame)]
+  ["one large batch", [packed([{ operations: pings }])]],
+  ["one batch with many groups", [packed(pings.map((one) => ({ operations: [one] })))]],
+  ["keep-alives", pings.map(() => keepAliveFrame)]
 ]
 
-describe("A client that sends 10,000 things at once", () => {
-  it.effect.each(conversations)(
-    "over client RPC, as %s, leaves all others their turns",
+describe("a client that pipelines 10,000 requests", () => {
+  it.effect.each(inputs)(
+    "starts at most 256 per turn on an RPC stream, as %s",
     ([, frames]) =>
       Effect.gen(function*() {
         const pace = new Pace()
@@ -72,7 +72,7 @@ describe("A client that sends 10,000 things at once", () => {
       })
   )
 
-  it.effect("over client RPC, as calls, leaves all others their turns", () =>
+  it.effect("starts at most 256 per turn as effect/rpc calls", () =>
     Effect.gen(function*() {
       const pace = new Pace()
       const calls = pings.map(({ id }) => ({
@@ -88,7 +88,7 @@ describe("A client that sends 10,000 things at once", () => {
       assert.isAtMost(pace.most, 256)
     }))
 
-  it.effect("over the Redis port leaves all others their turns", () =>
+  it.effect("starts at most 32 per turn on the Redis port", () =>
     Effect.gen(function*() {
       const pace = new Pace()
       const reply = Effect.succeed(ok)
@@ -107,23 +107,23 @@ describe("A client that sends 10,000 things at once", () => {
     }))
 })
 
-it("What a client begins without being read by us is begun in portions, in its order", () => {
+it("a per-client scheduler starts requests in order, a limited number per turn", () => {
   const later: Array<() => void> = []
-  const begun: Array<number> = []
+  const started: Array<number> = []
   const inTurn = Turns.inTurns((go) => later.push(go), 3)
-  for (let at = 1; at <= 8; at++) inTurn(() => begun.push(at))
-  assert.deepStrictEqual([begun.length, later.length], [3, 1])
+  for (let at = 1; at <= 8; at++) inTurn(() => started.push(at))
+  assert.deepStrictEqual([started.length, later.length], [3, 1])
   later.shift()!()
-  inTurn(() => begun.push(9))
-  assert.deepStrictEqual([begun.length, later.length], [6, 1])
+  inTurn(() => started.push(9))
+  assert.deepStrictEqual([started.length, later.length], [6, 1])
   later.shift()!()
-  assert.deepStrictEqual([begun, later.length], [[1, 2, 3, 4, 5, 6, 7, 8, 9], 0])
-  inTurn(() => begun.push(10))
-  assert.deepStrictEqual([begun.length, later.length], [9, 1])
+  assert.deepStrictEqual([started, later.length], [[1, 2, 3, 4, 5, 6, 7, 8, 9], 0])
+  inTurn(() => started.push(10))
+  assert.deepStrictEqual([started.length, later.length], [9, 1])
 })
 
-describe("Turns", () => {
-  it.live("are given to one after the other, with a turn of the event loop between", () =>
+describe("the scheduler", () => {
+  it.live("resumes waiting clients in order, one per iteration of the event loop", () =>
     Effect.gen(function*() {
       const takeTurn = yield* Turns.make
       const seen: Array<number | string> = []
@@ -133,12 +133,12 @@ describe("Turns", () => {
       }
       setImmediate(others)
       yield* Effect.all(
-        [1, 2, 3].map((who) => Effect.andThen(Turns.turn(takeTurn), Effect.sync(() => seen.push(who)))),
+        [1, 2, 3].map((client) => Effect.andThen(Turns.turn(takeTurn), Effect.sync(() => seen.push(client)))),
         {
           concurrency: "unbounded"
         }
       )
-      assert.deepStrictEqual(seen.filter((who) => who !== "others"), [1, 2, 3])
-      for (const who of [1, 2]) assert.strictEqual(seen[seen.indexOf(who) + 1], "others")
+      assert.deepStrictEqual(seen.filter((client) => client !== "others"), [1, 2, 3])
+      for (const client of [1, 2]) assert.strictEqual(seen[seen.indexOf(client) + 1], "others")
     }).pipe(Effect.scoped))
 })

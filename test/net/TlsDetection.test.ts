@@ -1,6 +1,6 @@
 /**
- * The ports for clients of a node that has a cluster key: who begins with TLS is served encrypted, everybody else as
- * before, and who says nothing or rubbish loses one connection.
+ * The client ports of a node with a cluster key. They serve TLS and plaintext side by side, and close connections that
+ * send nothing or invalid TLS.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Duration, Effect, Layer, Result, Scope } from "effect"
@@ -16,10 +16,10 @@ import * as HttpTestServer from "../server/http/HttpTestServer.ts"
 import { encode, open, post, send, until } from "../server/http/RawHttp.ts"
 import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
 
-const [present, older] = [newKey([]), newKey([])]
-const keys = Layer.succeed(ClusterKeys, Effect.succeed([present, older]))
+const [current, older] = [newKey([]), newKey([])]
+const keys = Layer.succeed(ClusterKeys, Effect.succeed([current, older]))
 
-/** A client of any kind that has finished its handshake. */
+/** A generic TLS client that has completed its handshake. */
 const encrypted = (port: number, options: ConnectionOptions = {}) =>
   Effect.acquireRelease(
     Effect.callback<TLSSocket>((resume) => {
@@ -30,66 +30,66 @@ const encrypted = (port: number, options: ConnectionOptions = {}) =>
     (tls) => Effect.sync(() => tls.destroy())
   )
 
-const heardBy = (socket: Socket) => {
-  let heard = ""
+const receivedBy = (socket: Socket) => {
+  let received = ""
   socket.on("data", (chunk: Buffer) => {
-    heard += chunk.toString("latin1")
+    received += chunk.toString("latin1")
   })
-  return () => heard
+  return () => received
 }
 
-const asked = encode({ target: "/healthz" })
-const spoken = Buffer.from(preamble).toString("latin1")
+const request = encode({ target: "/healthz" })
+const nodePreamble = Buffer.from(preamble).toString("latin1")
 const live = { excludeTestServices: true }
 
 layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a node with a key", (it) => {
-  it.effect("serves plain and encrypted clients, one request after the other", () =>
+  it.effect("serves plaintext clients, and consecutive requests over TLS 1.3", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       assert.strictEqual((yield* send(port, { target: "/healthz" })).status, 200)
       const client = yield* encrypted(port, { ALPNProtocols: ["h2", "http/1.1"] })
-      const heard = heardBy(client)
+      const received = receivedBy(client)
       for (const count of [1, 2, 3]) {
-        client.write(asked)
-        yield* until(() => heard().split("HTTP/1.1 200 OK").length > count)
+        client.write(request)
+        yield* until(() => received().split("HTTP/1.1 200 OK").length > count)
       }
       assert.strictEqual(client.getProtocol(), "TLSv1.3")
       assert.isFalse(client.alpnProtocol)
     }))
 
-  it.effect("shows the key that a client names, else the oldest one, which files of other clients have", () =>
+  it.effect("presents the key that the server name selects, and otherwise the oldest key", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const shown = (servername: string) =>
+      const presented = (servername: string) =>
         Effect.map(encrypted(port, { servername }), (client) => pinOf(client.getPeerX509Certificate()!))
-      assert.strictEqual(yield* shown(""), older.pin)
-      assert.strictEqual(yield* shown(present.pin.slice(0, 32)), present.pin)
-      assert.strictEqual(yield* shown(older.pin.slice(0, 32)), older.pin)
-      assert.strictEqual(yield* shown("f".repeat(32)), older.pin)
-      assert.strictEqual(yield* shown("holdfast"), older.pin)
+      assert.strictEqual(yield* presented(""), older.pin)
+      assert.strictEqual(yield* presented(current.pin.slice(0, 32)), current.pin)
+      assert.strictEqual(yield* presented(older.pin.slice(0, 32)), older.pin)
+      assert.strictEqual(yield* presented("f".repeat(32)), older.pin)
+      assert.strictEqual(yield* presented("holdfast"), older.pin)
     }))
 
-  it.effect("takes up no earlier session: each connection proves its keys", () =>
+  it.effect("does not resume TLS sessions", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const first = yield* encrypted(port)
       const sessions: Array<Buffer> = []
       first.on("session", (session) => sessions.push(session))
-      const heard = heardBy(first)
-      first.write(asked)
-      yield* until(() => heard().includes("200 OK"))
+      const received = receivedBy(first)
+      first.write(request)
+      yield* until(() => received().includes("200 OK"))
       const [session] = sessions
       const second = yield* encrypted(port, session === undefined ? {} : { session })
       assert.isFalse(second.isSessionReused())
     }))
 
-  it.effect("is not held up by many who stop halfway, and ends who goes on with rubbish", () =>
+  it.effect("keeps serving during 100 stalled handshakes, and closes a connection with invalid TLS", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (let count = 0; count < 100; count += 1) (yield* open(port)).write(Uint8Array.of(0x16, 3, 1))
-      const stranger = yield* open(port)
-      stranger.write(Uint8Array.from({ length: 500 }, (_, at) => at === 0 ? 0x16 : (at * 7919) % 251))
-      yield* until(() => stranger.closed || stranger.readableEnded || stranger.resume().destroyed)
+      const invalid = yield* open(port)
+      invalid.write(Uint8Array.from({ length: 500 }, (_, at) => at === 0 ? 0x16 : (at * 7919) % 251))
+      yield* until(() => invalid.closed || invalid.readableEnded || invalid.resume().destroyed)
       yield* encrypted(port)
       assert.strictEqual((yield* send(port, { target: "/healthz" })).status, 200)
     }))
@@ -99,25 +99,25 @@ const own = newKey(["locks.example.com"])
 const certificate = Result.getOrThrow(parse(own.certificate, own.privateKey))
 const withCertificate = Layer.provide(HttpTestServer.layer(), Layer.succeed(OwnCertificate, () => certificate))
 
-layer(Layer.provide(withCertificate, keys), live)("The HTTP port of a node with a certificate of its own", (it) => {
-  it.effect("shows it to everybody who names none of the keys", () =>
+layer(Layer.provide(withCertificate, keys), live)("The HTTP port of a node with a key and a certificate", (it) => {
+  it.effect("presents the certificate unless the server name selects a key", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const shown = (servername: string) =>
+      const presented = (servername: string) =>
         Effect.map(encrypted(port, { servername }), (client) => pinOf(client.getPeerX509Certificate()!))
-      for (const name of ["", "locks.example.com", "f".repeat(32)]) assert.strictEqual(yield* shown(name), own.pin)
-      assert.strictEqual(yield* shown(older.pin.slice(0, 32)), older.pin)
+      for (const name of ["", "locks.example.com", "f".repeat(32)]) assert.strictEqual(yield* presented(name), own.pin)
+      assert.strictEqual(yield* presented(older.pin.slice(0, 32)), older.pin)
     }))
 
-  it.effect("takes the names of the certificate for its own, and no others", () =>
+  it.effect("accepts the certificate's names and IP addresses as its origin, and rejects other origins", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const statusFor = Effect.fnUntraced(function*(origin: string, host: string) {
         const client = yield* encrypted(port)
-        const heard = heardBy(client)
+        const received = receivedBy(client)
         client.write(encode(post("/v1/sessions", { ttlMs: 5000 }, { host, origin })))
-        yield* until(() => heard().length > 0)
-        return Number(heard().slice("HTTP/1.1 ".length).slice(0, 3))
+        yield* until(() => received().length > 0)
+        return Number(received().slice("HTTP/1.1 ".length).slice(0, 3))
       })
       const name = `locks.example.com:${port}`
       assert.strictEqual(yield* statusFor(`https://${name}`, name), 201)
@@ -128,11 +128,11 @@ layer(Layer.provide(withCertificate, keys), live)("The HTTP port of a node with 
     }))
 })
 
-/** What two clients of TLS 1.2 get, and what the log says of them. */
+/** The results for two TLS 1.2 clients, and the node's log. */
 const withTls12 = Effect.fnUntraced(function*(minVersion: "1.2" | "1.3") {
   const logs = makeLogs()
-  const shown = Result.getOrThrow(parse(own.certificate, own.privateKey, minVersion))
-  const node = Layer.provide(HttpTestServer.layer(), [Layer.succeed(OwnCertificate, () => shown), keys])
+  const presented = Result.getOrThrow(parse(own.certificate, own.privateKey, minVersion))
+  const node = Layer.provide(HttpTestServer.layer(), [Layer.succeed(OwnCertificate, () => presented), keys])
   const connected = Effect.flatMap(HttpTestServer.port, (port) =>
     Effect.callback<string | null>((resume) => {
       const tls = connect({ port, host: "127.0.0.1", rejectUnauthorized: false, maxVersion: "TLSv1.2" })
@@ -142,25 +142,25 @@ const withTls12 = Effect.fnUntraced(function*(minVersion: "1.2" | "1.3") {
       })
       tls.once("error", ({ code }: NodeJS.ErrnoException) => resume(Effect.succeed(code ?? "")))
     }))
-  const spoken = yield* logs.keep(Effect.provide(Effect.all([connected, connected]), node))
-  return { spoken, logged: logs.lines.map(({ annotations, message }) => [message, annotations]) }
+  const protocols = yield* logs.keep(Effect.provide(Effect.all([connected, connected]), node))
+  return { protocols, logged: logs.lines.map(({ annotations, message }) => [message, annotations]) }
 })
 
-describe("A client of HTTP that speaks TLS 1.2", () => {
-  it.live("is served where the settings allow it, and else refused with a word in the log", () =>
+describe("An HTTP client limited to TLS 1.2", () => {
+  it.live("is served if the settings allow it, and is otherwise rejected with one log line", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual(yield* withTls12("1.2"), { spoken: ["TLSv1.2", "TLSv1.2"], logged: [] })
+      assert.deepStrictEqual(yield* withTls12("1.2"), { protocols: ["TLSv1.2", "TLSv1.2"], logged: [] })
       const refused = "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION"
       const message = "Refused a client of HTTP that speaks no TLS 1.3"
       assert.deepStrictEqual(yield* withTls12("1.3"), {
-        spoken: [refused, refused],
+        protocols: [refused, refused],
         logged: [[message, { from: "127.0.0.1", "allowed by": "tlsMinVersion 1.2" }]]
       })
     }))
 })
 
 layer(withCertificate, live)("The HTTP port of a node that has a certificate and no key", (it) => {
-  it.effect("speaks encrypted, and plain as ever", () =>
+  it.effect("serves both TLS and plaintext", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       assert.strictEqual(pinOf((yield* encrypted(port)).getPeerX509Certificate()!), own.pin)
@@ -171,31 +171,31 @@ layer(withCertificate, live)("The HTTP port of a node that has a certificate and
 layer(Layer.provide(RpcTestServer.layer({ handshakeMillisMax: 500 }), keys), live)(
   "The RPC port of a node with a key",
   (it) => {
-    it.effect("serves plain and encrypted clients", () =>
+    it.effect("serves both TLS and plaintext", () =>
       Effect.gen(function*() {
         const port = yield* RpcTestServer.port
         for (const client of [yield* open(port), yield* encrypted(port)]) {
-          const heard = heardBy(client)
+          const received = receivedBy(client)
           client.write(preamble)
-          yield* until(() => heard().length > 0)
-          assert.strictEqual(heard(), spoken)
+          yield* until(() => received().length > 0)
+          assert.strictEqual(received(), nodePreamble)
         }
       }))
 
-    it.effect("ends who says nothing, also behind the first byte of TLS", () =>
+    it.effect("closes a connection that sends nothing, or only the first byte of TLS", () =>
       Effect.gen(function*() {
         const port = yield* RpcTestServer.port
-        const strangers = [yield* open(port), yield* open(port)]
-        strangers[1]?.write(Uint8Array.of(0x16))
-        for (const stranger of strangers) stranger.resume()
-        yield* until(() => strangers.every(({ destroyed }) => destroyed))
-        assert.deepStrictEqual(strangers.map(({ bytesRead }) => bytesRead), [0, 0])
+        const idle = [yield* open(port), yield* open(port)]
+        idle[1]?.write(Uint8Array.of(0x16))
+        for (const socket of idle) socket.resume()
+        yield* until(() => idle.every(({ destroyed }) => destroyed))
+        assert.deepStrictEqual(idle.map(({ bytesRead }) => bytesRead), [0, 0])
       }))
   }
 )
 
 describe("A node with a key that stops", () => {
-  it.live("does not wait for those who have said nothing yet", () =>
+  it.live("does not wait for connections that have sent nothing", () =>
     Effect.gen(function*() {
       const stop = Effect.scoped(Effect.gen(function*() {
         const services = yield* Layer.build(Layer.provide(HttpTestServer.layer({ letGoMillisMax: 60_000 }), keys))

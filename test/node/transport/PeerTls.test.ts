@@ -1,5 +1,6 @@
 /**
- * Naming a cluster key is not enough: a node that names one has to prove it, at both ends of a connection.
+ * Mutual TLS between peers. Offering the pin of a cluster key is not enough: both ends must prove that they hold the
+ * key.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
@@ -7,15 +8,15 @@ import { connect } from "node:net"
 import { newKey } from "../../../src/cli/NewKey.ts"
 import type { ConnectionEnded, OpenWire, Side } from "../../../src/node/transport/Medium.ts"
 import { tcpMedium } from "../../../src/node/transport/TransportTcp.ts"
-import { freePort, host } from "./TcpGround.ts"
+import { freePort, host } from "./TcpHarness.ts"
 
 const [right, wrong] = [newKey([]), newKey([])]
 
-/** It has heard of the right key, and has only its own. */
-const pretended = { ...wrong, pin: right.pin }
+/** An impostor that knows the right pin but holds another key. */
+const impostor = { ...wrong, pin: right.pin }
 
-/** How the honest side ends. */
-const meet = Effect.fnUntraced(function*(honest: Side, other: typeof right) {
+/** Runs a TLS handshake, and returns the result on the honest side. */
+const handshake = Effect.fnUntraced(function*(honest: Side, other: typeof right) {
   const address = { host, port: yield* freePort }
   const medium = tcpMedium(address)
   const outcome = yield* Deferred.make<string>()
@@ -34,27 +35,27 @@ const meet = Effect.fnUntraced(function*(honest: Side, other: typeof right) {
   return yield* Effect.timeout(Deferred.await(outcome), "10 seconds")
 })
 
-describe.each(["dialer", "acceptor"] as const)("A %s", (side) => {
-  it.live("goes on with a peer that has the key, and with no other", () =>
+describe.each(["dialer", "acceptor"] as const)("a %s", (side) => {
+  it.live("accepts a peer that holds the key, and rejects one that only knows its pin", () =>
     Effect.gen(function*() {
-      assert.strictEqual(yield* meet(side, right), "secured")
-      assert.strictEqual(yield* meet(side, pretended), "unauthenticated")
+      assert.strictEqual(yield* handshake(side, right), "secured")
+      assert.strictEqual(yield* handshake(side, impostor), "unauthenticated")
     }))
 })
 
-describe("An encrypted connection", () => {
-  it.live("says when a write waits for the event loop, and one turn of that sends it", () =>
+describe("an encrypted connection", () => {
+  it.live("reports buffered writes, and flushes them in one iteration of the event loop", () =>
     Effect.gen(function*() {
       const medium = tcpMedium({ host, port: yield* freePort })
       const ports = { host, port: yield* freePort }
       const listener = tcpMedium(ports)
-      const heard: Array<number> = []
-      const hear = Effect.fnUntraced(function*(opening: OpenWire) {
+      const received: Array<number> = []
+      const receive = Effect.fnUntraced(function*(opening: OpenWire) {
         const wire = yield* opening
         yield* wire.startTls!("acceptor", right, new Uint8Array(0))
-        while (true) for (const bytes of yield* wire.pull) heard.push(...bytes)
+        while (true) for (const bytes of yield* wire.pull) received.push(...bytes)
       }, Effect.scoped)
-      yield* listener.listen((opening) => void Effect.runFork(Effect.ignore(hear(opening))))
+      yield* listener.listen((opening) => void Effect.runFork(Effect.ignore(receive(opening))))
       const wire = yield* yield* medium.dial("n2" as never, ports)
       yield* wire.startTls!("dialer", right, new Uint8Array(0))
       wire.write(Uint8Array.of(1))
@@ -64,25 +65,25 @@ describe("An encrypted connection", () => {
       assert.isTrue(medium.holdsBack?.())
       yield* Effect.yieldNow
       assert.isFalse(medium.holdsBack?.())
-      while (heard.length < 3) yield* Effect.sleep("1 millis")
-      assert.deepStrictEqual(heard, [1, 2, 3])
+      while (received.length < 3) yield* Effect.sleep("1 millis")
+      assert.deepStrictEqual(received, [1, 2, 3])
     }))
 })
 
-describe("A node that is to speak TLS with a peer", () => {
-  it.live("does not wait for one that has gone", () =>
+describe("startTls", () => {
+  it.live("fails immediately if the peer has already disconnected", () =>
     Effect.gen(function*() {
       const address = { host, port: yield* freePort }
       const outcome = yield* Deferred.make<string>()
-      const answer = Effect.fnUntraced(function*(opening: OpenWire) {
+      const accept = Effect.fnUntraced(function*(opening: OpenWire) {
         const wire = yield* opening
         yield* wire.pull
-        // The connection ends while the node does something else, such as reading its key file.
+        // The connection ends while the node is busy, for example reading its key file.
         yield* Effect.sleep("100 millis")
         const { reason } = yield* Effect.flip(wire.startTls!("acceptor", right, new Uint8Array(1)))
         yield* Deferred.succeed(outcome, reason)
       }, Effect.scoped)
-      yield* tcpMedium(address).listen((opening) => void Effect.runFork(Effect.ignore(answer(opening))))
+      yield* tcpMedium(address).listen((opening) => void Effect.runFork(Effect.ignore(accept(opening))))
       const peer = connect(address, () => peer.end("x")).on("error", () => {})
       assert.strictEqual(yield* Effect.timeout(Deferred.await(outcome), "3 seconds"), "closed")
     }))
