@@ -1,6 +1,6 @@
 /**
- * A conversation over TCP as its client sees it: with the real port of a node, and with other programs at the
- * address. The test moves the clock, and the sockets are real.
+ * The client's side of the stream protocol, against a real RPC port and against other servers. The sockets are real,
+ * and the timeouts run on `TestClock`.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Exit, Fiber, Latch } from "effect"
@@ -12,29 +12,29 @@ import { framed, preamble } from "../../src/api/rpc/Wire.ts"
 import * as ConversationLink from "../../src/client/transport/ConversationLink.ts"
 import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
 
-/** A link, the outcomes that it has received, and a way to wait for a number of them. */
+/** Opens a link that records its outcomes. `until` waits for a number of them. */
 const open = Effect.fnUntraced(function*(port: number) {
-  const heard: Array<Conversation.Outcome> = []
+  const received: Array<Conversation.Outcome> = []
   const more = Latch.makeUnsafe(false)
   const link = yield* ConversationLink.open({ host: "127.0.0.1", port }, (outcomes) => {
-    heard.push(...outcomes)
+    received.push(...outcomes)
     more.openUnsafe()
   })
   const until = (count: number): Effect.Effect<void> =>
     Effect.suspend(() =>
-      heard.length >= count ? Effect.void : Effect.andThen(more.await, until(count)).pipe(
+      received.length >= count ? Effect.void : Effect.andThen(more.await, until(count)).pipe(
         Effect.tap(() => more.close)
       )
     )
-  return { ...link, heard, until }
+  return { ...link, received, until }
 })
 
-/** A server that does this with each connection. */
-const serve = (come: (socket: Socket) => void) =>
+/** Starts a server with this connection handler, and returns its port. */
+const serve = (onConnection: (socket: Socket) => void) =>
   Effect.map(
     Effect.acquireRelease(
       Effect.callback<Server>((resume) => {
-        const server = createServer(come)
+        const server = createServer(onConnection)
         server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
       }),
       (server) => Effect.sync(() => server.close())
@@ -46,15 +46,15 @@ const leader = framed(Packed.outcomes.encode([{ _tag: "Leader", address: null }]
 
 const ping = (id: number): Conversation.Group => ({ operations: [{ _tag: "Ping", id }] })
 
-layer(RpcTestServer.layer(), { excludeTestServices: true })("A conversation with a node", (it) => {
-  it.effect("begins with what is known of the leader, and settles what is asked", () =>
+layer(RpcTestServer.layer(), { excludeTestServices: true })("a link to a node", (it) => {
+  it.effect("receives the leader first, and then one outcome per operation", () =>
     Effect.gen(function*() {
       const link = yield* open(yield* RpcTestServer.port)
       yield* link.ready
       yield* link.send([ping(1), ping(2)])
       yield* link.send([ping(3)])
       yield* link.until(4)
-      assert.deepStrictEqual(link.heard, [
+      assert.deepStrictEqual(link.received, [
         { _tag: "Leader", address: null },
         { _tag: "Pong", id: 1 },
         { _tag: "Pong", id: 2 },
@@ -63,26 +63,26 @@ layer(RpcTestServer.layer(), { excludeTestServices: true })("A conversation with
     }))
 })
 
-describe("A conversation with what is no node of this release", () => {
-  const whyNot = Effect.fnUntraced(function*(come: (socket: Socket) => void) {
-    const link = yield* open(yield* serve(come))
+describe("a link to an incompatible server", () => {
+  const failureWith = Effect.fnUntraced(function*(onConnection: (socket: Socket) => void) {
+    const link = yield* open(yield* serve(onConnection))
     return yield* Effect.flip(link.ready)
   })
 
-  it.live("says what it is", () =>
+  it.effect("fails with a reason that identifies the mismatch", () =>
     Effect.gen(function*() {
       assert.match(
-        yield* whyNot((socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")),
+        yield* failureWith((socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")),
         /not a Holdfast RPC port/
       )
       const later = Uint8Array.of(...preamble.subarray(0, 7), 9)
-      assert.match(yield* whyNot((socket) => socket.write(later)), /speaks version 9 of the client RPC/)
+      assert.match(yield* failureWith((socket) => socket.write(later)), /speaks version 9 of the client RPC/)
       const garbage = Buffer.concat([preamble, framed(Buffer.from("garbage"))])
-      assert.strictEqual(yield* whyNot((socket) => socket.write(garbage)), "speaks no client RPC of this release")
-      assert.strictEqual(yield* whyNot((socket) => socket.end(preamble)), "ended the connection")
+      assert.strictEqual(yield* failureWith((socket) => socket.write(garbage)), "speaks no client RPC of this release")
+      assert.strictEqual(yield* failureWith((socket) => socket.end(preamble)), "ended the connection")
     }))
 
-  it.live("reports that the port is closed", () =>
+  it.effect("fails with `connection refused` if the port is closed", () =>
     Effect.gen(function*() {
       const port = yield* Effect.scoped(serve(() => {}))
       const link = yield* open(port)
@@ -91,11 +91,11 @@ describe("A conversation with what is no node of this release", () => {
     }))
 })
 
-describe("A conversation in which nothing is said", () => {
-  const said = Effect.fnUntraced(function*(answers: boolean) {
+describe("an idle link", () => {
+  const openIdle = Effect.fnUntraced(function*(responds: boolean) {
     const port = yield* serve((socket) => {
       socket.write(Buffer.concat([preamble, leader]))
-      socket.on("data", () => answers ? socket.write(leader) : undefined)
+      socket.on("data", () => responds ? socket.write(leader) : undefined)
       socket.on("error", () => socket.destroy())
     })
     const link = yield* open(port)
@@ -104,19 +104,19 @@ describe("A conversation in which nothing is said", () => {
     return { link, ended }
   })
 
-  it.effect("goes on while the node answers that it is there", () =>
+  it.effect("stays open while the node responds to keep-alives", () =>
     Effect.gen(function*() {
-      const { ended, link } = yield* said(true)
-      for (let asked = 1; asked <= 5; asked++) {
+      const { ended, link } = yield* openIdle(true)
+      for (let sent = 1; sent <= 5; sent++) {
         yield* TestClock.adjust("5 seconds")
-        yield* link.until(1 + asked)
+        yield* link.until(1 + sent)
       }
       assert.isUndefined(ended.pollUnsafe())
     }))
 
-  it.effect("ends when the node does not, and not before", () =>
+  it.effect("ends after 10 seconds without a response, and not earlier", () =>
     Effect.gen(function*() {
-      const { ended } = yield* said(false)
+      const { ended } = yield* openIdle(false)
       yield* TestClock.adjust("9999 millis")
       assert.isUndefined(ended.pollUnsafe())
       yield* TestClock.adjust("1 millis")

@@ -87,7 +87,7 @@ const versions: ReadonlyMap<number, Version> = new Map([
   [2, makeVersion(version2)],
   [3, makeVersion(version3)],
   [4, makeVersion(version4)],
-  // The same bytes as version 4. Its nodes read entry format 8 and answer the queries that came with it.
+  // The same bytes as version 4. It signals support for entry format 8 and the queries that were added with it.
   [5, makeVersion(version4)]
 ])
 

@@ -57,7 +57,7 @@ const old = { oldest: 2, newest: 2 }
 const start = (id: string) => `the cluster requires the cluster key: start ${id} with --cluster-key-file`
 const other = "the peer has a different cluster key: give both nodes the same key file"
 const upgrade = "this node requires the cluster key, which the peer's release does not support: upgrade the peer first"
-const range = "no common protocol version: the peer supports versions 3 to 4, this node version 2"
+const range = `no common protocol version: the peer supports versions 3 to ${ourVersions.newest}, this node version 2`
 
 const cases: Readonly<Record<string, readonly [LocalNode, LocalNode, string, string]>> = {
   "two nodes with the key": [localNode(n1, [current], true), localNode(n2, [current], true), "encrypted", "encrypted"],

@@ -132,7 +132,7 @@ describe("a rejection by a peer", () => {
 })
 
 describe("a node with other protocol versions", () => {
-  const newer: Versions = { oldest: 5, newest: 6 }
+  const newer: Versions = { oldest: 98, newest: 99 }
 
   it.effect("receives this node's versions when it dials, and the log has both ranges", () =>
     Effect.gen(function*() {
@@ -145,7 +145,7 @@ describe("a node with other protocol versions", () => {
       const { annotations } = fixture.logs.lines.find(({ level }) => level === "WARN")!
       assert.strictEqual(
         annotations["detail"],
-        "no common protocol version: the peer supports versions 5 to 6, this node versions 2 to 4"
+        `no common protocol version: the peer supports versions 98 to 99, this node versions 2 to ${ourVersions.newest}`
       )
       yield* expectUndisturbed(fixture)
     }))
@@ -164,7 +164,7 @@ describe("a node with other protocol versions", () => {
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const connection = yield* Connection.open(dial(fixture.medium, n1))
-      connection.write(encodePreamble({ oldest: 1, newest: 7 }))
+      connection.write(encodePreamble({ oldest: 1, newest: 99 }))
       connection.setVersion(ourVersions.newest)
       yield* until(connection.readPreamble())
       send(connection, noKeys)
