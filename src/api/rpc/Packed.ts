@@ -2,7 +2,16 @@
  * The Schemas that decode the batches of the stream protocol, and their byte layout. The frequent operations and
  * outcomes have a fixed layout, because decoding a single acquire with `SchemaBinary` takes longer than executing it.
  * All other kinds are embedded as `SchemaBinary`.
- *
+ */
+import { Redacted, Schema } from "effect"
+import { bySchema, kindBySchema, type Mutable } from "../../data/BySchema.ts"
+import { ByteReader } from "../../data/ByteReader.ts"
+import { ByteWriter } from "../../data/ByteWriter.ts"
+import { laterFields } from "../../lock/Wish.ts"
+import { fromBytes, type Layout } from "../../net/WireSchema.ts"
+import { type Acquire, Group, Operation, Outcome } from "./Conversation.ts"
+
+/**
  * Numbers and strings are encoded by `ByteWriter`, and numbers are non-negative integers. A flags byte marks which
  * optional fields are present, in layout order.
  *
@@ -16,17 +25,9 @@
  *     outcomes   count, outcomes
  *     Granted    1, id, flags, token, expiresInMs, [holdEndsInMs]
  *     others     2 Released, 3 SessionRenewed, 4 Pong: id; 0: length, `SchemaBinary` bytes
+ *
+ * The `encode` functions share one buffer: each call overwrites the result of the previous one.
  */
-import { Redacted, Schema } from "effect"
-import { bySchema, kindBySchema, type Mutable } from "../../data/BySchema.ts"
-import { ByteReader } from "../../data/ByteReader.ts"
-import { ByteWriter } from "../../data/ByteWriter.ts"
-import { laterFields } from "../../lock/Wish.ts"
-import { fromBytes, type Layout } from "../../net/WireSchema.ts"
-import { type Acquire, Group, Operation, Outcome } from "./Conversation.ts"
-
-// The `encode` functions share one buffer: each call overwrites the result of the previous one.
-
 export const batchLayout: Layout<ReadonlyArray<Group>> = {
   encode: (groups) => writeAll(groups, writeGroup),
   decode: (bytes) => readAll(bytes, readGroup)
