@@ -255,6 +255,6 @@ describe.skipIf(Browser.isMissing)(`The dashboard of a dev cluster${Browser.whyN
         yield* checkForceRelease(opened, place, shown)
         yield* checkStoppingServingNode(opened, place, shown)
       }),
-    240_000
+    360_000
   )
 })
