@@ -29,6 +29,7 @@ import * as Expiring from "./Expiring.ts"
 import * as HttpRoutes from "./http/HttpRoutes.ts"
 import * as HttpServerNode from "./http/HttpServerNode.ts"
 import { OwnOrigins } from "./http/Origin.ts"
+import { LocalNode } from "./LocalNode.ts"
 import * as LocksCluster from "./LocksCluster.ts"
 import { makeTraffic, Traffic } from "./metrics/Traffic.ts"
 import * as MetricsNode from "./MetricsNode.ts"
@@ -50,30 +51,27 @@ const transport = LinkCuts.layerTransport.pipe(
   )
 )
 
-const http = fromConfig(({ host, httpPort, keepAliveMillis, limits, ownOrigins }) =>
+const http = fromConfig(({ host, httpPort, keepAliveMillis, ownOrigins }) =>
   HttpRoutes.layer.pipe(
     Layer.provide([
       HttpServerNode.layer({ host, port: httpPort, keepAliveMillis }),
-      Layer.succeed(Limits, limits),
       Layer.succeed(OwnOrigins, new Set(ownOrigins))
     ])
   )
 )
 
-const rpc = fromConfig(({ host, limits, rpcPort }) =>
-  RpcServerNode.layer({ host, port: rpcPort }).pipe(Layer.provide(Layer.succeed(Limits, limits)))
-)
+const rpc = fromConfig(({ host, rpcPort }) => RpcServerNode.layer({ host, port: rpcPort }))
 
-const redis = fromConfig(({ host, limits, redisPort }) =>
+const redis = fromConfig(({ host, redisPort }) =>
   redisPort === null
     ? Layer.empty
-    : RedisPort.layer({ host, port: redisPort }).pipe(Layer.provide(Layer.succeed(Limits, limits)))
+    : RedisPort.layer({ host, port: redisPort })
 )
 
-const etcd = fromConfig(({ etcdPort, host, limits }) =>
+const etcd = fromConfig(({ etcdPort, host }) =>
   etcdPort === null
     ? Layer.empty
-    : EtcdPort.layer({ host, port: etcdPort }).pipe(Layer.provide(Layer.succeed(Limits, limits)))
+    : EtcdPort.layer({ host, port: etcdPort })
 )
 
 const node = RaftNode.layer.pipe(
@@ -99,14 +97,15 @@ const guarded = Guarded.layer.pipe(Layer.provide(services), Layer.provideMerge(G
 
 const layer = handsOver.pipe(
   Layer.provideMerge(Layer.mergeAll(http, rpc, redis, etcd, Expiring.layer, OpenPorts.layer, RestorePeriod.layer)),
-  Layer.provide(guarded),
+  Layer.provide([guarded, LocalNode.layer]),
   Layer.provideMerge(node),
   Layer.provide(Layer.sync(Traffic, makeTraffic)),
   Layer.provide(
-    fromConfig(({ clusterKeyFile, tls: { authority, certificate, plainHttp } }) =>
+    fromConfig(({ clusterKeyFile, limits, tls: { authority, certificate, plainHttp } }) =>
       Layer.mergeAll(
         ClusterKeys.layer(clusterKeyFile, authority),
         Certificate.layer(certificate),
+        Layer.succeed(Limits, limits),
         Layer.succeed(PlainHttp, plainHttp)
       )
     )

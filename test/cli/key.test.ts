@@ -95,8 +95,8 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("Access keys", (it) 
       const limited = yield* operate("key", "may", "worker", "acquire:jobs/*", "--sessions=1", "--rate=100")
       assert.deepStrictEqual([limited.stdout, limited.stderr], ["worker may acquire:jobs/*, sessions 1, rate 100", ""])
       assert.match((yield* work("key", "whoami")).stdout, /jobs\/\*, sessions 1, rate 100$/)
-      const why =
-        "worker has reached its limit of sessions: 1. To allow more: holdfast key may worker RIGHT… --sessions N"
+      const why = "worker has reached its limit of sessions: 1. " +
+        "To raise it: holdfast key set-permissions worker PERMISSION… --sessions N"
       for (
         const [command, said] of [[["acquire", "jobs/b", "--ttl=1m"], why], [
           ["run", "jobs/b", "--wait=0", "--", "true"],

@@ -64,7 +64,7 @@ describe("a port for other clients", () => {
     )
     yield* cluster.elect
     const refused = yield* Effect.flip(perform(cluster.at(cluster.ids[0]!), forEver) as Effect.Effect<never, unknown>)
-    const detail = "node3 runs a release that cannot do this: upgrade it first. Nothing was done."
+    const detail = "node3 runs a release that does not support this: upgrade it first. Nothing was done."
     assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3", detail })
     const view = yield* during(cluster.at(cluster.ids[0]!).locks.get("cron", "linearizable"))
     assert.deepStrictEqual(view.holders, [])
@@ -80,6 +80,6 @@ describe("a port for other clients", () => {
     yield* cluster.elect
     const refused = yield* Effect.flip(perform(cluster.at(one!), forEver) as Effect.Effect<never, unknown>)
     assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3" })
-    assert.match((refused as { readonly detail: string }).detail, /not been connected .* holdfast members remove node3/)
+    assert.match((refused as { readonly detail: string }).detail, /not connected .* holdfast members remove node3/)
   })
 })

@@ -52,7 +52,7 @@ describe("A cluster that has lost two of three disks", () => {
   clusterTest("says so to those whose requests fail", function*() {
     const { cluster, left, lost: [first] } = yield* lostTwo
     const read = yield* Effect.flip(during(cluster.at(left).locks.get("job", "linearizable")))
-    assert.match(read.detail, /^The cluster has had no leader for too long, and only a leader can answer\. /)
+    assert.match(read.detail, /^The cluster has had no leader for too long, and this read requires one\. /)
     assert.match(read.detail, wayOut)
     assert.include(read.detail, first)
     const admin = yield* adminOf(cluster.at(left).node)

@@ -4,6 +4,8 @@
  */
 import { Context, Effect, Layer } from "effect"
 import { RaftNode } from "../../node/RaftNode.ts"
+import type { AcquirePrimitives } from "../cluster/Acquiring.ts"
+import type { SessionOperation } from "../cluster/Performing.ts"
 import { ClusterAdmin } from "../ClusterAdmin.ts"
 import { ClusterStatus } from "../ClusterStatus.ts"
 import { ClusterView } from "../ClusterView.ts"
@@ -15,7 +17,27 @@ import { audited } from "./Audit.ts"
 import { allowed, allowedStream, Guard } from "./Guard.ts"
 import { eventsOf } from "./GuardedEvents.ts"
 import * as GuardedLocks from "./GuardedLocks.ts"
-import type { Operation } from "./Required.ts"
+import { type Operation, required } from "./Required.ts"
+
+/** The methods of a service that callers can request. The others are internal, or go through `perform`. */
+type OperationsOf<Service> = Service extends unknown ? Exclude<keyof Service, Unguarded> : never
+
+type Unguarded =
+  | keyof AcquirePrimitives
+  | "acquire"
+  | "age"
+  | "checkLimits"
+  | "drain"
+  | "execute"
+  | "onNotice"
+  | "onTold"
+  | "openSession"
+  | "unready"
+
+type Services = (Locks | Events | ClusterAdmin | ClusterStatus | ClusterView | Metrics | AccessAdmin)["Service"]
+
+// A new operation does not compile until it has a required permission.
+required satisfies Record<OperationsOf<Services> | SessionOperation["_tag"], unknown>
 
 export const layer = Layer.effectContext(Effect.gen(function*() {
   const guard = yield* Guard

@@ -1,36 +1,11 @@
 /**
- * The permission that each operation requires, and the check against those of a caller. Omitting an operation is a
- * type error.
+ * The permission that each operation requires, and the check against a caller's permissions. `Guarded.ts` verifies at
+ * compile time that the table lists every operation.
  */
 import type { LockKind, Power, Rights } from "../../access/Rights.ts"
-import type { SessionOperation } from "../cluster/Performing.ts"
-import type { ClusterAdmin } from "../ClusterAdmin.ts"
-import type { ClusterStatus } from "../ClusterStatus.ts"
-import type { ClusterView } from "../ClusterView.ts"
-import type { Events } from "../Events.ts"
-import type { Locks } from "../Locks.ts"
-import type { Metrics } from "../Metrics.ts"
-import type { AccessAdmin } from "./AccessAdmin.ts"
 import type { Lacking } from "./Words.ts"
 
-/**
- * The methods of a service that callers can request. The excluded ones are internal to the node or go through
- * `perform`, whose operations are listed separately.
- */
-type OperationsOf<Service> = Exclude<
-  keyof Service,
-  "acquire" | "age" | "drain" | "onNotice" | "onTold" | "openSession" | "perform" | "unready" | "sessionOf"
->
-
-export type Operation =
-  | OperationsOf<Locks["Service"]>
-  | SessionOperation["_tag"]
-  | OperationsOf<Events["Service"]>
-  | OperationsOf<ClusterAdmin["Service"]>
-  | OperationsOf<ClusterStatus["Service"]>
-  | OperationsOf<ClusterView["Service"]>
-  | OperationsOf<Metrics["Service"]>
-  | OperationsOf<AccessAdmin["Service"]>
+export type Operation = keyof typeof required
 
 /**
  * - A `LockKind` is required for the named lock, and a `Power` for the whole cluster.
@@ -92,7 +67,7 @@ export const required = {
   closeAccess: "admin",
   // Disabling authentication must not be possible with a stolen access key.
   openAccess: "cluster key"
-} as const satisfies Record<Operation, Right>
+} as const satisfies Record<string, Right>
 
 /** Whether the operation administers access. It then needs a key even while authentication is optional. */
 export const isForAdministrators = (operation: Operation): boolean => {

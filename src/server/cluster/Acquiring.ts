@@ -1,11 +1,16 @@
 /**
- * Acquires a lock for a caller that has a fiber, as over HTTP. To what `Performing.ts` does it adds sessions that the
- * node opens, and waits in pieces. If the caller disconnects, its attempt is withdrawn. If a client waits in several
- * requests, each of them is one attempt.
+ * An acquire that is tied to one request, as over HTTP: if the client disconnects, the attempt is withdrawn. It adds
+ * two features to the `Acquire` operation.
+ *
+ * Implicit sessions: the node opens a session for a client that has none, and renews it while the client waits.
+ *
+ * Long polling (`pollMs`): the client repeats the same request, so that no connection is idle for long. Each request
+ * is one attempt, and `waitMs` counts from the first. Only the last request lets the cluster time out the wait. Earlier
+ * ones keep the queue position beyond the deadline, because a timeout between two requests would reach nobody.
  */
 import { Effect } from "effect"
-import type { SecureRandom } from "effect/crypto"
-import type { Acquire } from "../../api/Locks.ts"
+import type { SessionId } from "../../api/Fields.ts"
+import { type Acquire, Waiting } from "../../api/Locks.ts"
 import type {
   Deadlock,
   LockHeld,
@@ -15,87 +20,128 @@ import type {
   SessionExpired,
   WaitTimeout
 } from "../../api/Problems.ts"
-import { LockName, Owner } from "../../lock/Identifiers.ts"
+import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { Place } from "../../lock/LockView.ts"
-import type { RaftNode } from "../../node/RaftNode.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import { answered } from "./Changing.ts"
 import type { Forget, InSession, Perform, SessionOperation } from "./Performing.ts"
-import { endPiece, pieceOf, whenThere } from "./Pieces.ts"
-import { makeNewSession, makeSessionOf } from "./SessionIds.ts"
+import type { NewSession, SessionOf } from "./SessionIds.ts"
 
-type Node = Pick<RaftNode["Service"], "access" | "hasSession" | "place">
-
-type Refusal = Deadlock | LockHeld | ModeConflict | NodeTooOld | RequestStale | SessionExpired | WaitTimeout
-
-/** It goes by `own`, unless somebody has put a guard in front of that. */
-export const makeAcquire = (node: Node, random: SecureRandom.SecureRandom["Service"], own: Perform) => {
-  const [newSession, sessionOf] = [makeNewSession(node, random), makeSessionOf(node)]
-  return Effect.fnUntraced(function*(name: string, acquire: Acquire, perform: Perform = own) {
-    const { owner, pollMs, seqDone, waitMs } = acquire
-    const caller = yield* CurrentCaller
-    const isAlone = acquire.session === undefined
-    const { hashes, id: session } = isAlone
-      ? yield* newSession(caller)
-      : { id: acquire.session, hashes: sessionOf(acquire.session, caller) }
-    const inSession: InSession = { ...hashes, seqDone, caller }
-    const place = Effect.suspend(() => placeOf(node, name, owner, inSession))
-    const piece = pollMs === undefined || waitMs === 0
-      ? { waitMs, endsInMillis: null }
-      : pieceOf(waitMs, pollMs, isAlone ? null : yield* place)
-    const operation = operationOf(name, acquire, piece.waitMs)
-    let forget: Forget = () => {}
-    const answer = answered<"Granted", Refusal>((settle, parent) => {
-      forget = perform(operation, { ...inSession, parent }, settle)
-      return () => forget("ask again")
-    })
-    const isKept = waitMs > 0 && (isAlone || pollMs !== undefined)
-    const kept = isKept
-      ? Effect.raceFirst(answer, renewing(perform, inSession, isAlone ? acquire.ttlMs : null, place))
-      : answer
-    const { _tag, ...granted } = yield* Effect.onInterrupt(
-      piece.endsInMillis === null
-        ? kept
-        : Effect.raceFirst(kept, endPiece(piece.endsInMillis, session, owner, place)),
-      () => Effect.sync(() => forget("withdraw"))
-    )
-    return { name, session, ...granted }
-  })
+export interface AcquirePrimitives {
+  /**
+   * Starts a session operation and reports its reply to a callback. Client RPC calls it directly, to avoid a fiber per
+   * operation. All other ports use `execute`.
+   */
+  readonly perform: Perform
+  /** Generates a session ID for this caller. It does not open the session. */
+  readonly newSession: NewSession
+  /** The hashes under which the cluster may store a session of this caller. */
+  readonly sessionOf: SessionOf
+  /** An owner's position in a lock's queue according to this node's state, or null if it is not waiting. */
+  readonly queuePosition: (name: string, session: SessionHash, owner: string) => Effect.Effect<Place | null>
 }
 
-const operationOf = (lock: string, acquire: Acquire, waitMs: number): SessionOperation => {
-  const { session: _, ...asked } = acquire
-  const operation = { ...asked, _tag: "Acquire", lock, waitMs } as const
-  return acquire.session === undefined
-    ? { ...operation, mint: { ttlMs: acquire.ttlMs, label: acquire.label } }
+export type AcquireError = Deadlock | LockHeld | ModeConflict | NodeTooOld | RequestStale | SessionExpired | WaitTimeout
+
+export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: AcquirePrimitives) =>
+  Effect.fnUntraced(function*(name: string, request: Acquire) {
+    const { owner, pollMs, seqDone, waitMs } = request
+    const caller = yield* CurrentCaller
+    const isImplicit = request.session === undefined
+    const { hashes, id: session } = isImplicit
+      ? yield* newSession(caller)
+      : { id: request.session, hashes: sessionOf(request.session, caller) }
+    const context: InSession = { ...hashes, seqDone, caller }
+    const position = Effect.suspend(() => findPosition((hash) => queuePosition(name, hash, owner), context))
+    const poll = pollMs === undefined || waitMs === 0
+      ? { waitMs, respondInMillis: null }
+      : planPoll(waitMs, pollMs, isImplicit ? null : yield* position)
+    const operation = toOperation(name, request, poll.waitMs)
+    let forget: Forget = () => {}
+    const reply = answered<"Granted", AcquireError>((settle, parent) => {
+      forget = perform(operation, { ...context, parent }, settle)
+      return () => forget("ask again")
+    })
+    const needsRenewals = waitMs > 0 && (isImplicit || pollMs !== undefined)
+    const renewed = needsRenewals
+      ? Effect.raceFirst(reply, keepAlive(perform, context, isImplicit ? request.ttlMs : null, position))
+      : reply
+    const { _tag, ...grant } = yield* Effect.onInterrupt(
+      poll.respondInMillis === null
+        ? renewed
+        : Effect.raceFirst(renewed, endPoll(poll.respondInMillis, session, owner, position)),
+      () => Effect.sync(() => forget("withdraw"))
+    )
+    return { name, session, ...grant }
+  })
+
+const toOperation = (lock: string, request: Acquire, waitMs: number): SessionOperation => {
+  const { session: _, ...options } = request
+  const operation = { ...options, _tag: "Acquire", lock, waitMs } as const
+  return request.session === undefined
+    ? { ...operation, mint: { ttlMs: request.ttlMs, label: request.label } }
     : operation
 }
 
-/** A node that has yet to hear of the session does not know in whose hands it is. */
-const placeOf = (node: Node, name: string, owner: string, { former, session }: InSession) => {
-  const placeIn = (hash: InSession["session"]) => node.place(LockName.make(name), hash, Owner.make(owner))
-  return former === undefined
-    ? placeIn(session)
-    : Effect.flatMap(placeIn(session), (found) => found === null ? placeIn(former) : Effect.succeed(found))
-}
+type Position = Effect.Effect<Place | null>
+
+/** A node that has not yet applied the session's creation does not know which of the two hashes it has. */
+const findPosition = (positionOf: (session: SessionHash) => Position, { former, session }: InSession): Position =>
+  former === undefined
+    ? positionOf(session)
+    : Effect.flatMap(positionOf(session), (found) => found === null ? positionOf(former) : Effect.succeed(found))
+
+const positionPollMillis = 100
+
+/** Waits until the waiter appears in this node's state. It may be new, or the node may be behind. */
+const awaitPosition = (position: Position): Effect.Effect<Place> =>
+  Effect.flatMap(position, (found) =>
+    found === null
+      ? Effect.andThen(Effect.sleep(positionPollMillis), awaitPosition(position))
+      : Effect.succeed(found))
 
 /**
- * While a caller waits, its node renews the session that a node has opened for it: this one, with the TTL given, or
- * another one in an earlier request. Between two requests of one wait the session is not renewed; the next request
- * begins with a renewal.
+ * Renews an implicit session while its client waits. `ttlMillis` is null if an earlier request opened the session.
+ * Nothing renews it between two requests, so such a request starts with a renewal.
  */
-const renewing = (
+const keepAlive = (
   perform: Perform,
-  inSession: InSession,
+  context: InSession,
   ttlMillis: number | null,
-  place: Effect.Effect<Place | null>
+  position: Position
 ): Effect.Effect<never> => {
-  const renew = Effect.ignore(answered((settle) => perform({ _tag: "RenewSession" }, inSession, settle)))
+  const renew = Effect.ignore(answered((settle) => perform({ _tag: "RenewSession" }, context, settle)))
   const renewEvery = (ttlMs: number) => Effect.forever(Effect.andThen(Effect.sleep(Math.floor(ttlMs / 3)), renew))
   return ttlMillis === null
     ? Effect.flatMap(
-      whenThere(place),
+      awaitPosition(position),
       ({ isMinted, ttlMs }) => isMinted ? Effect.andThen(renew, renewEvery(ttlMs)) : Effect.never
     )
     : renewEvery(ttlMillis)
 }
+
+interface Poll {
+  /** How long the cluster keeps the queue position, from now. */
+  readonly waitMs: number
+  /** When to respond that the client is still waiting. Null for the last request, which ends with the wait. */
+  readonly respondInMillis: number | null
+}
+
+/** A client that sends no request for longer than this loses its queue position, even if its session is alive. */
+const absenceMillisMax = 3_600_000
+
+/** How long after the deadline the next request can still learn that the wait has timed out. */
+const graceMillis = 60_000
+
+const planPoll = (waitMs: number, pollMs: number, position: Place | null): Poll => {
+  const remaining = Math.max(1, waitMs - (position?.waitedMs ?? 0))
+  if (remaining <= pollMs) return { waitMs: remaining, respondInMillis: null }
+  return { waitMs: Math.min(remaining, absenceMillisMax) + pollMs + graceMillis, respondInMillis: pollMs }
+}
+
+/** Fails with `Waiting` after the delay, as soon as this node knows the queue position. */
+const endPoll = (millis: number, session: SessionId, owner: string, queued: Position): Effect.Effect<never, Waiting> =>
+  Effect.sleep(millis).pipe(
+    Effect.andThen(awaitPosition(queued)),
+    Effect.flatMap(({ expiresInMs, position }) => Effect.fail(new Waiting({ session, owner, position, expiresInMs })))
+  )

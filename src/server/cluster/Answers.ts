@@ -1,5 +1,5 @@
 /**
- * Turns the reasons why the cluster refused a request into the errors of the API.
+ * Maps the node's failures and the state machine's rejections to API errors.
  */
 import { Effect } from "effect"
 import { Forbidden, type NotAllowed } from "../../api/LaterProblems.ts"
@@ -18,14 +18,14 @@ export const orUnavailable = <A, E, R>(
     ({ reason }) => Effect.fail(unavailable[reason]())
   ) as never
 
-/** The errors of requests that got no reply from the cluster. */
+/** The errors for requests that got no reply from the cluster. */
 export const unavailable = {
   "no-leader": () => new Problems.NoLeader({}),
   overloaded: () => new Problems.Overloaded({}),
   "outcome-unknown": () => new Problems.OutcomeUnknown({})
 } as const
 
-/** A read that failed has changed nothing, so its outcome is never unknown. It could not have done anything either. */
+/** A read changes nothing, so its outcome is never unknown and its errors omit "Nothing was done". */
 export const orUnreadable = <A, R>(
   effect: Effect.Effect<A, RequestFailed, R>
 ): Effect.Effect<A, Problems.Unreadable, R> =>
@@ -33,13 +33,13 @@ export const orUnreadable = <A, R>(
     effect,
     ({ reason }) =>
       reason === "overloaded"
-        ? new Problems.Overloaded({ detail: "There is more to do than the limits allow." })
-        : new Problems.NoLeader({ detail: "The cluster has had no leader for too long, and only a leader can answer." })
+        ? new Problems.Overloaded({ detail: "The load exceeds the configured limits." })
+        : new Problems.NoLeader({ detail: "The cluster has had no leader for too long, and this read requires one." })
   )
 
 /**
- * If there is no leader, the answer also says why, as far as this node knows, and what to do. Only reads and operators
- * get that: released commands know the answer to other requests by its words.
+ * Appends this node's diagnosis and advice to a `NoLeader` error. Use it only for reads and administration: released
+ * CLIs recognize a failed lock operation by the default detail.
  */
 export const sayingWhy = <A, E, R>(
   { status }: Pick<RaftNode["Service"], "status">,
@@ -58,15 +58,15 @@ export const nodeTooOld = ({ node, unheard = false }: { readonly node: string; r
   new Problems.NodeTooOld({
     node,
     detail: unheard
-      ? `${node} has not been connected since the leader was started, and may run a release that cannot do this. ` +
-        `Start it, or if it is gone for good: holdfast members remove ${node}. Nothing was done.`
-      : `${node} runs a release that cannot do this: upgrade it first. Nothing was done.`
+      ? `${node} has not connected since the leader started, and may run a release that does not support this. ` +
+        `Start it, or if it is permanently gone, run: holdfast members remove ${node}. Nothing was done.`
+      : `${node} runs a release that does not support this: upgrade it first. Nothing was done.`
   })
 
-const refusedAlive = {
-  "for-another-lock": "This session was made for another lock alone, by an acquire without a session. It lives, and " +
-    "keeps that lock. Nothing was done.",
-  "taken-back": "This session is taken back, and is not renewed any more. What it still holds ends with its TTL."
+const liveSessionDetails = {
+  "for-another-lock": "This session was opened implicitly by an acquire, and is valid only for that lock. It is " +
+    "still alive and keeps that lock. Nothing was done.",
+  "taken-back": "This session has been revoked and can no longer be renewed. Its remaining locks expire with its TTL."
 } as const
 
 /** Null if the command took effect. */
@@ -85,26 +85,26 @@ export const problemOf = (reply: LockReply): Problem | NotAllowed | null => {
     case "TokenNeeded":
       return new Problems.InvalidRequest({
         field: "token",
-        detail: `${reply.holders} hold the lock: \`token\` must be that of one of them.`
+        detail: `The lock has ${reply.holders} holders: \`token\` must identify one of them.`
       })
     case "EndsOthers":
       return new Forbidden({
-        detail: "This would also end another lock of the same session, because its client cannot be notified of a " +
-          "single one. This key may not take that lock back. Nothing was done."
+        detail: "This would also end another lock of the same session, because its client does not support " +
+          "revocation notices. This key may not force-release that lock. Nothing was done."
       })
     case "NotHolder":
       return new Problems.NotHolder({})
     case "RequestStale":
       return new Problems.RequestStale({})
     case "SessionExpired":
-      return new Problems.SessionExpired(reply.lives === undefined ? {} : { detail: refusedAlive[reply.lives] })
+      return new Problems.SessionExpired(reply.lives === undefined ? {} : { detail: liveSessionDetails[reply.lives] })
     case "TooManyOutcomes":
       return new Problems.Overloaded({
-        detail: "The session remembers too many outcomes: send `seqDone`. Nothing was done."
+        detail: "The session has too many unacknowledged outcomes: send `seqDone`. Nothing was done."
       })
     case "LimitReached": {
       const { account, limit, max } = reply
-      const more = `To allow more: holdfast key may ${account} RIGHT… --${limit} N`
+      const more = `To raise it: holdfast key set-permissions ${account} PERMISSION… --${limit} N`
       return new Problems.Overloaded({ detail: `${account} has reached its limit of ${limit}: ${max}. ${more}` })
     }
     case "WaitTimedOut":
@@ -112,7 +112,7 @@ export const problemOf = (reply: LockReply): Problem | NotAllowed | null => {
     case "Superseded":
     case "Abandoned":
       return new Problems.OutcomeUnknown({
-        detail: "A later attempt of the same session and owner has replaced this one, and gets the outcome."
+        detail: "A later attempt by the same session and owner has superseded this one, and receives the outcome."
       })
     default:
       return null

@@ -1,7 +1,7 @@
 /**
- * One change of the replicated state, from a command to its reply, or to the reason why it was refused.
+ * Proposes one command, and reports its reply or the reason for its failure.
  *
- * If the caller stops waiting, the command still goes on. If the node stops meanwhile, the outcome is unknown.
+ * The command proceeds even if the caller stops waiting. If the node shuts down first, the outcome is unknown.
  */
 import { Effect, type Tracer } from "effect"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
@@ -18,12 +18,14 @@ type CommandOf = (request: RequestId) => Request
 
 export type Proposing = Pick<RaftNode["Service"], "propose">
 
-/** Called once, with the reply or with the reason why there is none. */
-export type Settle = (answer: LockReply | Problem | NotAllowed) => void
+export type ReplyOf<Tag extends LockReply["_tag"]> = Extract<LockReply, { readonly _tag: Tag }>
+
+/** Called once, with the reply or the error. */
+export type Settle = (result: LockReply | Problem | NotAllowed) => void
 
 /**
- * Proposes a command, and waits for the usual time of a request and `waitMs`. It needs no fiber and no promise,
- * because there may be very many commands a second. The returned function stops the waiting.
+ * Waits for the request timeout plus `waitMs`. It allocates no fiber and no promise, because it is on the hot path.
+ * Returns a function that stops the wait.
  */
 export const propose = (
   node: Proposing,
@@ -37,43 +39,35 @@ export const propose = (
     settle(stopping())
     return () => {}
   }
-  const letGo = () => {
+  const onDrain = () => {
     forget()
     settle(stopped())
   }
-  draining.watch(letGo)
+  draining.watch(onDrain)
   const forget = node.propose(commandOf, waitMs, (outcome) => {
-    draining.unwatch(letGo)
+    draining.unwatch(onDrain)
     if ("failure" in outcome) return settle(unavailable[outcome.failure]())
     const reply = outcome.reply as LockReply
     return settle(problemOf(reply) ?? reply)
   }, parent)
   return () => {
-    draining.unwatch(letGo)
+    draining.unwatch(onDrain)
     forget()
   }
 }
 
-export const isProblem = <P extends Problem | NotAllowed>(answer: LockReply | P): answer is P => answer instanceof Error
+export const isProblem = <P extends Problem | NotAllowed>(result: LockReply | P): result is P => result instanceof Error
 
 /**
- * The answer to an operation that `begin` starts, for a caller that has a fiber. The node's spans are children of the
- * caller's span. The caller names the reply and the errors that its command can have.
+ * Turns a callback-style operation into an effect. `start` receives the fiber's span and caller, and returns the
+ * function to call on interruption. The type arguments name the command's possible replies and errors.
  */
-export const answered = <Tag extends LockReply["_tag"], Refusal extends Problem = never>(
-  begin: (settle: Settle, parent: Tracer.AnySpan | undefined, caller: Caller) => () => void
+export const answered = <Tag extends LockReply["_tag"], E extends Problem = never>(
+  start: (settle: Settle, parent: Tracer.AnySpan | undefined, caller: Caller) => () => void
 ) =>
   Effect.withFiber((fiber) =>
     Effect.callback<LockReply, unknown>((resume) => {
-      const settle: Settle = (answer) => resume(isProblem(answer) ? Effect.fail(answer) : Effect.succeed(answer))
-      return Effect.sync(begin(settle, fiber.cache.span, fiber.getRef(CurrentCaller)))
+      const settle: Settle = (result) => resume(isProblem(result) ? Effect.fail(result) : Effect.succeed(result))
+      return Effect.sync(start(settle, fiber.cache.span, fiber.getRef(CurrentCaller)))
     })
-  ) as Effect.Effect<Extract<LockReply, { readonly _tag: Tag }>, Refusal | Unavailable>
-
-export type Change = <Tag extends LockReply["_tag"], Refusal extends Problem = never>(
-  commandOf: CommandOf,
-  waitMs?: number
-) => Effect.Effect<Extract<LockReply, { readonly _tag: Tag }>, Refusal | Unavailable>
-
-export const makeChange = (node: Proposing, draining: Draining): Change => (commandOf, waitMs = 0) =>
-  answered((settle, parent) => propose(node, draining, commandOf, waitMs, settle, parent))
+  ) as Effect.Effect<ReplyOf<Tag>, E | Unavailable>

@@ -1,8 +1,8 @@
 /**
- * Answers all waiting requests when a node stops. The outcome of a change that is under way is then unknown. A read
- * has no effect, and neither have later requests.
+ * Fails all pending requests when the node shuts down. A command in flight has an unknown outcome. Reads and later
+ * requests have no effect.
  *
- * Each change needs one callback and each read one fiber, however many requests wait.
+ * Each pending command costs one callback, and each pending read one fiber.
  */
 import { Effect } from "effect"
 import { NoLeader, OutcomeUnknown } from "../../api/Problems.ts"
@@ -12,10 +12,10 @@ export class Draining {
   readonly #waiting = new BriefMap<() => void, true>()
   isDone = false
 
-  /** From now on no request waits. */
+  /** Fails the pending requests and all later ones. */
   readonly drain = Effect.sync(() => {
     this.isDone = true
-    for (const letGo of this.#waiting.keys()) letGo()
+    for (const onDrain of this.#waiting.keys()) onDrain()
   })
 
   read<A, E, R>(read: Effect.Effect<A, E, R>): Effect.Effect<A, E | NoLeader, R> {
@@ -24,19 +24,19 @@ export class Draining {
     )
   }
 
-  /** Calls `letGo` when the node stops, unless `unwatch` removes it before. */
-  watch(letGo: () => void): void {
-    this.#waiting.set(letGo, true)
+  /** Calls `onDrain` at shutdown, unless `unwatch` removes it first. */
+  watch(onDrain: () => void): void {
+    this.#waiting.set(onDrain, true)
   }
 
-  unwatch(letGo: () => void): void {
-    this.#waiting.delete(letGo)
+  unwatch(onDrain: () => void): void {
+    this.#waiting.delete(onDrain)
   }
 
   readonly #end: Effect.Effect<never, NoLeader> = Effect.callback((resume) => {
-    const letGo = () => resume(Effect.fail(stopping()))
-    this.watch(letGo)
-    return Effect.sync(() => this.unwatch(letGo))
+    const onDrain = () => resume(Effect.fail(stopping()))
+    this.watch(onDrain)
+    return Effect.sync(() => this.unwatch(onDrain))
   })
 }
 

@@ -1,11 +1,11 @@
 /**
- * The entrance for clients of every kind: each operation in a session comes in here, over any port, and becomes a
- * command. What a client is allowed to do was decided before, by the guard in front: see `GuardedLocks.ts`.
+ * Turns session operations from every port into commands, and withdraws acquires that no client waits for. Permissions
+ * have been checked before: see `GuardedLocks.ts`.
  *
- * An operation goes on after its client has disconnected, and a waiter keeps its place as long as its session lives.
- * Optional fields are assigned and not spread, because there may be very many commands a second.
+ * An operation proceeds after its client disconnects, and a waiter keeps its queue position as long as its session is
+ * alive. Optional fields are assigned rather than spread, because this is the hot path.
  */
-import type { Tracer } from "effect"
+import { Effect, FiberSet, Schedule, type Tracer } from "effect"
 import type { Mutable } from "../../data/BySchema.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
 import type { KeyTxn } from "../../lock/keys/KeySchema.ts"
@@ -22,31 +22,39 @@ import type { RaftNode, Request } from "../../node/RaftNode.ts"
 import { type Caller, nobody } from "../access/Caller.ts"
 import { isProblem, propose, type Proposing, type Settle } from "./Changing.ts"
 import type { Draining } from "./Draining.ts"
-import type { MayEnd } from "./Freeing.ts"
 import { recordedFor, type SessionHashes } from "./SessionIds.ts"
-import type { Withdraw } from "./Withdrawing.ts"
 
-interface NewSession {
+interface SessionSettings {
   readonly ttlMs: number
   readonly label: string
 }
 
-interface AcquireAsked extends Said, MayEnd {
-  readonly owner: string
-  readonly seq?: number
-  /** Opens the session as well, in the same entry of the log. It can be used for this lock alone. */
-  readonly mint?: NewSession
+export interface MayEnd {
+  /** The other locks that a force-release by this caller may end: see `LockCommand.Free`. Default: all. */
+  readonly mayEnd?: ReadonlyArray<string>
 }
 
-/** The reply says which TTL counts: see `renewSession` of the lock table. A `seq` counts with `ttlMs` or `leaves`. */
-interface RenewalAsked {
+export interface AcquireOperation extends Said, MayEnd {
+  readonly _tag: "Acquire"
+  readonly lock: string
+  readonly owner: string
+  readonly waitMs: number
+  readonly seq?: number
+  /** Opens an implicit session in the same log entry. That session is valid for this lock only. */
+  readonly mint?: SessionSettings
+  /** The client's W3C Trace Context. */
+  readonly traceparent?: string
+}
+
+/** The reply has the effective TTL: see `renewSession` in the lock table. `seq` applies to `ttlMs` and `leaves`. */
+interface RenewOperation {
   readonly _tag: "RenewSession"
   readonly ttlMs?: number
   readonly leaves?: boolean
   readonly seq?: number
 }
 
-interface ReleaseAsked {
+interface ReleaseOperation {
   readonly _tag: "Release"
   readonly lock: string
   readonly owner?: string
@@ -55,21 +63,15 @@ interface ReleaseAsked {
 }
 
 export type SessionOperation =
-  /** The session belongs to the account of the caller, who chooses its hash. Nobody else may be able to guess it. */
-  | NewSession & { readonly _tag: "OpenSession"; readonly notices?: boolean }
+  /** The session belongs to the caller's account. The port chooses its hash, which must be unguessable. */
+  | SessionSettings & { readonly _tag: "OpenSession"; readonly notices?: boolean }
   | { readonly _tag: "EndSession" }
-  | RenewalAsked
-  | AcquireAsked & {
-    readonly _tag: "Acquire"
-    readonly lock: string
-    readonly waitMs: number
-    /** W3C Trace Context, if the client traces. */
-    readonly traceparent?: string
-  }
-  | ReleaseAsked
-  /** Gives a grant of the session another value. The reply is `ValueSet`. */
+  | RenewOperation
+  | AcquireOperation
+  | ReleaseOperation
+  /** Changes the value of one of the session's grants. The reply is `ValueSet`. */
   | { readonly _tag: "SetValue"; readonly lock: string; readonly token: number; readonly value: string }
-  /** This operation and the next name their own sessions, and are never withdrawn. The node adds the account. */
+  /** The two transactions name their own sessions, and are never withdrawn. The node adds the account. */
   | {
     readonly _tag: "Transact"
     readonly expect: ReadonlyArray<Expectation>
@@ -79,7 +81,7 @@ export type SessionOperation =
 
 export interface InSession extends SessionHashes {
   readonly seqDone: number | undefined
-  /** Absent means a caller without a key. */
+  /** Default: a caller without a key. */
   readonly caller?: Caller
   /** The client can learn of a grant by a read or a retry, so an unknown outcome must not withdraw the acquire. */
   readonly keepsGrant?: true
@@ -88,38 +90,57 @@ export interface InSession extends SessionHashes {
 }
 
 /**
- * The client does not hear the answer any more. An acquire that waits keeps its place as long as its session lives, and
- * the guard goes on to look after it. With `withdraw` it gives up its place, or a grant that it has got meanwhile. But
- * a node that stops leaves waiters in their queues, where a retry at another node finds them. With `ask again` the next
- * request of the client takes over the place, and the node forgets this one.
+ * Unsubscribes from the reply.
+ *
+ * - Without an argument, a waiter stays queued as long as its session is alive, and the guard keeps checking it.
+ * - `withdraw` gives up the queue position, or a grant made in the meantime. A node that is shutting down leaves
+ *   waiters queued, where a retry on another node finds them.
+ * - `ask again` drops the request from this node, because the client's next request takes over its queue position.
  */
 export type Forget = (then?: "withdraw" | "ask again") => void
 
+/** Starts an operation, and calls `settle` once with its result. */
 export type Perform = (operation: SessionOperation, inSession: InSession, settle: Settle) => Forget
 
 type Node = Proposing & Pick<RaftNode["Service"], "access">
+
+type Withdraw = (attempt: Acquire) => void
+
+/**
+ * Withdraws one attempt, but no later one, in the node's scope. Without a leader it retries 30 times, and then leaves
+ * the attempt to the session's TTL. For a session without a TTL, it retries until there is a leader.
+ */
+export const makeWithdraw = (node: Pick<RaftNode["Service"], "nextRequest" | "submit">) =>
+  Effect.map(FiberSet.makeRuntime(), (run): Withdraw => ({ lock, mint, owner, request: attempt, session }) => {
+    const abandon = Effect.flatMap(
+      node.nextRequest,
+      (request) => node.submit({ _tag: "Abandon", request, lock, session, owner, attempt })
+    )
+    const times = mint?.ttlMs === Infinity ? Infinity : 30
+    run(Effect.ignore(Effect.retry(abandon, { schedule: Schedule.spaced("1 second"), times })))
+  })
 
 export const makePerform =
   (node: Node, draining: Draining, withdraw: Withdraw): Perform => (operation, inSession, settle) => {
     const waitMs = operation._tag === "Acquire" ? operation.waitMs : 0
     const { former, parent, session } = inSession
-    const begin = (hash: SessionHash, settle: Settle): Forget => {
-      let asked: Request | undefined
-      const commandFor = (request: RequestId) => asked = commandOf(node, request, hash, operation, inSession)
+    const start = (hash: SessionHash, settle: Settle): Forget => {
+      let sent: Request | undefined
+      const commandFor = (request: RequestId) => sent = commandOf(node, request, hash, operation, inSession)
       const forget = propose(node, draining, commandFor, waitMs, settle, parent)
       return (then) => {
         forget()
-        if (then === "withdraw" && asked?._tag === "Acquire" && (asked.mint || !draining.isDone)) withdraw(asked)
+        if (then === "withdraw" && sent?._tag === "Acquire" && (sent.mint || !draining.isDone)) withdraw(sent)
       }
     }
     if (operation._tag === "Acquire" && operation.mint !== undefined && inSession.keepsGrant !== true) {
-      return minting(begin, session, settle)
+      return startInImplicitSession(start, session, settle)
     }
-    if (former === undefined) return begin(session, settle)
+    if (former === undefined) return start(session, settle)
     let forget: Forget = () => {}
-    const first = begin(session, (answer) => {
-      if (goesOn.has(answer._tag)) forget = begin(former, settle)
-      else settle(answer)
+    const first = start(session, (result) => {
+      if (unknownSessionReplies.has(result._tag)) forget = start(former, settle)
+      else settle(result)
     })
     return (then) => {
       first(then)
@@ -127,27 +148,24 @@ export const makePerform =
     }
   }
 
-/** A client that is told of no new session does not ask again in it. So no grant and no waiter may remain there. */
-const minting = (
-  begin: (session: SessionHash, settle: Settle) => Forget,
+/** A client that never learns the ID of its implicit session cannot retry in it, so no claim may remain there. */
+const startInImplicitSession = (
+  start: (session: SessionHash, settle: Settle) => Forget,
   session: SessionHash,
   settle: Settle
 ): Forget => {
   let forget: Forget = () => {}
-  forget = begin(session, (answer) => {
-    if (answer._tag === "OutcomeUnknown") forget("withdraw")
-    // With any other refusal nothing remains to be withdrawn.
-    if (isProblem(answer)) forget = () => {}
-    settle(answer)
+  forget = start(session, (result) => {
+    if (result._tag === "OutcomeUnknown") forget("withdraw")
+    // Any other error leaves nothing to withdraw.
+    if (isProblem(result)) forget = () => {}
+    settle(result)
   })
   return (then) => forget(then)
 }
 
-/**
- * Replies that may mean that the session belongs to another account. To end a session that does not exist does
- * nothing.
- */
-const goesOn: ReadonlySet<string> = new Set(["SessionExpired", "NotHolder", "SessionEnded"])
+/** The replies that may mean that the session has the other hash. Ending an unknown session succeeds without effect. */
+const unknownSessionReplies: ReadonlySet<string> = new Set(["SessionExpired", "NotHolder", "SessionEnded"])
 
 const commandOf = (
   node: Node,
@@ -191,7 +209,7 @@ const commandOf = (
 const renewalOf = (
   request: RequestId,
   session: SessionHash,
-  { leaves, seq, ttlMs }: RenewalAsked,
+  { leaves, seq, ttlMs }: RenewOperation,
   { heir, seqDone }: InSession
 ): RenewSession => {
   const renewal: Mutable<RenewSession> = { _tag: "RenewSession", request, session }
@@ -207,11 +225,11 @@ const renewalOf = (
 const acquireOf = (
   request: RequestId,
   session: SessionHash,
-  asked: Extract<SessionOperation, { readonly _tag: "Acquire" }>,
+  operation: AcquireOperation,
   seqDone: number | undefined
 ): Acquire => {
-  const { lock, mayEnd, owner, seq, waitMs } = asked
-  const wish = wishOf(asked)
+  const { lock, mayEnd, owner, seq, waitMs } = operation
+  const wish = wishOf(operation)
   const acquire: Mutable<Acquire> = { _tag: "Acquire", request, lock: lock as LockName, session, owner, wish, waitMs }
   if (seq !== undefined) acquire.seq = seq
   if (seqDone !== undefined) acquire.seqDone = seqDone
@@ -222,7 +240,7 @@ const acquireOf = (
 const releaseOf = (
   request: RequestId,
   session: SessionHash,
-  { lock, owner, seq, token }: ReleaseAsked,
+  { lock, owner, seq, token }: ReleaseOperation,
   seqDone: number | undefined
 ): Release => {
   const release: Mutable<Release> = {

@@ -1,7 +1,6 @@
 /**
- * Session ids: 128 random bits that prove who sends a request. An id is valid only for the account that has opened
- * the session. The node returns it to its client and does not store it. The cluster stores the SHA-256 of account and
- * id.
+ * A session ID is a bearer secret of 128 random bits, valid only for the account that opened the session. The node
+ * returns it to the client and does not store it. The cluster stores the SHA-256 hash of the account and the ID.
  */
 import { Effect, Redacted } from "effect"
 import type { SecureRandom } from "effect/crypto"
@@ -16,36 +15,36 @@ import { accountOf, type Caller } from "../access/Caller.ts"
 const idBytes = 16
 
 /**
- * Accepts any text, because a malformed id is simply the id of no session. Without an account it is the hash
- * of the id alone, as before there were accounts.
+ * Accepts any string, because a malformed ID simply matches no session. Without an account, it hashes the ID alone, as
+ * releases without accounts did.
  */
 export const hashOf = (id: SessionId, account: string | null): SessionHash => {
   const text = Redacted.value(id)
-  // An id that contains an account name must not count as one of that account.
+  // An ID with an embedded account name must not match a session of that account.
   const own = account === null && !text.includes("\0") ? text : `${account ?? ""}\0${text}`
   return SessionHash.make(hash("sha256", own, "base64url"))
 }
 
-/** The hashes under which the cluster may know a session of a caller. */
+/** The hashes under which the cluster may store a caller's session. */
 export interface SessionHashes {
   readonly session: SessionHash
   /**
-   * The hash of the same id for callers without a key, so that a program that gets its key while it runs keeps its
-   * session. Absent if this node knows which of the two is right.
+   * The hash of the same ID without an account, so that a program that gets a key while it runs keeps its session.
+   * Absent if this node knows which hash is right.
    */
   readonly former?: SessionHash
-  /** Whose the session is from its next renewal on, if it was opened without a key. */
+  /** The account that adopts the session at its next renewal, if it was opened without a key. */
   readonly heir?: string
 }
 
+export type NewSession = (caller: Caller) => Effect.Effect<{ readonly id: SessionId; readonly hashes: SessionHashes }>
+
 /**
- * The id of a new session for this caller, and the hash under which the cluster will know it.
- *
- * A command line takes an id that begins with a dash for flags. The last of the 22 characters holds only two of the
- * bits, and is always a letter. So it stands first.
+ * A command line would parse an ID that starts with a dash as a flag. The last of the 22 characters encodes only two
+ * bits and is always a letter, so it is moved to the front.
  */
 export const makeNewSession =
-  (node: Pick<RaftNode["Service"], "access">, random: SecureRandom.SecureRandom["Service"]) => (caller: Caller) =>
+  (node: Pick<RaftNode["Service"], "access">, random: SecureRandom.SecureRandom["Service"]): NewSession => (caller) =>
     Effect.map(random.randomBytes(idBytes), (bytes) => {
       const text = Base64Url.encode(bytes)
       const id: SessionId = Redacted.make(text.slice(-1) + text.slice(0, -1))
@@ -64,8 +63,8 @@ export const makeSessionOf = (node: Pick<RaftNode["Service"], "access" | "hasSes
 }
 
 /**
- * The account that a new session records. It is absent while there are no keys, so that any release can read the
- * entry. Callers without a key have one together, if that has limits.
+ * The account that a new session records. There is none while the cluster has no keys, so that every release can read
+ * the entry. Callers without a key share the account `anonymous` if it has limits.
  */
 const recorded = (
   node: Pick<RaftNode["Service"], "access">,
@@ -79,8 +78,6 @@ const recorded = (
 export const recordedFor = (node: Pick<RaftNode["Service"], "access">, caller: Caller) =>
   recorded(node, accountOf(node.access(), caller))
 
-/**
- * Whether who records `own` may use a session of this account. Who had no key when it was opened may have one by now.
- */
+/** Whether the account `own` may use a session of `account`. A client may have obtained a key since it opened one. */
 export const isOpenTo = (account: string | undefined, own: string | undefined): boolean =>
   account === undefined || account === anonymous || account === own

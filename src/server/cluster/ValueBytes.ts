@@ -1,17 +1,16 @@
 /**
- * Clients of other systems give values as bytes, and those on locks are text for people. Bytes that are no text are
- * kept as base64.
+ * Redis and etcd values are bytes, but lock values are strings. Bytes that are not valid UTF-8 are stored as base64.
  */
 import { isUtf8 } from "node:buffer"
 
 const marker = "base64:"
 
-/** As it stands on the lock. */
+/** Encodes bytes as a lock value. */
 export const textFor = (bytes: Buffer): string => {
   const text = bytes.toString()
   return isUtf8(bytes) && !text.startsWith(marker) ? text : marker + bytes.toString("base64")
 }
 
-/** The same bytes again. */
+/** The inverse of `textFor`. */
 export const bytesIn = (text: string): Buffer =>
   text.startsWith(marker) ? Buffer.from(text.slice(marker.length), "base64") : Buffer.from(text)

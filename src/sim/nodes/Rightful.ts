@@ -5,10 +5,10 @@
  * The node decides by what it has applied. So the right must have been there after some change: not before the last one
  * that the node had applied when it was asked, and for a waiter not long before the grant.
  */
-import { Clock, Effect, Exit } from "effect"
+import { Clock, Effect } from "effect"
 import { isNotAllowed } from "../../api/LaterProblems.ts"
-import { type Caller, CurrentCaller, nobody } from "../../server/access/Caller.ts"
-import type { Locks } from "../../server/Locks.ts"
+import { type Caller, nobody } from "../../server/access/Caller.ts"
+import { type Locks, makeLocks } from "../../server/Locks.ts"
 import type { AccountBook } from "./AccountBook.ts"
 import type { NodeRules } from "./NodeRules.ts"
 import type { NodeTally } from "./NodeTally.ts"
@@ -51,19 +51,8 @@ export const watched = (ground: Ground, locks: Locks["Service"]) =>
     }
     return {
       look,
-      locks: {
+      locks: makeLocks({
         ...locks,
-        acquire: (name, request) =>
-          Effect.flatMap(CurrentCaller, (caller) => {
-            const asked = begin(caller, name, request.takeBackMs)
-            return Effect.onExit(locks.acquire(name, request), (exit) =>
-              Effect.sync(() => {
-                if (Exit.isSuccess(exit)) judge(asked, false)
-                else if (exit.cause.reasons.some((one) => one._tag === "Fail" && isNotAllowed(one.error))) {
-                  judge(asked, true)
-                }
-              }))
-          }),
         perform: (operation, inSession, settle) => {
           if (operation._tag !== "Acquire") return locks.perform(operation, inSession, settle)
           const asked = begin(inSession.caller ?? nobody, operation.lock, operation.takeBackMs)
@@ -72,7 +61,7 @@ export const watched = (ground: Ground, locks: Locks["Service"]) =>
             settle(answer)
           })
         }
-      } satisfies Locks["Service"] as Locks["Service"]
+      })
     }
   })
 

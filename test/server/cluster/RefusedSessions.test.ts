@@ -17,7 +17,7 @@ describe("A session that is refused", () => {
       const locks = yield* guarded
       const { session, token } = yield* locks.acquire("a", { ...wish, ttlMs: 60_000, label: "" })
       const detail = yield* detailOf(locks.acquire("b", { ...wish, session }))
-      assert.match(String(detail), /^This session was made for another lock alone.* It lives/)
+      assert.match(String(detail), /^This session was opened implicitly by an acquire.* It is still alive/)
       assert.isTrue(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))
 
@@ -29,7 +29,7 @@ describe("A session that is refused", () => {
       yield* locks.free("a", { label: "", withinMs: 1_000, scope: "session" })
       yield* TestClock.adjust("2 seconds")
       for (const refused of [InSession.renew(locks, session), locks.acquire("b", { ...wish, session })]) {
-        assert.match(String(yield* detailOf(refused)), /^This session is taken back/)
+        assert.match(String(yield* detailOf(refused)), /^This session has been revoked/)
       }
       assert.isTrue(yield* locks.check("a", token))
       yield* TestClock.adjust("60 seconds")
@@ -43,7 +43,7 @@ describe("A lock that nobody holds", () => {
       const refusal = yield* Effect.flip((yield* guarded).free("a", { label: "", withinMs: 1_000, scope: "lock" }))
       assert.deepInclude(refusal, {
         _tag: "NotHolder",
-        detail: "Nobody holds this lock, or nobody with this token. Nothing was taken back."
+        detail: "The lock has no holder, or none with this token. Nothing was released."
       })
     }).pipe(Effect.provide(live)))
 })

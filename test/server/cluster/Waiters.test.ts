@@ -7,19 +7,24 @@ import { SecureRandom } from "effect/crypto"
 import { TestClock } from "effect/testing"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
 import type { SessionId } from "../../../src/api/Fields.ts"
-import { FencingToken, SessionHash } from "../../../src/lock/Identifiers.ts"
+import { FencingToken, type RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { RaftNode } from "../../../src/node/RaftNode.ts"
 import type { Outcome } from "../../../src/node/requests/Requests.ts"
 import { makeAcquire } from "../../../src/server/cluster/Acquiring.ts"
 import { unavailable } from "../../../src/server/cluster/Answers.ts"
-import { makeChange } from "../../../src/server/cluster/Changing.ts"
+import { answered, propose as proposeCommand } from "../../../src/server/cluster/Changing.ts"
 import { Draining } from "../../../src/server/cluster/Draining.ts"
 import { makePerform, type Perform } from "../../../src/server/cluster/Performing.ts"
+import { makeNewSession } from "../../../src/server/cluster/SessionIds.ts"
 import { wanted } from "../../cluster/Cluster.ts"
 
 const session = SessionHash.make("session")
 const random = SecureRandom.make((size) => new Uint8Array(size))
-const knowing = { access: () => new AccessTable(), hasSession: () => true, place: () => Effect.succeed(null) }
+const primitives = {
+  newSession: makeNewSession({ access: () => new AccessTable() }, random),
+  sessionOf: () => ({ session }),
+  queuePosition: () => Effect.succeed(null)
+}
 
 /** A way into a cluster where acquires wait for ever and renewals fail, and when there was one. */
 const makeFailing = (reason: keyof typeof unavailable) =>
@@ -41,7 +46,7 @@ describe("The session that a node has made for a waiter", () => {
     (reason) =>
       Effect.gen(function*() {
         const { perform, renewedAt } = yield* makeFailing(reason)
-        const acquire = makeAcquire(knowing, random, perform)
+        const acquire = makeAcquire({ ...primitives, perform })
         const waiter = yield* Effect.forkChild(acquire("door", { ...wanted, ttlMs: 3000, waitMs: 60_000 }))
         yield* TestClock.adjust("5500 millis")
         assert.deepStrictEqual(renewedAt, [1000, 2000, 3000, 4000, 5000])
@@ -54,9 +59,9 @@ describe("The session that a node has made for a waiter", () => {
       const { perform, renewedAt } = yield* makeFailing("no-leader")
       const place = { position: 1, waitedMs: 5000, ttlMs: 3000, expiresInMs: 2000, isMinted: true }
       const now = Effect.clockWith((clock) => clock.currentTimeMillis)
-      const behind = { ...knowing, place: () => Effect.map(now, (millis) => millis < 500 ? null : place) }
+      const behind = { ...primitives, queuePosition: () => Effect.map(now, (millis) => millis < 500 ? null : place) }
       const asked = { ...wanted, session: Redacted.make("A".repeat(22)) as SessionId, waitMs: 60_000, pollMs: 30_000 }
-      const waiter = yield* Effect.forkChild(makeAcquire(behind, random, perform)("door", asked))
+      const waiter = yield* Effect.forkChild(makeAcquire({ ...behind, perform })("door", asked))
       yield* TestClock.adjust("2500 millis")
       assert.deepStrictEqual(renewedAt, [500, 1500, 2500])
       yield* Fiber.interrupt(waiter)
@@ -89,15 +94,10 @@ describe("An operation that is over", () => {
         const told: Array<string> = []
         const { node, settleAll } = nodeThat(when)
         makePerform(node, draining, () => {})(release, { session, seqDone: undefined }, ({ _tag }) => told.push(_tag))
-        const change = makeChange(node, draining)
+        const command = (request: RequestId) =>
+          ({ _tag: "Release", request, lock: "door" as never, session, token: FencingToken.make(1) }) as const
         const changed = yield* Effect.forkChild(
-          change<"Released">((request) => ({
-            _tag: "Release",
-            request,
-            lock: "door" as never,
-            session,
-            token: FencingToken.make(1)
-          })),
+          answered<"Released">((settle) => proposeCommand(node, draining, command, 0, settle, undefined)),
           { startImmediately: true }
         )
         settleAll()

@@ -1,19 +1,18 @@
 /**
  * Locks that do what their names say: the lock `wait-timeout` answers every operation with that problem, `slow` takes
- * its time, `defect` and `half` are broken, and any other name is free. An acquire that waits with `pollMs` is answered
- * at once that it still waits. They record what they were asked.
+ * its time, `defect` and `half` are broken, and any other name is free.
+ * They record their calls.
  */
 import { Effect, Redacted } from "effect"
 import { Forbidden } from "../../../src/api/LaterProblems.ts"
-import { type Acquire, type Grant, Waiting } from "../../../src/api/Locks.ts"
 import * as Problems from "../../../src/api/Problems.ts"
 import type { Problem } from "../../../src/api/rpc/Conversation.ts"
-import { FencingToken, type SessionHash } from "../../../src/lock/Identifiers.ts"
+import { FencingToken, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { LockReply } from "../../../src/lock/LockReply.ts"
-import { answered, type Settle } from "../../../src/server/cluster/Changing.ts"
-import type { Forget, Perform, SessionOperation } from "../../../src/server/cluster/Performing.ts"
+import type { Settle } from "../../../src/server/cluster/Changing.ts"
+import type { AcquireOperation, Forget, Perform, SessionOperation } from "../../../src/server/cluster/Performing.ts"
 import { hashOf } from "../../../src/server/cluster/SessionIds.ts"
-import { Locks } from "../../../src/server/Locks.ts"
+import * as Locks from "../../../src/server/Locks.ts"
 
 /** The one session id that the fake knows. */
 export const knownSession = "c2VjcmV0LXNlc3Npb24taWQ"
@@ -80,27 +79,19 @@ const answerOf = (operation: Done, session: SessionHash): LockReply | Problem =>
   }
 }
 
-const granted: LockReply = {
+const knownId = Redacted.make(knownSession)
+
+const newSessionHash = SessionHash.make("new session")
+
+const grantOf = ({ lock, maxHoldMs, mint, mode = "exclusive", owner }: AcquireOperation): LockReply => ({
   _tag: "Granted",
-  mode: "exclusive",
-  owner: "",
+  mode,
+  owner,
   token: FencingToken.make(8),
-  ttlMs: 10_000,
-  expiresInMs: 5000
-}
-
-const waiting = new Waiting({ session: Redacted.make(knownSession), owner: "", position: 3, expiresInMs: 5000 })
-
-const grant = (name: string, request: Acquire): Grant => ({
-  name,
-  mode: request.mode,
-  session: request.session ?? Redacted.make(knownSession),
-  owner: request.owner,
-  token: 8,
-  ttlMs: request.session === undefined ? request.ttlMs : 10_000,
-  // `half` gives an answer that the API does not have: a defect, found when it is encoded.
-  expiresInMs: name === "half" ? 0.5 : 5000,
-  ...(request.maxHoldMs === undefined ? {} : { holdEndsInMs: request.maxHoldMs })
+  ttlMs: mint?.ttlMs ?? 10_000,
+  // The API does not allow the fraction, so `half` causes a defect when the response is encoded.
+  expiresInMs: lock === "half" ? 0.5 : 5000,
+  ...(maxHoldMs === undefined ? {} : { holdEndsInMs: maxHoldMs })
 })
 
 /** Its holder has it without an end. */
@@ -152,8 +143,6 @@ const hold = {
   ended: "max-hold" as const
 }
 
-type Acquiring = Extract<SessionOperation, { readonly _tag: "Acquire" }>
-
 /** Those that wait, until the fake is drained. */
 const makeWaiting = (recorder: Recorder) => {
   const waiters = new Set<Settle>()
@@ -175,19 +164,22 @@ const makeWaiting = (recorder: Recorder) => {
 }
 
 const makePerform = (recorder: Recorder, wait: (settle: Settle) => Forget): Perform => {
-  const acquire = ({ _tag, lock, ...request }: Acquiring, settle: Settle): Forget => {
-    recorder.calls.push(["acquire", lock, request])
+  const acquire = (operation: AcquireOperation, settle: Settle): Forget => {
+    const { _tag, lock, mint, ...request } = operation
+    recorder.calls.push(["acquire", lock, mint === undefined ? { ...request, session: knownId } : request])
     if (lock === "defect") throw new Error("the fake is broken")
-    if (lock === "slow") setTimeout(settle, 100, granted)
+    if (lock === "slow") setTimeout(settle, 100, grantOf(operation))
     else if (Object.hasOwn(outcomes, lock)) settle(outcomes[lock as Outcome])
     else if (request.waitMs > 0) return wait(settle)
-    else settle(granted)
+    else settle(grantOf(operation))
     return () => {}
   }
   const callOf = (operation: Done, seqDone?: number): Recorder["calls"][number] =>
     "lock" in operation ? [operation._tag, operation.lock, operation, seqDone] : [operation._tag, operation]
   return (operation, { seqDone, session }, settle) => {
     if (operation._tag === "Acquire") return acquire(operation, settle)
+    // The service renews the implicit session of a waiter on its own schedule, which no test should depend on.
+    if (operation._tag === "RenewSession" && session === newSessionHash) return () => {}
     recorder.calls.push(callOf(operation, seqDone))
     settle(answerOf(operation, session))
     return () => {}
@@ -200,8 +192,7 @@ export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
     const record = (...call: Recorder["calls"][number]) => Effect.sync(() => void recorder.calls.push(call))
     const { end, wait } = makeWaiting(recorder)
     const perform = makePerform(recorder, wait)
-    const inSession = { session: hashOf(Redacted.make(knownSession), null), seqDone: undefined }
-    return Locks.of({
+    return Locks.makeLocks({
       onTold: () => () => {},
       onNotice: () => () => {},
       claim: () => Effect.succeed(null),
@@ -215,22 +206,10 @@ export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
           Effect.andThen(outcomeOf(name)),
           Effect.as({ freed: true, endsInMs: request.withinMs, alsoEnds: ["b"] })
         ),
-      openSession: (request, through = perform) =>
-        answered<"SessionOpened">((settle, _, caller) =>
-          through({ _tag: "OpenSession", ...request }, { ...inSession, caller }, settle)
-        ).pipe(Effect.map(({ expiresInMs, ttlMs }) => ({ session: Redacted.make(knownSession), ttlMs, expiresInMs }))),
-      acquire: (name, request, through = perform) => {
-        const { pollMs, waitMs } = request
-        if (pollMs !== undefined && waitMs > 0) return Effect.fail(waiting)
-        let forget: Forget = () => {}
-        return answered<"Granted", Problems.SessionExpired>((settle, _, caller) => {
-          forget = through({ _tag: "Acquire", lock: name, ...request }, { ...inSession, caller }, settle)
-          return () => forget()
-        }).pipe(
-          Effect.onInterrupt(() => Effect.sync(() => forget("withdraw"))),
-          Effect.as(grant(name, request))
-        )
-      },
+      newSession: () => Effect.succeed({ id: knownId, hashes: { session: newSessionHash } }),
+      queuePosition: () =>
+        Effect.succeed({ position: 3, waitedMs: 0, ttlMs: 10_000, expiresInMs: 5000, isMinted: false }),
+      checkLimits: () => null,
       perform,
       check: (name, token) =>
         record("check", name, token).pipe(Effect.andThen(outcomeOf(name)), Effect.as(token === 7)),

@@ -224,7 +224,7 @@ layer(server, live)("A request may", (it) => {
   it.effect("wait in pieces, and longer in all than one request may", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const answer = yield* send(port, alone({ waitMs: Number.MAX_SAFE_INTEGER, pollMs: 45_000 }))
+      const answer = yield* send(port, alone({ waitMs: Number.MAX_SAFE_INTEGER, pollMs: 1_000 }))
       assert.strictEqual(answer.status, 202, answer.body)
       const told = { waiting: true, session, owner: "", position: 3, expiresInMs: 5000 }
       assert.deepStrictEqual(json(answer), told)

@@ -148,7 +148,7 @@ describe("A lock of a Redis client", () => {
       yield* (yield* Locks).free("a", { withinMs: 1_000, label: "", scope: "lock" })
       yield* TestClock.adjust(2_000)
       const refusal = yield* Effect.flip(other.run("PEXPIRE", "a", "60000"))
-      assert.match(refusal.message, /^ERR This session is taken back/)
+      assert.match(refusal.message, /^ERR This session has been revoked/)
     }).pipe(Effect.provide(ground)))
 
   it.effect("that is taken back lasts for no longer than its client is told", () =>

@@ -1,0 +1,35 @@
+/**
+ * What the Redis and etcd ports may read from the node in this process, besides the lock service. Nothing here changes
+ * state or checks permissions, so a port must consult the guard before it shows any of it to a client.
+ */
+import { Context, Effect, Layer } from "effect"
+import type { Unreadable } from "../api/Problems.ts"
+import { RaftNode } from "../node/RaftNode.ts"
+import { accountOf, type Caller } from "./access/Caller.ts"
+import { orUnreadable } from "./cluster/Answers.ts"
+import { recordedFor } from "./cluster/SessionIds.ts"
+
+export class LocalNode extends Context.Service<
+  LocalNode,
+  Pick<RaftNode["Service"], "compatPorts" | "events" | "heldBackMillis" | "queryStale" | "status"> & {
+    /** The caller's account name, or `operator`; null for a caller without a key. */
+    readonly accountOf: (caller: Caller) => string | null
+    /** The account that a new session of this caller records, if any. */
+    readonly sessionAccount: (caller: Caller) => { readonly account: string } | undefined
+    /** Succeeds after a linearizable round trip to the leader. */
+    readonly confirmLeader: Effect.Effect<void, Unreadable>
+  }
+>()("server/LocalNode") {
+  static readonly layer = Layer.effect(LocalNode, Effect.map(RaftNode, (node) => localNodeOf(node)))
+}
+
+export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => ({
+  status: node.status,
+  compatPorts: node.compatPorts,
+  heldBackMillis: node.heldBackMillis,
+  events: node.events,
+  queryStale: node.queryStale,
+  accountOf: (caller) => accountOf(node.access(), caller),
+  sessionAccount: (caller) => recordedFor(node, caller),
+  confirmLeader: Effect.asVoid(orUnreadable(node.accessChanges))
+})
