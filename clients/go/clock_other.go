@@ -1,0 +1,7 @@
+//go:build !linux
+
+package holdfast
+
+import "time"
+
+func leaseClock() time.Duration { return monotonicClock() }

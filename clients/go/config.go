@@ -1,0 +1,100 @@
+package holdfast
+
+import (
+	"errors"
+	"fmt"
+	"log"
+	"net/http"
+	"net/url"
+	"os"
+	"os/user"
+	"strings"
+	"time"
+)
+
+// Config configures a [Client]. Every field is optional.
+type Config struct {
+	// Nodes are the base URLs of the nodes, such as "http://127.0.0.1:8081".
+	// The default is HOLDFAST_HTTP, separated by commas.
+	Nodes []string
+
+	// TTL is how long a lock outlives a holder that has crashed. The default is 15 seconds.
+	TTL time.Duration
+
+	// Label is the name under which others see this holder. The default is the user, host and process ID.
+	Label string
+
+	// Key is the access key. It identifies the cluster too, and is sent only to a node of that cluster.
+	// The default is HOLDFAST_KEY, or the file that HOLDFAST_KEY_FILE names.
+	Key string
+
+	// KeyFunc returns the current access key, and takes precedence over Key. The function, or else the key file, is
+	// read again when a node rejects the key, so a key can be rotated while locks are held.
+	KeyFunc func() (string, error)
+
+	// CAFile is a PEM file with CAs to trust in addition to the cluster's own certificate, or "default" for those of
+	// the system. The default is HOLDFAST_CA_FILE.
+	CAFile string
+
+	// Transport replaces the HTTP transport. It is then responsible for authenticating the nodes.
+	Transport http.RoundTripper
+
+	// Logf receives warnings, for example when no node has responded for 3 seconds. The default is [log.Printf].
+	Logf func(format string, args ...any)
+}
+
+// normalize validates the configuration, and fills in the defaults.
+func (c Config) normalize() (Config, error) {
+	nodes := c.Nodes
+	if len(nodes) == 0 {
+		nodes = strings.FieldsFunc(os.Getenv("HOLDFAST_HTTP"), func(r rune) bool { return r == ',' || r == ' ' })
+	}
+	if len(nodes) == 0 {
+		return c, errors.New("holdfast: no nodes: set Config.Nodes or HOLDFAST_HTTP")
+	}
+	c.Nodes = make([]string, len(nodes))
+	for i, node := range nodes {
+		parsed, err := url.Parse(node)
+		switch {
+		case strings.Contains(node, "@"):
+			return c, errors.New("holdfast: a node URL must not contain a user name or password")
+		case err != nil || parsed.Host == "" || (parsed.Scheme != "http" && parsed.Scheme != "https"):
+			return c, fmt.Errorf("holdfast: %q is not a node URL such as http://127.0.0.1:8081", node)
+		case parsed.Scheme == "http" && (c.Key != "" || c.KeyFunc != nil):
+			return c, errors.New("holdfast: an access key is only sent over TLS: the node URLs must start with https://")
+		}
+		c.Nodes[i] = strings.TrimRight(parsed.String(), "/")
+	}
+	if c.TTL == 0 {
+		c.TTL = 15 * time.Second
+	}
+	if c.Label == "" {
+		c.Label = defaultLabel()
+	}
+	if c.Logf == nil {
+		c.Logf = log.Printf
+	}
+	return c, nil
+}
+
+func (c Config) usesTLS() bool {
+	for _, node := range c.Nodes {
+		if isEncrypted(node) {
+			return true
+		}
+	}
+	return false
+}
+
+func defaultLabel() string {
+	name := fmt.Sprint("uid ", os.Getuid())
+	if current, err := user.Current(); err == nil {
+		name = current.Username
+	}
+	host, _ := os.Hostname()
+	prefix := name + "@" + host
+	if len(prefix) > 100 { // A label has at most 128 bytes.
+		prefix = strings.ToValidUTF8(prefix[:100], "")
+	}
+	return fmt.Sprintf("%s pid %d", prefix, os.Getpid())
+}

@@ -1,0 +1,51 @@
+package holdfast
+
+import (
+	"context"
+	"time"
+)
+
+// until returns a copy of ctx that is also canceled when done is closed.
+func until(ctx context.Context, done <-chan struct{}) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-done:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+func isClosed(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}
+
+// detached has the values of its parent, but not its deadline or cancellation.
+type detached struct{ context.Context }
+
+func (detached) Deadline() (time.Time, bool) { return time.Time{}, false }
+func (detached) Done() <-chan struct{}       { return nil }
+func (detached) Err() error                  { return nil }
+
+// A leaseContext checks the lease on every use, so that it does not depend on a timer after the process was paused.
+type leaseContext struct {
+	context.Context
+	cancel  context.CancelFunc
+	session *session
+}
+
+func (c *leaseContext) Done() <-chan struct{} { c.check(); return c.Context.Done() }
+func (c *leaseContext) Err() error            { c.check(); return c.Context.Err() }
+
+func (c *leaseContext) check() {
+	if _, reason := c.session.status(); reason != "" {
+		c.cancel()
+	}
+}

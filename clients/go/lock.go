@@ -1,0 +1,99 @@
+package holdfast
+
+import (
+	"context"
+	"time"
+)
+
+// A Lock is a lock that was granted. It is renewed in the background until it is released or lost.
+type Lock struct {
+	session   *session
+	ctx       context.Context
+	token     int64
+	keepUntil time.Duration // The end of WithAtLeast.
+}
+
+// A Notice is a request to release a lock.
+type Notice struct {
+	By       string    // Who revokes the lock.
+	Reason   string    // May be empty.
+	Deadline time.Time // When the lock will be lost.
+}
+
+// A Holder is a current holder of a lock.
+type Holder struct {
+	Label string
+	Token int64
+	Value string
+}
+
+// Name returns the name of the lock.
+func (l *Lock) Name() string { return l.session.claim.name }
+
+// Token returns the fencing token. Later grants have greater tokens.
+func (l *Lock) Token() int64 { return l.token }
+
+// Context returns a context that is canceled when the lock is lost or released. It has the values of the context that
+// was passed to Acquire, but not its deadline or cancellation.
+func (l *Lock) Context() context.Context { return l.ctx }
+
+// Err returns nil while the lock is held, and a [*LostError] afterward. It only reads the clock, so it is cheap enough
+// to call before every step.
+func (l *Lock) Err() error {
+	if _, reason := l.session.status(); reason != "" {
+		return &LostError{Name: l.Name(), Token: l.token, Reason: reason}
+	}
+	return nil
+}
+
+// Remaining returns the time until the lock is lost, if no further renewal succeeds.
+func (l *Lock) Remaining() time.Duration {
+	left, _ := l.session.status()
+	return left
+}
+
+// Revoked returns a channel that is closed when a revocation notice arrives. The lock is still held, but the holder
+// should finish its current step and release it.
+func (l *Lock) Revoked() <-chan struct{} { return l.session.noticed }
+
+// Notice returns the revocation notice, if one has arrived.
+func (l *Lock) Notice() (Notice, bool) {
+	if !isClosed(l.session.noticed) {
+		return Notice{}, false
+	}
+	return *l.session.notice, true
+}
+
+// Release declares that the work has ended, and releases the lock. With [WithAtLeast], the cluster keeps the lock for
+// the rest of that time. Call Release even after a loss; calling it again is harmless.
+//
+// It waits for the cluster for up to 5 seconds or until ctx ends, and then keeps trying in the background. An error
+// means only that the lock may stay taken until its TTL ends.
+func (l *Lock) Release(ctx context.Context) error {
+	l.session.end(l.keepUntil - l.session.now())
+	return l.session.awaitEnd(ctx)
+}
+
+// ReleaseNow is like Release, but ignores [WithAtLeast], so that another host can retry a job that has failed.
+func (l *Lock) ReleaseNow(ctx context.Context) error {
+	l.session.end(0)
+	return l.session.awaitEnd(ctx)
+}
+
+// run calls work and releases the lock. It returns the loss, if there was one, and otherwise the error of work.
+func (l *Lock) run(ctx context.Context, work Work) (lost bool, err error) {
+	defer func() {
+		if err := l.Release(context.Background()); err != nil {
+			l.session.logf("holdfast: lock %q is left to expire after its TTL: %v", l.Name(), err)
+		}
+		if _, reason := l.session.status(); reason != ReasonReleased {
+			lost, err = true, l.Err()
+		}
+	}()
+	ctx, cancel := until(ctx, l.ctx.Done())
+	defer cancel()
+	if err := l.Err(); err != nil {
+		return true, err
+	}
+	return false, work(&leaseContext{ctx, cancel, l.session}, l)
+}

@@ -1,0 +1,89 @@
+package holdfast
+
+import "time"
+
+// An Option changes how a lock is acquired.
+type Option func(*claim)
+
+// A claim is a request for a lock.
+type claim struct {
+	name, value                   string
+	ttl, wait, lockDelay, atLeast time.Duration
+	shared                        bool
+	permits, take                 int
+}
+
+// WithTTL sets how long the lock outlives a holder that has crashed. The default is [Config.TTL].
+func WithTTL(ttl time.Duration) Option { return func(c *claim) { c.ttl = ttl } }
+
+// WithWait limits the wait, which then fails with [ErrWaitTimeout]. A limit of 0 fails with [ErrLockHeld] at once.
+// By default, only the context limits the wait.
+func WithWait(limit time.Duration) Option {
+	return func(c *claim) { c.wait = earliest(limit, forever) }
+}
+
+// WithShared holds the lock together with other readers.
+func WithShared() Option { return func(c *claim) { c.shared = true } }
+
+// WithPermits makes the lock a semaphore of this size. All clients must use the same size.
+func WithPermits(size int) Option { return func(c *claim) { c.permits = size } }
+
+// WithTake sets how many of a semaphore's permits to take. The default is 1.
+func WithTake(permits int) Option { return func(c *claim) { c.take = permits } }
+
+// WithValue attaches a string that other clients can read, such as the address of a leader.
+func WithValue(value string) Option { return func(c *claim) { c.value = value } }
+
+// WithLockDelay sets how long the lock stays unavailable after its lease has expired.
+func WithLockDelay(delay time.Duration) Option { return func(c *claim) { c.lockDelay = delay } }
+
+// WithAtLeast keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner.
+// With it, a job that is scheduled on several hosts runs only once.
+func WithAtLeast(d time.Duration) Option { return func(c *claim) { c.atLeast = earliest(d, forever) } }
+
+// validate rejects the values that the cluster would not see, or would treat as absent.
+func (c *claim) validate() error {
+	var detail string
+	switch {
+	case c.ttl <= 0:
+		detail = "the TTL must be positive"
+	case c.wait < 0 || c.atLeast < 0 || c.lockDelay < 0:
+		detail = "a duration must not be negative"
+	case c.permits < 1 || c.take < 1:
+		detail = "the number of permits must be at least 1"
+	default:
+		return nil
+	}
+	return &RejectedError{Type: "invalid-request", Detail: detail}
+}
+
+// pollInterval is how long one request of a wait stays open. If the response with a grant is lost, the lock is idle
+// until the next request: no longer than after a crash.
+func (c *claim) pollInterval() time.Duration {
+	return earliest(latest(c.ttl, time.Second), 30*time.Second)
+}
+
+// request returns the next request of a wait that has this much time left.
+func (c *claim) request(session string, left time.Duration) request {
+	body := fields{
+		"name": c.name, "session": session, "value": c.value,
+		"permits": c.permits, "lockDelayMs": millis(c.lockDelay),
+	}
+	if c.shared {
+		body["mode"] = "shared"
+	}
+	if c.take > 1 {
+		body["take"] = c.take
+	}
+	switch poll := c.pollInterval(); {
+	case c.wait == 0:
+		left = 0
+	case left > poll:
+		left = poll
+		body["waitMs"], body["pollMs"] = millis(forever), millis(poll)
+	default:
+		left = latest(left, time.Millisecond)
+		body["waitMs"] = millis(left)
+	}
+	return request{path: "/v1/locks/acquire", body: body, succeeded: hasLease, blocks: left}
+}

@@ -1,0 +1,58 @@
+"""Client for the Holdfast distributed lock service.
+
+::
+
+    with Client(["http://127.0.0.1:8081", "http://127.0.0.1:8082"]) as client:
+        with client.lock("invoices", ttl=15, wait=5) as lock:
+            send_invoices(lock.token)
+            lock.check()  # raises LockLost
+
+`AsyncClient` has the same API for asyncio. `holdfast.testing` has an in-memory cluster for your tests.
+"""
+
+from ._async import AsyncClient, AsyncLock
+from ._base import current_lock
+from ._errors import (
+    Cancelled,
+    ClientClosed,
+    ConfigError,
+    Forbidden,
+    HoldfastError,
+    InvalidRequest,
+    LockHeld,
+    LockLost,
+    ModeConflict,
+    NodeTooOld,
+    Rejected,
+    Unauthenticated,
+    Unavailable,
+    WaitTimeout,
+)
+from ._sync import Client, Lock
+from ._types import Holder, LockOptions, LossReason, Notice
+
+__all__ = [
+    "AsyncClient",
+    "AsyncLock",
+    "Cancelled",
+    "Client",
+    "ClientClosed",
+    "ConfigError",
+    "Forbidden",
+    "Holder",
+    "HoldfastError",
+    "InvalidRequest",
+    "Lock",
+    "LockHeld",
+    "LockLost",
+    "LockOptions",
+    "LossReason",
+    "ModeConflict",
+    "NodeTooOld",
+    "Notice",
+    "Rejected",
+    "Unauthenticated",
+    "Unavailable",
+    "WaitTimeout",
+    "current_lock",
+]

@@ -1,0 +1,114 @@
+"""The exceptions of this package. All of them can be pickled, so they survive `multiprocessing`."""
+
+from ._types import Holder, Json, LossReason
+
+
+class HoldfastError(Exception):
+    """Base class of all exceptions in this package."""
+
+
+class ConfigError(HoldfastError, ValueError):
+    """A node URL, the access key or the CA file is invalid."""
+
+
+class ClientClosed(HoldfastError):
+    """The client was closed before the lock was granted."""
+
+
+class Cancelled(HoldfastError):
+    """The `cancel` event was set before the lock was granted."""
+
+
+class Unavailable(HoldfastError):
+    """No node gave a definite response in time, so the outcome is unknown.
+
+    The caller does not hold the lock. If the cluster granted it anyway, the client releases it or lets it expire.
+    """
+
+
+class LockLost(HoldfastError):
+    """The lock is no longer held. Stop the work that it protects."""
+
+    def __init__(self, name: str, token: int, reason: LossReason) -> None:
+        super().__init__(name, token, reason)
+        self.name = name
+        self.token = token
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f"lock {self.name!r} (token {self.token}) is no longer held: {self.reason}"
+
+
+class Rejected(HoldfastError):
+    """The cluster rejected the request, which had no effect. `problem` is the RFC 9457 response."""
+
+    def __init__(self, problem: Json) -> None:
+        super().__init__(problem)
+        self.problem = problem
+
+    @property
+    def type(self) -> str:
+        """The problem type, such as ``lock-held``."""
+        return str(self.problem["type"]).rpartition("/")[2]
+
+    def __str__(self) -> str:
+        return str(self.problem.get("detail", self.type))
+
+
+class LockHeld(Rejected):
+    """The lock is not available, and `wait` was 0."""
+
+    @property
+    def holders(self) -> list[Holder]:
+        return [Holder._parse(holder) for holder in self.problem["holders"]]
+
+    def __str__(self) -> str:
+        labels = ", ".join(holder.label for holder in self.holders)
+        return f"the lock is held by {labels}" if labels else super().__str__()
+
+
+class WaitTimeout(Rejected):
+    """The lock was not granted within `wait`. The request has left the queue."""
+
+    def __str__(self) -> str:
+        return "the lock was not granted in time"
+
+
+class ModeConflict(Rejected):
+    """The lock is in use with a different number of permits."""
+
+
+class InvalidRequest(Rejected):
+    """The lock name or an option is outside the limits of the cluster."""
+
+
+class NodeTooOld(Rejected):
+    """A node runs a release that does not support an option."""
+
+
+class Unauthenticated(Rejected):
+    """The access key is missing, unknown, expired or revoked."""
+
+
+class Forbidden(Rejected):
+    """The access key lacks a permission."""
+
+
+class SessionExpired(Rejected):
+    """The cluster no longer has the session. The client handles this itself."""
+
+
+_BY_TYPE: dict[str, type[Rejected]] = {
+    "/problems/lock-held": LockHeld,
+    "/problems/wait-timeout": WaitTimeout,
+    "/problems/mode-conflict": ModeConflict,
+    "/problems/invalid-request": InvalidRequest,
+    "/problems/node-too-old": NodeTooOld,
+    "/problems/unauthenticated": Unauthenticated,
+    "/problems/forbidden": Forbidden,
+    "/problems/session-expired": SessionExpired,
+}
+
+
+def rejection(problem: Json) -> Rejected:
+    return _BY_TYPE.get(problem["type"], Rejected)(problem)

@@ -1,0 +1,83 @@
+"""The values that cross the public API."""
+
+import math
+from dataclasses import dataclass
+from datetime import timedelta
+from enum import StrEnum
+from typing import Any, Self, TypedDict
+
+Duration = float | timedelta
+"""Seconds, or a `timedelta`."""
+
+Json = dict[str, Any]
+
+
+def seconds(name: str, duration: Duration) -> float:
+    value = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if not 0 <= value < math.inf:
+        raise ValueError(f"{name} must be finite and not negative, got {duration!r}")
+    return value
+
+
+def millis(seconds: float) -> int:
+    return math.ceil(seconds * 1000)
+
+
+class LockOptions(TypedDict, total=False):
+    """The keyword arguments of every method that acquires a lock."""
+
+    ttl: Duration
+    """How long the lock outlives a holder that has crashed. Default: the client's `ttl`."""
+    wait: Duration | None
+    """How long to wait before raising `WaitTimeout`. 0 raises `LockHeld` at once. Default: no limit."""
+    shared: bool
+    """Hold the lock together with other readers."""
+    permits: int
+    """Make the lock a semaphore of this size. All clients must use the same size."""
+    take: int
+    """How many of the permits to take. Default: 1."""
+    value: str
+    """A string that other clients can read, such as the address of a leader."""
+    lock_delay: Duration
+    """How long the lock stays unavailable after its lease has expired."""
+    at_least: Duration
+    """Keep the lock taken for this long after the grant, even if the `with` block and the process end sooner."""
+
+
+class LossReason(StrEnum):
+    """Why a lock is no longer held."""
+
+    EXPIRED = "expired"
+    """The lease could not be renewed in time."""
+    SESSION_ENDED = "session-ended"
+    """The cluster ended the session, or rejected the access key."""
+    FREED = "freed"
+    """An operator or another client revoked the lock."""
+    CLOSED = "closed"
+    """The client was closed."""
+    RELEASED = "released"
+    """The holder released the lock."""
+    FORKED = "forked"
+    """The lock belongs to the process from which this one was forked."""
+
+
+@dataclass(frozen=True)
+class Notice:
+    """A request to release the lock. The lock is still held, but will be lost within `ends_in` seconds."""
+
+    by: str
+    reason: str | None
+    ends_in: float
+
+
+@dataclass(frozen=True)
+class Holder:
+    """A current holder of a lock."""
+
+    label: str
+    token: int
+    value: str | None
+
+    @classmethod
+    def _parse(cls, json: Json) -> Self:
+        return cls(json["label"], json["token"], json.get("value"))
