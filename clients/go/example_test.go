@@ -1,0 +1,86 @@
+package holdfast_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	"holdfast"
+	"holdfast/holdfasttest"
+)
+
+// The examples use an in-memory cluster. A program calls holdfast.New instead.
+func newClient() *holdfast.Client { return new(holdfasttest.Cluster).Client("web1") }
+
+func ExampleClient_Acquire() {
+	client := newClient()
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // Limits only the wait.
+	defer cancel()
+	lock, err := client.Acquire(ctx, "invoices", holdfast.WithTTL(15*time.Second))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer lock.Release(context.Background())
+
+	fmt.Println("token", lock.Token(), "canceled:", lock.Context().Err() != nil)
+	// Output: token 1 canceled: false
+}
+
+func ExampleWithPermits() {
+	client := newClient()
+
+	for i := 0; i < 3; i++ {
+		lock, err := client.TryAcquire(context.Background(), "gpus", holdfast.WithPermits(2))
+		if errors.Is(err, holdfast.ErrLockHeld) {
+			fmt.Println("no permit is left")
+			return
+		} else if err != nil {
+			log.Fatal(err)
+		}
+		defer lock.Release(context.Background())
+		fmt.Println("got a permit")
+	}
+	// Output:
+	// got a permit
+	// got a permit
+	// no permit is left
+}
+
+// A job that is scheduled on several hosts runs on only one of them.
+func ExampleWithAtLeast() {
+	client := newClient()
+	report := func(context.Context, *holdfast.Lock) error {
+		fmt.Println("writing the report")
+		return nil
+	}
+
+	for host := 0; host < 2; host++ {
+		err := client.Do(context.Background(), "nightly", report, holdfast.WithWait(0), holdfast.WithAtLeast(time.Hour))
+		var rejected *holdfast.RejectedError
+		if errors.Is(err, holdfast.ErrLockHeld) && errors.As(err, &rejected) {
+			fmt.Println("already done by", rejected.Holders[0].Label)
+		}
+	}
+	// Output:
+	// writing the report
+	// already done by web1
+}
+
+func ExampleClient_Lead() {
+	client := newClient()
+
+	err := client.Lead(context.Background(), "scheduler", func(ctx context.Context, _ *holdfast.Lock) error {
+		leader, err := client.Leader(ctx, "scheduler")
+		if err == nil {
+			fmt.Println("the leader is at", leader.Value)
+		}
+		return err
+	}, holdfast.WithValue("10.0.0.1:3000"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Output: the leader is at 10.0.0.1:3000
+}
