@@ -1,4 +1,4 @@
-// A lock of Holdfast with nothing but Java's standard library (17 or later). Copy it.
+// A minimal Holdfast lock that needs only Java's standard library (17 or later). Copy it into your project.
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -12,9 +12,9 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManagerFactory;
 
-/** `try (var lock = new Holdfast(cluster, "report", 15000))` waits for the lock and keeps it. */
+/** `try (var lock = new Holdfast(cluster, "report", 15000))` waits for the lock and renews it. */
 public final class Holdfast implements AutoCloseable {
-    /** The base URLs of the nodes, and what a secure cluster asks for; null if it is an open one. */
+    /** The base URLs of the nodes. `key` and `trusted` are null unless the cluster requires authentication. */
     record Cluster(String[] nodes, String key, SSLSocketFactory trusted) {}
 
     record Answer(int status, String text) {
@@ -24,10 +24,12 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
+    /** The index of the node to try first. All locks share it, so only one has to wait for a failed node. */
+    private static volatile int preferred;
+
     final long token;
     private final Cluster cluster;
     private final long ttl;
-    private volatile int node;
     private volatile String session = "";
     private volatile long lostAt;
 
@@ -36,7 +38,7 @@ public final class Holdfast implements AutoCloseable {
         this.ttl = ttlMillis;
         while (true) {
             long sent = now();
-            var opened = ask("/v1/sessions", "{\"ttlMs\": " + ttl + ", \"label\": \"java\"}", 5_000, Long.MAX_VALUE);
+            var opened = ask("/v1/sessions", "{\"ttlMs\": " + ttl + ", \"label\": \"java\"}", 2_000, Long.MAX_VALUE);
             if (opened.status != 201) throw new IllegalStateException(opened.text);
             var id = opened.field("session");
             lostAt = sent + ttl * 9 / 10;
@@ -45,27 +47,27 @@ public final class Holdfast implements AutoCloseable {
             renewal.setDaemon(true);
             renewal.start();
             var wanted = "{\"name\": \"" + name + "\", \"session\": \"" + id + "\", "
-                + "\"waitMs\": 1000000000000, \"pollMs\": 45000}";
+                + "\"waitMs\": 1000000000000, \"pollMs\": 10000}";
             Answer answer;
             do { // 202: still waiting, and the same request keeps its place
-                answer = ask("/v1/locks/acquire", wanted, 60_000, Long.MAX_VALUE);
+                answer = ask("/v1/locks/acquire", wanted, 15_000, Long.MAX_VALUE);
             } while (answer.status == 202);
             if (answer.status == 200 && !isLost()) {
                 token = Long.parseLong(answer.field("token"));
                 return;
             }
             session = "";
-            // 404: the session has ended while it waited
+            // 404: the session expired during the wait
             if (answer.status != 200 && answer.status != 404) throw new IllegalStateException(answer.text);
         }
     }
 
-    /** Look before each step. It is true in time: before the cluster can give the lock to somebody else. */
+    /** Call this before each step. It becomes true before the cluster can grant the lock to anyone else. */
     boolean isLost() {
         return now() >= lostAt;
     }
 
-    /** Ends the session, and the lock with it. If no node answers, both end when the TTL has run. */
+    /** Ends the session, which releases the lock. If no node responds, the lock expires after its TTL. */
     @Override
     public void close() throws InterruptedException {
         var id = session;
@@ -80,7 +82,7 @@ public final class Holdfast implements AutoCloseable {
                 if (!session.equals(id) || isLost()) return;
                 long sent = now();
                 var answer = ask("/v1/sessions/renew", "{\"session\": \"" + id + "\"}", ttl / 6, lostAt);
-                // What is lost stays lost.
+                // A lost lock stays lost.
                 if (!session.equals(id) || isLost()) return;
                 lostAt = answer.status == 200 ? sent + ttl * 9 / 10 : sent;
             }
@@ -89,21 +91,24 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /** Milliseconds on a monotonic clock. It stands still while the machine sleeps: then rely on the token. */
+    /** Monotonic milliseconds. This clock stops while the machine is suspended; then only the token protects. */
     private static long now() {
         return System.nanoTime() / 1_000_000;
     }
 
-    /** Asks one node after the other until one knows the answer. The status is 0 if none does in time. */
+    /** Tries the nodes in turn, with a timeout that grows each round. The status is 0 if none responds in time. */
     private Answer ask(String path, String body, long timeout, long until) throws InterruptedException {
-        while (now() < until) {
+        int first = preferred;
+        for (int attempt = 0; now() < until; attempt++) {
+            int node = (first + attempt) % cluster.nodes.length;
+            int rounds = Math.min(1 + attempt / cluster.nodes.length, 3);
             try {
-                var answer = send(cluster.nodes[node % cluster.nodes.length] + path, body, (int) timeout);
+                var answer = send(cluster.nodes[node] + path, body, (int) timeout * rounds);
                 if (answer.status != 429 && answer.status < 500) return answer;
             } catch (IOException error) {
                 System.err.println(error);
             }
-            node++;
+            preferred = node + 1;
             Thread.sleep(200);
         }
         return new Answer(0, "");

@@ -1,4 +1,6 @@
-// A lock of Holdfast with nothing but Go's standard library (1.18 or later). Copy it.
+// A minimal Holdfast lock that needs only Go's standard library (1.18 or later).
+//
+// For production, use the package in clients/go. It adds bounded waits, semaphores, leader election and more.
 package main
 
 import (
@@ -15,17 +17,18 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
-// Lock is held until its context ends. Give the context to all that you do under the lock.
+// Lock is held until its context ends. Pass the context to all work under the lock.
 type Lock struct {
 	context.Context
 	Token   int64
 	Release func()
 }
 
-// A secure cluster asks for an access key, and its nodes show a certificate that http has to trust.
+// A secure cluster requires an access key, and http must trust its nodes' certificate.
 type cluster struct {
 	nodes []string
 	ttl   time.Duration
@@ -33,17 +36,20 @@ type cluster struct {
 	http  *http.Client
 }
 
+// preferred is the index of the node to try first. All requests share it, so only one has to wait for a failed node.
+var preferred int32
+
 type answer struct {
 	Session, Detail string
 	Token           int64
 }
 
-// acquire waits for the lock until ctx ends, and keeps it until Release.
+// acquire waits for the lock until ctx ends, and renews it until Release is called or ctx ends.
 func (c cluster) acquire(ctx context.Context, name, label string) (*Lock, error) {
 	for {
 		sent := time.Now()
 		asked := map[string]any{"ttlMs": c.ttl.Milliseconds(), "label": label}
-		status, opened, err := c.ask(ctx, "/v1/sessions", asked, 5*time.Second)
+		status, opened, err := c.ask(ctx, "/v1/sessions", asked, 2*time.Second)
 		if err != nil {
 			return nil, err
 		}
@@ -52,17 +58,17 @@ func (c cluster) acquire(ctx context.Context, name, label string) (*Lock, error)
 		}
 		held, lose := context.WithCancel(ctx)
 		go c.renew(held, lose, opened.Session, sent)
-		// Ends the session, and the lock with it. If no node answers, both end when the TTL has run.
+		// Ends the session, which releases the lock. If no node responds, the lock expires after its TTL.
 		release := func() {
 			lose()
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			defer cancel()
 			c.ask(ctx, "/v1/sessions/end", map[string]any{"session": opened.Session}, time.Second)
 		}
-		wanted := map[string]any{"name": name, "session": opened.Session, "waitMs": int64(1e12), "pollMs": 45000}
+		wanted := map[string]any{"name": name, "session": opened.Session, "waitMs": int64(1e12), "pollMs": 10000}
 		got := answer{}
 		for status = 202; status == 202 && err == nil; { // still waiting: the same request keeps its place
-			status, got, err = c.ask(held, "/v1/locks/acquire", wanted, time.Minute)
+			status, got, err = c.ask(held, "/v1/locks/acquire", wanted, 15*time.Second)
 		}
 		if err == nil && status == 200 {
 			return &Lock{held, got.Token, release}, nil
@@ -71,13 +77,13 @@ func (c cluster) acquire(ctx context.Context, name, label string) (*Lock, error)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		if err == nil && status != 404 { // 404: the session has ended while it waited
+		if err == nil && status != 404 { // 404: the session expired during the wait
 			return nil, errors.New(got.Detail)
 		}
 	}
 }
 
-// renew calls lose in time: before the cluster can give the lock to somebody else.
+// renew calls lose before the cluster can grant the lock to anyone else.
 func (c cluster) renew(held context.Context, lose func(), session string, sent time.Time) {
 	defer lose()
 	alarm := time.AfterFunc(time.Until(sent.Add(c.ttl*9/10)), lose)
@@ -89,19 +95,25 @@ func (c cluster) renew(held context.Context, lose func(), session string, sent t
 		}
 		sent = time.Now()
 		status, _, err := c.ask(held, "/v1/sessions/renew", map[string]any{"session": session}, c.ttl/6)
-		if err != nil || status != 200 || !alarm.Stop() { // what is lost stays lost
+		if err != nil || status != 200 || !alarm.Stop() { // a lost lock stays lost
 			return
 		}
 		alarm.Reset(time.Until(sent.Add(c.ttl * 9 / 10)))
 	}
 }
 
-// ask asks one node after the other until one knows the answer.
+// ask tries the nodes in turn until one gives a definite response. The timeout grows with each round.
 func (c cluster) ask(ctx context.Context, path string, body any, timeout time.Duration) (int, answer, error) {
 	data, _ := json.Marshal(body)
+	first, rounds := int(atomic.LoadInt32(&preferred)), time.Duration(0)
 	for try := 0; ctx.Err() == nil; try++ {
-		status, text := c.send(ctx, c.nodes[try%len(c.nodes)]+path, data, timeout)
+		if try%len(c.nodes) == 0 && rounds < 3 {
+			rounds++
+		}
+		node := (first + try) % len(c.nodes)
+		status, text := c.send(ctx, c.nodes[node]+path, data, timeout*rounds)
 		if status != 0 && status != 429 && status < 500 {
+			atomic.StoreInt32(&preferred, int32(node))
 			var got answer
 			json.Unmarshal(text, &got)
 			return status, got, nil
@@ -111,7 +123,7 @@ func (c cluster) ask(ctx context.Context, path string, body any, timeout time.Du
 	return 0, answer{}, ctx.Err()
 }
 
-// send returns 0 if there was no answer.
+// send returns status 0 if there was no response.
 func (c cluster) send(ctx context.Context, url string, data []byte, timeout time.Duration) (int, []byte) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -136,7 +148,7 @@ func (c cluster) send(ctx context.Context, url string, data []byte, timeout time
 	return response.StatusCode, text
 }
 
-// trusting trusts only the certificate in this file, which has the name holdfast. Without a file it trusts as ever.
+// trusting trusts only the certificate in this file, whose name is holdfast. Without a file, it trusts the system's CAs.
 func trusting(file string) *http.Client {
 	if file == "" {
 		return http.DefaultClient

@@ -1,4 +1,7 @@
-"""A lock of Holdfast with nothing but Python's standard library (3.7 or later). Copy it."""
+"""A minimal Holdfast lock that needs only Python's standard library (3.7 or later).
+
+For production, use the package in clients/python. It adds bounded waits, asyncio, semaphores, leader election and more.
+"""
 import http.client
 import json
 import os
@@ -11,7 +14,7 @@ import urllib.request
 
 
 def now():
-    """Seconds on a monotonic clock, which also counts the time that the machine sleeps where the system has one."""
+    """Monotonic seconds. Where possible, the clock keeps counting while the machine is suspended."""
     return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
 
 
@@ -20,15 +23,16 @@ class LockLost(Exception):
 
 
 class Lock:
-    """`with Lock(nodes, "report") as lock:` waits for the lock and keeps it. Call `lock.check()` before each step.
+    """`with Lock(nodes, "report") as lock:` waits for the lock and renews it. Call `lock.check()` before each step.
 
-    Only this process has the lock. One that is forked from it neither keeps it nor gives it back.
+    Only this process holds the lock. A forked child neither renews nor releases it.
     """
 
+    node = 0  # The index of the node to try first. All locks share it, so only one has to wait for a failed node.
+
     def __init__(self, nodes, name, ttl=15.0, label="python", key=None, certificate=None):
-        """A secure cluster asks for an access key. The file `certificate` has what its nodes show."""
+        """A secure cluster requires an access key. `certificate` is the file with the nodes' certificate."""
         self.nodes, self.name, self.ttl, self.label, self.key = nodes, name, ttl, label, key
-        self.node = 0
         self.trusted = ssl.create_default_context(cafile=certificate)
         self.trusted.check_hostname = certificate is None
 
@@ -44,17 +48,17 @@ class Lock:
             threading.Thread(target=self.renew, args=(self.done,), daemon=True).start()
             status = 202
             while status == 202:  # still waiting: the same request keeps its place
-                wanted = {"name": self.name, "session": self.session, "waitMs": 10**12, "pollMs": 45000}
-                status, answer = self.ask("/v1/locks/acquire", wanted, timeout=60)
+                wanted = {"name": self.name, "session": self.session, "waitMs": 10**12, "pollMs": 10000}
+                status, answer = self.ask("/v1/locks/acquire", wanted, timeout=15)
             if status == 200 and now() < self.lost_at:
                 self.token = answer["token"]
                 return self
             self.done.set()
-            if status not in (200, 404):  # 404: the session has ended while it waited
+            if status not in (200, 404):  # 404: the session expired during the wait
                 raise RuntimeError(answer["detail"])
 
     def __exit__(self, *_):
-        """Ends the session, and the lock with it. If no node answers, both end when the TTL has run."""
+        """Ends the session, which releases the lock. If no node responds, the lock expires after its TTL."""
         if os.getpid() != self.holder:
             return
         self.done.set()
@@ -64,7 +68,7 @@ class Lock:
             pass
 
     def check(self):
-        """Raises LockLost in time: before the cluster can give the lock to somebody else."""
+        """Raises LockLost before the cluster can grant the lock to anyone else."""
         if os.getpid() != self.holder:
             told = f'process {self.holder} has the lock "{self.name}", and only it can check it: '
             raise RuntimeError(told + "this one was forked from it")
@@ -78,25 +82,27 @@ class Lock:
                 status, _ = self.ask("/v1/sessions/renew", session, self.ttl / 6, self.lost_at)
             except TimeoutError:
                 return
-            if now() < self.lost_at:  # what is lost stays lost
+            if now() < self.lost_at:  # a lost lock stays lost
                 self.lost_at = sent + 0.9 * self.ttl if status == 200 else 0
 
-    def ask(self, path, body, timeout=5.0, until=float("inf")):
-        """Asks one node after the other until one knows the answer."""
+    def ask(self, path, body, timeout=2.0, until=float("inf")):
+        """Tries the nodes in turn until one gives a definite response. The timeout grows with each round."""
+        first = node = Lock.node
         while now() < until:
-            url = self.nodes[self.node % len(self.nodes)] + path
+            url = self.nodes[node % len(self.nodes)] + path
+            rounds = min(1 + (node - first) // len(self.nodes), 3)
             request = urllib.request.Request(url, json.dumps(body).encode(), {"Content-Type": "application/json"})
             if self.key and url.startswith("https:"):
                 request.add_header("Authorization", "Bearer " + self.key)
             try:
-                with urllib.request.urlopen(request, timeout=timeout, context=self.trusted) as response:
+                with urllib.request.urlopen(request, timeout=timeout * rounds, context=self.trusted) as response:
                     return response.status, json.loads(response.read() or "{}")
             except urllib.error.HTTPError as error:
                 if error.code != 429 and error.code < 500:
                     return error.code, json.loads(error.read())
             except (OSError, http.client.HTTPException) as error:
                 print(url, error, file=sys.stderr)
-            self.node += 1
+            Lock.node = node = node + 1
             time.sleep(0.2)
         raise TimeoutError
 

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Takes a lock of Holdfast with curl (7.76 or later), renews it, and releases it. Copy it.
-# HOLDFAST_HTTP names a node. A secure cluster also asks for HOLDFAST_KEY and HOLDFAST_CERTIFICATE.
-# No argument has the key or the session in it, because other users of the machine can see arguments.
+# Acquires, renews and releases a Holdfast lock with curl (7.76 or later). It uses only the first node in HOLDFAST_HTTP;
+# `holdfast run` adds failover and automatic renewal. A secure cluster also needs HOLDFAST_KEY and HOLDFAST_CERTIFICATE.
+# The key and the session ID never appear in arguments, which other users of the machine can see.
 set -eu
 [ $# -gt 0 ] || { echo "usage: $0 LOCK" >&2; exit 1; }
 name=$1
