@@ -1,0 +1,81 @@
+/**
+ * Uses the packages as a user would, outside the checkout: the wheel in a new virtual environment, and the Go package
+ * through a `replace` directive. The first program of each README competes with `holdfast run` for one lock while the
+ * leader is killed.
+ */
+import { Effect, Fiber } from "effect"
+import assert from "node:assert/strict"
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import type { Cluster } from "../../test/conformance/Cluster.ts"
+import { launcher } from "../../test/e2e/harness/Program.ts"
+import { settled, tempDir } from "../../test/e2e/harness/TestCluster.ts"
+import { until } from "../../test/e2e/harness/Until.ts"
+import { exec, goPackage, pythonPackage } from "./tools.ts"
+import { buildWheel } from "./wheel.ts"
+
+/** The work under the lock. It lasts until the file `killed` exists. */
+const work = `echo "$1 begins" >> log
+while [ ! -e killed ]; do sleep 0.1; done
+sleep 0.2
+echo "$1 ends" >> log`
+
+const pythonWork = `import subprocess
+def send_invoices(token): subprocess.run(["sh", "work.sh", "Python"], check=True)
+`
+
+const goWork = `package main
+import ("context"; "log"; "os/exec")
+func sendInvoices(ctx context.Context, token int64) {
+	if err := exec.CommandContext(ctx, "sh", "work.sh", "Go").Run(); err != nil { log.Fatal(err) }
+}`
+
+const firstProgram = (folder: string, language: string, cluster: Cluster): string => {
+  const [, program = ""] = readFileSync(join(folder, "README.md"), "utf8").split(`\`\`\`${language}\n`)
+  const urls = cluster.urls()
+  return program.split("```")[0]!.replaceAll(/http:\/\/127\.0\.0\.1:808(\d)/g, (_, node) => urls[Number(node) - 1]!)
+}
+
+/** Installs both programs in a temporary directory, and returns that directory. */
+export const install = Effect.fnUntraced(function*(python: string, cluster: Cluster) {
+  const directory = yield* tempDir
+  const write = (file: string, text: string) => writeFileSync(join(directory, file), text)
+  const run = (...command: ReadonlyArray<string>) => exec(directory, command)
+  write("work.sh", work)
+  write("log", "")
+
+  const wheel = yield* buildWheel(directory)
+  yield* run(python, "-m", "venv", "--system-site-packages", "--without-pip", "venv")
+  yield* run("venv/bin/python", "-m", "pip", "install", "--no-index", wheel)
+  write("invoices.py", pythonWork + firstProgram(pythonPackage, "python", cluster))
+
+  write("main.go", firstProgram(goPackage, "go", cluster))
+  write("work.go", goWork)
+  yield* run("go", "mod", "init", "invoices")
+  yield* run("go", "mod", "edit", "-require", "holdfast@v0.0.0", "-replace", `holdfast=${goPackage}`)
+  yield* run("go", "build", "-o", "invoices", "main.go", "work.go")
+  return directory
+})
+
+export const compete = Effect.fnUntraced(function*(directory: string, cluster: Cluster) {
+  yield* cluster.refreshRoles
+  const [leader, ...followers] = cluster.nodes()
+  const { key } = yield* cluster.createKey("invoices")
+  const env = { HOLDFAST_KEY: key, HOLDFAST_NODES: cluster.nodes().map(({ rpcPort }) => `127.0.0.1:${rpcPort}`).join() }
+  const start = (...command: ReadonlyArray<string>) => Effect.forkScoped(exec(directory, command, env))
+  const queued = (count: number) => cluster.waitFor("invoices", `${count} wait`, (state) => state.queueLength === count)
+  const log = () => readFileSync(join(directory, "log"), "utf8").trim().split("\n")
+
+  // The slow-starting command goes first, so that the limits on the programs' waits do not include its start.
+  const command = yield* start(process.execPath, launcher, "run", "invoices", "--", "sh", "work.sh", "run")
+  yield* Effect.orDie(until("the command begins", Effect.sync(() => log()[0] || null)))
+  const python = yield* start("venv/bin/python", "invoices.py")
+  yield* queued(1)
+  const go = yield* start("./invoices")
+  yield* queued(2)
+  yield* leader!.kill("SIGKILL")
+  yield* settled(followers)
+  writeFileSync(join(directory, "killed"), "")
+  yield* Fiber.joinAll([command, python, go])
+  assert.deepEqual(log(), ["run", "Python", "Go"].flatMap((name) => [`${name} begins`, `${name} ends`]))
+})

@@ -1,0 +1,36 @@
+/**
+ * The clients that the conformance suite runs: the real ones, which must pass every scenario, and copies with an
+ * injected bug, each of which must fail the scenario that covers the bug.
+ */
+import { Effect } from "effect"
+import * as Faults from "../../test/conformance/FaultScenarios.ts"
+import * as Locking from "../../test/conformance/LockingScenarios.ts"
+import type { Subject } from "../../test/conformance/Suite.ts"
+import { goAdapter, pythonAdapter, typescriptAdapter } from "./programs.ts"
+
+export const subjects: ReadonlyArray<Subject> = [
+  { name: "TypeScript", program: Effect.succeed(typescriptAdapter) },
+  { name: "Python", program: pythonAdapter("threads") },
+  { name: "asyncio", program: pythonAdapter("tasks") },
+  { name: "Go", program: goAdapter() },
+  {
+    name: "Python that outlives its lease",
+    program: pythonAdapter("threads", { file: "_session.py", from: "_LOST_AFTER = 0.9", to: "_LOST_AFTER = 90" }),
+    mustFail: { scenario: Faults.partition, message: /still held after another client got it/ }
+  },
+  {
+    name: "Python that ignores the pin",
+    program: pythonAdapter("threads", { file: "_credentials.py", from: ".startswith(pin)", to: "" }),
+    mustFail: { scenario: Faults.impostor, message: /sent a request to the impostor/ }
+  },
+  {
+    name: "Go that releases on close",
+    program: goAdapter({ file: "client.go", from: "s.stop(ReasonClosed)", to: "s.stop(ReasonClosed); s.end(0)" }),
+    mustFail: { scenario: Locking.shutdown, message: /released while the work was running/ }
+  },
+  {
+    name: "Go that forgets the working node",
+    program: goAdapter({ file: "failover.go", from: "c.prefer(r.node)", to: "" }),
+    mustFail: { scenario: Faults.frozenNode, message: /kept trying the frozen node/ }
+  }
+]

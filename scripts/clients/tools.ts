@@ -1,0 +1,44 @@
+/**
+ * Finds and runs the Python and Go tools. The variable `PYTHON` selects an interpreter.
+ */
+import { Effect } from "effect"
+import { execFile, spawnSync } from "node:child_process"
+import { join } from "node:path"
+
+export const root = join(import.meta.dirname, "../..")
+export const pythonPackage = join(root, "clients/python")
+export const goPackage = join(root, "clients/go")
+export const adapters = join(import.meta.dirname, "adapters")
+
+const succeeds = (command: string, ...args: ReadonlyArray<string>): boolean =>
+  spawnSync(command, args, { stdio: "ignore" }).status === 0
+
+/** The first Python 3.11 or later that has all these modules. Debian's packages are only for `/usr/bin/python3`. */
+export const findPython = (...modules: ReadonlyArray<string>): string | undefined => {
+  const test = "import importlib.util as u, sys; " +
+    "sys.exit(sys.version_info < (3, 11) or not all(map(u.find_spec, sys.argv[1:])))"
+  const { PYTHON: chosen } = process.env
+  return (chosen ? [chosen] : ["python3", "/usr/bin/python3"]).find((path) => succeeds(path, "-c", test, ...modules))
+}
+
+export const missingPython = (...modules: ReadonlyArray<string>): ReadonlyArray<string> =>
+  findPython(...modules) === undefined ? [`Python 3.11 or later with ${modules.join(", ")}`] : []
+
+export const missingGo = (): ReadonlyArray<string> => {
+  const minor = /go1\.(\d+)/.exec(spawnSync("go", ["version"], { encoding: "utf8" }).stdout ?? "")?.[1]
+  return Number(minor) >= 19 ? [] : ["Go 1.19 or later"]
+}
+
+/** Runs a program and returns its standard output. If it fails, the error has all of its output. */
+export const exec = (
+  cwd: string,
+  [command = "", ...args]: ReadonlyArray<string>,
+  env: Readonly<Record<string, string>> = {}
+): Effect.Effect<string> =>
+  Effect.callback((resume, signal) => {
+    // The Go modules have no dependencies, so nothing may be downloaded.
+    const options = { cwd, signal, env: { ...process.env, GOPROXY: "off", GOFLAGS: "-buildvcs=false", ...env } }
+    execFile(command, args, options, (error, stdout) => {
+      resume(error === null ? Effect.succeed(stdout) : Effect.die(new Error(`${error.message}${stdout}`)))
+    })
+  })

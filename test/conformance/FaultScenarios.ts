@@ -1,0 +1,141 @@
+/**
+ * Conformance scenarios in which the network, a node, the client's process or its access key fails.
+ */
+import { Effect } from "effect"
+import assert from "node:assert/strict"
+import { writeFileSync } from "node:fs"
+import { newKey } from "../../src/cli/NewKey.ts"
+import * as Proxy from "./Proxy.ts"
+import { enqueue, failure, finish, granted, handOver, hold, lossReason, type Scenario, shortTtlMs } from "./Scenario.ts"
+
+export const partition: Scenario = {
+  title: "partition: the holder loses the lock before another client gets it",
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
+    const client = yield* adapter.open([proxy.url])
+    const checked = yield* hold(client, { name, ttlMs: shortTtlMs })
+    const unchecked = yield* hold(client, { name: `${name}/unchecked`, ttlMs: shortTtlMs })
+    yield* proxy.partition
+    yield* cluster.acquire(name)
+    assert.ok(!(yield* checked.isHeld), "the lock is still held after another client got it")
+    assert.equal(yield* lossReason(unchecked), "expired")
+    assert.equal(yield* failure(client, { name: `${name}/free`, waitMs: 100 }), "unavailable")
+  })
+}
+
+export const lostResponse: Scenario = {
+  title: "lost response: the client retries and gets the same grant",
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
+    const rival = yield* cluster.acquire(name)
+    const waiter = yield* enqueue(cluster, yield* adapter.open([proxy.url]), { name })
+    yield* proxy.dropResponses
+    yield* rival.release
+    const { holders } = yield* cluster.inspect(name)
+    yield* proxy.reset
+    assert.deepEqual([yield* granted(waiter)], holders.map(({ token }) => token))
+    yield* finish(waiter)
+  })
+}
+
+export const impostor: Scenario = {
+  title: "TLS: the key goes to a proxy that HOLDFAST_CA_FILE vouches for, and not to an impostor",
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const { httpPort } = cluster.nodes()[0]!
+    const trusted = yield* Proxy.terminating(cluster.proxy.key, httpPort)
+    const untrusted = yield* Proxy.terminating(newKey(["127.0.0.1"]), httpPort)
+    const deceived = yield* adapter.open([untrusted.url])
+    const attempt = Effect.gen(function*() {
+      const run = yield* deceived.run({ name: `${name}/impostor`, ttlMs: shortTtlMs, waitMs: 1_000 })
+      return yield* run.events.next("granted", "done")
+    })
+    const outcome = yield* Effect.repeat(attempt, { until: () => untrusted.seen.connections > 0, times: 10 })
+    assert.ok(untrusted.seen.connections > 0)
+    assert.equal(untrusted.seen.bytes, 0, "the client sent a request to the impostor")
+    assert.deepEqual(outcome, { event: "done", error: "unavailable" })
+    yield* finish(yield* hold(yield* adapter.open([trusted.url]), { name }))
+  })
+}
+
+export const pausedClient: Scenario = {
+  title: "paused client: after the pause, the first check reports the loss",
+  run: Effect.fnUntraced(function*({ adapter, client, cluster, name }) {
+    const holder = yield* hold(client, { name, ttlMs: shortTtlMs })
+    yield* adapter.signal("SIGSTOP")
+    const rival = yield* Effect.ensuring(cluster.acquire(name), adapter.signal("SIGCONT"))
+    assert.ok(!(yield* holder.isHeld), "the lock is still held after another client got it")
+    assert.equal(yield* holder.finish, "lock-lost")
+    assert.deepEqual((yield* cluster.inspect(name)).holders.map(({ token }) => token), [rival.token])
+  })
+}
+
+export const revokedKey: Scenario = {
+  title: "access keys: a rotated key keeps the lock, and a revoked key loses it",
+  run: Effect.fnUntraced(function*({ account, client, cluster, name }) {
+    assert.equal(yield* failure(client, { name: "outside the prefix" }), "forbidden")
+    const holder = yield* hold(client, { name, ttlMs: 12_000 })
+    const replace = Effect.tap(
+      cluster.createKey(account.name),
+      ({ key }) => Effect.sync(() => writeFileSync(account.keyFile, `${key}\n`))
+    )
+    const revoke = (id: string) => cluster.send("DELETE", `/access/accounts/${account.name}/keys/${id}`)
+    const rotated = yield* replace
+    yield* revoke(account.keyId)
+    let left = Infinity
+    yield* cluster.waitFor(name, "the lease is renewed", ({ holders: [current] }) => {
+      const before = left
+      left = current?.expiresInMs ?? 0
+      return left > before + 1_000
+    })
+    assert.ok(yield* holder.isHeld, "the rotation has lost the lock")
+    yield* revoke(rotated.id)
+    assert.equal(yield* lossReason(holder), "session-ended")
+    assert.equal(yield* failure(client, { name: `${name}/other` }), "unauthenticated")
+    yield* replace
+    yield* finish(yield* hold(client, { name: `${name}/other` }))
+  })
+}
+
+const laterLocks = 3
+
+export const frozenNode: Scenario = {
+  title: "frozen node: holders and waiters move to another node, and later locks avoid the frozen one",
+  fault: (cluster) => {
+    const node = cluster.nodes()[1]!
+    return Effect.acquireRelease(node.kill("SIGSTOP"), () => node.kill("SIGCONT"))
+  },
+  prepare: Effect.fnUntraced(function*(context) {
+    const { adapter, client, cluster, name } = context
+    const proxies = yield* Effect.forEach(cluster.nodes(), ({ httpPort }) => Proxy.faulty(httpPort))
+    const frozen = proxies[1]!
+    const healthy = proxies.filter((proxy) => proxy !== frozen)
+    // Whichever node a client prefers, it settles on the one that is about to freeze.
+    yield* Effect.forEach(healthy, ({ refuse }) => refuse(true))
+    const affected = yield* adapter.open([frozen, ...healthy].map(({ url }) => url))
+    const holder = yield* hold(affected, { name })
+    const waiters = [yield* enqueue(cluster, affected, { name }), yield* enqueue(cluster, client, { name })]
+    return Effect.gen(function*() {
+      yield* Effect.forEach(healthy, ({ refuse }) => refuse(false))
+      const lockOnce = Effect.flatMap(hold(affected, { name: `${name}/other`, waitMs: 0 }), finish)
+      yield* lockOnce
+      const before = frozen.connections()
+      for (let count = 0; count < laterLocks; count += 1) {
+        yield* lockOnce
+        // If both healthy nodes are slow, a correct client may try the frozen one again, but not for every lock.
+        assert.ok(frozen.connections() - before < laterLocks, "the client kept trying the frozen node")
+      }
+      yield* handOver(context, holder, waiters)
+    })
+  })
+}
+
+export const killedLeader: Scenario = {
+  title: "killed leader: the holder keeps the lock, and the waiters keep their order",
+  fault: (cluster) => cluster.nodes()[0]!.kill("SIGKILL"),
+  prepare: Effect.fnUntraced(function*(context) {
+    const { client, cluster, name } = context
+    const holder = yield* hold(client, { name })
+    const waiters = yield* Effect.replicateEffect(enqueue(cluster, client, { name }), 2)
+    return handOver(context, holder, waiters)
+  })
+}

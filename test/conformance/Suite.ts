@@ -1,0 +1,99 @@
+/**
+ * The conformance suite: runs every scenario against every client library, on one real cluster. It needs Python and
+ * Go, so it is part of `npm run check -- clients` and not of `npm test`.
+ */
+import { Cause, Console, Duration, Effect, Exit } from "effect"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import * as Adapter from "./Adapter.ts"
+import type { Cluster } from "./Cluster.ts"
+import * as Faults from "./FaultScenarios.ts"
+import * as Locking from "./LockingScenarios.ts"
+import type { Context, Scenario, Step } from "./Scenario.ts"
+
+export interface Subject {
+  readonly name: string
+  readonly program: Step<Adapter.Program>
+  /** For a client with an injected bug: the only scenario that it runs, and the assertion that has to fail. */
+  readonly mustFail?: { readonly scenario: Scenario; readonly message: RegExp }
+}
+
+/** The scenarios of a stage run concurrently. One that affects a whole process or node has a stage of its own. */
+const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
+  [Locking.contention, Locking.modes, Locking.endedWaits, Locking.atLeast, Locking.shutdown, Faults.lostResponse],
+  [
+    Locking.renewal,
+    Locking.election,
+    Locking.forceRelease,
+    Locking.ignoredNotice,
+    Locking.stuckShutdown,
+    Faults.partition,
+    Faults.impostor
+  ],
+  [Faults.pausedClient],
+  [Faults.revokedKey],
+  [Faults.frozenNode],
+  [Faults.killedLeader]
+]
+
+type Running = Subject & Pick<Context, "adapter" | "account">
+
+const concurrently = { concurrency: "unbounded" } as const
+
+/** Runs the scenarios whose titles contain `filter`, and returns whether all passed. The last one kills a node. */
+export const run = Effect.fnUntraced(function*(cluster: Cluster, subjects: ReadonlyArray<Subject>, filter: string) {
+  const running = yield* Effect.forEach(subjects, (subject, index) => start(cluster, subject, index), {
+    concurrency: 2
+  })
+  const results: Array<boolean> = []
+  for (const stage of stages.map((all) => all.filter(({ title }) => title.includes(filter)))) {
+    yield* cluster.refreshRoles
+    results.push(...yield* Effect.forEach(stage, (scenario) => play(cluster, scenario, running), concurrently))
+  }
+  return results.length > 0 && results.every(Boolean)
+}, (effect) => Effect.scoped(effect))
+
+const start = Effect.fnUntraced(function*(cluster: Cluster, subject: Subject, index: number) {
+  const name = `subject${index}`
+  const { id: keyId, key } = yield* cluster.createKey(name)
+  const keyFile = join(cluster.directory, `${name}.key`)
+  writeFileSync(keyFile, `${key}\n`)
+  const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile }
+  const adapter = yield* Adapter.start({ ...yield* subject.program, env })
+  const running: Running = { ...subject, adapter, account: { name, keyId, keyFile } }
+  return running
+})
+
+const play = Effect.fnUntraced(function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
+  const subjects = all.filter(({ mustFail }) => mustFail === undefined || mustFail.scenario === scenario)
+  const prepare = Effect.fnUntraced(function*({ account, adapter }: Running) {
+    const client = yield* adapter.open(cluster.urls())
+    // The name has spaces, slashes and characters that need escaping.
+    const name = `app/${account.name}/é+&%/${scenario.title}`
+    const context: Context = { account, adapter, client, cluster, name }
+    return "run" in scenario ? scenario.run(context) : yield* scenario.prepare(context)
+  })
+  const prepared = yield* Effect.forEach(subjects, (subject) => Effect.exit(prepare(subject)), concurrently)
+  if ("fault" in scenario) yield* scenario.fault(cluster)
+  const results = yield* Effect.forEach(
+    prepared,
+    (step) => Effect.timed(Effect.exit(Effect.flatten(step))),
+    concurrently
+  )
+  const problems = subjects.flatMap((subject, index) => problemsOf(subject, results[index]![1]))
+  const summary = subjects.map(({ mustFail, name }, index) =>
+    `${mustFail === undefined ? "" : "caught: "}${name} ${Duration.toSeconds(results[index]![0]).toFixed(1)} s`
+  )
+  yield* Console.log(
+    problems.length === 0
+      ? `ok     ${scenario.title}\n       ${summary.join(", ")}`
+      : `FAILED ${scenario.title}\n${problems.join("\n").replaceAll(/^/gm, "       ")}`
+  )
+  return problems.length === 0
+}, (effect) => Effect.scoped(effect))
+
+const problemsOf = ({ mustFail, name }: Subject, exit: Exit.Exit<unknown>): ReadonlyArray<string> => {
+  if (Exit.isSuccess(exit)) return mustFail === undefined ? [] : [`${name}: the injected bug was not detected`]
+  const error = Cause.pretty(exit.cause)
+  return mustFail?.message.test(error) === true ? [] : [`${name}: ${error}`]
+}
