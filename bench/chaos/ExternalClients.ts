@@ -1,6 +1,23 @@
 /**
  * The client libraries in other languages that take part in `npm run chaos`.
  */
+import { etcdAdapter, goAdapter, missingEtcdClient, pythonAdapter } from "../../scripts/clients/programs.ts"
+import { missingGo, missingPython } from "../../scripts/clients/tools.ts"
+import { ownerOf, sessionOf } from "../../src/server/etcd/Leases.ts"
 import type { ExternalClient } from "./ExternalWorkers.ts"
 
-export const externalClients: ReadonlyArray<ExternalClient> = []
+const python = { protocol: "http", missing: () => missingPython("httpx") } as const
+
+const etcd = {
+  protocol: "etcd",
+  missing: missingEtcdClient,
+  ownerOf: (lease: string) => ownerOf(sessionOf(BigInt(lease), null))
+} as const
+
+export const externalClients: ReadonlyArray<ExternalClient> = [
+  { kind: "python", ...python, program: pythonAdapter("threads") },
+  { kind: "asyncio", ...python, program: pythonAdapter("tasks") },
+  { kind: "go", protocol: "http", missing: missingGo, program: goAdapter() },
+  { kind: "etcd-mutex", ...etcd, program: etcdAdapter("mutex") },
+  { kind: "etcd-election", ...etcd, program: etcdAdapter("election") }
+]

@@ -1,5 +1,5 @@
 /**
- * How much memory and disk each node takes while a run lasts.
+ * Samples the memory and disk usage of each node during a chaos run.
  */
 import { Effect } from "effect"
 import { readdirSync, readFileSync, statSync } from "node:fs"
@@ -12,18 +12,18 @@ export interface Sample {
   readonly node: string
   readonly pid: number
   readonly at: number
-  /** Null where the system does not tell. */
+  /** Null if the operating system does not report it. */
   readonly memoryMiB: number | null
-  /** Of V8's heap what is in use, garbage included; null if the node did not say. */
+  /** The used part of V8's heap, including garbage. Null if the node did not respond. */
   readonly heapMiB: number | null
   readonly diskMiB: number
 }
 
 const everyMillis = 1_000
-/** One that is frozen says nothing. */
+/** A frozen node does not respond. */
 const answerMillisMax = 500
 
-/** Samples without end; interrupt it. */
+/** Samples until it is interrupted. */
 export const watch = (nodes: ReadonlyArray<TestNode>, samples: Array<Sample>): Effect.Effect<never> =>
   Effect.forever(Effect.andThen(
     Effect.forEach(
@@ -48,7 +48,7 @@ const heapMiB = (node: TestNode): Effect.Effect<number | null> =>
     Effect.catchCause(() => Effect.succeed(null))
   )
 
-/** Resident memory, as Linux tells it. */
+/** Resident memory, as Linux reports it. */
 const memoryMiB = (pid: number): number | null => {
   try {
     const kibibytes = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]
@@ -58,7 +58,7 @@ const memoryMiB = (pid: number): number | null => {
   }
 }
 
-/** Files come and go while one looks. */
+/** Files may be deleted during the scan. */
 const diskMiB = (directory: string): number => {
   try {
     return readdirSync(directory, { withFileTypes: true, recursive: true })

@@ -1,5 +1,5 @@
 /**
- * Whether a row of samples rises: the line of least squares through them, because a heap goes up and down by itself.
+ * Detects growth in a series of samples. It fits a least-squares line, because a heap fluctuates by itself.
  */
 
 export interface Point {
@@ -11,7 +11,7 @@ export interface Point {
 export interface Growth {
   readonly mean: number
   readonly perMinute: number
-  /** How long was looked, in milliseconds. */
+  /** The duration of the series, in milliseconds. */
   readonly span: number
 }
 
@@ -30,8 +30,8 @@ const average = (values: ReadonlyArray<number>): number =>
   values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length)
 
 /**
- * The least of each stretch: what V8 has not collected yet goes up and down, and what lives is below it. A stretch at
- * either end that was hardly seen may have no low point, and does not count.
+ * The minimum of each interval, which approximates the live heap without its garbage. An interval with few samples,
+ * at either end, may not include a collection and is dropped.
  */
 export const least = (points: ReadonlyArray<Point>, stretchMillis: number): ReadonlyArray<Point> => {
   const stretches = [...Map.groupBy(points, ({ at }) => Math.floor(at / stretchMillis)).values()]
@@ -40,12 +40,12 @@ export const least = (points: ReadonlyArray<Point>, stretchMillis: number): Read
     .map((stretch) => stretch.reduce((low, point) => point.value < low.value ? point : low))
 }
 
-/** A shorter look tells nothing: a young process still warms up. */
+/** A shorter series is inconclusive, because a new process is still warming up. */
 const spanMillisMin = 60_000
 const riseShareMax = 0.15
 const riseMin = 16
 
-/** Flat: over the time that was looked, the line rises by less than a seventh of the mean, or by next to nothing. */
+/** A series is flat if its line rises by at most 15% of the mean, or by at most `mayRise`. */
 export const judge = (
   { mean, perMinute, span }: Growth,
   mayRise = riseMin

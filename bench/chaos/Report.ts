@@ -1,5 +1,5 @@
 /**
- * A run of chaos as its reader wants it: what was asked, what was done to the cluster, what was checked and found.
+ * Formats the report of a chaos run: the requests, the injected faults, the checks and the findings.
  */
 import type { Verdict } from "../../src/spec/history/Check.ts"
 import type { Recorder } from "../load/Recorder.ts"
@@ -13,11 +13,11 @@ export interface Chaos {
   readonly seed: string
   readonly minutes: number
   readonly nodes: number
-  /** Why no network was cut; null if networks were. */
+  /** Why the network could not be partitioned, or null if it was. */
   readonly obstacle: string | null
   readonly recorder: Recorder
   readonly deeds: ReadonlyMap<string, Deed>
-  /** How long it took to have every lock once more when all trouble was over. */
+  /** How long it took to acquire every lock once more after the faults were healed. */
   readonly lastRoundMillis: number
   readonly verdict: Verdict
   readonly watched: Watched
@@ -28,9 +28,9 @@ const findingsShownMax = 10
 
 export const format = (run: Chaos): string =>
   [
-    `${run.minutes} minutes, ${run.nodes} nodes${run.obstacle === null ? " with networks of their own" : ""}, ` +
+    `${run.minutes} minutes, ${run.nodes} nodes${run.obstacle === null ? " in separate network namespaces" : ""}, ` +
     `seed ${run.seed}`,
-    ...(run.obstacle === null ? [] : [`NO NETWORK WAS CUT: ${run.obstacle}`]),
+    ...(run.obstacle === null ? [] : [`NO PARTITIONS WERE INJECTED: ${run.obstacle}`]),
     "",
     ...requests(run.recorder),
     "",
@@ -49,11 +49,11 @@ const checks = ({ findings, lastRoundMillis, recorder, verdict }: Chaos): Readon
   const orders = found("no order", "undecided")
   return [
     "Checked:",
-    `  an order for ${operations} operations on ${locks} locks, ${unknown} of unknown outcome: ${orders} without one`,
-    `  ${grants} tokens, none twice, later ones greater: ${found("repeated token", "falling token")} wrong`,
-    `  ${recorder.sessions} sessions, none ended before its time: ${found("lost session")} lost`,
-    `  every request answered, as the contract says: ${found("unanswered request", "unexpected answer")} not`,
-    `  every node lives until it is ended: ${found("node ended by itself")} died`,
-    `  every lock had once more after all trouble, within ${(lastRoundMillis / 1_000).toFixed(1)} s`
+    `  linearizability of ${operations} operations on ${locks} locks, ${unknown} of unknown outcome: ${orders} failed`,
+    `  ${grants} tokens, unique and increasing: ${found("repeated token", "falling token")} wrong`,
+    `  ${recorder.sessions} sessions, none expired early: ${found("lost session")} lost`,
+    `  every request gets a valid response: ${found("unanswered request", "unexpected answer")} did not`,
+    `  no node exits by itself: ${found("node ended by itself")} did`,
+    `  every lock acquired again after the faults, within ${(lastRoundMillis / 1_000).toFixed(1)} s`
   ]
 }

@@ -1,19 +1,19 @@
 /**
- * Whether nodes have grown in a run: memory, heap and disk of each.
+ * Checks each node's memory, heap and disk usage for growth during a chaos run.
  */
 import type { Finding } from "../load/Verdict.ts"
 import type { Sample } from "./Gauges.ts"
 import { growth, judge, least, type Point } from "./Growth.ts"
 
 export interface Watched {
-  /** None if nobody watched. */
+  /** Empty without `--gauges`. */
   readonly samples: ReadonlyArray<Sample>
-  /** Since when no process had to end, on the clock of the samples. */
+  /** The start of the calm period, in which no node is killed, on the clock of the samples. */
   readonly calmAt: number
   readonly overAt: number
 }
 
-/** Memory and heap while no process had to end, without the third in which the youngest warm up; disk as well. */
+/** Considers only the calm period, without its first third, in which restarted nodes warm up. */
 export const rising = (watched: Watched): ReadonlyArray<Finding> =>
   measured(watched).filter(({ verdict }) => verdict === "rises").map((grown) => ({
     rule: "growth",
@@ -39,9 +39,8 @@ const measured = ({ calmAt, overAt, samples }: Watched) => {
 }
 
 /**
- * V8 doubles the space for what is young when it finds too much of it alive, in one step of up to 64 MiB, and a node
- * under little load comes to that after minutes; a step in the middle tilts the line by half as much again. Whether
- * anything stays for good is seen in the heap.
+ * V8 doubles its young generation in one step of up to 64 MiB, which a lightly loaded node reaches only after minutes.
+ * A step in the middle of the series raises the fitted line by 1.5 times its size. Real leaks show in the heap.
  */
 const youngSpaceMiB = 1.5 * 64
 const stretchMillis = 15_000
@@ -59,7 +58,7 @@ export const gauges = (watched: Watched): ReadonlyArray<string> =>
   watched.samples.length === 0
     ? []
     : [
-      "In the last part, in which no process had to end:",
+      "In the last part of the run, in which no node was killed:",
       ...measured(watched).map((one) => `  ${sayGrowth(one)}`),
       ""
     ]
