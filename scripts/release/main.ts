@@ -1,11 +1,14 @@
 /**
- * `npm run release`: all checks, then what a release consists of, in `release/`: the package and its notes. It
- * publishes nothing. A tag does, by .github/workflows/release.yml, which has run the checks before and says so by
- * `--checked`.
+ * `npm run release`: runs all checks, and writes the npm package, the Python wheel and the release notes to `release/`.
+ * It publishes nothing. Pushing a tag does, through .github/workflows/release.yml, which runs the checks itself and
+ * passes `--checked`.
  */
+import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { missingPython } from "../clients/tools.ts"
+import { buildWheel } from "../clients/wheel.ts"
 import { optionsOf } from "../CommandLine.ts"
 import { notesOf } from "./notes.ts"
 
@@ -28,16 +31,21 @@ const {
 } = process.env
 const notes = notesOf(read("CHANGELOG.md"), version, repository ? `${server}/${repository}/blob/${tag}` : ".")
 
-/** Why there can be no release now, and what to do. */
+/** What prevents a release, and how to fix it. */
 const obstacle = (): string | null => {
   if (notes === null) {
-    return `CHANGELOG.md has no section \`## ${version}\`. Give its section \`Unreleased\` that name, or set the ` +
-      "next version by `npm version --no-git-tag-version`."
+    return `CHANGELOG.md has no section \`## ${version}\`. Rename its \`Unreleased\` section, or set the ` +
+      "next version with `npm version --no-git-tag-version`."
   }
   if (pushed !== tag) return `The tag is ${pushed}, but package.json has version ${version}. Tag it ${tag}.`
+  if (!read("clients/python/pyproject.toml").includes(`\nversion = "${version}"\n`)) {
+    return `Set the version in clients/python/pyproject.toml to ${version}.`
+  }
+  const [python] = missingPython("pip")
+  if (python !== undefined) return `Building the wheel needs ${python}.`
   if (checked) return null
-  if (git("status", "--porcelain") !== "") return "There are changes that are not committed. Commit them first."
-  return git("tag", "--list", tag) === "" ? null : `${tag} is released. Raise the version in package.json.`
+  if (git("status", "--porcelain") !== "") return "There are uncommitted changes. Commit them first."
+  return git("tag", "--list", tag) === "" ? null : `${tag} is already released. Raise the version in package.json.`
 }
 
 const why = obstacle()
@@ -51,6 +59,7 @@ const release = join(root, "release")
 rmSync(release, { recursive: true, force: true })
 mkdirSync(release)
 run("npm", "pack", "--silent", "--pack-destination", release)
+await Effect.runPromise(buildWheel(release))
 writeFileSync(join(release, "notes.md"), notes ?? "")
-console.log(`release/ has ${readdirSync(release).join(" and ")}.`)
+console.log(`release/ contains ${readdirSync(release).join(", ")}.`)
 if (!checked) console.log(`To publish them: git tag ${tag} && git push origin ${tag}`)

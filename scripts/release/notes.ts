@@ -1,8 +1,8 @@
 /**
- * The notes of a release: its section of the changelog, with links that lead into the repository from anywhere.
+ * Extracts the release notes from the changelog, and makes their relative links absolute.
  */
 
-/** Null if the changelog has no such section. `files` is where the files of this release can be read. */
+/** Returns null if the changelog has no such section. `files` is the base URL of this release's files. */
 export const notesOf = (changelog: string, version: string, files: string): string | null => {
   const section = changelog.split(/^## /m).find((text) => text.split(/\s/, 1)[0] === version)
   if (section === undefined) return null
