@@ -23,7 +23,7 @@ import (
 const (
 	requestTimeout = 2 * time.Second
 	// This client cannot try a lock without waiting, so every wait also gets time for its requests.
-	minWait = 200 * time.Millisecond
+	minWait = time.Second
 )
 
 type command struct {
@@ -76,7 +76,7 @@ func (g *grant) isHeld(client *clientv3.Client) bool {
 
 // run acquires the lock, answers checks until the channel is closed, and releases the lock.
 func run(client *clientv3.Client, c command, checks <-chan struct{}) error {
-	// The timeout also limits the grant of the lease. It is longer than any run.
+	// The timeout also limits the grant of the lease. If it ends a long run, the next check fails.
 	sessionCtx, cancelSession := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancelSession()
 	session, err := concurrency.NewSession(client, concurrency.WithTTL(c.TTLMs/1000), concurrency.WithContext(sessionCtx))
@@ -92,13 +92,20 @@ func run(client *clientv3.Client, c command, checks <-chan struct{}) error {
 	}
 	ctx, cancel := context.WithTimeout(sessionCtx, minWait+c.WaitMs*time.Millisecond)
 	defer cancel()
-	held, err := acquire(ctx, session, c)
-	if err != nil {
-		return err
+	// After a timeout, this client deletes its key without a deadline. Do not wait for that.
+	acquired := make(chan *grant, 1)
+	go func() {
+		held, _ := acquire(ctx, session, c)
+		acquired <- held
+	}()
+	var held *grant
+	select {
+	case held = <-acquired:
+	case <-time.After(minWait + c.WaitMs*time.Millisecond + requestTimeout):
 	}
-	// This client reports success to a waiter whose lease has expired, also with etcd itself.
-	if !held.isHeld(client) {
-		return errors.New("the key is gone")
+	// It also reports success to a waiter whose lease has expired, as it does with etcd itself.
+	if held == nil || !held.isHeld(client) {
+		return errors.New("not granted")
 	}
 	c.emit("granted", "token", held.token)
 	for range checks {

@@ -112,7 +112,7 @@ func main() {
 		client := clients[c.ID]
 		switch c.Op {
 		case "open":
-			clients[c.ID] = must(holdfast.New(holdfast.Config{Nodes: c.Nodes}))
+			clients[c.ID] = must(holdfast.New(holdfast.Config{Nodes: c.Nodes, Logf: func(string, ...any) {}}))
 			c.emit("opened", "error", nil)
 		case "close":
 			go func() { c.emit("closed", "error", errorName(client.Close(context.Background()))) }()

@@ -1,6 +1,7 @@
 """What the two Python adapters share. test/conformance/Adapter.ts defines the protocol."""
 
 import json
+import logging
 import os
 import re
 from typing import Any
@@ -8,6 +9,8 @@ from typing import Any
 from holdfast import AsyncLock, Lock, LockOptions
 
 Command = dict[str, Any]
+
+logging.getLogger("holdfast").setLevel(logging.ERROR)  # Outages are expected here.
 
 
 def emit(command: Command, event: str, **fields: object) -> None:
