@@ -17,6 +17,7 @@ const quick: Readonly<Record<string, string>> = {
 }
 
 const long: Readonly<Record<string, string>> = {
+  clients: "node scripts/clients/main.ts",
   deploy: "vitest run --config test/deploy/containers/vitest.config.ts",
   effect: "npx --yes --package @effect/tsgo@0.45.0 effect-tsgo diagnostics --project tsconfig.json --strict " +
     "--severity error,warning --format text",
