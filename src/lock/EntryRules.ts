@@ -32,6 +32,7 @@ export const applyEntry = (
   state.chronicle.takeEvents()
   if (note !== undefined) state.chronicle.heed(note)
   state.time = Math.max(state.time, time)
+  const revisionBefore = state.lastToken
   state.revisions.beginStep()
   endWhatIsDue(state)
   if (revoked.length > 0) {
@@ -42,6 +43,7 @@ export const applyEntry = (
     perform(state, command)
     state.wake()
   }
+  state.revisions.endEntry(revisionBefore)
   return state.takeSettled()
 }
 

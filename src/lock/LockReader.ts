@@ -76,7 +76,8 @@ export const session = (state: LockState, hash: SessionHash, now: number): Sessi
   if (found === undefined) return null
   const claims: Array<SessionInside["claims"][number]> = []
   for (let claim = found.firstClaim; claim !== undefined; claim = claim.nextOfSession) {
-    claims.push({ lock: claim.lock.name, owner: claim.owner })
+    const key = claim.key?.name
+    claims.push({ lock: claim.lock.name, owner: claim.owner, ...(key !== undefined && { key }) })
   }
   return { ...lease(found, now), claims }
 }

@@ -57,7 +57,7 @@ export type OwnClaim = typeof OwnClaim.Type
 export const SessionInside = Schema.Struct({
   ttlMs: Ms,
   expiresInMs: Ms,
-  claims: Schema.Array(Schema.Struct({ lock: LockName, owner: Owner }))
+  claims: Schema.Array(Schema.Struct({ lock: LockName, owner: Owner, key: Schema.optionalKey(Schema.String) }))
 })
 export type SessionInside = typeof SessionInside.Type
 

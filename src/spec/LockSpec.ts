@@ -49,6 +49,7 @@ export class LockSpec {
    */
   apply(time: number, commands: ReadonlyArray<Command>, revoked: ReadonlyArray<Revoked> = []): ReadonlyArray<Settled> {
     const state = this.#state
+    const revisionBefore = state.lastToken
     state.settled = []
     state.deletion = undefined
     state.time = Math.max(state.time, time)
@@ -61,6 +62,8 @@ export class LockSpec {
       perform(state, command)
       wake(state)
     }
+    // An entry that has drawn numbers ends with a revision in which nothing changes.
+    if (state.hasRevisions && state.lastToken !== revisionBefore) state.lastToken++
     return state.settled
   }
 

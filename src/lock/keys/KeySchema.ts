@@ -88,8 +88,14 @@ export const KeyTxn = Schema.Struct({
 })
 export type KeyTxn = typeof KeyTxn.Type
 
-/** For a write, `kvs` has the previous key, if there was one. */
-const KeyResult = Schema.Struct({ revision: Revision, count: Count, more: flag, kvs: Schema.Array(KeyValue) })
+/** For a write, `kvs` has the previous key, if there was one, and `waits` is set if the write has queued a claim. */
+const KeyResult = Schema.Struct({
+  revision: Revision,
+  count: Count,
+  more: flag,
+  waits: flag,
+  kvs: Schema.Array(KeyValue)
+})
 export type KeyResult = typeof KeyResult.Type
 
 export const KeyOutcome = Schema.TaggedUnion({

@@ -41,6 +41,7 @@ interface Context {
 /** A write that was checked and can no longer fail. */
 interface Write {
   readonly previous: KeyValue | undefined
+  readonly waits?: boolean
   readonly apply: () => void
 }
 
@@ -187,7 +188,12 @@ const writeAndRead = (
     if (one._tag !== "Get") {
       write.apply()
       const kvs = write.previous === undefined ? [] : [write.previous]
-      return { revision: state.lastToken, count: kvs.length, kvs }
+      return {
+        revision: state.lastToken,
+        count: kvs.length,
+        kvs,
+        ...(write.waits === true && { waits: true as const })
+      }
     }
     // `reserve` has checked the permissions, and a caller may see the key that it has just written.
     const { visible: _, ...range } = one.range
@@ -235,7 +241,7 @@ const prepareCreate = (state: LockState, { lease, range, value }: KeyPut, reques
     state.revisions.queued(claim)
     state.waitUntil(claim, state.time + waitMs)
   }
-  return { previous: undefined, apply }
+  return { previous: undefined, waits: lock !== undefined, apply }
 }
 
 const prepareDelete = ({ account, scan, state }: Context, { range, unlessGranted }: KeyDelete): Write => {

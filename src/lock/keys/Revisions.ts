@@ -41,14 +41,23 @@ export class Revisions {
   /** Draws one number, so that no key has revision 1: etcd's recipes would wait for keys up to 0, which means all. */
   turnOn(): void {
     if (this.isOn) return
-    this.resume()
+    this.isOn = true
+    this.compactedThrough = this.#state.lastToken
     this.#draw()
   }
 
-  /** Continues after a snapshot in which revisions were on. */
+  /** Continues after a snapshot in which revisions were on. Its own revision has no changes: see `endEntry`. */
   resume(): void {
     this.isOn = true
-    this.compactedThrough = this.#state.lastToken
+    this.compactedThrough = this.#state.lastToken - 1
+  }
+
+  /**
+   * An entry that has drawn numbers ends with a revision without changes. etcd's recipes watch from the revision of a
+   * read, so that revision must not be compacted at a node that has just loaded a snapshot.
+   */
+  endEntry(revisionBefore: number): void {
+    if (this.isOn && this.#state.lastToken !== revisionBefore) this.#draw()
   }
 
   /** A response may expose the current revision, so no later deletion can share it. */

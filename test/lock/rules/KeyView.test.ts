@@ -45,20 +45,20 @@ describe("The key view", () => {
   it("keeps a native waiter ahead of an etcd waiter after its grant, and tokens rise in the order of grants", () => {
     const story = started()
     story.at(1, acquire("h", "other"), queue("w", "native"), write(putKey("ann")))
-    assert.deepStrictEqual(shown(story), ["l/holder-2@2", "l/holder-3@3", "l/ann@4"])
+    assert.deepStrictEqual(shown(story), ["l/holder-3@3", "l/holder-4@4", "l/ann@5"])
     story.at(2, end("other"))
-    assert.deepStrictEqual([story.look(), shown(story)], ["held by native#6, 1 wait", ["l/holder-3@3", "l/ann@4"]])
+    assert.deepStrictEqual([story.look(), shown(story)], ["held by native#8, 1 wait", ["l/holder-4@4", "l/ann@5"]])
     story.at(3, end("native"))
-    assert.deepStrictEqual([story.look(), shown(story)], ["held by ann#8", ["l/ann@4"]])
+    assert.deepStrictEqual([story.look(), shown(story)], ["held by ann#11", ["l/ann@5"]])
   })
 
   it("shows a key throughout a lock-delay", () => {
     const story = started()
     story.at(1, acquire("h", "native", { lockDelayMs: 50 }))
     story.at(101, write(putKey("ann")))
-    assert.deepStrictEqual([shown(story), shown(story, { start: "l" })], [["l/holder-2@2", "l/ann@4"], ["l@2"]])
+    assert.deepStrictEqual([shown(story), shown(story, { start: "l" })], [["l/holder-3@3", "l/ann@6"], ["l@3"]])
     story.at(152)
-    assert.deepStrictEqual(shown(story), ["l/ann@4"])
+    assert.deepStrictEqual(shown(story), ["l/ann@6"])
   })
 
   it("hides the lease and the queue key from other accounts, which cannot delete the key", () => {
@@ -66,7 +66,7 @@ describe("The key view", () => {
     story.at(1, { ...open("cy", 1_000), account: "crew" } as LockCommand, write(putKey("cy"), "crew"))
     const [own, foreign] = ["crew", "guests"].map((account) => keysIn(story.table, prefix("l"), account)[0])
     assert.deepInclude(own, { key: "l/cy", lease: "7" })
-    assert.deepInclude(foreign, { key: "l/holder-2", lease: "-1" })
+    assert.deepInclude(foreign, { key: "l/holder-3", lease: "-1" })
     assert.strictEqual(outcomeOf(story, write(deleteKey("cy"), "guests")), "other-client")
     assert.strictEqual(outcomeOf(story, write(deleteKey("cy"), "crew")), "done")
   })
@@ -77,17 +77,17 @@ describe("The key view", () => {
     assert.strictEqual(outcomeOf(story, keyTxn("txn", { success: [putKey("ann"), read] })), "done")
     story.at(1, acquire("h", "other", { lock: "l/secret" }))
     assert.strictEqual(outcomeOf(story, keyTxn("txn", { success: [putKey("bob"), read] })), "hidden")
-    assert.strictEqual(story.look(), "held by ann#2")
+    assert.strictEqual(story.look(), "held by ann#3")
   })
 
   it("rejects a change of a native lock, and keeps a grant when only a waiter is to be deleted", () => {
     const story = started()
     story.at(1, acquire("h", "other", { lock: "n" }), write(putKey("ann")))
-    for (const start of ["n", "n/holder-2", "l"]) {
+    for (const start of ["n", "n/holder-3", "l"]) {
       assert.strictEqual(outcomeOf(story, write({ _tag: "Delete", range: { start } })), "other-client")
     }
     story.at(2, write({ _tag: "Delete", range: { start: "l/ann" }, unlessGranted: true }))
-    assert.strictEqual(story.look(), "held by ann#3")
+    assert.strictEqual(story.look(), "held by ann#4")
   })
 
   it("rejects a new key while grants are held back after a restore", () => {
@@ -111,18 +111,20 @@ describe("A watch from a forgotten revision", () => {
     const story = started()
     story.at(1, write(putKey("ann")), write(putKey("bob")))
     const table = restored([bytesOf(story.table)])
-    assert.deepInclude(table.keyEvents({ range: prefix("l"), from: 3 }), { failure: "compacted", through: 3 })
-    assert.deepStrictEqual(table.keyEvents({ range: key, from: 3 }), { events: [], through: 3 })
+    assert.deepInclude(table.keyEvents({ range: prefix("l"), from: 4 }), { failure: "compacted", through: 4 })
+    // A recipe watches from the revision of its last read.
+    assert.deepStrictEqual(table.keyEvents({ range: prefix("l"), from: 5 }), { events: [], through: 5 })
+    assert.deepStrictEqual(table.keyEvents({ range: key, from: 4 }), { events: [], through: 5 })
     table.apply(2, [write(deleteKey("ann"))])
-    const events = table.keyEvents({ range: key, from: 2 }).events.map(({ kv, revision }) => [revision, kv?.version])
-    assert.deepStrictEqual(events, [[2, 1], [4, undefined]])
+    const events = table.keyEvents({ range: key, from: 3 }).events.map(({ kv, revision }) => [revision, kv?.version])
+    assert.deepStrictEqual(events, [[3, 1], [6, undefined]])
   })
 
   it("is compacted for a key that was deleted before the log begins", () => {
     const story = started()
     story.at(1, write(putKey("ann")), write(deleteKey("ann")))
     for (let at = 0; at < changesKeptMax / 2; at++) story.at(1, write(putKey("bob")), write(deleteKey("bob")))
-    assert.deepInclude(story.table.keyEvents({ range: key, from: 3 }), { failure: "compacted", through: 3 })
+    assert.deepInclude(story.table.keyEvents({ range: key, from: 4 }), { failure: "compacted", through: 4 })
   })
 })
 
