@@ -8,7 +8,7 @@ import type { Message } from "../../src/server/etcd/grpc/Message.ts"
 import { ownerOf, sessionOf } from "../../src/server/etcd/Leases.ts"
 import * as Messages from "../../src/server/etcd/Messages.ts"
 import type { Operation } from "../../src/spec/history/Operation.ts"
-import { type Heard, open } from "../../test/server/etcd/support/RawEtcd.ts"
+import { open } from "../../test/server/etcd/support/RawEtcd.ts"
 import type { Door } from "../lib/BenchCluster.ts"
 import type { Ground } from "./HttpClient.ts"
 import type { Grant } from "./Judging.ts"
@@ -17,6 +17,8 @@ import { contended, oneOf, within } from "./Workers.ts"
 const ttlSeconds = 3
 const holdMillisMax = 60
 const answerMillisMax = 2_000
+const pollMillis = 20
+const byCreation = { sortTarget: Messages.sortTargets.create, sortOrder: Messages.sortOrders.ascend }
 
 export const etcdWorker = Effect.fnUntraced(function*(ground: Ground, client: string, doors: ReadonlyArray<Door>) {
   while (!ground.isOver) {
@@ -42,7 +44,7 @@ const dial = Effect.fnUntraced(function*(doors: ReadonlyArray<Door>) {
     ))
   const ask: Ask = (path, ask, said, answer) =>
     Effect.flatMap(oneOf(links), ({ call }) => call(path, ask, said, answer)).pipe(
-      Effect.map((heard: Heard<ReturnType<typeof answer.decode>>) => heard.status === 0 ? heard.answer : null),
+      Effect.map((heard) => heard.status === 0 ? heard.answer : null),
       Effect.timeoutOrElse({ duration: answerMillisMax, orElse: () => Effect.succeed(null) })
     )
   return ask
@@ -66,7 +68,7 @@ const holdOnce = Effect.fnUntraced(function*(ground: Ground, ask: Ask, client: s
   const who = { client, name, owner: ownerOf(sessionOf(lease.id, null)) }
   const token = yield* acquire(ground, ask, who, lease)
   if (token !== null) yield* use(ground, ask, client, { name, owner: who.owner, token }, lease)
-  yield* ask(`${leases}LeaseRevoke`, Messages.LeaseRequest, { id: lease.id }, Messages.Done)
+  yield* ask(`${leases}LeaseRevoke`, Messages.LeaseRequest, { id: lease.id }, Messages.HeaderResponse)
 })
 
 const keys = "/etcdserverpb.KV/"
@@ -89,15 +91,20 @@ const acquire = Effect.fnUntraced(function*({ recorder }: Ground, ask: Ask, who:
 
 const enter = Effect.fnUntraced(function*(ask: Ask, name: string, lease: bigint) {
   const key = keyOf(name, lease)
-  const queue = { key: Buffer.from(`${name}/`), rangeEnd: Buffer.from(`${name}0`), limit: 1 }
+  const queue = { key: Buffer.from(`${name}/`), rangeEnd: Buffer.from(`${name}0`), limit: 1, ...byCreation }
   const create = { compare: [{ key, target: createRevision }], success: [{ put: { key, lease } }, { range: queue }] }
   const created = yield* ask(`${keys}Txn`, Messages.TxnRequest, create, Messages.TxnResponse)
   const revision = created?.header?.revision
   if (revision === undefined) return null
   if (created?.responses[1]?.range?.kvs[0]?.createRevision === revision) return Number(revision)
-  const before = { ...queue, maxCreateRevision: revision - 1n }
-  const turn = yield* ask(`${keys}Range`, Messages.RangeRequest, before, Messages.RangeResponse)
-  return turn?.count === 0 ? Number(turn.header?.revision) : null
+  const before = { ...queue, sortOrder: Messages.sortOrders.descend, maxCreateRevision: revision - 1n }
+  for (let waited = 0; waited < answerMillisMax; waited += pollMillis) {
+    const turn = yield* ask(`${keys}Range`, Messages.RangeRequest, before, Messages.RangeResponse)
+    if (turn === null) return null
+    if (turn.kvs.length === 0) return Number(turn.header?.revision)
+    yield* Effect.sleep(pollMillis)
+  }
+  return null
 })
 
 const keyOf = (name: string, lease: bigint): Buffer => Buffer.from(`${name}/${lease.toString(16)}`)

@@ -1,5 +1,4 @@
-// What programs in Go do with locks and elections of etcd's own client, as lines that tell what it said. They are the
-// same wherever the endpoint is.
+// Uses the locks and elections of etcd's Go client and prints what happens. The output must not depend on the server.
 package main
 
 import (
@@ -11,6 +10,7 @@ import (
 
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
+	recipe "go.etcd.io/etcd/contrib/recipes"
 )
 
 var background = context.Background()
@@ -34,7 +34,7 @@ func owns(client *clientv3.Client, mutex *concurrency.Mutex) bool {
 	return answer.Succeeded
 }
 
-// The mutex of later clients asks in the same way, and leaves at once.
+// TryLock of etcd 3.5 and later.
 func tryLock(client *clientv3.Client, session *concurrency.Session, name string) string {
 	key := fmt.Sprintf("%s/%x", name, session.Lease())
 	first := clientv3.OpGet(name+"/", clientv3.WithFirstCreate()...)
@@ -50,7 +50,7 @@ func tryLock(client *clientv3.Client, session *concurrency.Session, name string)
 	}
 	_, err = client.Delete(background, key)
 	must(err)
-	return "is told that it is locked"
+	return "it is locked"
 }
 
 func mutexes(client *clientv3.Client) {
@@ -73,9 +73,9 @@ func mutexes(client *clientv3.Client) {
 	}
 	must(first.Unlock(background))
 	must(<-done)
-	fmt.Println("and has it when the first gives it back:", owns(client, second))
+	fmt.Println("and gets it when the first unlocks:", owns(client, second))
 	must(other.Close())
-	fmt.Println("with its session it goes:", owns(client, second), tryLock(client, one, "jobs/report"))
+	fmt.Println("after its session is closed:", owns(client, second), tryLock(client, one, "jobs/report"))
 	must(one.Close())
 }
 
@@ -104,9 +104,9 @@ func elections(client *clientv3.Client) {
 	hear := func() {
 		select {
 		case answer := <-heard:
-			fmt.Println("observers hear:", string(answer.Kvs[0].Value))
+			fmt.Println("observed:", string(answer.Kvs[0].Value))
 		case <-time.After(5 * time.Second):
-			fmt.Println("observers hear nothing")
+			fmt.Println("nothing observed")
 		}
 	}
 	must(first.Campaign(background, "ann"))
@@ -131,7 +131,7 @@ func elections(client *clientv3.Client) {
 	must(other.Close())
 }
 
-// As people write it by hand: one lease for all locks of a program.
+// A hand-written lock, with one lease for all locks of the program.
 func byHand(client *clientv3.Client) {
 	lease, err := client.Grant(background, 30)
 	must(err)
@@ -152,13 +152,59 @@ func byHand(client *clientv3.Client) {
 		return answer.Succeeded
 	}
 	fmt.Println("two tasks with one lease take a key:", take("a"), take("b"))
-	fmt.Println("who has not got it gives it back:", give("b"), "and who has:", give("a"), give("a"))
+	fmt.Println("the other task releases it:", give("b"), "the holder does:", give("a"), give("a"))
 	fmt.Println("then it is free:", take("c"))
 	_, err = client.Revoke(background, lease.ID)
 	must(err)
 	left, err := client.Get(background, "cron")
 	must(err)
 	fmt.Println("and goes with the lease:", left.Count)
+}
+
+// Reports whether the channel delivers within a short time.
+func soon(done chan error) bool {
+	select {
+	case err := <-done:
+		must(err)
+		return true
+	case <-time.After(500 * time.Millisecond):
+		return false
+	}
+}
+
+// Recipes that depend on ordered revisions and on ranges over several locks.
+func recipes(client *clientv3.Client) {
+	one, other := session(client), session(client)
+	first, second := recipe.NewRWMutex(one, "stock"), recipe.NewRWMutex(other, "stock")
+	must(first.Lock())
+	done := make(chan error)
+	go func() { done <- second.RLock() }()
+	fmt.Println("a reader enters while a writer holds the RWMutex:", soon(done))
+	must(first.Unlock())
+	must(<-done)
+	fmt.Println("two readers share it:", first.RLock())
+
+	part, whole := concurrency.NewMutex(one, "whole/part"), concurrency.NewMutex(other, "whole")
+	must(part.Lock(background))
+	go func() { done <- whole.Lock(background) }()
+	fmt.Println("a mutex is granted while one below it is held:", soon(done))
+	must(part.Unlock(background))
+	must(<-done)
+
+	leader := concurrency.NewElection(session(client), "ordered")
+	must(leader.Campaign(background, "first"))
+	for i := 0; i < 3; i++ {
+		next, before := concurrency.NewElection(session(client), "ordered"), leader.Rev()
+		go func() { done <- next.Campaign(background, "next") }()
+		fmt.Println("a candidate is elected beside the leader:", soon(done))
+		must(leader.Resign(background))
+		must(<-done)
+		seen := (<-next.Observe(background)).Kvs[0]
+		fmt.Println("Rev() rises:", next.Rev() > before, "and is observed:", seen.CreateRevision == next.Rev(),
+			"with the leader's key:", string(seen.Key) == next.Key())
+		leader = next
+	}
+	fmt.Println("Sync:", client.Sync(background))
 }
 
 func main() {
@@ -168,7 +214,7 @@ func main() {
 	})
 	must(err)
 	parts := map[string]func(*clientv3.Client){
-		"mutexes": mutexes, "lost lease": lostLease, "elections": elections, "by hand": byHand,
+		"mutexes": mutexes, "lost lease": lostLease, "elections": elections, "by hand": byHand, "recipes": recipes,
 	}
 	for _, name := range os.Args[2:] {
 		parts[name](client)

@@ -1,23 +1,37 @@
 /**
- * The lock clients of etcd, unchanged: each does what its documentation shows, once with a real etcd and once with a
- * cluster, and has to say the same. Then four `etcdctl lock` go in order while the leader is killed.
+ * Checks the etcd port against the real thing: `npm run check -- etcd [PART…]`. The parts are:
  *
- * Run it with `npm run check -- etcd`. It needs etcd, etcdctl, Go and the sources of etcd's client, which Debian has,
- * and takes python-etcd3 too if Python has it. npm's `etcd3` is fetched for this and is no dependency. Without the
- * former it says so, and ends with 77.
+ * - `clients`: unmodified lock clients print the same with a cluster as with etcd, and `etcdctl lock` keeps its order
+ *   while the leader is killed.
+ * - `tls`: the manual's recipe for TLS and authentication.
+ * - `upgrade`: clients of release 5a4fc2e keep working through a rolling upgrade.
+ * - `differential`: generated request sequences get the same responses from three nodes as from etcd.
+ *
+ * It needs etcd, etcdctl, Go and the sources of etcd's client, and exits with 77 without them. It uses python-etcd3 if
+ * that is installed, and fetches npm's `etcd3`.
  */
-import { Effect } from "effect"
-import { spawn, spawnSync } from "node:child_process"
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+/* oxlint-disable no-await-in-loop -- the parts and the steps of an upgrade run one at a time */
+import { execFile, spawnSync } from "node:child_process"
+import { once } from "node:events"
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { clientNeeds } from "../../bench/peers/etcd/Etcd.ts"
 import { missing } from "../../bench/peers/System.ts"
-import type { DevJson } from "../../test/e2e/harness/DevCluster.ts"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
-import { withCluster } from "../package/cluster.ts"
-import { runIn } from "../package/Command.ts"
+import { compareServers } from "../../test/server/etcd/differential/Runner.ts"
+import { GrpcClient } from "../../test/server/etcd/support/GrpcClient.ts"
+import { calledWrongly, optionsOf } from "../CommandLine.ts"
+import { missingReleaseReason, released, unpackSource } from "../upgrade/release.ts"
+import { currentSource, launch, type Node, startCluster, startEtcd, stopAll } from "./servers.ts"
+
+const usage = "npm run check -- etcd [clients] [tls] [upgrade] [differential] [--sequences N] [--seed N]"
+const { positionals, values } = optionsOf(usage, {
+  allowPositionals: true,
+  options: { sequences: { type: "string", default: "10000" }, seed: { type: "string", default: "1" } }
+})
+const [sequences, seed] = [Number(values.sequences), Number(values.seed)]
+if (!Number.isInteger(sequences) || sequences < 1 || !Number.isInteger(seed)) calledWrongly(usage)
 
 const lacking = missing(["etcd", "etcdctl", ...clientNeeds])
 if (lacking.length > 0) {
@@ -27,106 +41,203 @@ if (lacking.length > 0) {
 }
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-etcd-"))
-const run = runIn(directory)
 const here = import.meta.dirname
+const env = { ...process.env, ETCDCTL_API: "3", GO111MODULE: "off", GOPATH: "/usr/share/gocode" }
+
+const report = (isOk: boolean, what: string, details = ""): void => {
+  console.log(`${isOk ? "ok    " : "FAILED"} ${what}${isOk || details === "" ? "" : `\n${details}`}`)
+  if (!isOk) process.exitCode = 1
+}
+
+const run = (program: string, args: ReadonlyArray<string>, more: NodeJS.ProcessEnv = {}) =>
+  new Promise<{ readonly isOk: boolean; readonly stdout: string; readonly stderr: string }>((resolve) =>
+    execFile(
+      program,
+      args,
+      { cwd: directory, env: { ...env, ...more }, timeout: 300_000 },
+      (error, stdout, stderr) => resolve({ isOk: error === null, stdout, stderr })
+    )
+  )
+
+const mustRun = async (...args: Parameters<typeof run>): Promise<string> => {
+  const { isOk, stderr, stdout } = await run(...args)
+  if (!isOk) throw new Error(`${args[0]} ${args[1].join(" ")} failed: ${stderr}`)
+  return stdout
+}
+
+const cached = <A>(make: () => A): () => A => {
+  let value: A | undefined
+  return () => value ??= make()
+}
+
+const buildGo = cached(() => mustRun("go", ["build", "-o", "locks", join(here, "locks.go")]))
+const releasedSource = cached(() => unpackSource(released.third, directory))
+const threeOf = (source: string) => startCluster(directory, [source, source, source])
+const endpointsOf = (nodes: ReadonlyArray<Node>): string => nodes.map(({ etcd }) => etcd).join()
 
 /** Debian's package is for its own Python. */
 const python = ["/usr/bin/python3", "python3"].find((path) => spawnSync(path, ["-c", "import etcd3"]).status === 0)
 
-const install = (): void => {
-  writeFileSync(join(directory, "package.json"), `{ "type": "module" }`)
-  run("npm", "install", "--loglevel=error", "--no-audit", "--no-fund", "etcd3@1.1.2")
-  symlinkSync(join(here, "../.."), join(directory, "node_modules/holdfast"))
-  cpSync(join(here, "story.js"), join(directory, "story.js"))
-  const go = { ...process.env, GO111MODULE: "off", GOPATH: "/usr/share/gocode" }
-  const built = spawnSync("go", ["build", "-o", join(directory, "locks"), join(here, "locks.go")], { env: go })
-  if (built.status !== 0) throw new Error(`Go cannot build the program: ${built.stderr ?? built.error?.message}`)
-}
+const goParts = ["mutexes", "lost lease", "elections", "by hand"]
 
-/** By client, what it said. Where a program fails, that is what it said. */
-const tell = (endpoints: string): Readonly<Record<string, string>> => {
-  const said = (program: string, ...args: ReadonlyArray<string>) => {
-    const { status, stdout } = spawnSync(program, args, { cwd: directory, encoding: "utf8", timeout: 60_000 })
-    return `${stdout.split("\n").filter((line) => !line.startsWith("{\"level\"")).join("\n")}ended with ${status}`
-  }
+/** What each client prints. A failure is part of its output. */
+const outputsOf = async (endpoints: string, parts: ReadonlyArray<string>): Promise<ReadonlyMap<string, string>> => {
   const [first = ""] = endpoints.split(",")
-  return {
-    ...Object.fromEntries(
-      ["mutexes", "lost lease", "elections", "by hand"].map((part) => [`Go, ${part}`, said("./locks", endpoints, part)])
-    ),
-    "npm's etcd3": said("node", "story.js", first),
-    ...(python === undefined ? {} : { "python-etcd3": said(python, join(here, "story.py"), first) })
+  const commands = [
+    ...parts.map((part) => [`Go, ${part}`, "./locks", endpoints, part]),
+    ["npm's etcd3", process.execPath, "npm-etcd3.js", first],
+    ...python === undefined ? [] : [["python-etcd3", python, join(here, "python-etcd3.py"), first]]
+  ]
+  const outputs = new Map<string, string>()
+  for (const [client, program, ...args] of commands) {
+    const { isOk, stdout } = await run(program!, args)
+    outputs.set(client!, stdout.replaceAll(/^\{"level".*\n/gm, "") + (isOk ? "" : "exited with an error"))
+  }
+  return outputs
+}
+
+const installClients = cached(async () => {
+  writeFileSync(join(directory, "package.json"), `{ "type": "module" }`)
+  cpSync(join(here, "npm-etcd3.js"), join(directory, "npm-etcd3.js"))
+  await Promise.all([
+    buildGo(),
+    mustRun("npm", ["install", "--loglevel=error", "--no-audit", "--no-fund", "etcd3@1.1.2"])
+  ])
+})
+
+const compareClients = async (endpoints: string, parts: ReadonlyArray<string>, where: string): Promise<void> => {
+  await installClients()
+  const [expected, actual] = await Promise.all([
+    outputsOf(await startEtcd(directory), parts),
+    outputsOf(endpoints, parts)
+  ])
+  for (const [client, output] of expected) {
+    const isSame = output === actual.get(client) && !output.endsWith("exited with an error")
+    report(isSame, `${client} ${where}`, `etcd:\n${output}\nHoldfast:\n${actual.get(client)}`)
   }
 }
 
-const withEtcd = async <A>(work: (endpoint: string) => A): Promise<A> => {
-  const [port = 0] = await Effect.runPromise(freePorts(2))
-  const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`]
-  const settings = {
-    "data-dir": join(directory, "etcd"),
-    "listen-client-urls": client,
-    "advertise-client-urls": client,
-    "listen-peer-urls": peer,
-    "initial-advertise-peer-urls": peer,
-    "initial-cluster": `default=${peer}`
-  }
-  const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`)
-  const server = spawn("etcd", flags, { stdio: "ignore" })
-  const failed = new Promise<never>((_, reject) => server.once("error", reject))
-  try {
-    await Promise.race([setTimeout(2000), failed])
-    return work(`127.0.0.1:${port}`)
-  } finally {
-    server.kill()
-  }
-}
-
-/** Each command takes a second, and the leader is killed in the first one. */
-const inTurn = async (endpoints: string, killLeader: () => Promise<void>): Promise<void> => {
-  const log = join(directory, "turns")
-  writeFileSync(log, "")
-  const work = join(directory, "work.sh")
-  writeFileSync(work, `#!/bin/sh\necho "$1 begins" >> ${log}\nsleep 1\necho "$1 ends" >> ${log}\n`, { mode: 0o755 })
-  const env = { ...process.env, ETCDCTL_API: "3" }
+/** Queues four `etcdctl lock`, runs `disturb` while the first one holds the lock, and checks their order and tokens. */
+const checkQueue = async (nodes: ReadonlyArray<Node>, what: string, disturb: () => Promise<void>): Promise<void> => {
+  const place = mkdtempSync(join(directory, "queue-"))
+  const work = `echo "$0 begins $ETCD_LOCK_REV" >> log; until [ -e go ]; do sleep 0.1; done; echo "$0 ends" >> log`
   const names = ["first", "second", "third", "fourth"]
-  const ended = names.map(async (name, at) => {
-    await setTimeout(200 * at)
-    const command = spawn("etcdctl", ["--endpoints", endpoints, "lock", "turns", work, name], { env, stdio: "ignore" })
-    return new Promise((resolve) => command.once("exit", resolve))
+  const claims = async (): Promise<number> => {
+    const view = await (await fetch(`http://${nodes[0]!.http}/v1/locks/turns`)).json()
+    const { holders, queueLength } = view as { readonly holders: Array<unknown>; readonly queueLength: number }
+    return holders.length + queueLength
+  }
+  const exits = []
+  for (const [at, name] of names.entries()) {
+    const args = ["--endpoints", endpointsOf(nodes), "lock", "--ttl=120", "turns", "--", "sh", "-c", work, name]
+    const command = launch("etcdctl", args, { env, cwd: place, stdio: "ignore", timeout: 300_000 })
+    exits.push(once(command, "exit"))
+    while (command.exitCode === null && await claims() <= at) await setTimeout(50)
+  }
+  await disturb()
+  writeFileSync(join(place, "go"), "")
+  const codes = (await Promise.all(exits)).map(([code]) => code)
+  const log = readFileSync(join(place, "log"), "utf8")
+  const tokens = Array.from(log.matchAll(/\d+/g), Number)
+  const isOrdered = log.replaceAll(/ \d+/g, "") === names.map((name) => `${name} begins\n${name} ends\n`).join("") &&
+    tokens.every((token, at) => token > (tokens[at - 1] ?? 0) && Number.isSafeInteger(token))
+  report(
+    isOrdered && codes.every((code) => code === 0),
+    `four etcdctl lock in order ${what}`,
+    `${log}exit codes: ${codes}`
+  )
+}
+
+const clients = async (): Promise<void> => {
+  const nodes = await threeOf(currentSource)
+  await compareClients(endpointsOf(nodes), [...goParts, "recipes"], "prints the same as with etcd")
+  const { leaderId } = await (await fetch(`http://${nodes[0]!.http}/cluster/status`)).json() as {
+    readonly leaderId: string
+  }
+  await checkQueue(nodes, "while the leader is killed", async () => {
+    await nodes[Number(leaderId.slice(1))]!.kill()
+    await setTimeout(4_000)
   })
-  await setTimeout(200 * names.length)
-  await killLeader()
-  const codes = await Promise.all(ended)
-  const said = readFileSync(log, "utf8").trim()
-  const isInOrder = said === names.flatMap((name) => [`${name} begins`, `${name} ends`]).join("\n")
-  report(isInOrder && codes.every((code) => code === 0), "four etcdctl lock in order while the leader is killed")
-  if (!isInOrder) console.log(`  ${said.replaceAll("\n", ", ")}; they ended with ${codes.join(", ")}`)
 }
 
-const report = (isSame: boolean, what: string): void => {
-  console.log(`${isSame ? "same " : "OTHER"} ${what}`)
-  if (!isSame) process.exitCode = 1
+const tls = async (): Promise<void> => {
+  const holdfast = (args: ReadonlyArray<string>, more?: NodeJS.ProcessEnv) =>
+    mustRun(process.execPath, [join(currentSource, "src/cli/main.ts"), ...args], more)
+  const keyFile = join(directory, "cluster.pem")
+  await holdfast(["cluster-key", "new", keyFile, "--host", "127.0.0.1"])
+  writeFileSync(join(directory, "certificate.pem"), await holdfast(["cluster-key", "show", keyFile]))
+  const [node] = await startCluster(directory, [currentSource], [`--cluster-key-file=${keyFile}`])
+  const operator = { HOLDFAST_CLUSTER_KEY_FILE: keyFile, HOLDFAST_NODES: node!.rpc }
+  const { key } = JSON.parse(await holdfast(["key", "new", "reports", "--may", "acquire:jobs/*", "--json"], operator))
+  const lock = (name: string, ...login: ReadonlyArray<string>) =>
+    run("etcdctl", [
+      `--endpoints=https://${node!.etcd}`,
+      "--cacert=certificate.pem",
+      ...login,
+      "lock",
+      name,
+      "echo",
+      "locked"
+    ])
+  const allowed = await lock("jobs/report", `--user=any:${key}`)
+  report(allowed.stdout === "locked\n", "etcdctl lock over TLS with an access key", allowed.stderr)
+  const [forbidden, anonymous] = [await lock("other", `--user=any:${key}`), await lock("jobs/report")]
+  report(
+    !forbidden.isOk && forbidden.stderr.includes("PermissionDenied"),
+    "a lock without permission is denied",
+    forbidden.stderr
+  )
+  report(
+    !anonymous.isOk && anonymous.stderr.includes("Unauthenticated"),
+    "a client without a key is denied",
+    anonymous.stderr
+  )
 }
 
-const killLeader = async (nodes: DevJson["nodes"]): Promise<void> => {
-  const status = await (await fetch(`http://${nodes[0]!.http}/cluster/status`)).json() as { readonly leaderId: string }
-  process.kill(nodes.find(({ nodeId }) => nodeId === status.leaderId)!.pid!, "SIGKILL")
+const upgrade = async (): Promise<void> => {
+  const reason = missingReleaseReason()
+  if (reason !== null) return console.log(reason)
+  const nodes = await threeOf(releasedSource())
+  await checkQueue(nodes, "through a rolling upgrade", async () => {
+    for (const node of nodes.slice(0, 2)) await node.restart(currentSource)
+    await compareClients(endpointsOf(nodes), goParts, "works in a mixed cluster")
+    await nodes[2]!.restart(currentSource)
+    await mustRun("etcdctl", ["--endpoints", nodes[2]!.etcd, "lock", "after the upgrade", "true"])
+  })
 }
+
+const differential = async (): Promise<void> => {
+  const connect = (nodes: ReadonlyArray<Pick<Node, "etcd">>) => nodes.map(({ etcd }) => new GrpcClient(etcd))
+  const [etcd, nodes, old] = await Promise.all([
+    startEtcd(directory),
+    threeOf(currentSource),
+    missingReleaseReason() === null ? startCluster(directory, [releasedSource()]) : undefined
+  ])
+  const servers = {
+    holdfast: connect(nodes),
+    etcd: connect([{ etcd }, { etcd }]),
+    ...(old && { released: connect(old) })
+  }
+  const { compared, events, failures, rejected, replayed } = await compareServers(servers, {
+    seed,
+    sequences,
+    concurrency: 48
+  })
+  report(failures.length === 0, `${sequences} sequences from seed ${seed} match etcd`, failures.join("\n\n"))
+  console.log(`       ${compared} responses and ${events} events compared; ${replayed} rejections replayed on 5a4fc2e`)
+  for (const [message, count] of rejected) console.log(`       ${count} rejected: ${message}`)
+  for (const client of Object.values(servers).flat()) client.close()
+}
+
+const parts: Readonly<Record<string, () => Promise<void>>> = { clients, tls, upgrade, differential }
 
 try {
-  install()
-  const real = await withEtcd(tell)
-  await withCluster(directory, async ({ etcd }, nodes) => {
-    const ours = tell(etcd.join(","))
-    for (const [client, said] of Object.entries(real)) {
-      report(said === ours[client], client)
-      if (said !== ours[client]) console.log(`etcd:\n${said}\nHoldfast:\n${ours[client]}`)
-    }
-    await inTurn(etcd.join(","), () => killLeader(nodes))
-  })
-} catch (error) {
-  console.error(error instanceof Error ? error.message : error)
-  process.exitCode = 1
+  const unknown = positionals.find((name) => !Object.hasOwn(parts, name))
+  if (unknown !== undefined) calledWrongly(usage, `There is no part ${unknown}.`)
+  for (const name of positionals.length === 0 ? Object.keys(parts) : positionals) {
+    await parts[name]!().catch((error) => report(false, name, error instanceof Error ? error.stack : String(error)))
+    await stopAll()
+  }
 } finally {
   rmSync(directory, { recursive: true, force: true })
 }

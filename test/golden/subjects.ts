@@ -14,9 +14,9 @@ import { decodeFrame, encodeFrame, type Frame } from "../../src/node/transport/F
 import { agree, decodePreamble, encodePreamble } from "../../src/node/transport/Preamble.ts"
 import { ourVersions, versionOf } from "../../src/node/transport/Protocol.ts"
 import { latestWords } from "../../src/older/api/KnownWords.ts"
+import * as EtcdKeys from "../../src/older/server/etcd/LegacyClaims.ts"
 import * as SessionIds from "../../src/server/cluster/SessionIds.ts"
 import { textFor } from "../../src/server/cluster/ValueBytes.ts"
-import * as EtcdKeys from "../../src/server/etcd/Keys.ts"
 import * as EtcdLeases from "../../src/server/etcd/Leases.ts"
 import { Keyspace } from "../../src/server/redis/Keyspace.ts"
 import { hashPrefix } from "../../src/server/redis/Looking.ts"
@@ -105,9 +105,9 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
   "redis session prefix": () => hashPrefix,
   "etcd session": (lease, account) => EtcdLeases.sessionOf(BigInt(lease), account || null),
   "etcd owner": (session) => EtcdLeases.ownerOf(session as never),
-  "etcd owner is recognized": (owner) => String(EtcdLeases.isOfDoor(owner)),
-  "etcd lock name": (key) => EtcdKeys.keyOf(Buffer.from(key)).lock,
-  "etcd claim key": (lock, lease) => EtcdKeys.claimKey(lock, BigInt(lease)).toString(),
+  "etcd owner is recognized": (owner) => String(EtcdKeys.isPlainOwner(owner)),
+  "etcd lock name": (key) => EtcdKeys.parseKey(Buffer.from(key)).lock,
+  "etcd claim key": (lock, lease) => EtcdLeases.queueKey(lock, BigInt(lease)).toString(),
   "etcd holder key": (lock, token) => EtcdKeys.holderKey(lock, Number(token)).toString(),
   "etcd predecessor key": (lock, lease) => EtcdKeys.beforeKey(lock, BigInt(lease)).toString(),
   "peer preamble": (oldest, newest) => hex(encodePreamble({ oldest: Number(oldest), newest: Number(newest) })),

@@ -1,5 +1,5 @@
 /**
- * Bugs in the port for clients of etcd. Each of them had two holders in an early attempt at it.
+ * Bugs in the key view of etcd clients. Each of them lets two clients hold one lock.
  */
 import type { Mutant } from "../Mutant.ts"
 
@@ -7,17 +7,17 @@ const drive = { drive: "node", needsEtcd: true } as const
 
 export const etcdMutants: ReadonlyArray<Mutant> = [
   {
-    name: "a client that has to wait is told that it is the first",
-    file: "server/etcd/Transactions.ts",
-    from: "{ key: beforeKey(keyOf(key).lock, lease), createRevision: 1n, version: 1 }",
-    to: "{ key: beforeKey(keyOf(key).lock, lease), createRevision: entry.createRevision, version: 1 }",
+    name: "a range is sorted in the wrong direction, so a waiter's key appears to be the first",
+    file: "lock/keys/KeyTxnRules.ts",
+    from: "const sign = sortOrder === \"descend\" ? -1 : 1",
+    to: "const sign = -1",
     ...drive
   },
   {
-    name: "nobody is before a client that has waited for long",
-    file: "server/etcd/Ranges.ts",
-    from: "[{ key: beforeKey(lock, number), createRevision: 1n, version: 1 }]",
-    to: "[]",
+    name: "the read of earlier keys finds none",
+    file: "lock/keys/KeyTxnRules.ts",
+    from: "created <= (maxCreateRevision ?? Infinity)",
+    to: "created >= (maxCreateRevision ?? 0) && created <= (minCreateRevision ?? maxCreateRevision ?? Infinity)",
     ...drive
   }
 ]

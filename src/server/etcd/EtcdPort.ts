@@ -1,27 +1,16 @@
 /**
- * The port for lock clients of etcd: gRPC over HTTP/2, encrypted or not.
+ * The port for etcd's lock clients: gRPC over HTTP/2, with or without TLS. Other HTTP requests get a response that
+ * names the cause.
  */
-import { Cause, Effect, type Fiber, FiberSet, Layer } from "effect"
-import {
-  createServer,
-  type Http2Server,
-  type Http2Session,
-  type IncomingHttpHeaders,
-  type ServerHttp2Stream
-} from "node:http2"
+import { Effect, FiberSet, Layer } from "effect"
+import { createServer, type Http2Server, type Http2Session, type ServerHttp2Stream } from "node:http2"
 import type { Socket } from "node:net"
-import type { Places } from "../../net/Places.ts"
+import { end, type Places } from "../../net/Places.ts"
 import { provenBy } from "../../net/Proven.ts"
 import * as Turns from "../../net/Turns.ts"
-import { Guard } from "../access/Guard.ts"
-import { countRefusal, Traffic } from "../metrics/Traffic.ts"
+import { Traffic } from "../metrics/Traffic.ts"
 import * as Port from "../Port.ts"
-import { callsOf } from "./Calls.ts"
-import { makeGreet, makeJudge } from "./Greeting.ts"
-import * as Ground from "./Ground.ts"
-import { GrpcError } from "./grpc/GrpcError.ts"
-import { end, errorOf, serve } from "./grpc/Serving.ts"
-import { notOffered } from "./Refusals.ts"
+import * as Dispatcher from "./Dispatcher.ts"
 
 export interface Options {
   readonly host: string
@@ -32,96 +21,92 @@ export interface Options {
 
 export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
-    const server = createServer({ settings: { maxConcurrentStreams: streamsMax, enablePush: false } })
+    const settings = { maxConcurrentStreams: Dispatcher.callsPerConnectionMax, enablePush: false }
+    const server = createServer({ settings })
     const places = yield* Port.makePlaces({ protocol: "h2", connectionsMax: options.connectionsMax })
-    yield* enter(server, places, yield* makeAnswer(places))
+    yield* accept(server, places)
     yield* Port.listen(server, "etcd", options)
   }))
 
-/**
- * Calls that one connection can have under way. Node begins all that it has received in one go, and so many take it a
- * tenth of a second: less than the followers of a leader wait for a sign of life.
- */
-const streamsMax = 2_000
+/** How many calls of one connection start before other connections get a turn. */
+const callsPerTurn = 32
 
-/** Lets clients in, over TLS if they use it and this node can. */
-const enter = Effect.fnUntraced(function*(server: Http2Server, places: Places, answer: Answer) {
+const accept = Effect.fnUntraced(function*(server: Http2Server, places: Places) {
   const traffic = yield* Traffic
   const run = yield* FiberSet.makeRuntime()
   const takeTurn = yield* Turns.make
-  const [serveSession] = server.listeners("connection")
-  const begin = (socket: Socket) => {
-    const meet = (session: Http2Session) => {
-      const inTurn = Turns.inTurns(takeTurn, inOneTurn)
-      session.on("stream", (stream, headers) => {
+  const { dispatcherFor, logRejection } = yield* Dispatcher.make(takeTurn)
+  const [startSession] = server.listeners("connection")
+  const rejectHttp = (socket: Socket) =>
+    logRejection({ request: "HTTP", reason: "not gRPC", message: notGrpc, from: provenBy(socket).from })
+  const serveHttp2 = (socket: Socket): void => {
+    const onSession = (session: Http2Session): void => {
+      const setUnauthenticated = (isSo: boolean) => places.setStranger(socket, isSo)
+      const dispatch = dispatcherFor({ proven: provenBy(socket), setUnauthenticated })
+      const inTurn = Turns.inTurns(takeTurn, callsPerTurn)
+      session.on("stream", (stream: ServerHttp2Stream, headers) => {
         stream.on("error", () => {})
-        inTurn(() => answer(socket, stream, headers))
+        inTurn(() => {
+          // The client may have canceled the call while it waited for its turn.
+          if (stream.destroyed || stream.closed) return
+          if (headers["content-type"]?.startsWith("application/grpc")) return dispatch(stream, headers)
+          rejectHttp(socket)
+          stream.respond({ ":status": 415, "content-type": "application/json" })
+          if (!stream.writableEnded) stream.end(notGrpcBody)
+        })
       })
       run(places.silent.during(socket, firstCall(session)))
     }
-    // Who speaks something else over TLS gets no session.
-    server.once("session", meet)
-    serveSession!.call(server, socket)
-    server.off("session", meet)
-    // The handshake is over. Only a TLS server says so itself, and the session waits for it.
+    server.once("session", onSession)
+    startSession!.call(server, socket)
+    server.off("session", onSession)
+    // The handshake is over, but only a TLS server emits this event itself, and the session waits for it.
     if (provenBy(socket).isEncrypted) socket.emit("secureConnect")
   }
   server.removeAllListeners("connection")
-  yield* places.serve(server, (socket) => Effect.sync(() => begin(socket)))
+  yield* places.serve(server, (socket) =>
+    Effect.map(places.silent.during(socket, peek(socket)), (first) => {
+      if (first === null) return void socket.destroy()
+      if (!isHttp1(first)) return serveHttp2(socket)
+      rejectHttp(socket)
+      socket.resume().write(http1Response)
+      end(socket)
+    }))
   server.on("connection", (net: Socket) => {
     traffic.etcdConnections = places.taken
     net.once("close", () => traffic.etcdConnections = places.taken)
   })
 })
 
-/** How many calls of one client begin before all others have their turn. */
-const inOneTurn = 32
-
 const firstCall = (session: Http2Session): Effect.Effect<void> =>
   Effect.callback((resume) => {
     for (const event of ["stream", "close"]) session.once(event, () => resume(Effect.void))
   })
 
-/** Node tells the session of a call only until the call ends, and the socket of a session only behind a proxy. */
-type Answer = (socket: Socket, stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void
-
-const makeAnswer = Effect.fnUntraced(function*(places: Places) {
-  const ground = yield* Ground.make
-  const traffic = yield* Traffic
-  const { refusalOf } = yield* Guard
-  const greet = yield* makeGreet
-  const run = yield* FiberSet.makeRuntime<never, void, never>()
-  const methods = new Map(Object.entries(callsOf(ground, yield* makeJudge)))
-  const bytesMax = ground.limits.bodyBytesMax
-  return (socket: Socket, stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
-    // A client may give a call up in the moment in which it makes it.
-    if (stream.destroyed) return
-    const path = headers[":path"] ?? ""
-    const method = methods.get(path)
-    if (method === undefined) {
-      const name = path.slice(path.lastIndexOf(".") + 1)
-      countRefusal(traffic.etcdRefusals, name)
-      return end(stream, notOffered(name))
+/** Reads the first bytes without consuming them. Null if the connection ends first. */
+const peek = (socket: Socket): Effect.Effect<Buffer | null> =>
+  Effect.callback((resume) => {
+    const settle = (bytes: Buffer | null): void => {
+      socket.off("data", onData).off("end", onEnd).off("close", onEnd)
+      resume(Effect.succeed(bytes))
     }
-    traffic.etcdCalls += 1
-    const call = Effect.flatMap(greet(provenBy(socket), headers), (client) => {
-      places.setStranger(socket, refusalOf(client.caller, "whoAmI") !== null)
-      return serve({ stream, method, client, bytesMax })
-    })
-    const fiber: Fiber.Fiber<void> = run(
-      Effect.matchCauseEffect(call, {
-        onSuccess: () => Effect.sync(() => end(stream, null)),
-        onFailure: (cause) => fail(stream, cause)
-      })
-    )
-    stream.once("close", () => fiber.interruptUnsafe())
-  }
-})
+    const onData = (bytes: Buffer): void => {
+      socket.pause().unshift(bytes)
+      settle(bytes)
+    }
+    const onEnd = (): void => settle(null)
+    if (socket.readable) socket.on("data", onData).on("end", onEnd).on("close", onEnd).resume()
+    else onEnd()
+  })
 
-const fail = (stream: ServerHttp2Stream, cause: Cause.Cause<GrpcError>): Effect.Effect<void> => {
-  if (Cause.hasInterruptsOnly(cause)) return Effect.sync(() => stream.close())
-  const error = errorOf(cause)
-  if (error !== null) return Effect.sync(() => end(stream, error))
-  end(stream, new GrpcError("internal", "The node could not answer this. Its log says why."))
-  return Effect.logError("A call of an etcd client has failed", cause)
-}
+/** HTTP/2 starts with the pseudo-method `PRI`. */
+const isHttp1 = (first: Buffer): boolean => /^(?!PRI )[A-Z]{3,7} /.test(first.toString("latin1", 0, 8))
+
+const notGrpc = "This port of Holdfast serves only etcd's gRPC API. It has no JSON gateway, /health or /version. " +
+  "For health checks, use /readyz at the HTTP port or the gRPC health service."
+
+/** The shape of an error from etcd's JSON gateway, with the gRPC code for "unimplemented". */
+const notGrpcBody = `${JSON.stringify({ error: notGrpc, message: notGrpc, code: 12 })}\n`
+
+const http1Response = "HTTP/1.1 505 HTTP Version Not Supported\r\ncontent-type: application/json\r\n" +
+  `content-length: ${notGrpcBody.length}\r\nconnection: close\r\n\r\n${notGrpcBody}`

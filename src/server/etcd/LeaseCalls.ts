@@ -1,84 +1,65 @@
 /**
- * The leases of etcd's clients. Each is a session, which lives as long as its client renews it.
+ * etcd's Lease service. A lease is a session, which lives as long as its client renews it.
  */
 import { Effect } from "effect"
-import { SessionExpired } from "../../api/Problems.ts"
-import type { Client, Ground } from "./Ground.ts"
+import { NodeTooOld, SessionExpired } from "../../api/Problems.ts"
+import { asClient, type Backend, type Client, leaseSession, localHeader, perform } from "./Backend.ts"
+import { fromProblem, leaseNotFound } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
-import { type Method, often, once } from "./grpc/Method.ts"
-import { claimKey } from "./Keys.ts"
-import { mintLease, ownerOf } from "./Leases.ts"
-import * as Messages from "./Messages.ts"
-import { errorFor, leaseTooLong } from "./Refusals.ts"
+import { ownerOf, queueKey, randomLease } from "./Leases.ts"
 
-export const grant = Effect.fnUntraced(function*(ground: Ground, client: Client, ttl: number) {
-  const { limits: { ttlMillisMax, ttlMillisMin }, random } = ground
-  const ttlMs = Math.max(ttl * 1000, ttlMillisMin)
-  if (ttlMs > ttlMillisMax) return yield* Effect.fail(leaseTooLong())
-  const lease = yield* mintLease(random)
+const seconds = (millis: number): number => Math.floor(millis / 1000)
+
+const withHeader = <A extends object>(backend: Backend, response: A) =>
+  Effect.map(localHeader(backend), (header) => ({ header, ...response }))
+
+export const grantLease = Effect.fnUntraced(function*(backend: Backend, client: Client, ttlSeconds: number) {
+  const { limits: { ttlMillisMax, ttlMillisMin }, random } = backend
+  const ttlMs = Math.max(ttlSeconds * 1000, ttlMillisMin)
+  if (ttlMs > ttlMillisMax) {
+    const hint = `The limit is ${seconds(ttlMillisMax)} seconds (setting ttlMillisMax).`
+    return yield* Effect.fail(new GrpcError("outOfRange", "etcdserver: too large lease TTL", hint))
+  }
+  const id = yield* randomLease(random)
   const operation = { _tag: "OpenSession", ttlMs, label: client.label } as const
-  const opened = ground.begin<"SessionOpened">(client, ground.sessionOf(client, lease), operation)
-  yield* Effect.mapError(opened.answer, errorFor)
-  return { lease, ttl: Math.floor(ttlMs / 1000) }
+  yield* Effect.mapError(perform(backend, client, leaseSession(backend, client, id), operation), fromProblem)
+  return yield* withHeader(backend, { id, ttl: seconds(ttlMs) })
 })
 
-/** Clients of the services for locks and elections may have no lease. Then they get one, which nobody renews. */
-export const leaseOr = (ground: Ground, client: Client, lease: bigint): Effect.Effect<bigint, GrpcError> =>
-  lease === 0n ? Effect.map(grant(ground, client, ttlByDefault), ({ lease }) => lease) : Effect.succeed(lease)
-
-const ttlByDefault = 60
-
-/** A lease that is gone has the TTL 0. */
-export const keepAlive = (ground: Ground, client: Client, id: bigint) =>
-  ground.begin<"SessionRenewed">(client, ground.sessionOf(client, id), { _tag: "RenewSession" }).answer.pipe(
-    Effect.map(({ ttlMs }) => Math.floor(ttlMs / 1000)),
-    Effect.catch((problem) => problem instanceof SessionExpired ? Effect.succeed(0) : Effect.fail(errorFor(problem))),
-    Effect.map((ttl) => ({ header: { revision: 1n }, id, ttl }))
+/** A lease that does not exist has the TTL 0. */
+export const renewLease = (backend: Backend, client: Client, id: bigint) =>
+  perform<"SessionRenewed">(backend, client, leaseSession(backend, client, id), { _tag: "RenewSession" }).pipe(
+    Effect.map(({ ttlMs }) => seconds(ttlMs)),
+    Effect.catch((problem) =>
+      problem instanceof SessionExpired ? Effect.succeed(0) : Effect.fail(fromProblem(problem))
+    ),
+    Effect.flatMap((ttl) => withHeader(backend, { id, ttl }))
   )
 
-const revoke = (ground: Ground, client: Client, id: bigint): Effect.Effect<object, GrpcError> =>
-  ground.begin<"SessionEnded">(client, ground.sessionOf(client, id), { _tag: "EndSession" }).answer.pipe(
-    Effect.mapError(errorFor),
-    Effect.as({ header: { revision: 1n } })
+export const revokeLease = Effect.fnUntraced(function*(backend: Backend, client: Client, id: bigint) {
+  const session = leaseSession(backend, client, id)
+  // Ending a session succeeds even if there is none. A leader of an earlier release cannot be asked.
+  const exists = yield* asClient(client, backend.locks.session(session)).pipe(
+    Effect.map((found) => found !== null),
+    Effect.catch((problem) => problem instanceof NodeTooOld ? Effect.succeed(true) : Effect.fail(fromProblem(problem)))
   )
-
-/** As on etcd, a lease that is gone has the TTL -1. */
-const timeToLive = Effect.fnUntraced(function*(ground: Ground, client: Client, id: bigint, withKeys: boolean) {
-  const session = ground.sessionOf(client, id)
-  const found = yield* ground.session(client, session)
-  if (found === null) return { header, id, ttl: -1 }
-  const own = ownerOf(session)
-  const keys = found.claims.map(({ lock, owner }) => owner === own ? claimKey(lock, id) : Buffer.from(lock))
-  const [ttl, grantedTtl] = [found.expiresInMs, found.ttlMs].map((millis) => Math.floor(millis / 1000))
-  return { header, id, ttl: ttl!, grantedTtl: grantedTtl!, keys: withKeys ? keys : [] }
+  if (!exists) return yield* Effect.fail(leaseNotFound())
+  yield* Effect.mapError(perform(backend, client, session, { _tag: "EndSession" }), fromProblem)
+  return yield* withHeader(backend, {})
 })
 
-const header = { revision: 1n }
-
-export const leaseCalls = (ground: Ground): Readonly<Record<string, Method<Client>>> => ({
-  "/etcdserverpb.Lease/LeaseGrant": once(
-    Messages.LeaseGrantRequest,
-    Messages.LeaseGrantResponse,
-    ({ id, ttl }, client) =>
-      id === 0n
-        ? Effect.map(grant(ground, client, ttl), ({ lease, ttl }) => ({ header: { revision: 1n }, id: lease, ttl }))
-        : Effect.fail(
-          new GrpcError("unimplemented", "LeaseGrant: Holdfast chooses the number of a lease. Leave out ID.")
-        )
-  ),
-  "/etcdserverpb.Lease/LeaseRevoke": once(
-    Messages.LeaseRequest,
-    Messages.Done,
-    ({ id }, client) => revoke(ground, client, id)
-  ),
-  "/etcdserverpb.Lease/LeaseTimeToLive": once(
-    Messages.LeaseTimeToLiveRequest,
-    Messages.LeaseTimeToLiveResponse,
-    ({ id, keys }, client) => timeToLive(ground, client, id, keys)
-  ),
-  "/etcdserverpb.Lease/LeaseKeepAlive": often(
-    Messages.LeaseRequest,
-    Messages.LeaseKeepAliveResponse,
-    (client, tell) => ({ id }) => Effect.map(keepAlive(ground, client, id), tell)
+/** A lease that does not exist has the TTL -1. */
+export const leaseTimeToLive = Effect.fnUntraced(function*(
+  backend: Backend,
+  client: Client,
+  { id, keys: withKeys }: { readonly id: bigint; readonly keys: boolean }
+) {
+  const session = leaseSession(backend, client, id)
+  const found = yield* Effect.mapError(asClient(client, backend.locks.session(session)), fromProblem)
+  if (found === null) return yield* withHeader(backend, { id, ttl: -1 })
+  const queueOwner = ownerOf(session)
+  const keys = (withKeys ? found.claims : []).map(({ key, lock, owner }) =>
+    key === undefined && owner === queueOwner ? queueKey(lock, id) : Buffer.from(key ?? lock)
   )
+  return yield* withHeader(backend, { id, ttl: seconds(found.expiresInMs), grantedTtl: seconds(found.ttlMs), keys })
 })

@@ -1,142 +1,200 @@
 /**
- * The messages of etcd that its lock clients send and understand, with the names and numbers of etcd's own description.
- * What clients can leave out here is left out.
+ * The messages of the supported calls, with the field names and numbers of etcd's `.proto` files. A request has every
+ * field, so that none is ignored by accident. A response has the fields that Holdfast sets.
  */
-import { bytes, flag, int, long, many, manyBytes, message, one, text } from "./grpc/Message.ts"
+import {
+  bool,
+  bytes,
+  type Decoded,
+  type Encodable,
+  int,
+  int64,
+  message,
+  nested,
+  oneof,
+  repeated,
+  repeatedBytes,
+  repeatedInt,
+  string
+} from "./grpc/Message.ts"
 
-const Header = message({ clusterId: long(1), memberId: long(2), revision: long(3), raftTerm: long(4) })
+export const Empty = message({})
 
-const header = one(1, Header)
+const ResponseHeader = message({ clusterId: int64(1), memberId: int64(2), revision: int64(3), raftTerm: int64(4) })
+const header = nested(1, ResponseHeader)
+
+/** Every response that has nothing but a header. */
+export const HeaderResponse = message({ header })
 
 export const KeyValue = message({
   key: bytes(1),
-  createRevision: long(2),
-  modRevision: long(3),
+  createRevision: int64(2),
+  modRevision: int64(3),
   version: int(4),
   value: bytes(5),
-  lease: long(6)
+  lease: int64(6)
 })
+export type KeyValue = Encodable<typeof KeyValue>
+
+export const sortOrders = { none: 0, ascend: 1, descend: 2 } as const
+export const sortTargets = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const
 
 export const RangeRequest = message({
   key: bytes(1),
   rangeEnd: bytes(2),
   limit: int(3),
-  revision: long(4),
+  revision: int64(4),
   sortOrder: int(5),
   sortTarget: int(6),
-  keysOnly: flag(8),
-  countOnly: flag(9),
-  minModRevision: long(10),
-  maxModRevision: long(11),
-  minCreateRevision: long(12),
-  maxCreateRevision: long(13)
+  serializable: bool(7),
+  keysOnly: bool(8),
+  countOnly: bool(9),
+  minModRevision: int64(10),
+  maxModRevision: int64(11),
+  minCreateRevision: int64(12),
+  maxCreateRevision: int64(13)
 })
-export const RangeResponse = message({ header, kvs: many(2, KeyValue), more: flag(3), count: int(4) })
+export type RangeRequest = Decoded<typeof RangeRequest>
+export const RangeResponse = message({ header, kvs: repeated(2, KeyValue), more: bool(3), count: int(4) })
+export type RangeResponse = Encodable<typeof RangeResponse>
 
 export const PutRequest = message({
   key: bytes(1),
   value: bytes(2),
-  lease: long(3),
-  prevKv: flag(4),
-  ignoreValue: flag(5),
-  ignoreLease: flag(6)
+  lease: int64(3),
+  prevKv: bool(4),
+  ignoreValue: bool(5),
+  ignoreLease: bool(6)
 })
-const PutResponse = message({ header, prevKv: one(2, KeyValue) })
+export type PutRequest = Decoded<typeof PutRequest>
+const PutResponse = message({ header, prevKv: nested(2, KeyValue) })
 
-export const DeleteRangeRequest = message({ key: bytes(1), rangeEnd: bytes(2), prevKv: flag(3) })
-export const DeleteRangeResponse = message({ header, deleted: int(2), prevKvs: many(3, KeyValue) })
+export const DeleteRangeRequest = message({ key: bytes(1), rangeEnd: bytes(2), prevKv: bool(3) })
+export const DeleteRangeResponse = message({ header, deleted: int(2), prevKvs: repeated(3, KeyValue) })
+
+export const compareResults = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const
+export const compareTargets = { version: 0, create: 1, mod: 2, value: 3, lease: 4 } as const
 
 export const Compare = message({
   result: int(1),
   target: int(2),
   key: bytes(3),
-  version: int(4),
-  createRevision: long(5),
-  modRevision: long(6),
-  value: bytes(7),
-  lease: long(8),
+  version: oneof(int(4)),
+  createRevision: oneof(int64(5)),
+  modRevision: oneof(int64(6)),
+  value: oneof(bytes(7)),
+  lease: oneof(int64(8)),
   rangeEnd: bytes(64)
 })
+export type Compare = Decoded<typeof Compare>
 
-const RequestOp = message({
-  range: one(1, RangeRequest),
-  put: one(2, PutRequest),
-  deleteRange: one(3, DeleteRangeRequest),
-  txn: one(4, message({}))
+/** A nested transaction is rejected, so its content is not decoded. */
+export const RequestOp = message({
+  range: oneof(nested(1, RangeRequest)),
+  put: oneof(nested(2, PutRequest)),
+  deleteRange: oneof(nested(3, DeleteRangeRequest)),
+  txn: oneof(nested(4, Empty))
 })
+export type RequestOp = Decoded<typeof RequestOp>
+
 const ResponseOp = message({
-  range: one(1, RangeResponse),
-  put: one(2, PutResponse),
-  deleteRange: one(3, DeleteRangeResponse)
+  range: nested(1, RangeResponse),
+  put: nested(2, PutResponse),
+  deleteRange: nested(3, DeleteRangeResponse)
 })
+export type ResponseOp = Encodable<typeof ResponseOp>
 
 export const TxnRequest = message({
-  compare: many(1, Compare),
-  success: many(2, RequestOp),
-  failure: many(3, RequestOp)
+  compare: repeated(1, Compare),
+  success: repeated(2, RequestOp),
+  failure: repeated(3, RequestOp)
 })
-export const TxnResponse = message({ header, succeeded: flag(2), responses: many(3, ResponseOp) })
+export type TxnRequest = Decoded<typeof TxnRequest>
+export const TxnResponse = message({ header, succeeded: bool(2), responses: repeated(3, ResponseOp) })
+export type TxnResponse = Encodable<typeof TxnResponse>
 
-const WatchCreate = message({
+/** A watch filter has the number of the event type that it drops. */
+export const eventTypes = { put: 0, delete: 1 } as const
+
+export const WatchCreateRequest = message({
   key: bytes(1),
   rangeEnd: bytes(2),
-  startRevision: long(3),
-  progressNotify: flag(4),
-  filters: bytes(5),
-  prevKv: flag(6),
-  watchId: long(7)
+  startRevision: int64(3),
+  progressNotify: bool(4),
+  filters: repeatedInt(5),
+  prevKv: bool(6),
+  watchId: int64(7),
+  fragment: bool(8)
 })
+export type WatchCreateRequest = Decoded<typeof WatchCreateRequest>
+export const WatchCancelRequest = message({ watchId: int64(1) })
 export const WatchRequest = message({
-  create: one(1, WatchCreate),
-  cancel: one(2, message({ watchId: long(1) })),
-  progress: one(3, message({}))
+  create: oneof(nested(1, WatchCreateRequest)),
+  cancel: oneof(nested(2, WatchCancelRequest)),
+  progress: oneof(nested(3, Empty))
 })
-const Event = message({ type: int(1), kv: one(2, KeyValue), prevKv: one(3, KeyValue) })
+const Event = message({ type: int(1), kv: nested(2, KeyValue), prevKv: nested(3, KeyValue) })
+export type Event = Encodable<typeof Event>
 export const WatchResponse = message({
   header,
-  watchId: long(2),
-  created: flag(3),
-  canceled: flag(4),
-  cancelReason: text(6),
-  events: many(11, Event)
+  watchId: int64(2),
+  created: bool(3),
+  canceled: bool(4),
+  compactRevision: int64(5),
+  cancelReason: string(6),
+  events: repeated(11, Event)
 })
+export type WatchResponse = Encodable<typeof WatchResponse>
 
-export const LeaseGrantRequest = message({ ttl: int(1), id: long(2) })
-export const LeaseGrantResponse = message({ header, id: long(2), ttl: int(3), error: text(4) })
-export const LeaseRequest = message({ id: long(1) })
-export const LeaseKeepAliveResponse = message({ header, id: long(2), ttl: int(3) })
-
-export const AuthenticateRequest = message({ name: text(1), password: text(2) })
-export const AuthenticateResponse = message({ header, token: text(2) })
-export const LeaseTimeToLiveRequest = message({ id: long(1), keys: flag(2) })
+export const LeaseGrantRequest = message({ ttl: int(1), id: int64(2) })
+export const LeaseGrantResponse = message({ header, id: int64(2), ttl: int(3), error: string(4) })
+/** The request of `LeaseRevoke` and `LeaseKeepAlive`. */
+export const LeaseRequest = message({ id: int64(1) })
+export const LeaseKeepAliveResponse = message({ header, id: int64(2), ttl: int(3) })
+export const LeaseTimeToLiveRequest = message({ id: int64(1), keys: bool(2) })
 export const LeaseTimeToLiveResponse = message({
   header,
-  id: long(2),
+  id: int64(2),
   ttl: int(3),
   grantedTtl: int(4),
-  keys: manyBytes(5)
+  keys: repeatedBytes(5)
 })
+
+export const AuthenticateRequest = message({ name: string(1), password: string(2) })
+export const AuthenticateResponse = message({ header, token: string(2) })
+
+export const alarmActions = { get: 0, activate: 1, deactivate: 2 } as const
+export const AlarmRequest = message({ action: int(1), memberId: int64(2), alarm: int(3) })
 
 export const StatusResponse = message({
   header,
-  version: text(2),
-  leader: long(4),
+  version: string(2),
+  leader: int64(4),
   raftIndex: int(5),
   raftTerm: int(6),
-  raftAppliedIndex: int(7)
+  raftAppliedIndex: int(7),
+  isLearner: bool(10)
 })
 
-/** The answer to whatever has nothing else to say. */
-export const Done = message({ header })
+/** `linearizable` was added in etcd 3.5. */
+export const MemberListRequest = message({ linearizable: bool(1) })
+const Member = message({ id: int64(1), name: string(2), clientUrls: repeatedBytes(4), isLearner: bool(5) })
+export const MemberListResponse = message({ header, members: repeated(2, Member) })
 
-export const LockRequest = message({ name: bytes(1), lease: long(2) })
+export const servingStatuses = { serving: 1, notServing: 2, serviceUnknown: 3 } as const
+export const HealthCheckRequest = message({ service: string(1) })
+export const HealthCheckResponse = message({ status: int(1) })
+
+export const LockRequest = message({ name: bytes(1), lease: int64(2) })
 export const LockResponse = message({ header, key: bytes(2) })
 export const UnlockRequest = message({ key: bytes(1) })
 
-const LeaderKey = message({ name: bytes(1), key: bytes(2), rev: long(3), lease: long(4) })
-export const CampaignRequest = message({ name: bytes(1), lease: long(2), value: bytes(3) })
-export const CampaignResponse = message({ header, leader: one(2, LeaderKey) })
-export const ProclaimRequest = message({ leader: one(1, LeaderKey), value: bytes(2) })
+export const LeaderKey = message({ name: bytes(1), key: bytes(2), rev: int64(3), lease: int64(4) })
+export type LeaderKey = Decoded<typeof LeaderKey>
+export const CampaignRequest = message({ name: bytes(1), lease: int64(2), value: bytes(3) })
+export const CampaignResponse = message({ header, leader: nested(2, LeaderKey) })
+export const ProclaimRequest = message({ leader: nested(1, LeaderKey), value: bytes(2) })
 export const LeaderRequest = message({ name: bytes(1) })
-export const LeaderResponse = message({ header, kv: one(2, KeyValue) })
-export const ResignRequest = message({ leader: one(1, LeaderKey) })
+export const LeaderResponse = message({ header, kv: nested(2, KeyValue) })
+export type LeaderResponse = Encodable<typeof LeaderResponse>
+export const ResignRequest = message({ leader: nested(1, LeaderKey) })

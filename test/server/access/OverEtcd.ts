@@ -29,10 +29,20 @@ const calls: Readonly<Record<string, Call>> = {
     Messages.TxnRequest.encode({ compare: [{ key: own, target: 1 }], success: [{ put: { key: own, lease: id } }] }),
     Messages.TxnResponse
   ],
-  LeaseGrant: ["OpenSession", "Lease/LeaseGrant", Messages.LeaseGrantRequest.encode({ ttl: 5 }), Messages.Done],
-  LeaseKeepAlive: ["RenewSession", "Lease/LeaseKeepAlive", Messages.LeaseRequest.encode({ id }), Messages.Done],
-  LeaseTimeToLive: ["session", "Lease/LeaseTimeToLive", Messages.LeaseRequest.encode({ id }), Messages.Done],
-  LeaseRevoke: ["EndSession", "Lease/LeaseRevoke", Messages.LeaseRequest.encode({ id }), Messages.Done]
+  LeaseGrant: [
+    "OpenSession",
+    "Lease/LeaseGrant",
+    Messages.LeaseGrantRequest.encode({ ttl: 5 }),
+    Messages.HeaderResponse
+  ],
+  LeaseKeepAlive: [
+    "RenewSession",
+    "Lease/LeaseKeepAlive",
+    Messages.LeaseRequest.encode({ id }),
+    Messages.HeaderResponse
+  ],
+  LeaseTimeToLive: ["session", "Lease/LeaseTimeToLive", Messages.LeaseRequest.encode({ id }), Messages.HeaderResponse],
+  LeaseRevoke: ["EndSession", "Lease/LeaseRevoke", Messages.LeaseRequest.encode({ id }), Messages.HeaderResponse]
 }
 
 export const overEtcd = ({ at }: ClosedNode["Service"]): Questions =>
@@ -61,5 +71,5 @@ export const overEtcd = ({ at }: ClosedNode["Service"]): Questions =>
 
 const refusals: ReadonlyMap<number, string> = new Map([
   [statuses.unauthenticated, "Unauthenticated"],
-  [statuses.notAllowed, "Forbidden"]
+  [statuses.permissionDenied, "Forbidden"]
 ])

@@ -1,183 +1,226 @@
-/** What a node says to clients of etcd. "Nobody is before you" must never come from anything but a grant. */
+/** What the differential test cannot compare with etcd: tokens, waiting calls, other protocols, and rejections. */
 import { assert, it, layer } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Schedule } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../../src/cli/NewKey.ts"
 import { format } from "../../../src/net/ClusterKey.ts"
 import { statuses } from "../../../src/server/etcd/grpc/GrpcError.ts"
-import { int, long, message } from "../../../src/server/etcd/grpc/Message.ts"
+import { queueKey } from "../../../src/server/etcd/Leases.ts"
 import * as Messages from "../../../src/server/etcd/Messages.ts"
 import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
+import { enqueueRequest, mutexClient, queueOf } from "./support/Mutex.ts"
 import { open } from "./support/RawEtcd.ts"
 
-const kv = "/etcdserverpb.KV/"
+const client = Effect.flatMap(RealNode.RealNode, ({ etcd }) => mutexClient(etcd))
 
-/** A client with a lease of its own. */
-const client = Effect.gen(function*() {
-  const { etcd } = yield* RealNode.RealNode
-  const { call } = yield* open(etcd)
-  const granted = yield* call("/etcdserverpb.Lease/LeaseGrant", Messages.LeaseGrantRequest, { ttl: 30 }, Lease)
-  const lease = granted.answer!.id
-  const keyIn = (lock: string) => Buffer.from(`${lock}/${lease.toString(16)}`)
-  const rangeOf = (lock: string) => ({ key: Buffer.from(`${lock}/`), rangeEnd: Buffer.from(`${lock}0`) })
-  return {
-    call,
-    keyIn,
-    lease,
-    /** The number that it is told when it comes, and whether it is alone. */
-    enter: (lock: string) => {
-      const key = keyIn(lock)
-      const success = [{ put: { key, lease } }, { range: { ...rangeOf(lock), limit: 1 } }]
-      return Effect.map(
-        call(`${kv}Txn`, Messages.TxnRequest, { compare: [{ key, target: 1 }], success }, Messages.TxnResponse),
-        ({ answer }) => {
-          const revision = answer!.header!.revision
-          return { revision, isFirst: answer!.responses[1]!.range!.kvs[0]!.createRevision === revision }
-        }
+const http = <A>(path: string, body?: object) =>
+  Effect.flatMap(RealNode.RealNode, (node) =>
+    Effect.promise(async () => {
+      const post = body &&
+        { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) }
+      return await (await fetch(`http://${node.http}/v1/locks/${path}`, post)).json() as A
+    }))
+
+interface View {
+  readonly holders: ReadonlyArray<{ readonly token: number }>
+  readonly queueLength: number
+}
+
+const tokenOf = (lock: string) => Effect.map(http<View>(lock), ({ holders }) => BigInt(holders[0]!.token))
+
+const untilQueued = (lock: string, length: number) =>
+  Effect.repeat(http<View>(lock), { until: ({ queueLength }) => queueLength === length, schedule: Schedule.spaced(10) })
+
+layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
+  it.effect("grants waiters in order, with the fencing token as the revision of the deciding response", () =>
+    Effect.gen(function*() {
+      const [first, second, third] = [yield* client, yield* client, yield* client]
+      assert.strictEqual(yield* first.enqueue("turns"), yield* tokenOf("turns"))
+      const [two, three] = [yield* second.enqueue("turns"), yield* third.enqueue("turns")]
+      yield* first.unlock("turns")
+      const token = yield* tokenOf("turns")
+      yield* first.enqueue("unrelated")
+      assert.deepInclude((yield* second.ahead("turns", two)).answer, { kvs: [] })
+      // Go's client 3.4 uses this header, later ones that of a read of their key, and both that of a second Lock.
+      assert.strictEqual((yield* second.ahead("turns", two)).answer!.header!.revision, token)
+      assert.strictEqual(
+        (yield* second.range({ key: queueKey("turns", second.lease) })).answer!.header!.revision,
+        token
       )
-    },
-    /** How many are before it. */
-    before: (lock: string, revision: bigint, deadline = "20S") =>
-      Effect.map(
-        call(
-          `${kv}Range`,
-          Messages.RangeRequest,
-          { ...rangeOf(lock), limit: 1, maxCreateRevision: revision - 1n },
-          Messages.RangeResponse,
-          { "grpc-timeout": deadline }
-        ),
-        ({ answer, status }) => answer?.count ?? `status ${status}`
-      ),
-    leave: (lock: string) =>
-      call(`${kv}DeleteRange`, Messages.DeleteRangeRequest, { key: keyIn(lock) }, Messages.DeleteRangeResponse)
-  }
-})
+      assert.strictEqual(yield* second.enqueue("turns"), token)
+      assert.strictEqual((yield* third.ahead("turns", three)).answer!.kvs[0]!.createRevision, two)
+    }))
 
-const Lease = Messages.LeaseGrantResponse
-
-layer(RealNode.layer, { excludeTestServices: true })("A node", (it) => {
-  it.effect("lets one waiter in at a time, in their order", () =>
+  it.effect("never reports an empty queue to a client whose own key is gone", () =>
     Effect.gen(function*() {
-      const [first, second, third] = [yield* client, yield* client, yield* client]
-      assert.isTrue((yield* first.enter("turns")).isFirst)
-      const [two, three] = [yield* second.enter("turns"), yield* third.enter("turns")]
-      assert.deepStrictEqual([two.isFirst, three.isFirst, two.revision === three.revision], [false, false, false])
-      const [isSecond, isThird] = [
-        yield* Effect.forkChild(second.before("turns", two.revision)),
-        yield* Effect.forkChild(third.before("turns", three.revision))
+      const holder = yield* client
+      const revision = yield* holder.enqueue("gone")
+      yield* holder.unlock("gone")
+      assert.strictEqual((yield* holder.ahead("gone", revision)).status, statuses.notFound)
+    }))
+
+  it.effect("makes an etcd client wait for native holders and waiters, and tokens rise across protocols", () =>
+    Effect.gen(function*() {
+      const acquire = http<{ session: string; token: number }>("mixed/acquire", { ttlMs: 60_000, waitMs: 60_000 })
+      const first = yield* acquire
+      const waiter = yield* Effect.forkChild(acquire)
+      yield* untilQueued("mixed", 1)
+      const locked = yield* Effect.forkChild((yield* client).lock("mixed"))
+      yield* untilQueued("mixed", 2)
+      yield* http("mixed/release", { session: first.session, token: first.token })
+      const second = yield* Fiber.join(waiter)
+      assert.lengthOf((yield* (yield* client).range(queueOf("mixed"))).answer!.kvs, 2)
+      assert.isUndefined(locked.pollUnsafe())
+      yield* http("mixed/release", { session: second.session, token: second.token })
+      const third = (yield* Fiber.join(locked)).answer!.header!.revision
+      assert.isTrue(first.token < second.token && second.token < third)
+      assert.strictEqual(third, yield* tokenOf("mixed"))
+    }))
+
+  it.effect("removes a waiter before it reports the deadline, and after a cancellation", () =>
+    Effect.gen(function*() {
+      const [holder, waiter] = [yield* client, yield* client]
+      yield* holder.lock("deadline")
+      assert.strictEqual((yield* waiter.lock("deadline", { "grpc-timeout": "300m" })).status, statuses.deadlineExceeded)
+      assert.strictEqual((yield* http<View>("deadline")).queueLength, 0)
+      const canceled = yield* Effect.forkChild(waiter.lock("deadline"))
+      yield* untilQueued("deadline", 1)
+      yield* Fiber.interrupt(canceled)
+      yield* untilQueued("deadline", 0)
+    }))
+
+  it.effect("keeps a grant when a duplicate of its request is canceled", () =>
+    Effect.gen(function*() {
+      const holder = yield* client
+      const token = yield* holder.enqueue("kept")
+      const duplicates = [
+        Effect.asVoid(holder.txn(enqueueRequest("kept", holder.lease))),
+        Effect.asVoid(holder.lock("kept"))
       ]
-      yield* first.leave("turns")
-      assert.strictEqual(yield* Fiber.join(isSecond), 0)
-      assert.strictEqual(yield* third.before("turns", three.revision, "200m"), 1)
-      yield* second.leave("turns")
-      assert.strictEqual(yield* Fiber.join(isThird), 0)
+      for (const duplicate of duplicates) {
+        yield* Effect.timeoutOption(duplicate, 1)
+        yield* holder.lock("kept", { "grpc-timeout": "1m" })
+      }
+      yield* holder.enqueue("later")
+      assert.strictEqual(yield* tokenOf("kept"), token)
     }))
 
-  it.effect("tells nobody that has no claim that nobody is before it", () =>
+  it.effect("fails a waiting Lock call when its lease is revoked", () =>
     Effect.gen(function*() {
-      const [holder, stranger] = [yield* client, yield* client]
-      const { revision } = yield* holder.enter("gone")
-      const gone = `status ${statuses.notFound}`
-      assert.strictEqual(yield* holder.before("gone", revision), 0)
-      assert.strictEqual(yield* stranger.before("gone", stranger.lease), gone)
-      yield* holder.leave("gone")
-      assert.strictEqual(yield* holder.before("gone", revision), gone)
-      assert.strictEqual(yield* holder.before("gone", holder.lease), gone)
+      const [holder, waiter] = [yield* client, yield* client]
+      yield* holder.lock("revoked")
+      const waiting = yield* Effect.forkChild(waiter.lock("revoked"))
+      yield* untilQueued("revoked", 1)
+      yield* waiter.call("Lease/LeaseRevoke", Messages.LeaseRequest, { id: waiter.lease }, Messages.HeaderResponse)
+      assert.strictEqual((yield* Fiber.join(waiting)).status, statuses.notFound)
     }))
 
-  it.effect("goes on to the next when a waiter has gone", () =>
+  it.effect("streams each leader and proclamation to an observer", () =>
     Effect.gen(function*() {
-      const [first, second, third] = [yield* client, yield* client, yield* client]
-      yield* first.enter("left")
-      const [two, three] = [yield* second.enter("left"), yield* third.enter("left")]
-      const waits = yield* Effect.forkChild(second.before("left", two.revision))
-      yield* Effect.sleep(50)
-      yield* Fiber.interrupt(waits)
-      assert.strictEqual((yield* second.leave("left")).answer?.deleted, 1)
-      yield* first.leave("left")
-      assert.strictEqual(yield* third.before("left", three.revision), 0)
-    }))
-
-  it.effect("has the lock call of other clients, with the token as revision", () =>
-    Effect.gen(function*() {
-      const [first, second] = [yield* client, yield* client]
-      const lock = ({ call, lease }: typeof first) =>
-        call("/v3lockpb.Lock/Lock", Messages.LockRequest, { name: Buffer.from("java"), lease }, Messages.LockResponse)
-      const { answer } = yield* lock(first)
-      assert.strictEqual(answer?.key.toString(), `java/${first.lease.toString(16)}`)
-      const waits = yield* Effect.forkChild(lock(second))
-      yield* first.call("/v3lockpb.Lock/Unlock", Messages.UnlockRequest, { key: answer!.key }, Messages.Done)
-      const next = yield* Fiber.join(waits)
-      assert.isAbove(Number(next.answer!.header!.revision), Number(answer!.header!.revision))
-    }))
-
-  it.effect("deletes a key only if it was created when its client says", () =>
-    Effect.gen(function*() {
-      const { call, enter, keyIn, lease } = yield* client
-      const { revision } = yield* enter("resigned")
-      const key = keyIn("resigned")
-      const resign = (createRevision: bigint) => {
-        const asked = { compare: [{ key, target: 1, createRevision }], success: [{ deleteRange: { key } }] }
-        return Effect.map(
-          call(`${kv}Txn`, Messages.TxnRequest, asked, Messages.TxnResponse),
-          ({ answer }) => answer?.succeeded === true && answer.responses[0]!.deleteRange!.deleted
+      const [ann, bob] = [yield* client, yield* client]
+      const name = Buffer.from("chief")
+      const path = "/v3electionpb.Election/"
+      const observer = ann.client.open(`${path}Observe`, Messages.LeaderRequest, Messages.LeaderResponse).send({ name })
+      const seen = (count: number) => Effect.promise(() => observer.until(({ length }) => length >= count))
+      const campaign = ({ call, lease }: typeof ann, value: string) =>
+        call(
+          `${path}Campaign`,
+          Messages.CampaignRequest,
+          { name, lease, value: Buffer.from(value) },
+          Messages.CampaignResponse
         )
-      }
-      for (const other of [revision + 1n, 1n << 60n, lease + 1n]) assert.isFalse(yield* resign(other))
-      assert.strictEqual(yield* resign(revision), 1)
-      assert.isFalse(yield* resign(revision))
-      // Who had to wait was told its lease in place of a revision.
-      yield* enter("resigned")
-      assert.strictEqual(yield* resign(lease), 1)
+      const { leader } = (yield* campaign(ann, "ann")).answer!
+      yield* seen(1)
+      const elected = yield* Effect.forkChild(campaign(bob, "bob"))
+      yield* untilQueued("chief", 1)
+      yield* campaign(ann, "ann again")
+      yield* ann.call(`${path}Resign`, Messages.ResignRequest, { leader }, Messages.HeaderResponse)
+      yield* seen(3)
+      assert.deepStrictEqual(observer.responses.map(({ kv }) => kv!.value.toString()), ["ann", "ann again", "bob"])
+      assert.strictEqual((yield* Fiber.join(elected)).answer!.leader!.rev, observer.responses[2]!.kv!.createRevision)
     }))
 
-  it.effect("answers what is read with a new key from the grant, and nothing else", () =>
+  it.effect("keeps a watch after the client has closed its side of the call", () =>
     Effect.gen(function*() {
-      const { call, lease } = yield* client
-      const key = Buffer.from("alone")
-      const take = (range: Buffer) => {
-        const asked = { compare: [{ key, target: 1 }], success: [{ put: { key, lease } }, { range: { key: range } }] }
-        return call(`${kv}Txn`, Messages.TxnRequest, asked, Messages.TxnResponse)
-      }
-      assert.strictEqual((yield* take(Buffer.from("other"))).status, statuses.unimplemented)
-      const { answer } = yield* take(key)
-      assert.deepStrictEqual(answer!.responses[1]!.range!.kvs.map(({ key }) => key.toString()), ["alone"])
+      const { client: connection, enqueue } = yield* client
+      const watch = connection.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse)
+      watch.send({ create: queueOf("half-closed") }).raw.end()
+      yield* Effect.promise(() => watch.until(({ length }) => length > 0))
+      yield* enqueue("half-closed")
+      assert.isTrue(yield* Effect.promise(() => watch.until((all) => all.some(({ events }) => events.length > 0))))
     }))
 
-  it.effect("says which node leads to who asks whether it is there", () =>
+  it.effect.each(["", "a\0b", "x".repeat(513)])(
+    "rejects a lock name that other protocols could not use",
+    (name) =>
+      Effect.gen(function*() {
+        const { message, status } = yield* (yield* client).lock(name)
+        assert.strictEqual(status, statuses.invalidArgument)
+        assert.include(message, "A lock name must have 1 to 512 bytes")
+      })
+  )
+
+  it.effect("reports its status, its members and its health", () =>
     Effect.gen(function*() {
       const { call } = yield* client
-      const { answer } = yield* call("/etcdserverpb.Maintenance/Status", message({}), {}, Messages.StatusResponse)
-      assert.deepInclude(answer, { version: "3.4.0", leader: answer!.header!.memberId })
-      assert.isTrue(answer!.leader > 0n && answer!.raftTerm > 0 && answer!.raftIndex > 0)
+      const status = (yield* call("Maintenance/Status", Messages.Empty, {}, Messages.StatusResponse)).answer!
+      assert.deepInclude(status, { version: "3.4.0", leader: status.header!.memberId })
+      assert.isTrue(status.leader > 0n && status.raftTerm > 0 && status.raftIndex > 0)
+      const list = yield* call(
+        "Cluster/MemberList",
+        Messages.MemberListRequest,
+        { linearizable: true },
+        Messages.MemberListResponse
+      )
+      assert.deepStrictEqual(
+        list.answer!.members.map(({ clientUrls, id, name }) => [id, name, clientUrls.join()]),
+        [[status.leader, "solo", `http://${(yield* RealNode.RealNode).etcd}`]]
+      )
+      const health = (service: string) =>
+        call("/grpc.health.v1.Health/Check", Messages.HealthCheckRequest, { service }, Messages.HealthCheckResponse)
+      assert.strictEqual((yield* health("")).answer!.status, Messages.servingStatuses.serving)
+      assert.strictEqual((yield* health("other")).status, statuses.notFound)
+      assert.strictEqual(
+        (yield* call("Maintenance/Alarm", Messages.AlarmRequest, {}, Messages.HeaderResponse)).status,
+        0
+      )
     }))
 
-  it.effect("has no alarms, so later clients find it healthy", () =>
+  it.effect("rejects and counts unsupported calls and fields", () =>
     Effect.gen(function*() {
-      const { call } = yield* client
-      const alarm = message({ action: int(1), memberId: long(2), alarm: int(3) })
-      assert.strictEqual((yield* call("/etcdserverpb.Maintenance/Alarm", alarm, {}, Messages.Done)).status, 0)
+      const { call, lease, txn } = yield* client
+      const put = yield* call("KV/Put", Messages.PutRequest, { key: Buffer.from("a"), lease }, Messages.HeaderResponse)
+      assert.match(put.message, /^KV\/Put: Holdfast stores locks, not data.*etcdctl lock NAME COMMAND$/)
+      const others = [
+        yield* call("Lease/LeaseGrant", Messages.LeaseGrantRequest, { ttl: 5, id: 7n }, Messages.HeaderResponse),
+        yield* call("Maintenance/Alarm", Messages.AlarmRequest, { action: 1 }, Messages.HeaderResponse),
+        yield* txn({ success: [{ txn: {} }] })
+      ]
+      for (const { status } of [put, ...others]) assert.strictEqual(status, statuses.unimplemented)
+      const node = yield* RealNode.RealNode
+      const metrics = yield* Effect.promise(async () => await (await fetch(`http://${node.http}/metrics`)).text())
+      for (const name of ["KV/Put", "KV/Txn"]) assert.include(metrics, `holdfast_etcd_refusals_total{call="${name}"} 1`)
     }))
 
-  it.effect("refuses by name what is not for locks, and says what to do", () =>
+  it.effect("responds to HTTP/1.1 with the cause", () =>
     Effect.gen(function*() {
-      const { call, lease } = yield* client
-      const put = yield* call(`${kv}Put`, Messages.PutRequest, { key: Buffer.from("a"), lease }, Messages.Done)
-      assert.strictEqual(put.status, statuses.unimplemented)
-      assert.match(put.sentence, /^KV\/Put: Holdfast keeps locks and no data.*etcdctl lock NAME COMMAND$/)
+      const { etcd } = yield* RealNode.RealNode
+      const response = yield* Effect.promise(() => fetch(`http://${etcd}/version`))
+      assert.strictEqual(response.status, 505)
+      assert.include(yield* Effect.promise(() => response.text()), "no JSON gateway")
     }))
 })
 
-it.live("A node with a cluster key speaks TLS here too", () =>
+it.live("The etcd port of a node with a cluster key accepts both TLS and plain connections", () =>
   Effect.gen(function*() {
     const clusterKeyFile = join(yield* directory, "cluster.pem")
     writeFileSync(clusterKeyFile, format([newKey([])]))
     const { etcd } = yield* RealNode.start(yield* directory, { clusterKeyFile })
     for (const scheme of ["https", "http"] as const) {
       const { call } = yield* open(etcd, scheme)
-      const { status } = yield* call(`${kv}Put`, Messages.PutRequest, {}, Messages.Done)
+      const { status } = yield* call("KV/Put", Messages.PutRequest, {}, Messages.HeaderResponse)
       assert.strictEqual(status, statuses.unimplemented)
     }
   }))

@@ -1,4 +1,4 @@
-/** `etcdctl`, as it is installed, says the same to a node as to a real etcd. */
+/** The installed `etcdctl` behaves the same with a node as with etcd. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { writeFileSync } from "node:fs"
@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { directory } from "../../cli/support/Directory.ts"
 import { ctl, holdfast, lacking, realEtcd } from "./support/Endpoints.ts"
 
-/** Says what it was told, and whether somebody else was there. */
+/** Prints its argument and its lock, and reports an overlap with another command. */
 const script = (seconds: number) =>
   Effect.map(directory, (place) => {
     const path = join(place, "work.sh")
@@ -23,7 +23,7 @@ const inTurn = Effect.fnUntraced(function*(at: string) {
   return answers.map(({ code, stdout }) => `${code} ${stdout}`)
 })
 
-/** A holder whose process dies with its lease, and a waiter that is killed in the queue. */
+/** Kills a holder and a waiter, so that their leases expire. */
 const losses = Effect.fnUntraced(function*(at: string) {
   const [long, short] = [yield* script(5), yield* script(0)]
   const holder = yield* Effect.forkChild(ctl(at, "lock", "--ttl=2", "lost", long, "dies"))
@@ -38,12 +38,12 @@ const losses = Effect.fnUntraced(function*(at: string) {
 })
 
 it.live.skipIf(lacking !== null)(
-  "Commands under one lock run one after the other, and the lock goes on when its holder and a waiter have died",
+  "`etcdctl lock` runs commands one at a time, and passes the lock on after its holder and a waiter are killed",
   () =>
     Effect.gen(function*() {
       const [ours, theirs] = [yield* holdfast, yield* realEtcd]
-      const tell = ({ at }: { readonly at: string }) => Effect.all([inTurn(at), losses(at)])
+      const run = ({ at }: { readonly at: string }) => Effect.all([inTurn(at), losses(at)])
       const expected = [["a", "b", "c", "d"].map((name) => `0 ${name} jobs/report\n`), "0 comes last lost\n"]
-      assert.deepStrictEqual(yield* Effect.forEach([ours, theirs], tell, { concurrency: 2 }), [expected, expected])
+      assert.deepStrictEqual(yield* Effect.forEach([ours, theirs], run, { concurrency: 2 }), [expected, expected])
     })
 )

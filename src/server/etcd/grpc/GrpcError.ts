@@ -1,14 +1,14 @@
 /**
- * Why a call has failed: a status of gRPC, by which clients decide what to do, and a sentence for people. Clients of
- * etcd know some sentences, word by word.
+ * The failure of a gRPC call: a status code, by which clients decide what to do, and a message.
  */
 export const statuses = {
   unknown: 2,
-  invalid: 3,
+  invalidArgument: 3,
+  deadlineExceeded: 4,
   notFound: 5,
-  notAllowed: 7,
-  tooMuch: 8,
-  notNow: 9,
+  permissionDenied: 7,
+  resourceExhausted: 8,
+  failedPrecondition: 9,
   outOfRange: 11,
   unimplemented: 12,
   internal: 13,
@@ -18,16 +18,13 @@ export const statuses = {
 
 export class GrpcError extends Error {
   override readonly name = "GrpcError"
-  readonly status: number
+  readonly status: keyof typeof statuses
+  /** For the node's log, where clients match the message literally and it cannot say more. */
+  readonly hint: string | undefined
 
-  constructor(status: keyof typeof statuses, sentence: string) {
-    super(sentence)
-    this.status = statuses[status]
+  constructor(status: keyof typeof statuses, message: string, hint?: string) {
+    super(message)
+    this.status = status
+    this.hint = hint
   }
 }
-
-export const compressed = (): GrpcError =>
-  new GrpcError("unimplemented", "Holdfast reads no compressed messages: turn the compression of this client off.")
-
-export const tooLong = (bytesMax: number): GrpcError =>
-  new GrpcError("tooMuch", `A message is longer than ${bytesMax} bytes, which is more than a lock needs.`)

@@ -1,149 +1,276 @@
 /**
- * Messages of Protocol Buffers, each described by the names, numbers and kinds of its fields. As proto3 has it, a field
- * that is absent has the value zero of its kind, and one that is zero is not written. Unknown fields are passed over.
+ * A Protocol Buffers codec, driven by a table of field names, numbers and types. As in proto3, an absent field has the
+ * zero value of its type, zero values are not written, and unknown fields are skipped.
  */
-import { Reader, Writer } from "./Bytes.ts"
 
-/** `Read` is what a message has when it was read, and `Said` what is needed to write it. */
-interface Field<Read, Said = Read> {
-  readonly number: number
-  readonly wireType: 0 | 2
-  readonly zero: Read
-  readonly isZero: (said: Said) => boolean
-  /** `before` is what this field has already. */
-  readonly read: (reader: Reader, before: Read) => Read
-  readonly write: (writer: Writer, said: Said) => void
+/** Thrown for bytes that are not a valid message. */
+export class MalformedMessage extends Error {
+  override readonly name = "MalformedMessage"
 }
 
-/** A field of any kind. */
-interface AnyField {
-  readonly number: number
-  readonly wireType: 0 | 2
-  readonly zero: unknown
-  readonly isZero: (said: never) => boolean
-  readonly read: (reader: Reader, before: never) => unknown
-  readonly write: (writer: Writer, said: never) => void
-}
+const [varint, fixed64, delimited, fixed32] = [0, 1, 2, 5]
 
-type Shape = Readonly<Record<string, AnyField>>
+class Reader {
+  readonly #bytes: Buffer
+  #at = 0
 
-type Read<S extends Shape> = { readonly [Name in keyof S]: S[Name] extends Field<infer A, infer _> ? A : never }
-type Said<S extends Shape> = { readonly [Name in keyof S]?: S[Name] extends Field<infer _, infer B> ? B : never }
+  constructor(bytes: Buffer) {
+    this.#bytes = bytes
+  }
 
-export interface Message<Read, Said> {
-  readonly decode: (bytes: Buffer) => Read
-  readonly encode: (said: Said) => Buffer
-}
+  get isAtEnd(): boolean {
+    return this.#at === this.#bytes.length
+  }
 
-export type ReadOf<M> = M extends Message<infer A, infer _> ? A : never
-export type SaidOf<M> = M extends Message<infer _, infer B> ? B : never
+  /** Exact up to 2^53. */
+  number(): number {
+    const first = this.#bytes[this.#at]
+    if (first === undefined || first >= 0x80) return Number(this.int64())
+    this.#at += 1
+    return first
+  }
 
-export const message = <S extends Shape>(shape: S): Message<Read<S>, Said<S>> => {
-  const fields = Object.entries(shape)
-  const byNumber = new Map(fields.map(([name, field]) => [field.number, [name, field] as const]))
-  const zeros = Object.fromEntries(fields.map(([name, { zero }]) => [name, zero]))
-  return {
-    decode: (bytes) => {
-      const reader = new Reader(bytes)
-      const read: Record<string, unknown> = { ...zeros }
-      while (!reader.isAtEnd) {
-        const tag = reader.number()
-        const [name, field] = byNumber.get(tag >>> 3) ?? []
-        if (name === undefined || field?.wireType !== (tag & 7)) reader.skip(tag & 7)
-        else read[name] = field.read(reader, read[name] as never)
-      }
-      return read as Read<S>
-    },
-    encode: (said) => {
-      const writer = new Writer()
-      for (const [name, { isZero, number, wireType, write }] of fields) {
-        const value = said[name] as never
-        if (value === undefined || isZero(value)) continue
-        writer.number(number << 3 | wireType)
-        write(writer, value)
-      }
-      return writer.written
+  int64(): bigint {
+    let value = 0n
+    for (let shift = 0n; shift < 70n; shift += 7n) {
+      const byte = this.#bytes[this.#at++]
+      if (byte === undefined) break
+      value |= BigInt(byte & 0x7f) << shift
+      if (byte < 0x80) return BigInt.asIntN(64, value)
     }
+    throw new MalformedMessage("a number is not terminated")
+  }
+
+  delimited(): Buffer {
+    return this.#take(this.number())
+  }
+
+  skip(wireType: number): void {
+    if (wireType === varint) this.int64()
+    else if (wireType === delimited) this.delimited()
+    else if (wireType === fixed64) this.#take(8)
+    else if (wireType === fixed32) this.#take(4)
+    else throw new MalformedMessage(`wire type ${wireType} is not supported`)
+  }
+
+  #take(length: number): Buffer {
+    const start = this.#at
+    if (length < 0 || start + length > this.#bytes.length) throw new MalformedMessage("a field exceeds its message")
+    this.#at += length
+    return this.#bytes.subarray(start, this.#at)
   }
 }
 
-/** Numbers that are counts, times and choices. */
+class Writer {
+  #bytes = Buffer.allocUnsafe(128)
+  #length = 0
+
+  get written(): Buffer {
+    return this.#bytes.subarray(0, this.#length)
+  }
+
+  number(value: number): void {
+    if (value < 0 || value > 0x7fff_ffff) return this.int64(BigInt(value))
+    this.#reserve(5)
+    let rest = value
+    for (; rest > 0x7f; rest >>>= 7) this.#bytes[this.#length++] = rest & 0x7f | 0x80
+    this.#bytes[this.#length++] = rest
+  }
+
+  int64(value: bigint): void {
+    this.#reserve(10)
+    let rest = BigInt.asUintN(64, value)
+    for (; rest > 0x7fn; rest >>= 7n) this.#bytes[this.#length++] = Number(rest & 0x7fn) | 0x80
+    this.#bytes[this.#length++] = Number(rest)
+  }
+
+  delimited(bytes: Uint8Array): void {
+    this.number(bytes.length)
+    this.#reserve(bytes.length)
+    this.#bytes.set(bytes, this.#length)
+    this.#length += bytes.length
+  }
+
+  #reserve(count: number): void {
+    if (this.#length + count <= this.#bytes.length) return
+    const bytes = Buffer.allocUnsafe(Math.max(2 * this.#bytes.length, this.#length + count))
+    this.#bytes.copy(bytes, 0, 0, this.#length)
+    this.#bytes = bytes
+  }
+}
+
+/** `Out` is the type that decoding returns, and `In` the type that encoding takes. */
+interface Field<Out, In = Out> {
+  readonly number: number
+  /** The first one is written. */
+  readonly wireTypes: ReadonlyArray<number>
+  readonly zero: Out
+  readonly isOneof?: true
+  isZero(value: In): boolean
+  read(reader: Reader, wireType: number, before: Out): Out
+  write(writer: Writer, value: In): void
+}
+
+type Fields = Readonly<Record<string, Field<unknown, never>>>
+
+type OutOf<F extends Fields> = { readonly [Name in keyof F]: F[Name]["zero"] }
+type InOf<F extends Fields> = { readonly [Name in keyof F]?: Parameters<F[Name]["isZero"]>[0] | undefined }
+
+export interface Message<Out, In> {
+  /** Throws `MalformedMessage`. */
+  readonly decode: (bytes: Buffer) => Out
+  readonly encode: (value: In) => Buffer
+}
+
+export type Decoded<M> = M extends Message<infer Out, infer _> ? Out : never
+export type Encodable<M> = M extends Message<infer _, infer In> ? In : never
+
+export interface MessageType<Out, In> extends Message<Out, In> {
+  /** The number of each field, by name. */
+  readonly numbers: Readonly<Record<string, number>>
+  /** Fills in the zero values, as decoding would. */
+  readonly make: (value: In) => Out
+}
+
+export const message = <F extends Fields>(table: F): MessageType<OutOf<F>, InOf<F>> => {
+  const fields = Object.entries(table)
+  const byNumber = new Map(fields.map(([name, field]) => [field.number, { name, field }]))
+  const zerosOf = (some: typeof fields) => Object.fromEntries(some.map(([name, { zero }]) => [name, zero]))
+  const [zeros, oneofZeros] = [zerosOf(fields), zerosOf(fields.filter(([, { isOneof }]) => isOneof))]
+  const decode = (bytes: Buffer): OutOf<F> => {
+    const reader = new Reader(bytes)
+    const decoded: Record<string, unknown> = { ...zeros }
+    while (!reader.isAtEnd) {
+      const tag = reader.number()
+      if (tag < 8 || tag > 0xffff_ffff) throw new MalformedMessage("a field number is out of range")
+      const [known, wireType] = [byNumber.get(tag >>> 3), tag & 7]
+      if (known === undefined) {
+        reader.skip(wireType)
+        continue
+      }
+      const { field, name } = known
+      if (!field.wireTypes.includes(wireType)) throw new MalformedMessage(`the field ${name} has the wrong wire type`)
+      if (field.isOneof) Object.assign(decoded, oneofZeros)
+      decoded[name] = field.read(reader, wireType, decoded[name])
+    }
+    return decoded as OutOf<F>
+  }
+  const encode = (values: InOf<F>): Buffer => {
+    const writer = new Writer()
+    for (const [name, field] of fields) {
+      const value = values[name] as never
+      if (value === undefined || field.isZero(value)) continue
+      writer.number(field.number << 3 | field.wireTypes[0]!)
+      field.write(writer, value)
+    }
+    return writer.written
+  }
+  const numbers = Object.fromEntries(fields.map(([name, { number }]) => [name, number]))
+  return { decode, encode, numbers, make: (value) => decode(encode(value)) }
+}
+
+/** Of the fields of a message that are marked like this, only the last one in the bytes has a value. */
+export const oneof = <Out, In>(field: Field<Out, In>): Field<Out, In> => ({ ...field, isOneof: true })
+
+/** A count, a duration or an enum. */
 export const int = (number: number): Field<number> => ({
   number,
-  wireType: 0,
+  wireTypes: [varint],
   zero: 0,
   isZero: (value) => value === 0,
   read: (reader) => reader.number(),
   write: (writer, value) => writer.number(value)
 })
 
-/** Numbers that are ids and revisions. */
-export const long = (number: number): Field<bigint> => ({
+/** An ID or a revision, which needs all 64 bits. */
+export const int64 = (number: number): Field<bigint> => ({
   number,
-  wireType: 0,
+  wireTypes: [varint],
   zero: 0n,
   isZero: (value) => value === 0n,
-  read: (reader) => reader.long(),
-  write: (writer, value) => writer.long(value)
+  read: (reader) => reader.int64(),
+  write: (writer, value) => writer.int64(value)
 })
 
-export const flag = (number: number): Field<boolean> => ({
+export const bool = (number: number): Field<boolean> => ({
   number,
-  wireType: 0,
+  wireTypes: [varint],
   zero: false,
   isZero: (value) => !value,
   read: (reader) => reader.number() !== 0,
   write: (writer) => writer.number(1)
 })
 
-const nothing = Buffer.alloc(0)
+const noBytes = Buffer.alloc(0)
 
 export const bytes = (number: number): Field<Buffer> => ({
   number,
-  wireType: 2,
-  zero: nothing,
+  wireTypes: [delimited],
+  zero: noBytes,
   isZero: (value) => value.length === 0,
-  read: (reader) => reader.piece(),
-  write: (writer, value) => writer.piece(value)
+  read: (reader) => reader.delimited(),
+  write: (writer, value) => writer.delimited(value)
 })
 
-export const text = (number: number): Field<string> => ({
+export const string = (number: number): Field<string> => ({
   number,
-  wireType: 2,
+  wireTypes: [delimited],
   zero: "",
   isZero: (value) => value === "",
-  read: (reader) => reader.piece().toString(),
-  write: (writer, value) => writer.piece(Buffer.from(value))
+  read: (reader) => reader.delimited().toString(),
+  write: (writer, value) => writer.delimited(Buffer.from(value))
 })
 
-/** A message within a message. */
-export const one = <A, B>(number: number, of: Message<A, B>): Field<A | undefined, B> => ({
+export const nested = <Out, In>(number: number, type: Message<Out, In>): Field<Out | undefined, In> => ({
   number,
-  wireType: 2,
+  wireTypes: [delimited],
   zero: undefined,
   isZero: () => false,
-  read: (reader) => of.decode(reader.piece()),
-  write: (writer, value) => writer.piece(of.encode(value))
+  read: (reader) => type.decode(reader.delimited()),
+  write: (writer, value) => writer.delimited(type.encode(value))
 })
 
-export const many = <A, B>(number: number, of: Message<A, B>): Field<ReadonlyArray<A>, ReadonlyArray<B>> => ({
+/** The zero value is shared between messages, so the first element needs a new array. */
+const extensible = <A>(values: ReadonlyArray<A>): Array<A> => values.length === 0 ? [] : values as Array<A>
+
+export const repeated = <Out, In>(
+  number: number,
+  type: Message<Out, In>
+): Field<ReadonlyArray<Out>, ReadonlyArray<In>> => ({
   number,
-  wireType: 2,
+  wireTypes: [delimited],
   zero: [],
   isZero: (values) => values.length === 0,
-  read: (reader, before) => {
-    const values = before.length === 0 ? [] : before as Array<A>
-    values.push(of.decode(reader.piece()))
+  read: (reader, _, before) => {
+    const values = extensible(before)
+    values.push(type.decode(reader.delimited()))
+    return values
+  },
+  write: (writer, values) =>
+    values.forEach((value, at) => {
+      if (at > 0) writer.number(number << 3 | delimited)
+      writer.delimited(type.encode(value))
+    })
+})
+
+export const repeatedBytes = (number: number): Field<ReadonlyArray<Buffer>> =>
+  repeated<Buffer, Buffer>(number, { decode: (value) => value, encode: (value) => value })
+
+/** Written packed. A parser must accept the unpacked form too. */
+export const repeatedInt = (number: number): Field<ReadonlyArray<number>> => ({
+  number,
+  wireTypes: [delimited, varint],
+  zero: [],
+  isZero: (values) => values.length === 0,
+  read: (reader, wireType, before) => {
+    const values = extensible(before)
+    if (wireType === varint) values.push(reader.number())
+    else for (const packed = new Reader(reader.delimited()); !packed.isAtEnd;) values.push(packed.number())
     return values
   },
   write: (writer, values) => {
-    values.forEach((value, at) => {
-      if (at > 0) writer.number(number << 3 | 2)
-      writer.piece(of.encode(value))
-    })
+    const packed = new Writer()
+    for (const value of values) packed.number(value)
+    writer.delimited(packed.written)
   }
 })
-
-export const manyBytes = (number: number): Field<ReadonlyArray<Buffer>> => many(number, { decode: same, encode: same })
-
-const same = (value: Buffer): Buffer => value

@@ -1,48 +1,59 @@
 /**
- * The methods of gRPC, from the bytes of what they are asked to those of their answers.
+ * The three kinds of gRPC method, as functions from a call's messages to its responses.
  */
-import { Effect, type Scope } from "effect"
+import { Effect, type Scope, Stream } from "effect"
+import type { Call } from "./Call.ts"
 import type { GrpcError } from "./GrpcError.ts"
 import type { Message } from "./Message.ts"
 
-/** Answers one message with one other. */
-interface Once<Client> {
-  readonly asked: "once"
-  readonly answer: (ask: Buffer, client: Client) => Effect.Effect<Buffer, GrpcError>
+export interface Method<Client> {
+  readonly serve: (call: Call, client: Client) => Effect.Effect<void, GrpcError>
+  /** Whether a call may stay open indefinitely without being needed to release a lock. */
+  readonly waits?: true
+  /** Whether unauthenticated clients may call it. */
+  readonly isPublic?: true
 }
 
-/**
- * Answers any number of messages with any number of others. The call ends when its client says nothing more, and all
- * that it has asked is done. Then its scope closes.
- */
-interface Often<Client> {
-  readonly asked: "often"
-  readonly open: (
-    client: Client,
-    tell: (answer: Buffer) => void
-  ) => (ask: Buffer) => Effect.Effect<void, GrpcError, Scope.Scope>
-}
+export type Methods<Client> = Readonly<Record<string, Method<Client>>>
 
-export type Method<Client> = Once<Client> | Often<Client>
+/** Waits while the client is not reading. */
+export type Send<Response> = (response: Response) => Effect.Effect<void, GrpcError>
 
-/** Decoding throws if the bytes are no message. */
-export const once = <Client, A, B>(
-  ask: Pick<Message<A, never>, "decode">,
-  answer: Pick<Message<unknown, B>, "encode">,
-  handle: (asked: A, client: Client) => Effect.Effect<B, GrpcError>
+type Decoder<Request> = Pick<Message<Request, never>, "decode">
+type Encoder<Response> = Pick<Message<unknown, Response>, "encode">
+
+export const unary = <Client, Request, Response>(
+  { decode }: Decoder<Request>,
+  { encode }: Encoder<Response>,
+  handle: (request: Request, client: Client) => Effect.Effect<NoInfer<Response>, GrpcError>
 ): Method<Client> => ({
-  asked: "once",
-  answer: (bytes, client) => Effect.map(handle(ask.decode(bytes), client), answer.encode)
+  serve: (call, client) =>
+    call.firstMessage.pipe(
+      Effect.flatMap((bytes) => handle(decode(bytes), client)),
+      Effect.flatMap((response) => call.sendLast(encode(response)))
+    )
 })
 
-export const often = <Client, A, B>(
-  ask: Pick<Message<A, never>, "decode">,
-  answer: Pick<Message<unknown, B>, "encode">,
-  open: (client: Client, tell: (answer: B) => void) => (asked: A) => Effect.Effect<void, GrpcError, Scope.Scope>
+/** Messages after the first are discarded. */
+export const serverStreaming = <Client, Request, Response>(
+  { decode }: Decoder<Request>,
+  { encode }: Encoder<Response>,
+  handle: (request: Request, send: Send<NoInfer<Response>>, client: Client) => Effect.Effect<void, GrpcError>
 ): Method<Client> => ({
-  asked: "often",
-  open: (client, tell) => {
-    const hear = open(client, (said) => tell(answer.encode(said)))
-    return (bytes) => hear(ask.decode(bytes))
-  }
+  waits: true,
+  serve: (call, client) =>
+    Effect.flatMap(call.firstMessage, (bytes) => handle(decode(bytes), (one) => call.send(encode(one)), client))
+})
+
+export const bidirectional = <Client, Request, Response>(
+  { decode }: Decoder<Request>,
+  { encode }: Encoder<Response>,
+  handle: (
+    requests: Stream.Stream<Request, GrpcError>,
+    send: Send<NoInfer<Response>>,
+    client: Client
+  ) => Effect.Effect<void, GrpcError, Scope.Scope>
+): Method<Client> => ({
+  serve: (call, client) =>
+    Effect.scoped(handle(Stream.map(call.messages, (bytes) => decode(bytes)), (one) => call.send(encode(one)), client))
 })

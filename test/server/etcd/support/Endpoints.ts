@@ -1,6 +1,5 @@
 /**
- * Where clients of etcd find a lock: at a node of Holdfast, and at a real etcd to compare with. Both are alone in their
- * clusters, and end with their scope.
+ * A Holdfast node and a real etcd to compare it with. Each is a cluster of one, and stops with its scope.
  */
 import { Effect } from "effect"
 import { directory } from "../../../cli/support/Directory.ts"
@@ -11,8 +10,10 @@ import { find, runProgram, serve } from "../../../fencing/support/Server.ts"
 const etcdctl = find("etcdctl") ?? ""
 const etcd = find("etcd") ?? ""
 
-/** What is not installed here; null if nothing is missing. */
-export const lacking = etcdctl === "" || etcd === "" ? "apt-get install etcd-client etcd-server" : null
+/** Why tests against etcd are skipped; null if it is installed. */
+export const lacking = etcdctl === "" || etcd === ""
+  ? "etcd is not installed: apt-get install etcd-client etcd-server"
+  : null
 
 export const holdfast = Effect.map(Effect.flatMap(directory, RealNode.start), ({ etcd, http }) => ({ at: etcd, http }))
 

@@ -1,4 +1,4 @@
-"""What programs do with the lock of python-etcd3, as lines that tell what it said."""
+"""Uses the lock of python-etcd3 and prints what happens."""
 import sys, threading
 import etcd3
 host, port = sys.argv[1].split(":")
@@ -12,7 +12,7 @@ print("second", say(lambda: second.acquire(timeout=1)))
 print("refreshed", [r.TTL for r in lock.refresh()])
 threading.Timer(0.5, lock.release).start()
 event = other.watch_once("/locks/toot", timeout=5)
-print("hears of", type(event).__name__, event.key)
+print("event", type(event).__name__, event.key)
 print("second has it", second.acquire(timeout=1), second.is_acquired(), "first releases", lock.release())
 print("second", second.release(), second.is_acquired())
 with client.lock("toot") as held:

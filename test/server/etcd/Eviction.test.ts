@@ -1,4 +1,4 @@
-/** Clients of etcd that may do nothing, when there are too many of them. */
+/** Unauthenticated etcd clients near the connection limit. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -14,7 +14,7 @@ import { freePorts } from "../../e2e/harness/FreePorts.ts"
 import * as FakeGuard from "../access/FakeGuard.ts"
 import { open } from "./support/RawEtcd.ts"
 
-it.live("Strangers give up their places when others need them", () =>
+it.live("Connections of unauthenticated clients are evicted near the connection limit", () =>
   Effect.gen(function*() {
     const [port = 0] = yield* freePorts(1)
     const ports = EtcdPort.layer({ host: "127.0.0.1", port, connectionsMax: 10 })

@@ -1,5 +1,5 @@
-/** What programs do with locks and elections of npm's `etcd3`, as lines that tell what it said. */
-// @ts-nocheck: its library is there only when it runs.
+/** Uses the locks and elections of npm's `etcd3` and prints what happens. */
+// @ts-nocheck: the library is installed only for the check.
 import { Etcd3 } from "etcd3"
 import { setTimeout } from "node:timers/promises"
 
@@ -19,7 +19,7 @@ const elections = [ours.election("npm chief", 5), theirs.election("npm chief", 5
 const observer = await elections[1].observe()
 say("at first the leader is", observer.leader())
 
-/** The next leader of whom the observer hears. */
+/** The next leader that the observer reports. */
 const next = () =>
   Promise.race([
     new Promise((resolve) => {

@@ -1,4 +1,4 @@
-/** Clients of etcd that give up a call as soon as they have made it, and clients that make very many at once. */
+/** Clients that cancel each call immediately, and clients that start very many calls at once. */
 import { assert, it, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
@@ -24,13 +24,13 @@ const frame = (type: number, flags: number, stream: number, body: Uint8Array): B
 
 const hello = Buffer.concat([Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), frame(4, 0, 0, Buffer.alloc(0))])
 
-/** HPACK: a field that is written out, and not to be remembered. */
+/** HPACK: a literal field without indexing. */
 const field = (name: string, value: string) =>
   Buffer.concat(
     [name, value].map((text, at) => Buffer.from([...at === 0 ? [0] : [], text.length, ...Buffer.from(text)]))
   )
 
-/** `:method: POST` and `:scheme: http` have numbers. */
+/** `:method: POST` and `:scheme: http` are in the static table. */
 const headers = Buffer.concat([
   Buffer.from([0x83, 0x86]),
   field(":authority", "x"),
@@ -45,8 +45,8 @@ const reset = (stream: number) => frame(3, 0, stream, Buffer.from([0, 0, 0, 8]))
 
 const portOf = (address: string): number => Number(address.split(":")[1])
 
-/** Ends the process of the test if the node would end. */
-it.live("A node with a cluster key lives on when a client gives up more calls than HTTP/2 allows", () =>
+/** A crash of the node would end the test process. */
+it.live("A node with a cluster key survives a client that cancels more calls than HTTP/2 allows", () =>
   Effect.gen(function*() {
     const clusterKeyFile = join(yield* directory, "cluster.pem")
     writeFileSync(clusterKeyFile, format([newKey([])]))
@@ -56,26 +56,26 @@ it.live("A node with a cluster key lives on when a client gives up more calls th
     socket.write(Buffer.concat([hello, ...ids.flatMap((id) => [call(id), reset(id)])]))
     yield* until(() => socket.closed)
     const client = yield* open(etcd)
-    const { sentence, status } = yield* client.call(
+    const { message, status } = yield* client.call(
       range,
       Messages.RangeRequest,
       { key: Buffer.from("a") },
       Messages.RangeResponse
     )
     assert.strictEqual(status, statuses.unauthenticated)
-    assert.include(sentence, "set the user and its password, as in --user NAME:KEY")
+    assert.include(message, "set the user and its password, as in --user NAME:KEY")
   }))
 
 layer(RealNode.layer, { excludeTestServices: true })("A node", (it) => {
-  it.effect("answers every call of a client that makes very many at once", () =>
+  it.effect("answers all of 1,000 calls that a client starts at once", () =>
     Effect.gen(function*() {
       const { etcd } = yield* RealNode.RealNode
       const socket = yield* openSocket(portOf(etcd))
-      let heard = Buffer.alloc(0)
-      socket.on("data", (bytes: Buffer) => heard = Buffer.concat([heard, bytes]))
+      let received = Buffer.alloc(0)
+      socket.on("data", (bytes: Buffer) => received = Buffer.concat([received, bytes]))
       socket.write(Buffer.concat([hello, ...Array.from({ length: 1_000 }, (_, at) => call(2 * at + 1))]))
-      yield* until(() => endedIn(heard) >= 1_000)
-      assert.strictEqual(endedIn(heard), 1_000)
+      yield* until(() => endedIn(received) >= 1_000)
+      assert.strictEqual(endedIn(received), 1_000)
     }))
 })
 

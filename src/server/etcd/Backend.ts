@@ -1,0 +1,87 @@
+/**
+ * What the handlers of etcd calls depend on: the guarded lock service, and this node's own state.
+ */
+import { Effect, Semaphore } from "effect"
+import type { SecureRandom } from "effect/crypto"
+import type { NotAllowed } from "../../api/LaterProblems.ts"
+import type { Limits } from "../../api/Limits.ts"
+import type { Problem } from "../../api/rpc/Conversation.ts"
+import type { SessionHash } from "../../lock/Identifiers.ts"
+import type { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
+import type { LockReply } from "../../lock/LockReply.ts"
+import type { RaftNode } from "../../node/RaftNode.ts"
+import { accountOf, type Caller, CurrentCaller } from "../access/Caller.ts"
+import type { Guard } from "../access/Guard.ts"
+import { answered } from "../cluster/Changing.ts"
+import type { SessionOperation } from "../cluster/Performing.ts"
+import type { Locks } from "../Locks.ts"
+import { makeForChosen } from "../rpc/OperationCheck.ts"
+import type { GrpcError } from "./grpc/GrpcError.ts"
+import { sessionOf } from "./Leases.ts"
+
+export interface Backend {
+  readonly locks: Locks["Service"]
+  readonly node: RaftNode["Service"]
+  /** Null if every client may do everything. */
+  readonly guard: Guard["Service"] | null
+  readonly limits: Limits
+  /** Checks a lock's name and value against the limits. */
+  readonly checkLock: ReturnType<typeof makeForChosen>
+  readonly random: SecureRandom.SecureRandom["Service"]
+  /** Limits the expensive requests in flight, because the leader evaluates a whole batch of them without a pause. */
+  readonly scans: Semaphore.Semaphore
+}
+
+const scansMax = 32
+
+export const makeBackend = (services: Omit<Backend, "checkLock" | "scans">): Backend => ({
+  ...services,
+  checkLock: makeForChosen(services.limits),
+  scans: Semaphore.makeUnsafe(scansMax)
+})
+
+/** The client of one call. */
+export interface Client {
+  readonly caller: Caller
+  /** Shown as the holder of its locks. */
+  readonly label: string
+  /** The call's `grpc-timeout`; Infinity if it has none. */
+  readonly timeoutMillis: number
+  readonly isEncrypted: boolean
+  /** Reserves one of the connection's watches. Returns the function that releases it, or null if none is left. */
+  readonly reserveWatch: () => (() => void) | null
+  /** Counts and logs a rejection that does not end the call. */
+  readonly onRejected: (error: GrpcError) => void
+}
+
+export const leaseSession = ({ node }: Backend, { caller }: Client, lease: bigint): SessionHash =>
+  sessionOf(lease, accountOf(node.access(), caller))
+
+/** An interruption stops the wait for the reply. It never withdraws the operation. */
+export const perform = <Tag extends LockReply["_tag"]>(
+  { locks }: Backend,
+  { caller }: Client,
+  session: SessionHash,
+  operation: SessionOperation
+): Effect.Effect<Extract<LockReply, { readonly _tag: Tag }>, Problem | NotAllowed> =>
+  answered<Tag, Problem>((settle, parent) => {
+    const forget = locks.perform(operation, { session, seqDone: undefined, caller, parent }, settle)
+    return () => forget()
+  })
+
+/** Runs a read of the lock service with the client's permissions. */
+export const asClient = <A, E>({ caller }: Client, read: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.provideService(read, CurrentCaller, caller)
+
+/** Answers from what this node has applied, without a permission check. */
+export const queryLocal = <Query extends LockQuery>(
+  { node }: Pick<Backend, "node">,
+  query: Query
+): Effect.Effect<Extract<LockAnswer, Pick<Query, "_tag">>> => node.queryStale(query) as Effect.Effect<never>
+
+/** The header of a response that does not depend on keys. As on etcd, it has this node's revision. */
+export const localHeader = (backend: Backend): Effect.Effect<{ readonly revision: bigint }> =>
+  Effect.map(
+    queryLocal(backend, { _tag: "TouchedKeys", after: null }),
+    ({ revision }) => ({ revision: BigInt(Math.max(1, revision)) })
+  )

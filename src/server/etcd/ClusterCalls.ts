@@ -1,0 +1,95 @@
+/**
+ * What clients ask about the cluster itself: etcd's `Status`, `Alarm` and `MemberList`, and gRPC's health service.
+ */
+import { Effect } from "effect"
+import { hash } from "node:crypto"
+import type { NodeStatus } from "../../node/NodeStatus.ts"
+import { orUnreadable } from "../cluster/Answers.ts"
+import { type Backend, type Client, localHeader } from "./Backend.ts"
+import { fromProblem, unsupported } from "./Errors.ts"
+import { GrpcError } from "./grpc/GrpcError.ts"
+import { type Methods, type Send, serverStreaming, unary } from "./grpc/Method.ts"
+import * as Messages from "./Messages.ts"
+
+/** The etcd release against which this port is tested. */
+const etcdVersion = "3.4.0"
+
+/** etcd identifies members by number, and 0 means none. */
+const memberId = (nodeId: string | null): bigint =>
+  nodeId === null ? 0n : BigInt(`0x${hash("sha256", nodeId, "hex").slice(0, 15)}`) + 1n
+
+const headerOf = (backend: Backend, { nodeId, term }: NodeStatus) =>
+  Effect.map(localHeader(backend), (header) => ({ ...header, memberId: memberId(nodeId), raftTerm: BigInt(term) }))
+
+const status = Effect.fnUntraced(function*(backend: Backend) {
+  const own = yield* backend.node.status
+  return {
+    header: yield* headerOf(backend, own),
+    version: etcdVersion,
+    leader: memberId(own.leaderId),
+    raftIndex: own.commitIndex,
+    raftTerm: own.term,
+    raftAppliedIndex: own.lastApplied,
+    isLearner: own.role === "Learner"
+  }
+})
+
+/** A member has no client URL if it has no etcd port, or has not been connected to this node yet. */
+const memberList = Effect.fnUntraced(function*(backend: Backend, client: Client, isLinearizable: boolean) {
+  if (isLinearizable) yield* Effect.mapError(orUnreadable(backend.node.accessChanges), fromProblem)
+  const own = yield* backend.node.status
+  const members = backend.node.compatPorts().map(({ etcd, nodeId }) => ({
+    id: memberId(nodeId),
+    name: nodeId,
+    clientUrls: etcd === undefined ? [] : [Buffer.from(`${client.isEncrypted ? "https" : "http"}://${etcd}`)],
+    isLearner: own.members.some((member) => member.nodeId === nodeId && !member.voter)
+  }))
+  return { header: yield* headerOf(backend, own), members }
+})
+
+const { notServing, serviceUnknown, serving } = Messages.servingStatuses
+
+const healthPollMillis = 1_000
+
+export const clusterCalls = (backend: Backend, recentStatus: Effect.Effect<NodeStatus>): Methods<Client> => {
+  const health = (service: string) =>
+    Effect.map(recentStatus, ({ isCaughtUp, leaderId }) => {
+      if (service !== "") return serviceUnknown
+      return leaderId !== null && isCaughtUp ? serving : notServing
+    })
+  const check = unary(Messages.HealthCheckRequest, Messages.HealthCheckResponse, ({ service }) =>
+    service === ""
+      ? Effect.map(health(service), (status) => ({ status }))
+      : Effect.fail(new GrpcError("notFound", "unknown service")))
+  const watch = serverStreaming(
+    Messages.HealthCheckRequest,
+    Messages.HealthCheckResponse,
+    Effect.fnUntraced(function*({ service }: { readonly service: string }, send: Send<{ readonly status: number }>) {
+      for (let sent = 0;; yield* Effect.sleep(healthPollMillis)) {
+        const status = yield* health(service)
+        if (status !== sent) yield* send({ status })
+        sent = status
+      }
+    })
+  )
+  // `etcdctl endpoint health` lists the alarms. There are none, so none can be deactivated either.
+  const alarm = unary(
+    Messages.AlarmRequest,
+    Messages.HeaderResponse,
+    ({ action }) =>
+      action === Messages.alarmActions.get || action === Messages.alarmActions.deactivate
+        ? Effect.succeed({ header: { revision: 1n } })
+        : Effect.fail(unsupported("Alarms cannot be activated."))
+  )
+  return {
+    "/grpc.health.v1.Health/Check": { ...check, isPublic: true },
+    "/grpc.health.v1.Health/Watch": { ...watch, isPublic: true },
+    "/etcdserverpb.Maintenance/Alarm": { ...alarm, isPublic: true },
+    "/etcdserverpb.Maintenance/Status": unary(Messages.Empty, Messages.StatusResponse, () => status(backend)),
+    "/etcdserverpb.Cluster/MemberList": unary(
+      Messages.MemberListRequest,
+      Messages.MemberListResponse,
+      ({ linearizable }, client) => memberList(backend, client, linearizable)
+    )
+  }
+}
