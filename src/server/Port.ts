@@ -17,7 +17,7 @@ export interface Options
 /** Its connections end with the scope, when they have written what they have to say. */
 export const makePlaces = Effect.fnUntraced(function*(
   { asksForKey = false, connectionsMax, makeRoom, ...entry }: Options
-): Effect.fn.Return<Places.Places, never, Scope.Scope> {
+): Effect.fn.Return<Places.Places, never, ClusterKeys | OwnCertificate | Scope.Scope> {
   const keys = yield* ClusterKeys
   const certificate = asksForKey ? null : yield* OwnCertificate
   const enter = keys === null && certificate === null

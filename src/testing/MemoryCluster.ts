@@ -11,6 +11,7 @@ import type { EngineOptions } from "../client/ClientOptions.ts"
 import { Client } from "../client/engine/Client.ts"
 import { LeaseClock, MachineUptime } from "../client/LeaseClock.ts"
 import { ClientTransport } from "../client/transport/ClientTransport.ts"
+import { ClusterKeys } from "../node/keys/ClusterKeys.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { Guard } from "../server/access/Guard.ts"
 import * as GuardedLocks from "../server/access/GuardedLocks.ts"
@@ -63,6 +64,7 @@ const countedBytes = () => {
 /** What clients get. Refusals are for their programs, and not for the log of a test. */
 const guardedLocks = Layer.effect(Locks, GuardedLocks.make).pipe(
   Layer.provide(Guard.layer),
+  Layer.provide(ClusterKeys.layerNone),
   Layer.provide(Layer.succeed(References.MinimumLogLevel, "None"))
 )
 

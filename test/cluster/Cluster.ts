@@ -27,6 +27,7 @@ import { ClusterId, type Member, NodeId, StoreId } from "../../src/raft/Membersh
 import { Locks } from "../../src/server/Locks.ts"
 import * as LocksCluster from "../../src/server/LocksCluster.ts"
 import { piecesOf } from "../lock/support/snapshots.ts"
+import { tlsDefaults } from "../support/TlsDefaults.ts"
 
 const timings = {
   heartbeatMillis: 50,
@@ -146,6 +147,7 @@ const nodeLayer = (
     Layer.provideMerge(RaftNode.layer),
     Layer.provide([
       LockStore.layer,
+      tlsDefaults,
       disk.layer,
       TransportMemory.layer({ versions }),
       Layer.succeed(NodeConfig, configOf(id, peers, settings)),

@@ -22,13 +22,16 @@ export interface Certificate {
 }
 
 /** Returns the present certificate. Null if the node has none. */
-export const OwnCertificate = Context.Reference<(() => Certificate) | null>("node/keys/OwnCertificate", {
-  defaultValue: () => null
-})
+export class OwnCertificate
+  extends Context.Service<OwnCertificate, (() => Certificate) | null>()("node/keys/OwnCertificate")
+{
+  /** For a node without a certificate. */
+  static readonly layerNone: Layer.Layer<OwnCertificate> = Layer.succeed(OwnCertificate, null)
+}
 
 /** Fails if the files cannot be used. */
-export const layer = (files: CertificateFiles | null): Layer.Layer<never, TransportError> =>
-  files === null ? Layer.empty : Layer.effect(OwnCertificate, watch(certificateFiles(files)))
+export const layer = (files: CertificateFiles | null): Layer.Layer<OwnCertificate, TransportError> =>
+  files === null ? OwnCertificate.layerNone : Layer.effect(OwnCertificate, watch(certificateFiles(files)))
 
 export interface CertificateFiles {
   readonly certFile: string

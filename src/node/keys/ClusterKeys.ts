@@ -9,18 +9,20 @@ import { keyFile } from "./KeyFile.ts"
 import { watch } from "./Watched.ts"
 
 /** The present keys, the newest first; null if the node has none. */
-export const ClusterKeys = Context.Reference<Effect.Effect<ReadonlyArray<ClusterKey>> | null>(
-  "node/keys/ClusterKeys",
-  { defaultValue: () => null }
-)
+export class ClusterKeys
+  extends Context.Service<ClusterKeys, Effect.Effect<ReadonlyArray<ClusterKey>> | null>()("node/keys/ClusterKeys")
+{
+  /** For a node without a cluster key. */
+  static readonly layerNone: Layer.Layer<ClusterKeys> = Layer.succeed(ClusterKeys, null)
+}
 
 /** Fails if the files cannot be used. */
 export const layer = (
   clusterKeyFile: string | null,
   authority: AuthorityFiles | null
-): Layer.Layer<never, TransportError> => {
+): Layer.Layer<ClusterKeys, TransportError> => {
   const files = authority === null
     ? clusterKeyFile === null ? null : keyFile(clusterKeyFile)
     : authorityFiles(authority)
-  return files === null ? Layer.empty : Layer.effect(ClusterKeys, Effect.map(watch(files), Effect.sync))
+  return files === null ? ClusterKeys.layerNone : Layer.effect(ClusterKeys, Effect.map(watch(files), Effect.sync))
 }

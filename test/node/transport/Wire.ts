@@ -18,6 +18,7 @@ import type { HardState } from "../../../src/raft/Action.ts"
 import { type Entry, LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import type { RaftMessage } from "../../../src/raft/RaftMessage.ts"
+import { tlsDefaults } from "../../support/TlsDefaults.ts"
 
 export const self = NodeId.make("node1")
 export const peers = [NodeId.make("node2"), NodeId.make("node3")] as const
@@ -102,6 +103,7 @@ export const layer = (timings: Timings) =>
     return RaftNode.layer.pipe(
       Layer.provide([LockStore.layer, logStore(world), SnapshotStoreMemory.layer(), transport(world), config(timings)]),
       Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make((size) => new Uint8Array(size)))),
+      Layer.provide(tlsDefaults),
       Layer.merge(wire(world))
     )
   }))

@@ -21,6 +21,7 @@ import { Locks } from "../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
 import { Metrics } from "../../../src/server/Metrics.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
+import { tlsDefaults } from "../../support/TlsDefaults.ts"
 import { makeAdmin, makeAdminRecorder } from "../FakeAdmin.ts"
 import { accountWith, as, change, wish, withKey } from "./Accounts.ts"
 
@@ -35,6 +36,7 @@ const live = Guarded.layer.pipe(
     Layer.succeed(Metrics, { scrape: unasked })
   ]),
   Layer.provideMerge(Guard.layer),
+  Layer.provide(tlsDefaults),
   Layer.provideMerge(MemoryNode.layer),
   Layer.provide(SecureRandom.layerWebCrypto)
 )

@@ -14,13 +14,14 @@ import { Guard } from "../../../src/server/access/Guard.ts"
 import { type Operation, required, type Right } from "../../../src/server/access/Required.ts"
 import { makeTraffic, Traffic } from "../../../src/server/metrics/Traffic.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
+import { tlsDefaults } from "../../support/TlsDefaults.ts"
 import { rights } from "./Enough.ts"
 
 type Asked = { [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request"> }[
   AccessCommand["_tag"]
 ]
 
-const live = Layer.provideMerge(Guard.layer, MemoryNode.layer)
+const live = Layer.provideMerge(Guard.layer, [MemoryNode.layer, tlsDefaults])
 
 const change = (asked: Asked) =>
   Effect.flatMap(

@@ -8,6 +8,7 @@ import * as AccessAdminNode from "../../../src/server/access/AccessAdminNode.ts"
 import { CurrentCaller, itself } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
+import { tlsDefaults } from "../../support/TlsDefaults.ts"
 
 const hour = 3_600_000
 
@@ -41,6 +42,7 @@ it.effect.each([30_000, 1_000 * 24 * hour, -5 * hour])(
         AccessAdminNode.layer.pipe(
           Layer.provide(clockAt(10 * hour + ahead)),
           Layer.provideMerge(Guard.layer),
+          Layer.provide(tlsDefaults),
           Layer.provideMerge(MemoryNode.layer.pipe(Layer.provide(clockAt(10 * hour)))),
           Layer.provide(SecureRandom.layerWebCrypto)
         )

@@ -8,6 +8,7 @@ import { HttpServer } from "effect/http"
 import type { Status } from "../../../src/api/Cluster.ts"
 import type { NodePast, NodeView, Overview } from "../../../src/api/Overview.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
+import type { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import * as AccessAdminNode from "../../../src/server/access/AccessAdminNode.ts"
 import type { Guard } from "../../../src/server/access/Guard.ts"
@@ -22,6 +23,7 @@ import * as HttpServerNode from "../../../src/server/http/HttpServerNode.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import { Metrics } from "../../../src/server/Metrics.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
+import { tlsDefaults } from "../../support/TlsDefaults.ts"
 import * as FakeGuard from "../access/FakeGuard.ts"
 import { type AdminRecorder, makeAdmin, makeAdminRecorder } from "../FakeAdmin.ts"
 import { makeLocks, makeRecorder, type Recorder } from "./FakeLocks.ts"
@@ -85,7 +87,7 @@ export interface Options extends Partial<HttpServerNode.Options> {
   /** Fake ones unless they are given. */
   readonly locks?: Layer.Layer<Locks, never, RaftNode | SecureRandom.SecureRandom>
   /** Lets everybody do everything unless it is given. */
-  readonly guard?: Layer.Layer<Guard, never, RaftNode>
+  readonly guard?: Layer.Layer<Guard, never, RaftNode | ClusterKeys>
   /** What accounts there are; none unless it is given. */
   readonly node?: Layer.Layer<RaftNode>
 }
@@ -117,7 +119,7 @@ export const layer = (
     Layer.provide(Layer.succeed(Metrics, { scrape: Effect.succeed("holdfast_raft_term 3\n") })),
     Layer.provide(AccessAdminNode.layer),
     Layer.provide(guard),
-    Layer.provide([node, SecureRandom.layerWebCrypto]),
+    Layer.provide([node, SecureRandom.layerWebCrypto, tlsDefaults]),
     Layer.provide(Layer.sync(ClusterAdmin, () => makeAdmin(adminRecorder))),
     Layer.provide(
       Layer.succeed(ClusterStatus, {
