@@ -1,6 +1,6 @@
 /**
- * Provides `ClusterKeys` and `OwnCertificate` to a test harness. A test that needs TLS provides them around the harness,
- * and every other test gets a node without a key or certificate.
+ * Provides `ClusterKeys` and `OwnCertificate` to a test harness. A test that needs TLS provides them around the
+ * harness, and every other test gets a node without a key or certificate.
  */
 import { Effect, Layer, Option } from "effect"
 import { OwnCertificate } from "../../src/node/keys/Certificate.ts"

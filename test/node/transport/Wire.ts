@@ -1,6 +1,6 @@
 /**
- * One node alone with its peers' voices: a transport that records what the node says, together with
- * what was on its disk at that moment, and lets a test speak for the peers.
+ * A single real node with scripted peers. The fake transport records each message that the node sends, together with
+ * the node's stored state at that moment, and lets a test send messages on behalf of the peers.
  */
 import { Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -30,23 +30,26 @@ export interface Sent {
 }
 
 export class Wire extends Context.Service<Wire, {
-  /** Everything Raft has said since the last look. */
+  /** The Raft messages that the node has sent since the last call. */
   readonly take: () => ReadonlyArray<Sent>
   readonly receive: (from: NodeId, message: RaftMessage) => Effect.Effect<void>
   readonly connect: (peer: NodeId) => Effect.Effect<void>
   readonly disconnect: (peer: NodeId) => Effect.Effect<void>
-  /** What a peer says that is not Raft's, and what it has been told of that kind since the last look. */
+  /**
+   * `say` delivers a message other than a Raft message. `told` returns those that the node has sent since the last
+   * call.
+   */
   readonly say: (from: NodeId, message: PeerMessage) => Effect.Effect<void>
   readonly told: () => ReadonlyArray<{ readonly to: NodeId; readonly message: PeerMessage }>
-  /** Where the log ends on the node's disk now. */
+  /** The last log index on the node's disk. */
   readonly storedTo: () => number
-  /** From now on every wait for a connection fails with a defect. */
+  /** From now on, every `send` dies with a defect. */
   readonly breakDown: () => void
-  /** From now on a write to the node's disk does not end. */
+  /** From now on, writes to the node's disk never complete. */
   readonly hang: () => void
 }>()("test/Wire") {}
 
-interface World {
+interface State {
   hardState: HardState
   entries: ReadonlyArray<Entry>
   sent: Array<Sent>
@@ -56,8 +59,8 @@ interface World {
   options: OpenOptions | null
 }
 
-/** The cluster has been founded, by entry 1, with the stores of all three. */
-const founding: Entry = {
+/** The bootstrap entry, which lists the stores of all three nodes. */
+const bootstrapEntry: Entry = {
   index: 1 as Entry["index"],
   term: Term.make(1),
   time: 0,
@@ -77,7 +80,7 @@ const founding: Entry = {
 
 export const electionMillis = 400
 
-/** A request that finds no leader is repeated after exactly this time. */
+/** The election timeout is fixed, so a request without a leader is retried after exactly that time. */
 export const timings: Timings = {
   heartbeatMillis: 50,
   electionMillisMin: electionMillis,
@@ -91,9 +94,9 @@ export const timings: Timings = {
 
 export const layer = (timings: Timings) =>
   Layer.unwrap(Effect.sync(() => {
-    const world: World = {
+    const state: State = {
       hardState: { term: Term.make(1), votedFor: null },
-      entries: [founding],
+      entries: [bootstrapEntry],
       sent: [],
       told: [],
       isBroken: false,
@@ -101,72 +104,72 @@ export const layer = (timings: Timings) =>
       options: null
     }
     return RaftNode.layer.pipe(
-      Layer.provide([LockStore.layer, logStore(world), SnapshotStoreMemory.layer(), transport(world), config(timings)]),
+      Layer.provide([LockStore.layer, logStore(state), SnapshotStoreMemory.layer(), transport(state), config(timings)]),
       Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make((size) => new Uint8Array(size)))),
       Layer.provide(tlsDefaults),
-      Layer.merge(wire(world))
+      Layer.merge(wire(state))
     )
   }))
 
-const logStore = (world: World) =>
+const logStore = (state: State) =>
   Layer.sync(LogStore, () => {
     const write: LogStore["Service"]["write"] = ({ entries, hardState }) =>
       Effect.suspend(() => {
-        if (world.isHanging) return Effect.never
-        world.hardState = hardState ?? world.hardState
-        world.entries = [...world.entries.filter(({ index }) => index < (entries[0]?.index ?? Infinity)), ...entries]
+        if (state.isHanging) return Effect.never
+        state.hardState = hardState ?? state.hardState
+        state.entries = [...state.entries.filter(({ index }) => index < (entries[0]?.index ?? Infinity)), ...entries]
         return Effect.void
       })
     return {
       recovered: {
         ...LogStoreMemory.emptyContents(self, StoreId.make(`s-${self}`)),
-        hardState: world.hardState,
-        entries: world.entries
+        hardState: state.hardState,
+        entries: state.entries
       },
       write,
       begin: (all) => Effect.as(write(all), null)
     }
   })
 
-const transport = (world: World) => {
-  const sayNow = (to: NodeId, messages: ReadonlyArray<PeerMessage>) => {
-    const stored = { hardState: world.hardState, lastIndex: world.entries.length }
+const transport = (state: State) => {
+  const record = (to: NodeId, messages: ReadonlyArray<PeerMessage>) => {
+    const stored = { hardState: state.hardState, lastIndex: state.entries.length }
     for (const message of messages) {
-      if (message._tag === "Raft") world.sent.push({ to, message: message.message, stored })
-      else world.told.push({ to, message })
+      if (message._tag === "Raft") state.sent.push({ to, message: message.message, stored })
+      else state.told.push({ to, message })
     }
   }
-  const say = (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.sync(() => sayNow(to, messages))
+  const say = (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.sync(() => record(to, messages))
   // A broken connection accepts nothing, so a waiting sender notices at once.
   const write = (to: ReadonlyArray<NodeId>, messages: ReadonlyArray<PeerMessage>) => {
-    if (world.isBroken) return to
-    for (const one of to) sayNow(one, messages)
+    if (state.isBroken) return to
+    for (const one of to) record(one, messages)
     return []
   }
   const send = (to: NodeId, messages: ReadonlyArray<PeerMessage>) =>
-    Effect.suspend(() => world.isBroken ? Effect.die(new Error("the connection is broken")) : say(to, messages))
+    Effect.suspend(() => state.isBroken ? Effect.die(new Error("the connection is broken")) : say(to, messages))
   return Layer.succeed(Transport, {
     open: (options) =>
       Effect.sync(() => {
-        world.options = options
+        state.options = options
         return { offer: say, send, write, setPeers: () => Effect.void }
       })
   })
 }
 
-const wire = (world: World) => {
-  const deliver = (event: TransportEvent) => Effect.suspend(() => world.options!.deliver(event))
+const wire = (state: State) => {
+  const deliver = (event: TransportEvent) => Effect.suspend(() => state.options!.deliver(event))
   return Layer.succeed(Wire, {
-    take: () => world.sent.splice(0),
+    take: () => state.sent.splice(0),
     receive: (peer, message) => deliver(TransportEvent.Received({ peer, messages: [{ _tag: "Raft", message }] })),
     say: (peer, message) => deliver(TransportEvent.Received({ peer, messages: [message] })),
-    told: () => world.told.splice(0),
-    storedTo: () => world.entries.length,
+    told: () => state.told.splice(0),
+    storedTo: () => state.entries.length,
     breakDown: () => {
-      world.isBroken = true
+      state.isBroken = true
     },
     hang: () => {
-      world.isHanging = true
+      state.isHanging = true
     },
     disconnect: (peer) => deliver(TransportEvent.Disconnected({ peer })),
     connect: (peer) =>
