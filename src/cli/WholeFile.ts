@@ -4,8 +4,7 @@
  */
 import { Effect, FileSystem, Option, Path, type PlatformError, Stream } from "effect"
 import { randomBytes } from "node:crypto"
-import { fileFault } from "../node/config/FileFault.ts"
-import { isUnsyncable } from "../node/logstore/Unsyncable.ts"
+import { fileFault, isUnsyncable } from "../node/config/FileFault.ts"
 import { CannotWrite } from "./CannotWrite.ts"
 
 /** Succeeds with the result of `check`, which reads the new file before it is moved into place. */

@@ -5,14 +5,14 @@
 import { Context, Effect, Layer, Result, Struct } from "effect"
 import { defaultLimits, type Limits } from "../lock/Limits.ts"
 import type { NodeId } from "../raft/Membership.ts"
-import { type Cluster, clusterOf } from "./config/Cluster.ts"
+import { type Cluster, clusterOf } from "./config/ClusterSettings.ts"
 import type { ConfigSource } from "./config/ConfigSource.ts"
+import { checkConstraints } from "./config/Constraints.ts"
 import type { Peers } from "./config/Peers.ts"
-import { read } from "./config/Reading.ts"
-import { brokenRelations } from "./config/Relations.ts"
 import { timings, type Values } from "./config/Settings.ts"
-import { brokenTls, type Tls, tlsOf } from "./config/Tls.ts"
-import { strangers, warningsOf } from "./config/Warnings.ts"
+import { read } from "./config/SettingsReader.ts"
+import { checkTls, type Tls, tlsOf } from "./config/Tls.ts"
+import { unknownNames, warningsOf } from "./config/Warnings.ts"
 import { WrongSettings } from "./config/WrongSettings.ts"
 
 /** The settings of this group, with their values. */
@@ -63,7 +63,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly tls: Tls
   /** The Raft addresses of all nodes of the cluster, including this one. For a node that joins, those of some nodes. */
   readonly peers: Peers
-  /** Whether this node joins a cluster instead of founding one, while its log is empty. */
+  /** Whether this node joins a cluster instead of bootstrapping one, while its log is empty. */
   readonly joins: boolean
   readonly timings: Timings
   readonly snapshots: SnapshotPolicy
@@ -79,28 +79,28 @@ export class NodeConfig extends Context.Service<NodeConfig, {
     joins?: boolean
   ) => Effect.Effect<Loaded, WrongSettings> = Effect
     .fnUntraced(function*(sources, joins = false) {
-      const reading = yield* read(sources)
-      const cluster = clusterOf(reading, joins)
+      const parsed = yield* read(sources)
+      const cluster = clusterOf(parsed, joins)
       const derived = {
         raftPort: Result.isSuccess(cluster) ? cluster.success.self.port : null,
-        clockStepMillisMax: reading.values.electionMillisMin
+        clockStepMillisMax: parsed.values.electionMillisMin
       }
       const complaints = [
-        ...reading.complaints,
+        ...parsed.complaints,
         ...Result.isFailure(cluster) ? cluster.failure : [],
-        ...brokenRelations(reading, derived),
-        ...brokenTls(reading)
+        ...checkConstraints(parsed, derived),
+        ...checkTls(parsed)
       ]
       if (Result.isFailure(cluster) || complaints.length > 0) {
         // A setting that is missing may be there under a misspelt name.
-        return yield* new WrongSettings({ complaints: [...complaints, ...strangers(sources)] })
+        return yield* new WrongSettings({ complaints: [...complaints, ...unknownNames(sources)] })
       }
       // There are no mistakes, so every setting has its value.
-      const values = reading.values as Values
+      const values = parsed.values as Values
       return {
         config: complete(values, cluster.success, joins),
         logging: { level: values.logLevel, format: values.logFormat },
-        warnings: warningsOf(sources, reading, cluster.success, joins)
+        warnings: warningsOf(sources, parsed, cluster.success, joins)
       }
     })
 

@@ -27,7 +27,7 @@ import type { EventLog } from "./EventLog.ts"
 import { inboxLengthMax, type NodeEvent } from "./Inbox.ts"
 import { ClusterKeys } from "./keys/ClusterKeys.ts"
 import { mint } from "./keys/FoundedClosed.ts"
-import * as Keyless from "./keys/Keyless.ts"
+import * as KeyRequirement from "./keys/KeyRequirement.ts"
 import { LockStore } from "./LockStore.ts"
 import { LogStore, type LogStoreError } from "./LogStore.ts"
 import { MemoryLimit } from "./MemoryQuota.ts"
@@ -126,13 +126,13 @@ export class RaftNode extends Context.Service<RaftNode, {
 
 const start = Effect.gen(function*() {
   const recovered = yield* Recovery.restore
-  yield* Keyless.refuse((yield* LockStore).access(), recovered.entries)
+  yield* KeyRequirement.check((yield* LockStore).access(), recovered.entries)
   const replica = yield* makeReplica(yield* initialState(recovered), recovered.snapshot)
   const { administration, applier, env, inbox, lockStore, memoryQuota, requests, router } = replica
   const state = () => replica.state
   replica.electionTimer.start(replica.state)
 
-  const keyRequiredUntil = KeyHolders.lastIndexRequiringKey(recovered.entries)
+  const keyRequiredUntil = KeyRequirement.lastIndexRequiringKey(recovered.entries)
   const needsKey = () => applier.index < keyRequiredUntil || lockStore.access().needsKey
   const processId = yield* randomHex(6)
   replica.outbox.attach(yield* openTransport(replica, needsKey, processId))

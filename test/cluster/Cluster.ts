@@ -15,7 +15,6 @@ import * as LogStoreMemory from "../../src/node/logstore/LogStoreMemory.ts"
 import { NodeConfig } from "../../src/node/NodeConfig.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import { SnapshotStore } from "../../src/node/SnapshotStore.ts"
-import * as MemoryDisk from "../../src/node/snapshotstore/MemoryDisk.ts"
 import * as SnapshotStoreMemory from "../../src/node/snapshotstore/SnapshotStoreMemory.ts"
 import { Tracing } from "../../src/node/tracing/Tracing.ts"
 import { Network } from "../../src/node/transport/Network.ts"
@@ -63,7 +62,7 @@ const damage = (file: { bytes: Uint8Array; length: number }, how: Damage): void 
 /** What survives a node: its disk, which may be in trouble. */
 const makeDisk = (nodeId: NodeId) => {
   const log = LogStoreMemory.makeDisk()
-  const snapshots = MemoryDisk.make()
+  const snapshots = SnapshotStoreMemory.makeDisk()
   log.contents = LogStoreMemory.emptyContents(nodeId, StoreId.make(`store-of-${nodeId}`))
   const layer = Layer.merge(LogStoreMemory.layer({ nodeId, disk: log }), SnapshotStoreMemory.layer(snapshots))
   return {
@@ -88,7 +87,7 @@ const makeDisk = (nodeId: NodeId) => {
     /** Another one, with nothing on it. */
     wipe: () => {
       log.contents = LogStoreMemory.emptyContents(nodeId, StoreId.make(`new-store-of-${nodeId}`))
-      Object.assign(snapshots, MemoryDisk.make())
+      Object.assign(snapshots, SnapshotStoreMemory.makeDisk())
     },
     /** A copy of the log as it is now, which is put back when it is called. */
     backup: () => {

@@ -75,25 +75,25 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   },
   {
     name: "a snapshot counts before its bytes are synced",
-    file: "node/snapshotstore/Writing.ts",
+    file: "node/snapshotstore/DiskSnapshotStore.ts",
     from: "  yield* file.sync\n",
     to: ""
   },
   {
     name: "a snapshot counts before its name is synced",
-    file: "node/snapshotstore/Shelf.ts",
+    file: "node/snapshotstore/SnapshotCatalog.ts",
     from: "    yield* disk.sync\n",
     to: ""
   },
   {
     name: "the oldest snapshot is believed after a start",
-    file: "node/snapshotstore/Shelf.ts",
+    file: "node/snapshotstore/SnapshotCatalog.ts",
     from: "found.toSorted((a, b) => b.index - a.index)[0]",
     to: "found.toSorted((a, b) => a.index - b.index)[0]"
   },
   {
     name: "an older snapshot takes the place of a newer one on the shelf",
-    file: "node/snapshotstore/Shelf.ts",
+    file: "node/snapshotstore/SnapshotCatalog.ts",
     from: "latest !== null && latest.stored.snapshot.index > stored.snapshot.index",
     to: "latest !== null && latest.stored.snapshot.index < 0"
   },

@@ -11,8 +11,8 @@ import { type LockTable, restoreLockTable } from "../../lock/LockTable.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
 import { accessIn } from "../LockStore.ts"
 import { SnapshotStoreError } from "../SnapshotStore.ts"
-import { readHeader, readPieces, type Source } from "../snapshotstore/Reader.ts"
-import * as RealDisk from "../snapshotstore/RealDisk.ts"
+import { readHeader, readPieces, type Source } from "../snapshotstore/SnapshotFile.ts"
+import * as SnapshotStoreFile from "../snapshotstore/SnapshotStoreFile.ts"
 
 /** Why a backup cannot be used. `message` says what to do. */
 export class BackupRefused extends Schema.TaggedError<BackupRefused>()("BackupRefused", { message: Schema.String }) {}
@@ -32,19 +32,27 @@ const advice = "Use another backup"
 
 export const read = Effect.fnUntraced(function*(path: string) {
   const source = yield* open(path)
-  yield* refusePacked(source)
+  yield* rejectCompressed(source)
   const { header: { release, snapshot } } = yield* readHeader(source)
   return { path, bytes: source.bytes(), snapshot, release, ...(yield* readTables(source)) } satisfies Backup
 }, Effect.scoped)
 
-/** The first bytes of files that other tools have packed, in hex, and what unpacks them. */
-const packed = { "1f8b": "gunzip", "28b52ffd": "unzstd", "425a68": "bunzip2", "504b0304": "unzip", "fd377a58": "unxz" }
+/** The first bytes of files that other tools have decompressors, in hex, and what unpacks them. */
+const decompressors = {
+  "1f8b": "gunzip",
+  "28b52ffd": "unzstd",
+  "425a68": "bunzip2",
+  "504b0304": "unzip",
+  "fd377a58": "unxz"
+}
 
-const refusePacked = Effect.fnUntraced(function*({ path, read }: Source) {
+const rejectCompressed = Effect.fnUntraced(function*({ path, read }: Source) {
   const start = Buffer.from(yield* read(0, 4)).toString("hex")
-  const [, tool] = Object.entries(packed).find(([mark]) => start.startsWith(mark)) ?? []
+  const [, tool] = Object.entries(decompressors).find(([mark]) => start.startsWith(mark)) ?? []
   if (tool === undefined) return
-  return yield* new BackupRefused({ message: `The backup ${path} is packed: unpack it first, with \`${tool}\`.` })
+  return yield* new BackupRefused({
+    message: `The backup ${path} is decompressors: unpack it first, with \`${tool}\`.`
+  })
 })
 
 /** Verifies a file that was just written, and keeps nothing of it. */
@@ -56,12 +64,12 @@ export const verify = Effect.fnUntraced(function*(path: string) {
 }, Effect.scoped)
 
 /** The store's own message would advise to make the file writable, but a backup is only read. */
-const open = (path: string, adviceOnDamage = advice) =>
-  Effect.acquireRelease(RealDisk.openToRead(path), ({ close }) => close).pipe(
+const open = (path: string, corruptionAdvice = advice) =>
+  Effect.acquireRelease(SnapshotStoreFile.openToRead(path), ({ close }) => close).pipe(
     Effect.map((file): Source => ({
       ...file,
       read: (offset, length) => Effect.mapError(file.read(offset, length), unreadable),
-      advice: adviceOnDamage
+      advice: corruptionAdvice
     })),
     Effect.mapError(unreadable)
   )

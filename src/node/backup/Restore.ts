@@ -17,7 +17,7 @@ import { ClusterId, type NodeId } from "../../raft/Membership.ts"
 import { fileFault } from "../config/FileFault.ts"
 import { partsOf } from "../LockStore.ts"
 import { LogStore } from "../LogStore.ts"
-import { attempt } from "../logstore/Foreign.ts"
+import { attempt } from "../logstore/LogErrors.ts"
 import * as LogFile from "../logstore/LogFile.ts"
 import * as LogStoreSqlite from "../logstore/LogStoreSqlite.ts"
 import * as Unfinished from "../logstore/Unfinished.ts"
@@ -44,9 +44,9 @@ export interface Restored extends AfterRestore {
 
 export const restore = Effect.fnUntraced(function*(backup: Backup, options: Options) {
   const { dataDir, grantNow, tokensAbove } = options
-  yield* refuseContent(dataDir)
+  yield* requireEmpty(dataDir)
   const facts = yield* renew(backup, { time: 0, tokensAbove, grantNow })
-  const clusterId = yield* mintClusterId
+  const clusterId = yield* newClusterId
   yield* attempt(dataDir, () => Unfinished.mark(dataDir))
   yield* Effect.provide(write(backup, clusterId, options), storesIn(options))
   return { ...facts, clusterId, isClosed: backup.access.isClosed } satisfies Restored
@@ -54,7 +54,7 @@ export const restore = Effect.fnUntraced(function*(backup: Backup, options: Opti
 
 const nothing: Array<string> = []
 
-const refuseContent = Effect.fnUntraced(function*(dataDir: string) {
+const requireEmpty = Effect.fnUntraced(function*(dataDir: string) {
   const fs = yield* FileSystem.FileSystem
   const names = yield* fs.readDirectory(dataDir).pipe(
     Effect.catchIf(({ reason }) => reason._tag === "NotFound", () => Effect.succeed(nothing)),
@@ -73,7 +73,7 @@ const refuseContent = Effect.fnUntraced(function*(dataDir: string) {
   }
 })
 
-const mintClusterId = Effect.gen(function*() {
+const newClusterId = Effect.gen(function*() {
   const random = yield* SecureRandom.SecureRandom
   return ClusterId.make(Hex.encode(yield* random.randomBytes(16)))
 })

@@ -14,25 +14,25 @@ export interface ConfigSource {
   /** Where the user wrote this setting, such as `HOLDFAST_HTTP_PORT`. */
   readonly place: (key: string) => string
   /** Names that look like settings but are none. */
-  readonly strangers: ReadonlyArray<string>
+  readonly unknownNames: ReadonlyArray<string>
 }
 
 /** The flags of the command line, by key. */
 export const flags = (values: Readonly<Record<string, string>>): ConfigSource => ({
   values,
   place: (key) => `--${flagName(key)}`,
-  strangers: []
+  unknownNames: []
 })
 
 /** A named set of values. */
 export const preset = (name: string, values: Readonly<Record<string, unknown>>): ConfigSource => ({
   values,
   place: () => name,
-  strangers: []
+  unknownNames: []
 })
 
 /** Variables with the same prefix that belong to clients, `holdfast run`, `holdfast dev` or the launcher. */
-const othersVariables = new Set([
+const otherVariables = new Set([
   "HOLDFAST_NODES",
   "HOLDFAST_KEY",
   "HOLDFAST_KEY_FILE",
@@ -67,7 +67,7 @@ export const environment = (variables: Readonly<Record<string, string | undefine
       return key === undefined ? [] : [[key, value]]
     })),
     place: variableName,
-    strangers: given.map(([name]) => name).filter((name) => !known.has(name) && !othersVariables.has(name))
+    unknownNames: given.map(([name]) => name).filter((name) => !known.has(name) && !otherVariables.has(name))
   }
 }
 
@@ -85,10 +85,10 @@ export const file = Effect.fnUntraced(function*(path: string) {
   const settings = yield* Schema.decodeUnknownEffect(Settings)(json).pipe(
     Effect.mapError(() => WrongSettings.about(`the config file ${path} holds no JSON object, but ${shown(json)}`))
   )
-  const strangers = Object.keys(settings).filter((name) => !keys.includes(name))
-  if (strangers.length > 0) {
-    return yield* new WrongSettings({ complaints: strangers.map((name) => unknownSetting(name, path, keys)) })
+  const unknownNames = Object.keys(settings).filter((name) => !keys.includes(name))
+  if (unknownNames.length > 0) {
+    return yield* new WrongSettings({ complaints: unknownNames.map((name) => unknownSetting(name, path, keys)) })
   }
   const values = Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== null))
-  return { values, place: (key) => `"${key}" in ${path}`, strangers } satisfies ConfigSource
+  return { values, place: (key) => `"${key}" in ${path}`, unknownNames } satisfies ConfigSource
 })

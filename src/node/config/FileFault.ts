@@ -5,11 +5,18 @@ import type { PlatformError } from "effect"
 import { constants } from "node:os"
 
 export const fileFault = ({ message, reason: { cause } }: PlatformError.PlatformError): string =>
-  cause instanceof Error ? wordsOf(cause) : message
+  cause instanceof Error ? messageOf(cause) : message
 
 // Node does not know this error: its `code` is "Unknown system error -122", where 122 is the number of EDQUOT.
-export const isQuotaUsedUp = (thrown: unknown): boolean =>
+export const isQuotaExceeded = (thrown: unknown): boolean =>
   thrown instanceof Error && (thrown as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
 
-export const wordsOf = (thrown: Error): string =>
-  isQuotaUsedUp(thrown) ? "EDQUOT: the disk quota of this user is used up" : thrown.message
+export const messageOf = (thrown: Error): string =>
+  isQuotaExceeded(thrown) ? "EDQUOT: the disk quota of this user is used up" : thrown.message
+
+/**
+ * Whether a sync failed because the file system cannot sync directories, like VirtualBox shared folders. Such a file
+ * system persists names at its own pace. It is tolerated because there is no alternative.
+ */
+export const isUnsyncable = (thrown: unknown): boolean =>
+  ["EINVAL", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"].includes(String((thrown as NodeJS.ErrnoException).code))

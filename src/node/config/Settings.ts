@@ -14,7 +14,7 @@ const Origin = Schema.String.check(
   Schema.makeFilter((text: string) => /^https?:/.test(text) && URL.canParse(text) && new URL(text).origin === text)
 )
 
-const place = {
+const node = {
   nodeId: text(
     "nodeId",
     NodeId,
@@ -154,7 +154,7 @@ export const timings = {
   leaderWaitMillis: millis("leaderWaitMillis", 2_000, "How long a request waits while there is no leader", 0)
 }
 
-const kept = {
+const retention = {
   snapshotEntries: count(
     "snapshotEntries",
     1_000_000_000,
@@ -230,17 +230,17 @@ const logs = {
   )
 }
 
-export const settings = { ...place, ...encryption, ...http, ...timings, ...kept, ...limits, ...logs } satisfies {
+export const settings = { ...node, ...encryption, ...http, ...timings, ...retention, ...limits, ...logs } satisfies {
   readonly [Key in string]: Setting<unknown>
 }
 
 /** The sections of `docs/settings.md`. */
 export const sections: Readonly<Record<string, Readonly<Record<string, Setting<unknown>>>>> = {
-  "The node and its cluster": place,
+  "The node and its cluster": node,
   "Encryption": encryption,
   "HTTP": http,
   "Times": timings,
-  "What is kept": kept,
+  "What is kept": retention,
   "Limits of requests": limits,
   "Logs": logs
 }

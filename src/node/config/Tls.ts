@@ -3,8 +3,8 @@
  */
 import type { AuthorityFiles } from "../keys/Authority.ts"
 import type { CertificateFiles } from "../keys/Certificate.ts"
-import type { Key, Reading } from "./Reading.ts"
 import type { Values } from "./Settings.ts"
+import type { Key, ParsedSettings } from "./SettingsReader.ts"
 
 export interface Tls {
   /** Shown over HTTP. */
@@ -19,8 +19,8 @@ export const noTls: Tls = { certificate: null, authority: null, plainHttp: "loop
 
 export const tlsOf = (values: Values): Tls => {
   const { operatorNames, peerNames, plainHttp, tlsCaFile, tlsCertFile, tlsKeyFile, tlsMinVersion } = values
-  const isWhole = tlsCertFile !== null && tlsKeyFile !== null
-  const certificate = isWhole ? { certFile: tlsCertFile, keyFile: tlsKeyFile, minVersion: tlsMinVersion } : null
+  const isComplete = tlsCertFile !== null && tlsKeyFile !== null
+  const certificate = isComplete ? { certFile: tlsCertFile, keyFile: tlsKeyFile, minVersion: tlsMinVersion } : null
   const authority = certificate === null || tlsCaFile === null || peerNames === null
     ? null
     : { ...certificate, caFile: tlsCaFile, peerNames, operatorNames: operatorNames ?? [] }
@@ -39,7 +39,7 @@ const needs: ReadonlyArray<readonly [Key, Key]> = [
   ["operatorNames", "tlsCaFile"]
 ]
 
-export const brokenTls = ({ describe, isGiven, values }: Reading): ReadonlyArray<string> => [
+export const checkTls = ({ describe, isGiven, values }: ParsedSettings): ReadonlyArray<string> => [
   ...needs.flatMap(([given, needed]) =>
     isGiven(given) && !isGiven(needed)
       ? [`${given} ${describe(given, values[given])}, so ${needed} must be set too`]

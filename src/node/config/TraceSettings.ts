@@ -24,36 +24,36 @@ export interface TraceSettings {
 
 type Variables = Readonly<Record<string, string | undefined>>
 
-export interface TraceReading {
+export interface ParsedTraceSettings {
   /** Null if tracing is off. */
   readonly settings: TraceSettings | null
   /** One sentence for each ignored value; none if tracing is off or no endpoint is given. */
   readonly warnings: ReadonlyArray<string>
 }
 
-export const read = (variables: Variables): TraceReading => {
-  const reading = new Reading(variables)
-  const settings = reading.isOff() ? null : settingsOf(reading)
-  return { settings, warnings: reading.warnings }
+export const read = (variables: Variables): ParsedTraceSettings => {
+  const reader = new VariableReader(variables)
+  const settings = reader.isOff() ? null : settingsOf(reader)
+  return { settings, warnings: reader.warnings }
 }
 
-const settingsOf = (reading: Reading): TraceSettings | null => {
-  const url = reading.url()
-  if (url === null || !reading.goesByHttp()) return null
-  const { "service.name": name, ...attributes } = reading.pairs(["OTEL_RESOURCE_ATTRIBUTES"])
-  const sampler = reading.oneOf(["OTEL_TRACES_SAMPLER"], samplers) ?? "parentbased_always_on"
+const settingsOf = (reader: VariableReader): TraceSettings | null => {
+  const url = reader.url()
+  if (url === null || !reader.usesHttp()) return null
+  const { "service.name": name, ...attributes } = reader.pairs(["OTEL_RESOURCE_ATTRIBUTES"])
+  const sampler = reader.oneOf(["OTEL_TRACES_SAMPLER"], samplers) ?? "parentbased_always_on"
   return {
     url,
-    headers: reading.pairs(ofTraces("HEADERS")),
-    protocol: reading.oneOf(ofTraces("PROTOCOL"), ["http/protobuf", "http/json"]) ?? "http/protobuf",
-    compression: reading.oneOf(ofTraces("COMPRESSION"), ["none", "gzip"]) ?? "none",
+    headers: reader.pairs(ofTraces("HEADERS")),
+    protocol: reader.oneOf(ofTraces("PROTOCOL"), ["http/protobuf", "http/json"]) ?? "http/protobuf",
+    compression: reader.oneOf(ofTraces("COMPRESSION"), ["none", "gzip"]) ?? "none",
     // A timeout of 0 means no limit.
-    timeoutMillis: (reading.integer(ofTraces("TIMEOUT")) ?? 10_000) || millisMax,
-    delayMillis: Math.max(1, reading.integer(["OTEL_BSP_SCHEDULE_DELAY"]) ?? 5_000),
-    serviceName: reading.value("OTEL_SERVICE_NAME") ?? name ?? "holdfast",
+    timeoutMillis: (reader.integer(ofTraces("TIMEOUT")) ?? 10_000) || millisMax,
+    delayMillis: Math.max(1, reader.integer(["OTEL_BSP_SCHEDULE_DELAY"]) ?? 5_000),
+    serviceName: reader.value("OTEL_SERVICE_NAME") ?? name ?? "holdfast",
     attributes,
     followsParent: sampler.startsWith("parentbased"),
-    ratio: ratioOf(sampler, reading)
+    ratio: ratioOf(sampler, reader)
   }
 }
 
@@ -69,8 +69,8 @@ const samplers = [
   "parentbased_traceidratio"
 ] as const
 
-const ratioOf = (sampler: typeof samplers[number], reading: Reading): number => {
-  if (sampler.endsWith("ratio")) return reading.ratio("OTEL_TRACES_SAMPLER_ARG") ?? 1
+const ratioOf = (sampler: typeof samplers[number], reader: VariableReader): number => {
+  if (sampler.endsWith("ratio")) return reader.ratio("OTEL_TRACES_SAMPLER_ARG") ?? 1
   return sampler.endsWith("on") ? 1 : 0
 }
 
@@ -80,7 +80,7 @@ const otherExporters = new Set(["none", "console", "logging", "zipkin", "jaeger"
 /** The variable for traces overrides the variable for all signals. */
 const ofTraces = (name: string) => [`OTEL_EXPORTER_OTLP_TRACES_${name}`, `OTEL_EXPORTER_OTLP_${name}`]
 
-class Reading {
+class VariableReader {
   readonly warnings: Array<string> = []
   readonly #variables: Variables
 
@@ -121,7 +121,7 @@ class Reading {
   }
 
   /** An endpoint for gRPC does not accept HTTP. */
-  goesByHttp(): boolean {
+  usesHttp(): boolean {
     const [name, value] = this.#first(ofTraces("PROTOCOL"))
     if (value?.toLowerCase() !== "grpc") return true
     this.#warn(
@@ -141,8 +141,8 @@ class Reading {
   integer(names: ReadonlyArray<string>): number | null {
     const [name, value] = this.#first(names)
     if (value === null) return null
-    const isRight = /^\d+$/.test(value) && Number(value) <= millisMax
-    return isRight ? Number(value) : this.#ignore(name, value, `whole milliseconds, from 0 to ${millisMax}`)
+    const isValid = /^\d+$/.test(value) && Number(value) <= millisMax
+    return isValid ? Number(value) : this.#ignore(name, value, `whole milliseconds, from 0 to ${millisMax}`)
   }
 
   ratio(name: string): number | null {

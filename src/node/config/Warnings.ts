@@ -1,18 +1,17 @@
 /**
  * Warnings about valid settings that are probably a mistake.
  */
-import { blockedPorts } from "./BlockedPorts.ts"
-import type { Cluster } from "./Cluster.ts"
+import type { Cluster } from "./ClusterSettings.ts"
 import type { ConfigSource } from "./ConfigSource.ts"
 import { formatAddress } from "./Peers.ts"
-import type { Reading } from "./Reading.ts"
 import { variableName } from "./Setting.ts"
 import { keys } from "./Settings.ts"
+import type { ParsedSettings } from "./SettingsReader.ts"
 import { unknownSetting } from "./WrongSettings.ts"
 
 export const warningsOf = (
   sources: ReadonlyArray<ConfigSource>,
-  { describe, values }: Reading,
+  { describe, values }: ParsedSettings,
   { peers, self }: Cluster,
   joins: boolean
 ): ReadonlyArray<string> => {
@@ -43,21 +42,30 @@ export const warningsOf = (
         formatAddress(self)
       }: right only if that is forwarded here`
     ]
-  const shut = !isLoopback(host ?? "") || isLoopback(self.host)
+  const unreachable = !isLoopback(host ?? "") || isLoopback(self.host)
     ? []
     : [
       `host ${describe("host", host)}, where no other machine gets in, but peers go to ${formatAddress(self)}: right ` +
       "only if that is forwarded here. To let other machines in, give --host ::"
     ]
-  return [...strangers(sources), ...open, ...even, ...shut, ...forwarded, ...blocked]
+  return [...unknownNames(sources), ...open, ...even, ...unreachable, ...forwarded, ...blocked]
 }
 
 /** Names in the environment that look like settings, with the one that each may be meant to be. */
-export const strangers = (sources: ReadonlyArray<ConfigSource>): ReadonlyArray<string> =>
+export const unknownNames = (sources: ReadonlyArray<ConfigSource>): ReadonlyArray<string> =>
   sources.flatMap((source) =>
-    source.strangers.map((name) => unknownSetting(name, "the environment", keys.map(variableName)))
+    source.unknownNames.map((name) => unknownSetting(name, "the environment", keys.map(variableName)))
   )
 
 /** Whether only this machine reaches a node that listens there. */
 export const isLoopback = (host: string): boolean =>
   host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host)
+
+/** The ports that browsers and `fetch` block: https://fetch.spec.whatwg.org/#port-blocking. */
+// dprint-ignore
+const blockedPorts: ReadonlySet<number> = new Set([
+  0, 1, 7, 9, 11, 13, 15, 17, 19, 20, 21, 22, 23, 25, 37, 42, 43, 53, 69, 77, 79, 87, 95, 101, 102, 103, 104,
+  109, 110, 111, 113, 115, 117, 119, 123, 135, 137, 139, 143, 161, 179, 389, 427, 465, 512, 513, 514, 515,
+  526, 530, 531, 532, 540, 548, 554, 556, 563, 587, 601, 636, 989, 990, 993, 995, 1719, 1720, 1723, 2049,
+  3659, 4045, 4190, 5060, 5061, 6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080
+])

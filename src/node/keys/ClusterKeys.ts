@@ -1,12 +1,11 @@
 /**
  * The cluster keys of this node, for all its ports: one file, and one reader.
  */
-import { Context, Effect, Layer } from "effect"
-import type { ClusterKey } from "../../net/ClusterKey.ts"
-import type { TransportError } from "../Transport.ts"
+import { Context, Effect, Layer, Result } from "effect"
+import { type ClusterKey, parse } from "../../net/ClusterKey.ts"
+import { TransportError } from "../Transport.ts"
 import { type AuthorityFiles, authorityFiles } from "./Authority.ts"
-import { keyFile } from "./KeyFile.ts"
-import { watch } from "./Watched.ts"
+import { type Options, watch } from "./Watched.ts"
 
 /** The present keys, the newest first; null if the node has none. */
 export class ClusterKeys
@@ -26,3 +25,14 @@ export const layer = (
     : authorityFiles(authority)
   return files === null ? ClusterKeys.layerNone : Layer.effect(ClusterKeys, Effect.map(watch(files), Effect.sync))
 }
+
+export const keyFile = (path: string): Options<ReadonlyArray<ClusterKey>> => ({
+  what: "cluster-key",
+  files: [{ name: "the cluster key file", path }],
+  parse: (text = "") =>
+    Result.mapError(
+      parse(text),
+      (fault) => new TransportError({ message: `the cluster key file ${path} ${fault}` })
+    ),
+  refused: Effect.logWarning("Cannot use the new cluster key file; the node keeps the earlier keys")
+})

@@ -16,18 +16,18 @@ import {
   openSync,
   statSync
 } from "node:fs"
+import { userInfo } from "node:os"
 import { dirname, join, resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { failure } from "./Failure.ts"
-import { attempt } from "./Foreign.ts"
-import * as Rights from "./Rights.ts"
-import { isUnsyncable } from "./Unsyncable.ts"
+import { isUnsyncable } from "../config/FileFault.ts"
+import { LogStoreError } from "../LogStore.ts"
+import { attempt, failure } from "./LogErrors.ts"
 
 /** Locks the directory for this process until the scope closes. */
 export const acquire = Effect.fnUntraced(function*(dataDir: string) {
   const path = join(dataDir, "LOCK")
   yield* attempt(dataDir, () => make(dataDir))
-  yield* attempt(dataDir, () => Rights.check(dataDir, [path]))
+  yield* attempt(dataDir, () => checkPermissions(dataDir, [path]))
   const lock = yield* Effect.acquireRelease(
     attempt(dataDir, () => new DatabaseSync(path)),
     (lock) => Effect.ignore(attempt(dataDir, () => lock.close()))
@@ -88,5 +88,36 @@ const isWritable = (path: string): boolean => {
     return true
   } catch {
     return false
+  }
+}
+
+/** Files that are missing are no fault: this process will make them. */
+export const checkPermissions = (dataDir: string, paths: ReadonlyArray<string>): void => {
+  for (const path of paths) {
+    try {
+      // Not by opening them: a process loses its lock on a file when it closes that file anywhere.
+      if (existsSync(path)) accessSync(path, constants.R_OK | constants.W_OK)
+    } catch (thrown) {
+      throw (thrown as NodeJS.ErrnoException).code === "EACCES" ? permissionDenied(dataDir, path, thrown) : thrown
+    }
+  }
+}
+
+const permissionDenied = (dataDir: string, path: string, cause: unknown): LogStoreError => {
+  const user = userName()
+  return new LogStoreError({
+    reason: "not-writable",
+    message: `The data directory ${dataDir} cannot be written: the user ${user} may not read and write ${path}. ` +
+      `As root, run \`chown -R ${user} ${dataDir}\` and \`chmod -R u+rwX ${dataDir}\`.`,
+    cause
+  })
+}
+
+/** In some containers the user has a number and no name. */
+const userName = (): string => {
+  try {
+    return userInfo().username
+  } catch {
+    return String(statSync("/proc/self").uid)
   }
 }

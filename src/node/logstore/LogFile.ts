@@ -11,9 +11,9 @@ import type { HardState } from "../../raft/Action.ts"
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId, StoreId } from "../../raft/Membership.ts"
 import * as DataDirectory from "./DataDirectory.ts"
-import { failure } from "./Failure.ts"
+import { failure } from "./LogErrors.ts"
 import { checksumOfBoots, checksumOfHardState, checksumOfStart, checksumOfStore } from "./Row.ts"
-import { logStart } from "./Writing.ts"
+import { logStart } from "./WritePath.ts"
 
 /** Increase it if an older release could not read what is stored. */
 const formatVersion = 2
@@ -82,7 +82,7 @@ export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void 
   closeSync(openSync(unfinished, "w", 0o600))
   const database = new DatabaseSync(unfinished)
   try {
-    database.exec(`${emptiesCaches}; PRAGMA synchronous = FULL; BEGIN; ${schema}`)
+    database.exec(`${flushDriveCache}; PRAGMA synchronous = FULL; BEGIN; ${schema}`)
     database.prepare("INSERT INTO store VALUES (1, ?, ?, ?)").run(nodeId, storeId, checksumOfStore(nodeId, storeId))
     database.prepare("INSERT INTO hard_state VALUES (1, 0, NULL, 0, ?)").run(checksumOfHardState(noHardState, 0))
     database.exec("COMMIT; PRAGMA journal_mode = WAL")
@@ -97,7 +97,7 @@ export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void 
  * On macOS a sync alone leaves bytes in the drive's own cache, which is lost in a power cut. These pragmas make
  * SQLite flush that cache, as Node does in `fdatasync`. Elsewhere they change nothing.
  */
-const emptiesCaches = "PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1"
+const flushDriveCache = "PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1"
 
 const noHardState: HardState = { term: 0 as Term, votedFor: null }
 
@@ -109,7 +109,7 @@ export const configure = (database: DatabaseSync, dataDir: string): void => {
   expectPragma(database, dataDir, "journal_mode", "WAL", "wal")
   // SQLite syncs what a checkpoint needs. `WalSync` syncs each commit.
   expectPragma(database, dataDir, "synchronous", "NORMAL", 1)
-  database.exec(emptiesCaches)
+  database.exec(flushDriveCache)
   // We start the checkpoints, because SQLite's own ones do not report failures.
   expectPragma(database, dataDir, "wal_autocheckpoint", "0", 0)
   const [found] = Object.values(database.prepare("PRAGMA quick_check(1)").get() ?? {})

@@ -8,8 +8,8 @@ import { Effect, Layer, Random } from "effect"
 import type { Entry, Term } from "../../raft/Entry.ts"
 import { type NodeId, StoreId } from "../../raft/Membership.ts"
 import { LogStore, type LogStoreError, peerMarksMax, type Recovered } from "../LogStore.ts"
-import { failure } from "./Failure.ts"
-import { type Change, type Disk, logStart, makeWriting } from "./Writing.ts"
+import { failure } from "./LogErrors.ts"
+import { type Change, type Disk, logStart, makeWritePath } from "./WritePath.ts"
 
 export interface MemoryDisk {
   /** What was synced; null until a store was first opened on this disk. */
@@ -38,7 +38,7 @@ export interface Options {
   readonly disk?: MemoryDisk
 }
 
-const place = "memory"
+const location = "memory"
 
 /** Opens a store on a disk in memory. */
 export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError> =>
@@ -48,19 +48,19 @@ const make = Effect.fnUntraced(function*({ disk = makeDisk(), nodeId }: Options)
   yield* take(disk)
   const contents = disk.contents ?? (yield* makeContents(nodeId))
   if (contents.nodeId !== nodeId) {
-    return yield* failure("wrong-node", place, `belongs to node ${contents.nodeId}, and this is node ${nodeId}`)
+    return yield* failure("wrong-node", location, `belongs to node ${contents.nodeId}, and this is node ${nodeId}`)
   }
   disk.contents = contents
   // As on a real disk: a store that was opened but never written changes nothing.
   const recovered = { ...contents, boots: contents.boots + 1 }
-  const refuse = ({ message }: LogStoreError) => failure("io", place, `an earlier write failed: ${message}`)
-  return { recovered, ...makeWriting(view(disk, recovered), refuse) }
+  const toFatal = ({ message }: LogStoreError) => failure("io", location, `an earlier write failed: ${message}`)
+  return { recovered, ...makeWritePath(view(disk, recovered), toFatal) }
 })
 
 const take = (disk: MemoryDisk) =>
   Effect.acquireRelease(
     Effect.suspend(() => {
-      if (disk.isInUse) return Effect.fail(failure("in-use", place, ""))
+      if (disk.isInUse) return Effect.fail(failure("in-use", location, ""))
       disk.isInUse = true
       return Effect.void
     }),
@@ -115,7 +115,7 @@ const view = (disk: MemoryDisk, opened: Recovered): Disk => {
         })
       ),
     sync: Effect.andThen(sync, Effect.suspend(() => disk.kept)),
-    syncBeside: () => sync
+    syncInBackground: () => sync
   }
 }
 
@@ -129,10 +129,10 @@ const keep = (before: Recovered, boots: number, { cutAfter, entries, peers, tail
     hardState: tail.hardState,
     start: tail.start,
     entries: [...old, ...entries.filter(isKept)],
-    peers: noteLast(before.peers, peers)
+    peers: mergeMarks(before.peers, peers)
   }
 }
 
 /** The latest marks come last, and the oldest are dropped. */
-const noteLast = (before: Recovered["peers"], noted: Recovered["peers"]): Recovered["peers"] =>
-  new Map([...before].filter(([storeId]) => !noted.has(storeId)).concat([...noted]).slice(-peerMarksMax))
+const mergeMarks = (before: Recovered["peers"], updated: Recovered["peers"]): Recovered["peers"] =>
+  new Map([...before].filter(([storeId]) => !updated.has(storeId)).concat([...updated]).slice(-peerMarksMax))

@@ -11,16 +11,14 @@ import { DatabaseSync } from "node:sqlite"
 import { type NodeId, StoreId } from "../../raft/Membership.ts"
 import { LogStore, type LogStoreError } from "../LogStore.ts"
 import * as DataDirectory from "./DataDirectory.ts"
-import { failure } from "./Failure.ts"
-import { attempt } from "./Foreign.ts"
+import { attempt, failure } from "./LogErrors.ts"
 import * as LogFile from "./LogFile.ts"
 import * as Recovery from "./Recovery.ts"
-import * as Rights from "./Rights.ts"
 import { makeSqliteDisk } from "./SqliteDisk.ts"
 import * as Unfinished from "./Unfinished.ts"
 import * as WalSync from "./WalSync.ts"
 import * as Watermark from "./Watermark.ts"
-import { makeWriting } from "./Writing.ts"
+import { makeWritePath } from "./WritePath.ts"
 
 export interface Options {
   readonly nodeId: NodeId
@@ -38,7 +36,7 @@ export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError, Se
 
 const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare }: Options) {
   yield* DataDirectory.acquire(dataDir)
-  yield* warnOfNames(dataDir)
+  yield* warnIfUnsyncable(dataDir)
   yield* prepare ?? attempt(dataDir, () => Unfinished.refuse(dataDir))
   yield* createOnce(dataDir, nodeId)
   const database = yield* open(dataDir)
@@ -51,16 +49,16 @@ const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare }: Options) 
     attempt(dataDir, () => WalSync.open(dataDir)),
     ({ close }) => Effect.ignore(attempt(dataDir, close))
   )
-  yield* settle(dataDir, database, wal)
+  yield* checkpointOnOpen(dataDir, database, wal)
   const options = { boots, database, dataDir, sequence, storeId, tail, wal, watermark }
   const disk = yield* attempt(dataDir, () => makeSqliteDisk(options))
   return {
     recovered: { ...found, nodeId, storeId, boots },
-    ...makeWriting(disk, ({ message }) => failure("io", dataDir, `an earlier write failed: ${message}`))
+    ...makeWritePath(disk, ({ message }) => failure("io", dataDir, `an earlier write failed: ${message}`))
   }
 })
 
-const warnOfNames = Effect.fnUntraced(function*(dataDir: string) {
+const warnIfUnsyncable = Effect.fnUntraced(function*(dataDir: string) {
   if (yield* attempt(dataDir, () => DataDirectory.sync(dataDir))) return
   yield* Effect.logWarning(
     `The file system of ${dataDir} cannot sync directories: after a power cut new files may be missing there, and ` +
@@ -70,7 +68,7 @@ const warnOfNames = Effect.fnUntraced(function*(dataDir: string) {
 
 const createOnce = Effect.fnUntraced(function*(dataDir: string, nodeId: NodeId) {
   const companions = [`${LogFile.pathIn(dataDir)}-wal`, Watermark.pathIn(dataDir)]
-  yield* attempt(dataDir, () => Rights.check(dataDir, [LogFile.pathIn(dataDir), ...companions]))
+  yield* attempt(dataDir, () => DataDirectory.checkPermissions(dataDir, [LogFile.pathIn(dataDir), ...companions]))
   if (yield* attempt(dataDir, () => LogFile.exists(dataDir, companions))) return
   const random = yield* SecureRandom.SecureRandom
   const storeId = StoreId.make(Hex.encode(yield* random.randomBytes(16)))
@@ -95,7 +93,7 @@ const open = Effect.fnUntraced(function*(dataDir: string) {
  * failed sync the operating system may show bytes that are not on the disk, and the next sync reports success for
  * them. Bytes that are written again are also synced again.
  */
-const settle = (dataDir: string, database: DatabaseSync, { sync }: WalSync.WalSync) =>
+const checkpointOnOpen = (dataDir: string, database: DatabaseSync, { sync }: WalSync.WalSync) =>
   attempt(dataDir, () => database.exec("PRAGMA wal_checkpoint(TRUNCATE)")).pipe(
     // Otherwise the old end of the write-ahead log might come back, and count as newer than the file.
     Effect.andThen(sync),
@@ -104,9 +102,9 @@ const settle = (dataDir: string, database: DatabaseSync, { sync }: WalSync.WalSy
 
 /** Compares the end of the log with the last write that is known to be stored, and continues from there. */
 const openWatermark = Effect.fnUntraced(function*(dataDir: string, storeId: StoreId, sequence: number) {
-  const kept = yield* attempt(dataDir, () => Watermark.read(dataDir, storeId))
-  if (kept > sequence) {
-    const detail = `it ends with write ${sequence}, but write ${kept} was acknowledged. The end of ` +
+  const acknowledged = yield* attempt(dataDir, () => Watermark.read(dataDir, storeId))
+  if (acknowledged > sequence) {
+    const detail = `it ends with write ${sequence}, but write ${acknowledged} was acknowledged. The end of ` +
       `${LogFile.pathIn(dataDir)} or of its -wal file is lost`
     return yield* failure("corrupt", dataDir, detail)
   }

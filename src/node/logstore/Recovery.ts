@@ -1,7 +1,7 @@
 /**
  * Reads a log back and verifies it: every row by its checksum, and all rows together by the rules of a log.
  *
- * An impossible row is reported with its table and place. Nothing is repaired.
+ * An violation row is reported with its table and place. Nothing is repaired.
  */
 import type { DatabaseSync } from "node:sqlite"
 import type { HardState } from "../../raft/Action.ts"
@@ -9,7 +9,7 @@ import type { Entry, LogIndex, Position, Term } from "../../raft/Entry.ts"
 import type { NodeId, StoreId } from "../../raft/Membership.ts"
 import type { Recovered } from "../LogStore.ts"
 import type { PeerMark } from "../peers/PeerMark.ts"
-import { failure } from "./Failure.ts"
+import { failure } from "./LogErrors.ts"
 import {
   type BootRow,
   checksumOfBoots,
@@ -25,8 +25,7 @@ import {
   type StartRow,
   type StoreRow
 } from "./Row.ts"
-import { makeSlab } from "./Slab.ts"
-import { whyNotIn, whyNotNext } from "./Writing.ts"
+import { checkLastTerm, checkSuccessor } from "./WritePath.ts"
 
 /** The store's id, once it is certain that the log belongs to this node. */
 export const readStore = (database: DatabaseSync, dataDir: string, self: NodeId): StoreId => {
@@ -55,8 +54,8 @@ export const recover = (database: DatabaseSync, dataDir: string): Found => {
   const { boots, ...boot } = readBoots(database, dataDir)
   const { peers, ...others } = readPeers(database, dataDir)
   const { entries, ...log } = readEntries(database, dataDir, start)
-  const impossible = whyNotIn(hardState, entries.at(-1) ?? start)
-  if (impossible !== undefined) throw failure("corrupt", dataDir, `in table entry, ${impossible}`)
+  const violation = checkLastTerm(hardState, entries.at(-1) ?? start)
+  if (violation !== undefined) throw failure("corrupt", dataDir, `in table entry, ${violation}`)
   const sequence = Math.max(...[hard, begin, boot, others, log].map(({ sequence }) => sequence))
   return { hardState, start, boots, peers, entries, sequence }
 }
@@ -111,8 +110,8 @@ const readEntries = (database: DatabaseSync, dataDir: string, start: Position) =
   for (let page = pageAfter(last.index); page.length > 0; page = pageAfter(last.index)) {
     for (const row of page) {
       const entry = readEntry(dataDir, row, keep)
-      const impossible = whyNotNext(last, entry) ?? whyNotWrittenAfter(sequence, row)
-      if (impossible !== undefined) throw failure("corrupt", dataDir, `in table entry, ${impossible}`)
+      const violation = checkSuccessor(last, entry) ?? checkWriteOrder(sequence, row)
+      if (violation !== undefined) throw failure("corrupt", dataDir, `in table entry, ${violation}`)
       entries.push(entry)
       last = entry
       sequence = row[5]
@@ -156,7 +155,28 @@ const readEntry = (dataDir: string, row: EntryRow, keep: (bytes: Uint8Array) => 
 }
 
 /** A write replaces everything after its first entry, so no entry comes from an older write than the one before it. */
-const whyNotWrittenAfter = (before: number, [index, , , , , sequence]: EntryRow): string | undefined =>
+const checkWriteOrder = (before: number, [index, , , , , sequence]: EntryRow): string | undefined =>
   sequence < before
     ? `entry ${index} comes from write ${sequence}, but the one before it from write ${before}`
     : undefined
+
+const slabBytes = 65_536
+
+/** Returns a function that copies bytes into the current slab. */
+const makeSlab = (): (bytes: Uint8Array) => Uint8Array => {
+  let slab = new Uint8Array(0)
+  let used = 0
+  return (bytes) => {
+    if (bytes.length > slab.length - used) {
+      // A large one gets its own array, so that the current slab stays for small ones.
+      if (bytes.length > slabBytes / 4) return bytes
+      slab = new Uint8Array(slabBytes)
+      used = 0
+    }
+    slab.set(bytes, used)
+    // Does the same as `subarray`, in half the time.
+    const kept = new Uint8Array(slab.buffer, used, bytes.length)
+    used += bytes.length
+    return kept
+  }
+}

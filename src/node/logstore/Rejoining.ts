@@ -3,27 +3,31 @@
  *   the data of the others.
  *
  * The flag may stay in the configuration of a service manager, and must not do this at each start: if all nodes did
- * so, all data would be lost. So the directory gets a mark, and a marked directory is left as it is.
+ * so, all data would be lost. So the directory gets a marker, and a marked directory is left as it is.
  */
 import { Effect, FileSystem, Path, type PlatformError } from "effect"
+import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs"
+import { basename, join } from "node:path"
 import { fileFault } from "../config/FileFault.ts"
-import { failure } from "./Failure.ts"
-import { setAside } from "./SetAside.ts"
+import * as DataDirectory from "./DataDirectory.ts"
+import { attempt, failure } from "./LogErrors.ts"
+import * as LogFile from "./LogFile.ts"
+import * as Watermark from "./Watermark.ts"
 
-const words = "This node came back with --rejoin. While this file is here, --rejoin does nothing.\n"
+const markerText = "This node came back with --rejoin. While this file is here, --rejoin does nothing.\n"
 
 /** Call it before anything else opens the data directory. */
 export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
   const fs = yield* FileSystem.FileSystem
-  const mark = (yield* Path.Path).join(dataDir, "rejoined")
-  if (yield* attempt(dataDir, fs.exists(mark))) {
+  const marker = (yield* Path.Path).join(dataDir, "rejoined")
+  if (yield* orNotWritable(dataDir, fs.exists(marker))) {
     return yield* Effect.logWarning(
       `--rejoin does nothing, for this node came back with it already: start it without. Its data is damaged again? ` +
-        `Then delete ${mark} first`
+        `Then delete ${marker} first`
     )
   }
   const aside = yield* setAside(dataDir)
-  yield* attempt(dataDir, fs.writeFileString(mark, words))
+  yield* orNotWritable(dataDir, fs.writeFileString(marker, markerText))
   const found = aside === null
     ? `there was nothing to set aside in ${dataDir}, and this node joins as a new member`
     : `all that this node had is in ${aside} now, and it joins as a new member. Keep that until the cluster is well, ` +
@@ -31,5 +35,42 @@ export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
   yield* Effect.logWarning(`--rejoin: ${found}`)
 })
 
-const attempt = <A, R>(dataDir: string, done: Effect.Effect<A, PlatformError.PlatformError, R>) =>
+const orNotWritable = <A, R>(dataDir: string, done: Effect.Effect<A, PlatformError.PlatformError, R>) =>
   Effect.mapError(done, (error) => failure("not-writable", dataDir, fileFault(error), error))
+
+/** Returns the directory with the old data; null if there was none. No process may use the data directory. */
+export const setAside = Effect.fnUntraced(function*(dataDir: string) {
+  yield* DataDirectory.acquire(dataDir)
+  return yield* attempt(dataDir, () => move(dataDir))
+}, Effect.scoped)
+
+/**
+ * The files to move, in this order: the log first and its watermark last. If a crash leaves some of them behind, the
+ * log file is missing, and no node starts on that.
+ */
+export const inOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const [log, watermark] = [LogFile.pathIn, Watermark.pathIn].map((pathIn) => basename(pathIn("")))
+  const rank = (name: string) => (name === log ? 0 : name === watermark ? 2 : 1)
+  // A disk that is mounted here has a directory `lost+found`.
+  const isOurs = (name: string) => name !== "LOCK" && name !== "lost+found" && !name.startsWith("set-aside-")
+  return names.filter(isOurs).toSorted((a, b) => rank(a) - rank(b))
+}
+
+const move = (dataDir: string): string | null => {
+  const names = inOrder(readdirSync(dataDir))
+  if (names.length === 0) return null
+  const aside = unusedDirectory(dataDir)
+  mkdirSync(aside, { mode: 0o700 })
+  DataDirectory.sync(dataDir)
+  for (const name of names) {
+    renameSync(join(dataDir, name), join(aside, name))
+    DataDirectory.sync(aside)
+    DataDirectory.sync(dataDir)
+  }
+  return aside
+}
+
+const unusedDirectory = (dataDir: string, n = 1): string => {
+  const path = join(dataDir, `set-aside-${n}`)
+  return existsSync(path) ? unusedDirectory(dataDir, n + 1) : path
+}

@@ -9,17 +9,18 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as DataDirectory from "./DataDirectory.ts"
-import { failure } from "./Failure.ts"
+import { failure } from "./LogErrors.ts"
 
 export const name = "restoring"
 
 const pathIn = (dataDir: string): string => join(dataDir, name)
 
-const words = "A restore from a backup has begun here. While this file is here, no node starts on this directory.\n"
+const markerText =
+  "A restore from a backup has begun here. While this file is here, no node starts on this directory.\n"
 
 export const mark = (dataDir: string): void => {
   DataDirectory.make(dataDir)
-  writeFileSync(pathIn(dataDir), words, { mode: 0o600 })
+  writeFileSync(pathIn(dataDir), markerText, { mode: 0o600 })
   DataDirectory.sync(pathIn(dataDir))
   DataDirectory.sync(dataDir)
 }

@@ -8,7 +8,7 @@
 import { Effect } from "effect"
 import { closeSync, fdatasync, fdatasyncSync, openSync } from "node:fs"
 import type { LogStoreError } from "../LogStore.ts"
-import { failure } from "./Failure.ts"
+import { failure } from "./LogErrors.ts"
 import * as LogFile from "./LogFile.ts"
 
 /** Every failure is a `LogStoreError` with the reason `io`: the content of the disk is unknown from then on. */
@@ -16,7 +16,7 @@ export interface WalSync {
   /** Syncs in this thread, which is the quickest way for a single short write. */
   readonly sync: Effect.Effect<void, LogStoreError>
   /** Syncs in another thread. All that ask during a sync share the next one. */
-  readonly syncBeside: Effect.Effect<void, LogStoreError>
+  readonly syncInBackground: Effect.Effect<void, LogStoreError>
   readonly close: () => void
 }
 
@@ -26,28 +26,28 @@ export const open = (dataDir: string): WalSync => {
   const waiting: Array<(outcome: Effect.Effect<void, LogStoreError>) => void> = []
   let isSyncing = false
   // The system reports a failure only once. A later sync would succeed, although data is lost.
-  let broken: Effect.Effect<never, LogStoreError> | undefined
+  let failed: Effect.Effect<never, LogStoreError> | undefined
   const fail = (thrown: unknown) =>
-    broken = Effect.fail(failure("io", dataDir, thrown instanceof Error ? thrown.message : String(thrown), thrown))
+    failed = Effect.fail(failure("io", dataDir, thrown instanceof Error ? thrown.message : String(thrown), thrown))
 
   const syncNext = (): void => {
     const sharing = waiting.splice(0)
     isSyncing = sharing.length > 0
     if (!isSyncing) return
-    fdatasync(file, (fault) => {
-      if (fault !== null) sharing.push(...waiting.splice(0))
-      const outcome = fault === null ? Effect.void : fail(fault)
+    fdatasync(file, (error) => {
+      if (error !== null) sharing.push(...waiting.splice(0))
+      const outcome = error === null ? Effect.void : fail(error)
       for (const resume of sharing) resume(outcome)
       syncNext()
     })
   }
   // The file may be closed only after the sync.
-  const syncBeside = Effect.uninterruptible(Effect.callback<void, LogStoreError>((resume) => {
+  const syncInBackground = Effect.uninterruptible(Effect.callback<void, LogStoreError>((resume) => {
     waiting.push(resume)
     if (!isSyncing) syncNext()
   }))
   const sync = Effect.suspend(() => {
-    if (isSyncing) return syncBeside
+    if (isSyncing) return syncInBackground
     try {
       fdatasyncSync(file)
       return Effect.void
@@ -55,6 +55,6 @@ export const open = (dataDir: string): WalSync => {
       return fail(thrown)
     }
   })
-  const unlessBroken = (effect: Effect.Effect<void, LogStoreError>) => Effect.suspend(() => broken ?? effect)
-  return { sync: unlessBroken(sync), syncBeside: unlessBroken(syncBeside), close: () => closeSync(file) }
+  const unlessFailed = (effect: Effect.Effect<void, LogStoreError>) => Effect.suspend(() => failed ?? effect)
+  return { sync: unlessFailed(sync), syncInBackground: unlessFailed(syncInBackground), close: () => closeSync(file) }
 }

@@ -14,18 +14,18 @@ import type { StoreId } from "../../raft/Membership.ts"
 export const pathIn = (dataDir: string): string => join(dataDir, "log.watermark")
 
 /** Shorter than a sector, which is written completely or not at all. */
-const noteLength = 256
+const recordBytes = 256
 
 const checksumOf = (text: Buffer): string => crc32(text).toString(16).padStart(8, "0")
 
 /** The number of the last write that this store is known to have stored, or 0. */
 export const read = (dataDir: string, storeId: StoreId): number => {
-  const [checksum, sequence, owner] = readIfThere(pathIn(dataDir)).split(" ")
-  const isSound = owner === storeId && checksum === checksumOf(Buffer.from(`${Number(sequence)} ${owner}`, "latin1"))
-  return isSound ? Number(sequence) : 0
+  const [checksum, sequence, owner] = readOrCreate(pathIn(dataDir)).split(" ")
+  const isValid = owner === storeId && checksum === checksumOf(Buffer.from(`${Number(sequence)} ${owner}`, "latin1"))
+  return isValid ? Number(sequence) : 0
 }
 
-const readIfThere = (path: string): string => {
+const readOrCreate = (path: string): string => {
   const file = openSync(path, "a+", 0o600)
   try {
     return readFileSync(file, "latin1").trimEnd()
@@ -36,7 +36,7 @@ const readIfThere = (path: string): string => {
 
 export interface Watermark {
   /** Writes the number once the present turn of the event loop is over, so that no acknowledgement waits for it. */
-  readonly note: (sequence: number) => void
+  readonly record: (sequence: number) => void
   /** Writes what is still to be written. */
   readonly close: () => void
 }
@@ -44,23 +44,23 @@ export interface Watermark {
 export const open = (dataDir: string, storeId: StoreId): Watermark => {
   const file = openSync(pathIn(dataDir), "r+")
   // The numbers grow, so a note covers the one before it.
-  const line = Buffer.from("\n".padStart(noteLength), "latin1")
-  let toNote: number | null = null
+  const line = Buffer.from("\n".padStart(recordBytes), "latin1")
+  let unwritten: number | null = null
   const write = (): void => {
-    if (toNote === null) return
-    const length = line.write(`${toNote} ${storeId}`, textAt, "latin1")
+    if (unwritten === null) return
+    const length = line.write(`${unwritten} ${storeId}`, textAt, "latin1")
     line.write(checksumOf(line.subarray(textAt, textAt + length)), "latin1")
-    toNote = null
+    unwritten = null
     try {
-      writeSync(file, line, 0, noteLength, 0)
+      writeSync(file, line, 0, recordBytes, 0)
     } catch {
       // The old note stays, which is outdated but not wrong.
     }
   }
   return {
-    note: (sequence) => {
-      if (toNote === null) queueMicrotask(write)
-      toNote = sequence
+    record: (sequence) => {
+      if (unwritten === null) queueMicrotask(write)
+      unwritten = sequence
     },
     close: () => {
       write()

@@ -3,27 +3,11 @@
  * only when no member is an unauthenticated way into the cluster.
  */
 import { oldestThatReads } from "../../older/node/OldMembers.ts"
-import { type Entry, LogIndex } from "../../raft/Entry.ts"
+import { LogIndex } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { membersOf, type RaftState } from "../../raft/RaftState.ts"
-import * as Codec from "../codec/Codec.ts"
-import { founds } from "../keys/FoundedClosed.ts"
 import type { Peers } from "./Peers.ts"
 import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
-
-/**
- * The index of the last entry that requires the key; 0 if there is none. A starting node does not know yet what is
- * committed, so it requires the key until it has applied that entry.
- */
-export const lastIndexRequiringKey = (entries: ReadonlyArray<Entry>): LogIndex =>
-  entries.findLast((entry) => founds(entry) || (entry.payload._tag === "Command" && requiresKey(entry.payload.bytes)))
-    ?.index ?? LogIndex.make(0)
-
-const requiresKey = (bytes: Uint8Array): boolean =>
-  Codec.hasAccess(bytes) &&
-  Codec.batch.decode(bytes).access?.some((command) =>
-      command._tag === "Close" || (command._tag === "RequireKey" && command.isRequired)
-    ) === true
 
 /** What this node knows about a member's use of the cluster key. */
 export interface KeyHolder {

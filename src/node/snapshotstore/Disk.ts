@@ -3,7 +3,7 @@
  *
  * Bytes and names survive a crash of the machine only after they were synced, each separately.
  */
-import type { Effect } from "effect"
+import { Effect } from "effect"
 import type { SnapshotStoreError } from "../SnapshotStore.ts"
 
 export interface DiskFile {
@@ -32,4 +32,18 @@ export interface SnapshotDisk {
   readonly remove: (name: string) => Effect.Effect<void, SnapshotStoreError>
   /** Makes names durable, or fails with `io`. */
   readonly sync: Effect.Effect<void, SnapshotStoreError>
+}
+
+const syncIntervalBytes = 2_097_152
+
+/** Appends, and syncs every two megabytes. One large sync at the end would delay the syncs of the log. */
+export const makeAppend = (file: DiskFile) => {
+  let unsyncedBytes = 0
+  return Effect.fnUntraced(function*(bytes: Uint8Array) {
+    yield* file.append(bytes)
+    unsyncedBytes += bytes.length
+    if (unsyncedBytes < syncIntervalBytes) return
+    unsyncedBytes = 0
+    yield* file.sync
+  })
 }

@@ -2,11 +2,15 @@
  * Snapshots in files of the data directory, in a directory of their own.
  */
 import { Effect, Layer } from "effect"
-import { join } from "node:path"
+import { constants } from "node:fs"
+import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises"
+import { dirname, join } from "node:path"
+import { isUnsyncable } from "../config/FileFault.ts"
 import { LogStore } from "../LogStore.ts"
 import { SnapshotStore, type SnapshotStoreError } from "../SnapshotStore.ts"
-import * as RealDisk from "./RealDisk.ts"
-import * as Store from "./Store.ts"
+import type { DiskFile, SnapshotDisk } from "./Disk.ts"
+import * as Store from "./DiskSnapshotStore.ts"
+import { attempt, ofSync } from "./SnapshotErrors.ts"
 
 export interface Options {
   readonly dataDir: string
@@ -18,6 +22,64 @@ export const layer = ({ dataDir }: Options): Layer.Layer<SnapshotStore, Snapshot
     SnapshotStore,
     Effect.gen(function*() {
       yield* LogStore
-      return yield* Store.open(yield* RealDisk.make(join(dataDir, "snapshots")))
+      return yield* Store.open(yield* makeDisk(join(dataDir, "snapshots")))
     })
   )
+
+/** Makes the directory, durably if it is new. Its parent must exist. */
+export const makeDisk = Effect.fnUntraced(function*(path: string) {
+  const made = yield* attempt(path, () => mkdir(path, { recursive: true, mode: 0o700 }))
+  if (made !== undefined) yield* attempt(path, () => syncDirectory(dirname(path)))
+  return {
+    path,
+    names: attempt(path, () => readdir(path)),
+    open: (name) => openFile(join(path, name), constants.O_RDWR | constants.O_CREAT),
+    rename: (from, to) => attempt(path, () => rename(join(path, from), join(path, to))),
+    remove: (name) => attempt(path, () => rm(join(path, name), { force: true })),
+    sync: ofSync(path, attempt(path, () => syncDirectory(path)))
+  } satisfies SnapshotDisk
+})
+
+// If directories cannot be synced, the node has warned at its start.
+const syncDirectory = (path: string): Promise<void> =>
+  open(path, "r").then((handle) =>
+    handle.sync()
+      .catch((thrown: unknown) => isUnsyncable(thrown) ? undefined : Promise.reject(thrown))
+      .finally(() => handle.close())
+  )
+
+/** Opens a file only for reading, such as a backup on a read-only disk. */
+export const openToRead = (path: string) => openFile(path, constants.O_RDONLY)
+
+const openFile = Effect.fnUntraced(function*(path: string, flags: number) {
+  const handle = yield* attempt(path, () => open(path, flags, 0o600))
+  let { size } = yield* attempt(path, () => handle.stat())
+  const append = (bytes: Uint8Array) =>
+    Effect.tap(attempt(path, () => writeAll(handle, bytes, size)), () =>
+      Effect.sync(() => {
+        size += bytes.length
+      }))
+  return {
+    path,
+    bytes: () => size,
+    read: (offset, length) => attempt(path, () => readAll(handle, offset, length)),
+    append,
+    sync: ofSync(path, attempt(path, () => handle.sync())),
+    close: Effect.ignore(attempt(path, () => handle.close()))
+  } satisfies DiskFile
+})
+
+/** A disk that is nearly full accepts only a part. The next write then fails with the reason. */
+const writeAll = (handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> =>
+  handle.write(bytes, 0, bytes.length, at).then(({ bytesWritten }) =>
+    bytesWritten < bytes.length ? writeAll(handle, bytes.subarray(bytesWritten), at + bytesWritten) : undefined
+  )
+
+const readAll = (handle: FileHandle, offset: number, length: number): Promise<Uint8Array> => {
+  const bytes = new Uint8Array(length)
+  const readOn = (done: number): Promise<Uint8Array> =>
+    handle.read(bytes, done, length - done, offset + done).then(({ bytesRead }) =>
+      bytesRead === 0 || done + bytesRead === length ? bytes.subarray(0, done + bytesRead) : readOn(done + bytesRead)
+    )
+  return length === 0 ? Promise.resolve(bytes) : readOn(0)
+}

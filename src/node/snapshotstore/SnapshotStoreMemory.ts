@@ -4,11 +4,102 @@
  */
 import { Effect, Layer } from "effect"
 import { SnapshotStore, type SnapshotStoreError } from "../SnapshotStore.ts"
-import * as MemoryDisk from "./MemoryDisk.ts"
-import * as Store from "./Store.ts"
+import type { DiskFile, SnapshotDisk } from "./Disk.ts"
+import * as Store from "./DiskSnapshotStore.ts"
+import { failure, ofSync } from "./SnapshotErrors.ts"
 
 /** On a disk that outlives the store, or on a new one that is lost with it. */
 export const layer = (
-  disk: MemoryDisk.MemoryDisk = MemoryDisk.make()
+  disk: MemoryDisk = makeDisk()
 ): Layer.Layer<SnapshotStore, SnapshotStoreError> =>
-  Layer.effect(SnapshotStore, Effect.suspend(() => Store.open(MemoryDisk.view(disk))))
+  Layer.effect(SnapshotStore, Effect.suspend(() => Store.open(view(disk))))
+
+interface MemoryFile {
+  bytes: Uint8Array
+  length: number
+  syncedLength: number
+  /** The data from here on was lost in a failed sync, and no later sync repairs that. */
+  lostFrom: number
+}
+
+export interface MemoryDisk {
+  /** The files by their present names, and by the names that they have after a crash. */
+  files: Map<string, MemoryFile>
+  syncedFiles: Map<string, MemoryFile>
+  /** Runs before anything is written, synced or renamed: so a disk can fail here, or be slow. */
+  trouble: Effect.Effect<void, SnapshotStoreError>
+}
+
+export const makeDisk = (): MemoryDisk => ({ files: new Map(), syncedFiles: new Map(), trouble: Effect.void })
+
+/** Loses all bytes and names that were not synced, as in a power cut. */
+export const crash = (disk: MemoryDisk): void => {
+  disk.files = new Map(disk.syncedFiles)
+  for (const file of disk.files.values()) file.length = file.syncedLength
+}
+
+const view = (disk: MemoryDisk): SnapshotDisk => {
+  const path = "memory"
+  const attempt = <A>(run: () => A) => Effect.andThen(Effect.suspend(() => disk.trouble), Effect.sync(run))
+  return {
+    path,
+    names: Effect.sync(() => [...disk.files.keys()]),
+    open: (name) => attempt(() => viewFile(`${path}/${name}`, fileOf(disk, name), attempt)),
+    rename: (from, to) =>
+      Effect.flatten(attempt(() => {
+        const file = disk.files.get(from)
+        if (file === undefined) return failure("io", path, `ENOENT: ${from}`)
+        disk.files.delete(from)
+        disk.files.set(to, file)
+        return Effect.void
+      })),
+    remove: (name) => attempt(() => void disk.files.delete(name)),
+    sync: ofSync(
+      path,
+      attempt(() => {
+        disk.syncedFiles = new Map(disk.files)
+      })
+    )
+  }
+}
+
+const fileOf = (disk: MemoryDisk, name: string): MemoryFile => {
+  const file = disk.files.get(name) ?? { bytes: new Uint8Array(0), length: 0, syncedLength: 0, lostFrom: Infinity }
+  disk.files.set(name, file)
+  return file
+}
+
+const viewFile = (
+  path: string,
+  file: MemoryFile,
+  attempt: (run: () => void) => Effect.Effect<void, SnapshotStoreError>
+): DiskFile => ({
+  path,
+  bytes: () => file.length,
+  read: (offset, length) => Effect.sync(() => file.bytes.slice(offset, Math.min(file.length, offset + length))),
+  append: (bytes) => attempt(() => extend(file, bytes)),
+  sync: Effect.tapError(
+    ofSync(
+      path,
+      attempt(() => {
+        file.syncedLength = Math.min(file.length, file.lostFrom)
+      })
+    ),
+    () =>
+      Effect.sync(() => {
+        file.lostFrom = Math.min(file.syncedLength, file.lostFrom)
+      })
+  ),
+  close: Effect.void
+})
+
+const extend = (file: MemoryFile, bytes: Uint8Array): void => {
+  const length = file.length + bytes.length
+  if (length > file.bytes.length) {
+    const larger = new Uint8Array(2 * length)
+    larger.set(file.bytes)
+    file.bytes = larger
+  }
+  file.bytes.set(bytes, file.length)
+  file.length = length
+}

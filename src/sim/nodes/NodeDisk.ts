@@ -6,9 +6,8 @@ import { Effect, Layer } from "effect"
 import { type LogStore, LogStoreError } from "../../node/LogStore.ts"
 import * as LogStoreMemory from "../../node/logstore/LogStoreMemory.ts"
 import { SnapshotStoreError } from "../../node/SnapshotStore.ts"
-import * as MemoryDisk from "../../node/snapshotstore/MemoryDisk.ts"
+import { partName } from "../../node/snapshotstore/DiskSnapshotStore.ts"
 import * as SnapshotStoreMemory from "../../node/snapshotstore/SnapshotStoreMemory.ts"
-import { partName } from "../../node/snapshotstore/Writing.ts"
 import type { HardState } from "../../raft/Action.ts"
 import { type Entry, LogIndex } from "../../raft/Entry.ts"
 import { type NodeId, StoreId } from "../../raft/Membership.ts"
@@ -18,7 +17,7 @@ import type { Disk } from "../World.ts"
 
 export class NodeDisk implements Disk {
   readonly #logDisk = LogStoreMemory.makeDisk()
-  readonly #snapshots = MemoryDisk.make()
+  readonly #snapshots = SnapshotStoreMemory.makeDisk()
   readonly #nodeId: NodeId
   readonly #rng: Rng
   readonly #syncMillisMax: number

@@ -69,7 +69,7 @@ describe("the last word", () => {
   const all = [
     Source.flags({ httpPort: "1001" }),
     Source.environment({ HOLDFAST_HTTP_PORT: "1002", HOLDFAST_RPC_PORT: "2002" }),
-    { values: { httpPort: 1003, rpcPort: 2003, raftPort: 3003 }, place: () => "x.json", strangers: [] },
+    { values: { httpPort: 1003, rpcPort: 2003, raftPort: 3003 }, place: () => "x.json", unknownNames: [] },
     profile("node1")
   ]
 

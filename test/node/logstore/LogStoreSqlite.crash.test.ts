@@ -18,7 +18,7 @@ const middleOf = (path: string) => Math.floor(readFileSync(path).length / 2)
 
 const note = (dataDir: string, sequence: number, storeId: string) => {
   const watermark = Watermark.open(dataDir, StoreId.make(storeId))
-  watermark.note(sequence)
+  watermark.record(sequence)
   watermark.close()
 }
 

@@ -9,7 +9,7 @@ import { syncBuiltinESMExports } from "node:module"
 import { constants, userInfo } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync, StatementSync } from "node:sqlite"
-import * as RealDisk from "../../../src/node/snapshotstore/RealDisk.ts"
+import * as SnapshotStoreFile from "../../../src/node/snapshotstore/SnapshotStoreFile.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { entriesOf, hardStateOf } from "./Entries.ts"
@@ -83,7 +83,7 @@ describe("A write that fails", () => {
 
 it.effect("A snapshot waits for room as well if the quota is used up", () =>
   Effect.gen(function*() {
-    const file = yield* Effect.flatMap(RealDisk.make(yield* tempDir), ({ open }) => open("a"))
+    const file = yield* Effect.flatMap(SnapshotStoreFile.makeDisk(yield* tempDir), ({ open }) => open("a"))
     const handle = yield* Effect.promise(() => fs.promises.open(file.path, "r"))
     vi.spyOn(Object.getPrototypeOf(handle), "write").mockRejectedValue(quotaUsedUp())
     yield* Effect.promise(() => handle.close())
@@ -140,7 +140,7 @@ describe("A file system that cannot sync directories", () => {
   it.effect("takes snapshots, and a directory that fails otherwise does not", () =>
     Effect.gen(function*() {
       const path = yield* tempDir
-      const disk = yield* RealDisk.make(path)
+      const disk = yield* SnapshotStoreFile.makeDisk(path)
       const handle = yield* Effect.promise(() => fs.promises.open(path, "r"))
       const sync = vi.spyOn(Object.getPrototypeOf(handle), "sync")
       yield* Effect.promise(() => handle.close())

@@ -11,8 +11,7 @@ import { dispatch } from "../../../src/node/Dispatcher.ts"
 import type { NodeEvent } from "../../../src/node/Inbox.ts"
 import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
 import { SnapshotStore, type StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
-import { failure } from "../../../src/node/snapshotstore/Failure.ts"
-import * as MemoryDisk from "../../../src/node/snapshotstore/MemoryDisk.ts"
+import { failure } from "../../../src/node/snapshotstore/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
 import { Term } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
@@ -24,7 +23,7 @@ import { makeReplica } from "../support/replica.ts"
 
 const leader = NodeId.make("n1")
 
-const openStore = (disk = MemoryDisk.make()) =>
+const openStore = (disk = SnapshotStoreMemory.makeDisk()) =>
   Effect.map(Layer.build(SnapshotStoreMemory.layer(disk)), Context.get(SnapshotStore))
 
 /** The store of a leader with a snapshot of this index. */
@@ -45,7 +44,7 @@ const offerOf = ({ bytes, checksum, snapshot }: StoredSnapshot, by = leader): No
   received({ _tag: "SnapshotOffer", term: Term.make(1), round: 0, snapshot, bytes, checksum }, by)
 
 const makeFollower = Effect.gen(function*() {
-  const disk = MemoryDisk.make()
+  const disk = SnapshotStoreMemory.makeDisk()
   const { replica, sent: requested } = yield* makeReplica(node({ voters: 3 }), {
     snapshotStore: yield* openStore(disk)
   })

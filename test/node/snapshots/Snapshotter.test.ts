@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { failure } from "../../../src/node/snapshotstore/Failure.ts"
+import { failure } from "../../../src/node/snapshotstore/SnapshotErrors.ts"
 import { node } from "../../raft/support/build.ts"
 import { snapshotAt } from "../snapshotstore/Snapshots.ts"
 import { makeReplica } from "../support/replica.ts"

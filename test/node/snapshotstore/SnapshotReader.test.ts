@@ -7,8 +7,8 @@ import { createHash } from "node:crypto"
 import { chmodSync, readFileSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
-import { readHeader, readPieces } from "../../../src/node/snapshotstore/Reader.ts"
-import * as RealDisk from "../../../src/node/snapshotstore/RealDisk.ts"
+import { readHeader, readPieces } from "../../../src/node/snapshotstore/SnapshotFile.ts"
+import * as SnapshotStoreFile from "../../../src/node/snapshotstore/SnapshotStoreFile.ts"
 import { version } from "../../../src/node/Version.ts"
 import { flip } from "../logstore/Damage.ts"
 import { tempDir } from "../logstore/Directory.ts"
@@ -23,7 +23,7 @@ const save = Effect.fnUntraced(function*() {
 })
 
 const open = Effect.fnUntraced(function*(path: string) {
-  const file = yield* Effect.acquireRelease(RealDisk.openToRead(path), ({ close }) => close)
+  const file = yield* Effect.acquireRelease(SnapshotStoreFile.openToRead(path), ({ close }) => close)
   return { ...file, advice: "Look elsewhere" }
 })
 

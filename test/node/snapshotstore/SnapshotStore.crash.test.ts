@@ -4,27 +4,26 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { SnapshotStore, type StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
-import { failure } from "../../../src/node/snapshotstore/Failure.ts"
-import * as MemoryDisk from "../../../src/node/snapshotstore/MemoryDisk.ts"
+import { failure } from "../../../src/node/snapshotstore/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
 import { largePieces, loaded, piecesOf, writeAt } from "./Snapshots.ts"
 
 type Store = SnapshotStore["Service"]
 
-const open = (disk: MemoryDisk.MemoryDisk) =>
+const open = (disk: SnapshotStoreMemory.MemoryDisk) =>
   Effect.map(Layer.build(SnapshotStoreMemory.layer(disk)), Context.get(SnapshotStore))
 
 /** What may happen to a disk when its node stops: the process ends alone, or the machine loses its power. */
-const ends = [["the process is killed", () => {}], ["the power fails", MemoryDisk.crash]] as const
+const ends = [["the process is killed", () => {}], ["the power fails", SnapshotStoreMemory.crash]] as const
 
 /** Lets a disk do so many steps more, and then nothing. */
-const stopAfter = (disk: MemoryDisk.MemoryDisk, steps: number): void => {
+const stopAfter = (disk: SnapshotStoreMemory.MemoryDisk, steps: number): void => {
   let left = steps
   disk.trouble = Effect.suspend(() => left-- > 0 ? Effect.void : Effect.fail(failure("io", "memory", "stopped")))
 }
 
 /** Lets one step of a disk fail. */
-const failOnce = (disk: MemoryDisk.MemoryDisk, step: number): void => {
+const failOnce = (disk: SnapshotStoreMemory.MemoryDisk, step: number): void => {
   let left = step
   disk.trouble = Effect.suspend(() => left-- === 0 ? Effect.fail(failure("io", "memory", "once")) : Effect.void)
 }
@@ -41,12 +40,12 @@ const receiveAll = Effect.fnUntraced(function*(store: Store, from: Store, stored
 
 /** Stops at each step of some work on a store that has snapshot 3, until the work is done before it comes to that. */
 const stopEverywhere = Effect.fnUntraced(function*(
-  end: (disk: MemoryDisk.MemoryDisk) => void,
+  end: (disk: SnapshotStoreMemory.MemoryDisk) => void,
   work: (store: Store) => Effect.Effect<unknown, unknown>
 ) {
   const found: Array<number> = []
   for (let [steps, isDone] = [0, false]; !isDone; steps++) {
-    const disk = MemoryDisk.make()
+    const disk = SnapshotStoreMemory.makeDisk()
     isDone = yield* Effect.scoped(Effect.gen(function*() {
       const store = yield* open(disk)
       yield* writeAt(store, 3)
@@ -82,7 +81,7 @@ describe("The latest snapshot, when a new one is being made and", () => {
     "%s at any step of receiving it, is the old one or the new one",
     ([, end]) =>
       Effect.gen(function*() {
-        const from = yield* open(MemoryDisk.make())
+        const from = yield* open(SnapshotStoreMemory.makeDisk())
         const stored = yield* writeAt(from, 7)
         const found = yield* stopEverywhere(end, (store) =>
           Effect.gen(function*() {
@@ -101,13 +100,13 @@ describe("The latest snapshot, when a new one is being made and", () => {
   // It has been acted upon since: the log was reset to it, and the older one is gone.
   it.effect("the process is killed, is there still when the power fails after a start that has found it", () =>
     Effect.gen(function*() {
-      const indexOn = (disk: MemoryDisk.MemoryDisk) =>
+      const indexOn = (disk: SnapshotStoreMemory.MemoryDisk) =>
         Effect.scoped(Effect.map(open(disk), (store) => store.latest()?.snapshot.index))
       const found = yield* stopEverywhere(
         (disk) => {
           disk.trouble = Effect.void
           const before = Effect.runSync(indexOn(disk))
-          MemoryDisk.crash(disk)
+          SnapshotStoreMemory.crash(disk)
           assert.strictEqual(Effect.runSync(indexOn(disk)), before)
         },
         (store) => writeAt(store, 7)
@@ -118,13 +117,13 @@ describe("The latest snapshot, when a new one is being made and", () => {
   // Bytes that were received and never synced may be gone, or wrong: they are asked for again.
   it.effect("the power fails, is not made of bytes that were lost", () =>
     Effect.gen(function*() {
-      const [from, disk] = [yield* open(MemoryDisk.make()), MemoryDisk.make()]
+      const [from, disk] = [yield* open(SnapshotStoreMemory.makeDisk()), SnapshotStoreMemory.makeDisk()]
       const stored = yield* writeAt(from, 7)
       yield* Effect.scoped(Effect.gen(function*() {
         const receiving = yield* (yield* open(disk)).receive(stored)
         yield* receiving.append(0, yield* from.read(stored, 0, stored.bytes - 1))
       }))
-      MemoryDisk.crash(disk)
+      SnapshotStoreMemory.crash(disk)
       const again = yield* (yield* open(disk)).receive(stored)
       assert.strictEqual(again.offset(), 0)
     }))
@@ -132,11 +131,11 @@ describe("The latest snapshot, when a new one is being made and", () => {
   // What a failed sync was to write is lost, though the next one says that it is there: it is asked for again.
   it.effect("a sync or anything else fails once while it is received, is all there when the power fails later", () =>
     Effect.gen(function*() {
-      const from = yield* open(MemoryDisk.make())
+      const from = yield* open(SnapshotStoreMemory.makeDisk())
       const stored = yield* writeAt(from, 7, [...largePieces, ...largePieces])
       let failures = 0
       for (let [step, isOver] = [0, false]; !isOver; step++) {
-        const disk = MemoryDisk.make()
+        const disk = SnapshotStoreMemory.makeDisk()
         const work = Effect.scoped(Effect.flatMap(open(disk), (store) => receiveAll(store, from, stored)))
         failOnce(disk, step)
         isOver = yield* Effect.match(work, { onFailure: () => false, onSuccess: () => true })
@@ -144,7 +143,7 @@ describe("The latest snapshot, when a new one is being made and", () => {
           failures += 1
           yield* work
         }
-        MemoryDisk.crash(disk)
+        SnapshotStoreMemory.crash(disk)
         disk.trouble = Effect.void
         const { latest, pieces } = yield* open(disk)
         assert.deepStrictEqual(latest(), stored, `step ${step}`)

@@ -4,18 +4,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { SnapshotStore } from "../../../src/node/SnapshotStore.ts"
-import { failure } from "../../../src/node/snapshotstore/Failure.ts"
-import * as MemoryDisk from "../../../src/node/snapshotstore/MemoryDisk.ts"
+import { failure } from "../../../src/node/snapshotstore/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
 import { snapshotStoreContract } from "../../contract/SnapshotStore.ts"
 import type { Ground } from "../../contract/snapshotstore/Ground.ts"
 import { loaded, piecesOf, writeAt } from "./Snapshots.ts"
 
-const open = (disk?: MemoryDisk.MemoryDisk) =>
+const open = (disk?: SnapshotStoreMemory.MemoryDisk) =>
   Effect.map(Layer.build(SnapshotStoreMemory.layer(disk)), Context.get(SnapshotStore))
 
 const memoryGround = Effect.sync((): Ground => {
-  const disk = MemoryDisk.make()
+  const disk = SnapshotStoreMemory.makeDisk()
   return {
     open: open(disk),
     fail: (reason) =>
@@ -47,15 +46,15 @@ describe("Snapshots on a disk in memory", () => {
 
   it.effect("survive a loss of power as soon as they are written", () =>
     Effect.gen(function*() {
-      const disk = MemoryDisk.make()
+      const disk = SnapshotStoreMemory.makeDisk()
       yield* Effect.scoped(Effect.flatMap(open(disk), (store) => writeAt(store, 1)))
-      MemoryDisk.crash(disk)
+      SnapshotStoreMemory.crash(disk)
       assert.deepStrictEqual(yield* loaded(yield* open(disk)), piecesOf(1))
     }))
 
   it.effect("take the place of others once there is room for a name, when they were received", () =>
     Effect.gen(function*() {
-      const [from, disk] = [yield* open(), MemoryDisk.make()]
+      const [from, disk] = [yield* open(), SnapshotStoreMemory.makeDisk()]
       const stored = yield* writeAt(from, 7)
       const store = yield* open(disk)
       const receiving = yield* store.receive(stored)
@@ -67,7 +66,7 @@ describe("Snapshots on a disk in memory", () => {
       disk.trouble = Effect.void
       yield* receiving.adopt
       assert.deepStrictEqual(store.latest(), stored)
-      MemoryDisk.crash(disk)
+      SnapshotStoreMemory.crash(disk)
       assert.deepStrictEqual(yield* loaded(yield* open(disk)), piecesOf(7))
     }))
 })

@@ -3,8 +3,8 @@
  * already.
  */
 import { doors } from "./Doors.ts"
-import type { Reading } from "./Reading.ts"
 import type { Values } from "./Settings.ts"
+import type { ParsedSettings } from "./SettingsReader.ts"
 
 /** The keys of settings with numbers. */
 type NumberKey = { readonly [K in keyof Values]: Values[K] extends number | null ? K : never }[keyof Values]
@@ -12,7 +12,7 @@ type NumberKey = { readonly [K in keyof Values]: Values[K] extends number | null
 /** The values that the node derives for settings that were not given. */
 export type Derived = { readonly [K in NumberKey]?: number | null }
 
-interface Relation {
+interface Constraint {
   readonly of: NumberKey
   readonly to: NumberKey
   /** The text between "must be" and the other setting's name. */
@@ -20,12 +20,17 @@ interface Relation {
   readonly holds: (of: number, to: number) => boolean
 }
 
-const atMost = (of: NumberKey, to: NumberKey): Relation => ({ of, to, words: "at most", holds: (a, b) => a <= b })
-const atLeast = (of: NumberKey, to: NumberKey): Relation => ({ of, to, words: "at least", holds: (a, b) => a >= b })
-const lessThan = (of: NumberKey, to: NumberKey): Relation => ({ of, to, words: "less than", holds: (a, b) => a < b })
-const unlike = (of: NumberKey, to: NumberKey): Relation => ({ of, to, words: "another than", holds: (a, b) => a !== b })
+const atMost = (of: NumberKey, to: NumberKey): Constraint => ({ of, to, words: "at most", holds: (a, b) => a <= b })
+const atLeast = (of: NumberKey, to: NumberKey): Constraint => ({ of, to, words: "at least", holds: (a, b) => a >= b })
+const lessThan = (of: NumberKey, to: NumberKey): Constraint => ({ of, to, words: "less than", holds: (a, b) => a < b })
+const differentFrom = (of: NumberKey, to: NumberKey): Constraint => ({
+  of,
+  to,
+  words: "another than",
+  holds: (a, b) => a !== b
+})
 
-const relations: ReadonlyArray<Relation> = [
+const constraints: ReadonlyArray<Constraint> = [
   // A single late or lost heartbeat must not cause an election.
   { of: "heartbeatMillis", to: "electionMillisMin", words: "less than half of", holds: (a, b) => 2 * a < b },
   // Timeouts are drawn between the two. If they are too close, votes may split for ever (§9.3).
@@ -40,18 +45,18 @@ const relations: ReadonlyArray<Relation> = [
   atMost("maxHoldMillisMin", "maxHoldMillisMax"),
   lessThan("valueBytesMax", "bodyBytesMax"),
   atMost("pageLengthDefault", "pageLengthMax"),
-  unlike("httpPort", "raftPort"),
-  unlike("rpcPort", "raftPort"),
-  unlike("rpcPort", "httpPort"),
+  differentFrom("httpPort", "raftPort"),
+  differentFrom("rpcPort", "raftPort"),
+  differentFrom("rpcPort", "httpPort"),
   ...doors.flatMap(({ setting }) => [
-    unlike(setting, "raftPort"),
-    unlike(setting, "httpPort"),
-    unlike(setting, "rpcPort")
+    differentFrom(setting, "raftPort"),
+    differentFrom(setting, "httpPort"),
+    differentFrom(setting, "rpcPort")
   ])
 ]
 
-export const brokenRelations = ({ describe, values }: Reading, derived: Derived): ReadonlyArray<string> =>
-  relations.flatMap(({ holds, of, to, words }) => {
+export const checkConstraints = ({ describe, values }: ParsedSettings, derived: Derived): ReadonlyArray<string> =>
+  constraints.flatMap(({ holds, of, to, words }) => {
     const left = values[of] ?? derived[of] ?? null
     const right = values[to] ?? derived[to] ?? null
     return left === null || right === null || holds(left, right)

@@ -8,11 +8,10 @@
 import { Effect, Schema, Semaphore, Stream } from "effect"
 import { Snapshot } from "../../raft/Snapshot.ts"
 import type { Receiving, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
-import type { DiskFile, SnapshotDisk } from "./Disk.ts"
-import { failure } from "./Failure.ts"
-import { makeAppend } from "./Growing.ts"
-import { readHeader, readPieces, type Source } from "./Reader.ts"
-import type { Shelf } from "./Shelf.ts"
+import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
+import type { SnapshotCatalog } from "./SnapshotCatalog.ts"
+import { failure } from "./SnapshotErrors.ts"
+import { readHeader, readPieces, type Source } from "./SnapshotFile.ts"
 
 const nameOf = ({ checksum }: StoredSnapshot): string => `${checksum}.part`
 
@@ -23,25 +22,27 @@ const advice = "It is thrown away and asked for again"
 const isSame = Schema.toEquivalence(Snapshot)
 
 /** Deletes all unfinished files except that of this snapshot. */
-export const receive = Effect.fnUntraced(function*(disk: SnapshotDisk, shelf: Shelf, stored: StoredSnapshot) {
-  const name = nameOf(stored)
-  for (const other of yield* disk.names) if (isPart(other) && other !== name) yield* disk.remove(other)
-  let file = yield* disk.open(name)
-  if (file.bytes() > stored.bytes) {
-    yield* file.close
-    yield* disk.remove(name)
-    file = yield* disk.open(name)
+export const receive = Effect.fnUntraced(
+  function*(disk: SnapshotDisk, catalog: SnapshotCatalog, stored: StoredSnapshot) {
+    const name = nameOf(stored)
+    for (const other of yield* disk.names) if (isPart(other) && other !== name) yield* disk.remove(other)
+    let file = yield* disk.open(name)
+    if (file.bytes() > stored.bytes) {
+      yield* file.close
+      yield* disk.remove(name)
+      file = yield* disk.open(name)
+    }
+    return yield* makeReceiving(disk, catalog, stored, file)
   }
-  return yield* makeReceiving(disk, shelf, stored, file)
-})
+)
 
 const makeReceiving = Effect.fnUntraced(function*(
   disk: SnapshotDisk,
-  shelf: Shelf,
+  catalog: SnapshotCatalog,
   stored: StoredSnapshot,
   file: DiskFile
 ) {
-  const one = yield* Semaphore.make(1)
+  const mutex = yield* Semaphore.make(1)
   const append = makeAppend(file)
   const state = { isOpen: true, isVerified: false }
   const close = Effect.suspend(() => {
@@ -73,7 +74,7 @@ const makeReceiving = Effect.fnUntraced(function*(
   const put = Effect.suspend(() => {
     // From now on it must not be closed.
     state.isOpen = false
-    return Effect.tapError(shelf.put(stored, file, nameOf(stored)), (error) => {
+    return Effect.tapError(catalog.put(stored, file, nameOf(stored)), (error) => {
       state.isOpen = true
       return discardIfLost(error)
     })
@@ -81,7 +82,7 @@ const makeReceiving = Effect.fnUntraced(function*(
 
   const receiving: Receiving = {
     offset: () => file.bytes(),
-    append: (offset, bytes) => Effect.tapError(one.withPermit(take(offset, bytes)), discardIfLost),
+    append: (offset, bytes) => Effect.tapError(mutex.withPermit(take(offset, bytes)), discardIfLost),
     pieces,
     adopt: Effect.gen(function*() {
       yield* expectOpen

@@ -7,11 +7,11 @@
 import { Clock, Effect, Semaphore } from "effect"
 import type { StoredSnapshot } from "../SnapshotStore.ts"
 import type { DiskFile, SnapshotDisk } from "./Disk.ts"
-import { failure } from "./Failure.ts"
-import { readHeader, type Source } from "./Reader.ts"
+import { failure } from "./SnapshotErrors.ts"
+import { readHeader, type Source } from "./SnapshotFile.ts"
 
 /** How long an older snapshot stays readable after the last read: longer than any pause of a transfer. */
-const readNanos = 60_000_000_000n
+const retentionNanos = 60_000_000_000n
 
 const advice = "Restore the data directory from a copy that was made after this node last stopped, or start the " +
   "node with --rejoin: it sets this data aside and comes back as a new member with the data of the others"
@@ -28,7 +28,7 @@ const readName = (
 
 const asideSuffix = ".damaged"
 
-export interface Kept {
+export interface OpenSnapshot {
   readonly stored: StoredSnapshot
   readonly file: DiskFile
   /** Null if it was never read. */
@@ -45,14 +45,14 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   yield* disk.sync
   const found = (yield* disk.names).flatMap((name) => readName(name) ?? [])
   const newest = found.toSorted((a, b) => b.index - a.index)[0]
-  let latest: Kept | null = null
+  let latest: OpenSnapshot | null = null
   if (newest !== undefined) {
     const file = yield* disk.open(newest.name)
     const header = Effect.andThen(file.sync, readHeader(sourceOf(file)))
     const { header: { snapshot } } = yield* Effect.onError(header, () => file.close)
     latest = { stored: { snapshot, bytes: file.bytes(), checksum: newest.checksum }, file, readAtNanos: null }
   }
-  return yield* makeShelf(disk, latest)
+  return yield* makeCatalog(disk, latest)
 })
 
 /** Keeps only one such file. */
@@ -62,32 +62,32 @@ const renameAside = Effect.fnUntraced(function*(disk: SnapshotDisk, damaged: str
 })
 
 /** If a reader got fewer bytes than expected, it would ask for the rest for ever. */
-const readExactly = Effect.fnUntraced(function*({ file, stored }: Kept, offset: number, length: number) {
+const readExactly = Effect.fnUntraced(function*({ file, stored }: OpenSnapshot, offset: number, length: number) {
   const bytes = yield* file.read(offset, length)
   if (bytes.length >= Math.min(length, stored.bytes - offset)) return bytes
   const end = `it ends with byte ${offset + bytes.length}, and must have ${stored.bytes}`
   return yield* failure("corrupt", file.path, `${end}. ${advice}.`)
 })
 
-export type Shelf = Effect.Success<ReturnType<typeof makeShelf>>
+export type SnapshotCatalog = Effect.Success<ReturnType<typeof makeCatalog>>
 
-const makeShelf = Effect.fnUntraced(function*(disk: SnapshotDisk, found: Kept | null) {
-  const one = yield* Semaphore.make(1)
+const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenSnapshot | null) {
+  const mutex = yield* Semaphore.make(1)
   let latest = found
-  let older: ReadonlyArray<Kept> = []
+  let older: ReadonlyArray<OpenSnapshot> = []
   const all = () => [...older, ...(latest === null ? [] : [latest])]
 
-  const forgetOlder = Effect.fnUntraced(function*() {
+  const removeOlder = Effect.fnUntraced(function*() {
     const now = yield* Clock.monotonicTimeNanos
-    const isRead = ({ readAtNanos }: Kept) => readAtNanos !== null && now - readAtNanos < readNanos
-    for (const kept of older) if (!isRead(kept)) yield* kept.file.close
+    const isRead = ({ readAtNanos }: OpenSnapshot) => readAtNanos !== null && now - readAtNanos < retentionNanos
+    for (const held of older) if (!isRead(held)) yield* held.file.close
     older = older.filter(isRead)
     const names = (yield* disk.names).filter((name) => readName(name) !== null)
     for (const name of names) if (latest === null || name !== nameOf(latest.stored)) yield* disk.remove(name)
   })
   // A file that cannot be deleted now is deleted the next time. It only takes room.
-  const tidy = Effect.ignore(Effect.suspend(forgetOlder))
-  yield* tidy
+  const prune = Effect.ignore(Effect.suspend(removeOlder))
+  yield* prune
 
   const put = Effect.fnUntraced(function*(stored: StoredSnapshot, file: DiskFile, name: string) {
     if (latest !== null && latest.stored.snapshot.index > stored.snapshot.index) {
@@ -99,7 +99,7 @@ const makeShelf = Effect.fnUntraced(function*(disk: SnapshotDisk, found: Kept | 
     yield* disk.sync
     if (latest !== null) older = [...older, latest]
     latest = { stored, file: { ...file, path: `${disk.path}/${nameOf(stored)}` }, readAtNanos: null }
-    yield* tidy
+    yield* prune
     return stored
   })
 
@@ -112,18 +112,18 @@ const makeShelf = Effect.fnUntraced(function*(disk: SnapshotDisk, found: Kept | 
   })
 
   const read = Effect.fnUntraced(function*(wanted: StoredSnapshot, offset: number, length: number) {
-    const kept = all().find(({ stored }) => stored.checksum === wanted.checksum)
-    if (kept === undefined) return yield* failure("gone", disk.path, nameOf(wanted))
-    kept.readAtNanos = yield* Clock.monotonicTimeNanos
-    return yield* readExactly(kept, offset, length)
+    const held = all().find(({ stored }) => stored.checksum === wanted.checksum)
+    if (held === undefined) return yield* failure("gone", disk.path, nameOf(wanted))
+    held.readAtNanos = yield* Clock.monotonicTimeNanos
+    return yield* readExactly(held, offset, length)
   })
 
   return {
     latest: () => latest,
     /** Makes a complete, synced file with another name the latest snapshot, unless there is a newer one. */
     put: (stored: StoredSnapshot, file: DiskFile, name: string) =>
-      Effect.uninterruptible(one.withPermit(put(stored, file, name))),
-    setAside: (damaged: StoredSnapshot) => Effect.uninterruptible(one.withPermit(setAside(damaged))),
+      Effect.uninterruptible(mutex.withPermit(put(stored, file, name))),
+    setAside: (damaged: StoredSnapshot) => Effect.uninterruptible(mutex.withPermit(setAside(damaged))),
     read,
     close: Effect.suspend(() => Effect.forEach(all(), ({ file }) => file.close))
   }

@@ -6,8 +6,8 @@ import { Result } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { Address } from "../Transport.ts"
 import { isWildcard, parsePeers, type Peers } from "./Peers.ts"
-import type { Key, Reading } from "./Reading.ts"
 import { flagName, variableName } from "./Setting.ts"
+import type { Key, ParsedSettings } from "./SettingsReader.ts"
 
 export interface Cluster {
   readonly nodeId: NodeId
@@ -17,20 +17,20 @@ export interface Cluster {
 }
 
 /** If the node `joins`, `peers` has to name at least one node of the cluster, and need not name this node. */
-export const clusterOf = (reading: Reading, joins: boolean): Result.Result<Cluster, ReadonlyArray<string>> => {
-  const { describe, values: { nodeId, peers: written } } = reading
-  const missing = [...unset(reading, "nodeId"), ...unset(reading, "peers")]
+export const clusterOf = (parsed: ParsedSettings, joins: boolean): Result.Result<Cluster, ReadonlyArray<string>> => {
+  const { describe, values: { nodeId, peers: written } } = parsed
+  const missing = [...unset(parsed, "nodeId"), ...unset(parsed, "peers")]
   if (written === null) return Result.fail(missing)
-  const parsed = parsePeers(written)
-  if (Result.isFailure(parsed)) {
-    return Result.fail([...missing, `peers ${describe("peers", written)}: ${parsed.failure.join("; ")}`])
+  const peers = parsePeers(written)
+  if (Result.isFailure(peers)) {
+    return Result.fail([...missing, `peers ${describe("peers", written)}: ${peers.failure.join("; ")}`])
   }
   if (nodeId === null) return Result.fail(missing)
-  const cluster = joins ? joining(reading, nodeId, parsed.success) : founding(nodeId, parsed.success)
+  const cluster = joins ? joining(parsed, nodeId, peers.success) : bootstrapping(nodeId, peers.success)
   return Result.mapError(cluster, (must) => [`peers ${describe("peers", written)}, but must ${must}`])
 }
 
-const founding = (nodeId: NodeId, peers: Peers): Result.Result<Cluster, string> => {
+const bootstrapping = (nodeId: NodeId, peers: Peers): Result.Result<Cluster, string> => {
   const self = peers.get(nodeId)
   return self === undefined
     ? Result.fail(`name this node, ${nodeId}, too`)
@@ -38,7 +38,7 @@ const founding = (nodeId: NodeId, peers: Peers): Result.Result<Cluster, string> 
 }
 
 const joining = (
-  { values: { host, raftPort } }: Reading,
+  { values: { host, raftPort } }: ParsedSettings,
   nodeId: NodeId,
   peers: Peers
 ): Result.Result<Cluster, string> => {
@@ -51,7 +51,7 @@ const joining = (
   return Result.succeed({ nodeId, peers: new Map([...peers, [nodeId, self]]), self })
 }
 
-const unset = ({ isGiven }: Reading, key: Key): ReadonlyArray<string> =>
+const unset = ({ isGiven }: ParsedSettings, key: Key): ReadonlyArray<string> =>
   isGiven(key)
     ? []
     : [`${key} is not set: give --${flagName(key)}, ${variableName(key)}, "${key}" in a config file, or a profile`]

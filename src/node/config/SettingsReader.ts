@@ -1,6 +1,6 @@
 /**
  * Reads every setting from the first source that has it, and remembers that source. A wrong value becomes an error
- * message, and the reading goes on, so that the user sees all mistakes at once.
+ * message, and the parsed goes on, so that the user sees all mistakes at once.
  */
 import { type Config, ConfigProvider, Effect } from "effect"
 import type { ConfigSource } from "./ConfigSource.ts"
@@ -10,7 +10,7 @@ import { shown } from "./WrongSettings.ts"
 
 export type Key = keyof Values
 
-export interface Reading {
+export interface ParsedSettings {
   /** Null also if the value is wrong. */
   readonly values: { readonly [K in Key]: Values[K] | null }
   readonly complaints: ReadonlyArray<string>
@@ -40,7 +40,7 @@ export const read = Effect.fnUntraced(function*(sources: ReadonlyArray<ConfigSou
   }
   const isGiven = (key: string) => sourceOf(key) !== undefined
   // The loop has set each value as the setting's own `Config` decoded it.
-  return { values: values as Reading["values"], complaints, isGiven, describe } satisfies Reading
+  return { values: values as ParsedSettings["values"], complaints, isGiven, describe } satisfies ParsedSettings
 })
 
 const valueOf = (

@@ -36,7 +36,7 @@ export interface Change {
 }
 
 /** Why this cannot be the entry after `before`; undefined if it can. */
-export const whyNotNext = (before: Position, entry: Position): string | undefined => {
+export const checkSuccessor = (before: Position, entry: Position): string | undefined => {
   if (entry.index !== before.index + 1) return `entry ${before.index} is followed by entry ${entry.index}`
   if (entry.term < before.term) {
     return `entry ${entry.index} has term ${entry.term}, less than the ${before.term} of the entry before it`
@@ -47,10 +47,10 @@ export const whyNotNext = (before: Position, entry: Position): string | undefine
 }
 
 /** Why a node with this hard state cannot have a log with this end; undefined if it can. */
-export const whyNotIn = ({ term }: HardState, last: Position): string | undefined =>
+export const checkLastTerm = ({ term }: HardState, last: Position): string | undefined =>
   last.term > term ? `entry ${last.index} has term ${last.term}, but the node's own term is ${term}` : undefined
 
-const whyNotAfter = (before: HardState, next: HardState): string | undefined => {
+const checkHardState = (before: HardState, next: HardState): string | undefined => {
   if (next.term < before.term) return `the term falls from ${before.term} to ${next.term}`
   const isChanged = before.votedFor !== null && next.votedFor !== before.votedFor
   return next.term === before.term && isChanged
@@ -61,21 +61,21 @@ const whyNotAfter = (before: HardState, next: HardState): string | undefined => 
 /**
  * The first rule that a write breaks; undefined if it breaks none. `before` is the place just before its first entry.
  */
-const brokenRule = (tail: Tail, before: Position, write: LogWrite): string | undefined => {
-  const broken = write.hardState && whyNotAfter(tail.hardState, write.hardState)
-  if (broken) return broken
+const findViolation = (tail: Tail, before: Position, write: LogWrite): string | undefined => {
+  const violation = write.hardState && checkHardState(tail.hardState, write.hardState)
+  if (violation) return violation
   const { compactTo, reset } = write
   if (reset && reset.index < tail.start.index) {
     return `the log starts after entry ${reset.index}, and has started after entry ${tail.start.index}`
   }
   let last = before
   for (const entry of write.entries) {
-    const broken = whyNotNext(last, entry)
-    if (broken !== undefined) return broken
+    const violation = checkSuccessor(last, entry)
+    if (violation !== undefined) return violation
     last = entry
   }
   if (compactTo && compactTo > last.index) return `entry ${compactTo} is compacted, and the last one is ${last.index}`
-  return whyNotIn(write.hardState ?? tail.hardState, last)
+  return checkLastTerm(write.hardState ?? tail.hardState, last)
 }
 
 /** The operations of a kind of disk. */
@@ -88,55 +88,55 @@ export interface Disk {
   /** Makes durable what was stored before. */
   readonly sync: Effect.Effect<void, LogStoreError>
   /** As `sync`, but leaves the thread to other work. Null if that is not worth it for this change. */
-  readonly syncBeside: (change: Change) => Effect.Effect<void, LogStoreError> | null
+  readonly syncInBackground: (change: Change) => Effect.Effect<void, LogStoreError> | null
 }
 
 /** Writes valid changes to a disk. After a failure the disk is not used again, unless it was only full. */
-export const makeWriting = (
+export const makeWritePath = (
   disk: Disk,
-  refuse: (first: LogStoreError) => LogStoreError
+  toFatal: (first: LogStoreError) => LogStoreError
 ): Pick<LogStore["Service"], "begin" | "write"> => {
-  let refusal: LogStoreError | undefined
+  let fatal: LogStoreError | undefined
   // After a failed sync the content of the disk is unknown.
-  const note = (error: LogStoreError) => {
-    if (error.reason !== "full") refusal ??= refuse(error)
+  const latch = (error: LogStoreError) => {
+    if (error.reason !== "full") fatal ??= toFatal(error)
   }
-  const noted = <A>(effect: Effect.Effect<A, LogStoreError>) =>
-    Effect.tapError(effect, (error) => Effect.sync(() => note(error)))
+  const latched = <A>(effect: Effect.Effect<A, LogStoreError>) =>
+    Effect.tapError(effect, (error) => Effect.sync(() => latch(error)))
   const store = (write: LogWrite) =>
-    Effect.suspend(() => refusal === undefined ? changeOf(disk, write) : Effect.fail(refusal)).pipe(
+    Effect.suspend(() => fatal === undefined ? changeOf(disk, write) : Effect.fail(fatal)).pipe(
       Effect.tap((change) => change === null ? Effect.void : disk.store(change))
     )
   return {
-    write: (write) => noted(Effect.flatMap(store(write), (change) => change === null ? Effect.void : disk.sync)),
+    write: (write) => latched(Effect.flatMap(store(write), (change) => change === null ? Effect.void : disk.sync)),
     begin: (write) =>
-      noted(Effect.flatMap(store(write), (change) => {
-        const beside = change === null ? Effect.void : disk.syncBeside(change)
-        return beside === null ? Effect.as(disk.sync, null) : Effect.succeed(noted(beside))
+      latched(Effect.flatMap(store(write), (change) => {
+        const sync = change === null ? Effect.void : disk.syncInBackground(change)
+        return sync === null ? Effect.as(disk.sync, null) : Effect.succeed(latched(sync))
       }))
   }
 }
 
-const nobody: ReadonlyMap<StoreId, PeerMark> = new Map()
+const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
 
 /** The change that a write makes on this disk; null if it makes none. */
 const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
-  const { compactTo = null, entries, hardState, peers = nobody, reset = null } = write
+  const { compactTo = null, entries, hardState, peers = noMarks, reset = null } = write
   const tail = disk.tail()
   const isCompacted = compactTo !== null && compactTo > (reset ?? tail.start).index
   if (hardState === null && reset === null && entries.length === 0 && !isCompacted && peers.size === 0) return null
 
   const { last, start } = reset === null ? tail : { start: reset, last: reset }
-  const placeOf = (index: number) => {
+  const positionAt = (index: number) => {
     if (index <= start.index) return Effect.succeed(start)
     return index >= last.index ? Effect.succeed(last) : disk.positionAt(index)
   }
   const [first] = entries
-  const before = first === undefined ? last : yield* placeOf(first.index - 1)
-  const broken = brokenRule(tail, before, write)
-  if (broken !== undefined) return yield* Effect.die(new Error(`Impossible write to the log: ${broken}`))
+  const before = first === undefined ? last : yield* positionAt(first.index - 1)
+  const violation = findViolation(tail, before, write)
+  if (violation !== undefined) return yield* Effect.die(new Error(`Impossible write to the log: ${violation}`))
   const compacted = isCompacted
-    ? positionOf(entries[compactTo - before.index - 1] ?? (yield* placeOf(compactTo)))
+    ? positionOf(entries[compactTo - before.index - 1] ?? (yield* positionAt(compactTo)))
     : reset
   return {
     hardState,

@@ -7,7 +7,7 @@ import { AccessTable } from "../../../src/access/AccessTable.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
 import { mint } from "../../../src/node/keys/FoundedClosed.ts"
-import * as Keyless from "../../../src/node/keys/Keyless.ts"
+import * as KeyRequirement from "../../../src/node/keys/KeyRequirement.ts"
 import { type Entry, LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { tlsDefaults } from "../../support/TlsDefaults.ts"
 
@@ -33,7 +33,7 @@ const founding = (hasKey: boolean) =>
   at(1, { _tag: "Config", membership: { clusterId: mint("1", hasKey), members: [] } })
 
 const startsOn = (access: AccessTable, entries: ReadonlyArray<Entry>) =>
-  Effect.map(Effect.exit(Keyless.refuse(access, entries)), Exit.isSuccess).pipe(Effect.provide(tlsDefaults))
+  Effect.map(Effect.exit(KeyRequirement.check(access, entries)), Exit.isSuccess).pipe(Effect.provide(tlsDefaults))
 
 it.effect("A node without the cluster key starts only on the data of an open cluster", () =>
   Effect.gen(function*() {

@@ -5,15 +5,15 @@
 import { Effect } from "effect"
 import { foundedClosed } from "../../access/AccessState.ts"
 import { AccessTable } from "../../access/AccessTable.ts"
-import type { Entry } from "../../raft/Entry.ts"
+import { type Entry, LogIndex } from "../../raft/Entry.ts"
 import * as Codec from "../codec/Codec.ts"
 import { NodeRefused } from "../NodeErrors.ts"
 import { ClusterKeys } from "./ClusterKeys.ts"
 import { founds } from "./FoundedClosed.ts"
 
 /** `access` is that of the latest snapshot, and `entries` is the log after it. */
-export const refuse = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
-  if ((yield* ClusterKeys) !== null || !leadsTo(access, entries).needsKey) return
+export const check = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
+  if ((yield* ClusterKeys) !== null || !replayAccess(access, entries).needsKey) return
   return yield* new NodeRefused({ by: [], message: advice })
 })
 
@@ -23,7 +23,7 @@ const advice =
   "`holdfast cluster-key new`, give all nodes this one file, and make new access keys"
 
 /** The table as it will be when all of the log is applied. */
-const leadsTo = (access: AccessTable, entries: ReadonlyArray<Entry>): AccessTable => {
+const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): AccessTable => {
   let table = new AccessTable(access.state)
   for (const entry of entries) {
     const { payload } = entry
@@ -34,3 +34,17 @@ const leadsTo = (access: AccessTable, entries: ReadonlyArray<Entry>): AccessTabl
   }
   return table
 }
+
+/**
+ * The index of the last entry that requires the key; 0 if there is none. A starting node does not know yet what is
+ * committed, so it requires the key until it has applied that entry.
+ */
+export const lastIndexRequiringKey = (entries: ReadonlyArray<Entry>): LogIndex =>
+  entries.findLast((entry) => founds(entry) || (entry.payload._tag === "Command" && requiresKey(entry.payload.bytes)))
+    ?.index ?? LogIndex.make(0)
+
+const requiresKey = (bytes: Uint8Array): boolean =>
+  Codec.hasAccess(bytes) &&
+  Codec.batch.decode(bytes).access?.some((command) =>
+      command._tag === "Close" || (command._tag === "RequireKey" && command.isRequired)
+    ) === true

@@ -4,7 +4,7 @@
  * Every message names the file or its directory, and says what to do.
  */
 import { Effect } from "effect"
-import { readThrown } from "../logstore/Foreign.ts"
+import { classify } from "../logstore/LogErrors.ts"
 import { SnapshotStoreError } from "../SnapshotStore.ts"
 
 type Reason = SnapshotStoreError["reason"]
@@ -19,7 +19,7 @@ const sentences: Record<Reason, (path: string, detail: string) => string> = {
   gone: (path, detail) => `The snapshot ${detail} in ${path} has made way for a newer one. Ask for that.`
 }
 
-const isOurs = (reason: string): reason is Reason => reason in sentences
+const isSnapshotReason = (reason: string): reason is Reason => reason in sentences
 
 /** `detail` is the part of the sentence that says what was found. */
 export const failure = (reason: Reason, path: string, detail: string, cause?: unknown): SnapshotStoreError => {
@@ -31,9 +31,9 @@ export const failure = (reason: Reason, path: string, detail: string, cause?: un
 export const attempt = <A>(path: string, run: () => Promise<A>): Effect.Effect<A, SnapshotStoreError> =>
   Effect.tryPromise({ try: run, catch: (thrown) => thrown }).pipe(
     Effect.catch((thrown) => {
-      const read = readThrown(thrown)
-      if (read === undefined || !isOurs(read.reason)) return Effect.die(thrown)
-      return Effect.fail(failure(read.reason, path, read.detail, thrown))
+      const classified = classify(thrown)
+      if (classified === undefined || !isSnapshotReason(classified.reason)) return Effect.die(thrown)
+      return Effect.fail(failure(classified.reason, path, classified.detail, thrown))
     })
   )
 

@@ -1,0 +1,180 @@
+/**
+ * Why a log store cannot be opened or written, as a message for the person who runs the node.
+ *
+ * Every message names the data directory and says what to do. After `full` the node continues as soon as there is
+ * room, and `in-use` concerns another process. After all other reasons a person has to act.
+ */
+import { Effect, Predicate } from "effect"
+import { closeSync, openSync, rmSync, writeSync } from "node:fs"
+import { join } from "node:path"
+import { isQuotaExceeded, messageOf } from "../config/FileFault.ts"
+import { LogStoreError } from "../LogStore.ts"
+
+type Reason = LogStoreError["reason"]
+
+// An older copy of a data directory would start without an error, and break the promises made since (§5.2).
+const corruptionAdvice = "Restore the directory from a copy that was made after this node last stopped, or start the " +
+  "node with --rejoin: it sets this data aside and comes back as a new member with the data of the others"
+
+const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
+  "in-use": (dataDir) =>
+    `The data directory ${dataDir} is in use by another process. Stop that process, or choose another directory.`,
+  "not-writable": (dataDir, detail) =>
+    `The data directory ${dataDir} cannot be written (${detail}). ` +
+    "Let this user write there, or choose another directory.",
+  full: (dataDir, detail) =>
+    `The disk that holds ${dataDir} is full (${detail}). Nothing of this write was kept; make room, and it can go on.`,
+  corrupt: (dataDir, detail) => `The log in ${dataDir} is damaged: ${detail}. ${corruptionAdvice}.`,
+  "wrong-node": (dataDir, detail) =>
+    `The data directory ${dataDir} ${detail}. Start the node that it belongs to, or choose another directory.`,
+  "unsupported-version": (dataDir, detail) =>
+    `The log in ${dataDir} was written by a newer release: ${detail}. Start that release, or a later one.`,
+  unfinished: (dataDir) =>
+    `The data directory ${dataDir} is that of a restore that was cut short, and no node starts on it. ` +
+    "Run `holdfast snapshot restore` with it once more, or choose another directory.",
+  io: (dataDir, detail) =>
+    `The disk that holds ${dataDir} has failed (${detail}). Nothing more is written to it; ` +
+    "check the disk before this node starts again."
+}
+
+/** `detail` is the part of the sentence that says what was found. */
+export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
+  const message = sentences[reason](dataDir, detail)
+  return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
+}
+
+/** Runs code that calls Node or SQLite, or throws a `LogStoreError` itself. */
+export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
+  Effect.suspend(() => {
+    try {
+      return Effect.succeed(run())
+    } catch (thrown) {
+      if (thrown instanceof LogStoreError) return Effect.fail(thrown)
+      const classified = classify(thrown)
+      if (classified === undefined) return Effect.die(thrown)
+      const diskFull = isFailedWrite(thrown) ? probeDiskFull(dataDir) : null
+      return Effect.fail(
+        diskFull === null
+          ? failure(classified.reason, dataDir, classified.detail, thrown)
+          : failure("full", dataDir, diskFull, thrown)
+      )
+    }
+  })
+
+/**
+ * Runs a transaction of SQLite, which leaves nothing if it fails. If a write has failed and there is room now, the
+ * room may have just become free, so the transaction runs once more. A failed sync is not repeated.
+ */
+export const attemptWithRetry = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
+  Effect.catchIf(
+    attempt(dataDir, run),
+    ({ cause, reason }) => reason === "io" && isFailedWrite(cause),
+    () => attempt(dataDir, run)
+  )
+
+/** The meaning of an error of Node or SQLite; undefined if it comes from neither. */
+export const classify = (thrown: unknown): { readonly reason: Reason; readonly detail: string } | undefined => {
+  const reason = reasonOf(thrown)
+  return reason === undefined ? undefined : { reason, detail: detailOf(thrown) }
+}
+
+/** Primary result codes of SQLite, https://sqlite.org/rescode.html. The others mean that we misuse it. */
+const sqliteReasons = new Map<number, Reason>([
+  [1, "corrupt"], // SQLITE_ERROR: our statements are right, so it is the tables that are not
+  [3, "not-writable"], // SQLITE_PERM
+  [5, "in-use"], // SQLITE_BUSY
+  [6, "in-use"], // SQLITE_LOCKED
+  [7, "io"], // SQLITE_NOMEM
+  [8, "not-writable"], // SQLITE_READONLY
+  [10, "io"], // SQLITE_IOERR
+  [11, "corrupt"], // SQLITE_CORRUPT
+  [13, "full"], // SQLITE_FULL
+  [14, "not-writable"], // SQLITE_CANTOPEN
+  [15, "in-use"], // SQLITE_PROTOCOL
+  [26, "corrupt"] // SQLITE_NOTADB
+])
+
+/** Extended codes with another meaning than their primary code. */
+const sqliteExtendedReasons = new Map<number, Reason>([
+  [522, "corrupt"], // SQLITE_IOERR_SHORT_READ: the file is too short
+  [3850, "not-writable"], // SQLITE_IOERR_LOCK: the file system locks no files, or not for this process
+  [8458, "corrupt"] // SQLITE_IOERR_CORRUPTFS: the file has changed
+])
+
+const nodeReasons = new Map<string, Reason>([
+  ["EACCES", "not-writable"],
+  ["EEXIST", "not-writable"],
+  ["EISDIR", "not-writable"],
+  ["ELOOP", "not-writable"],
+  // Too many open files. The disk and its content are fine.
+  ["EMFILE", "not-writable"],
+  ["ENFILE", "not-writable"],
+  ["ENAMETOOLONG", "not-writable"],
+  ["ENOENT", "not-writable"],
+  ["ENOTDIR", "not-writable"],
+  ["EPERM", "not-writable"],
+  ["EROFS", "not-writable"],
+  ["ENOSPC", "full"],
+  // A number in the log beyond 2^53, which no node has written.
+  ["ERR_OUT_OF_RANGE", "corrupt"]
+])
+
+const reasonOf = (thrown: unknown): Reason | undefined => {
+  if (!Predicate.isObject(thrown)) return undefined
+  if (isQuotaExceeded(thrown)) return "full"
+  const { code, errcode, syscall } = thrown as { code?: unknown; errcode?: unknown; syscall?: unknown }
+  if (typeof errcode === "number") return sqliteExtendedReasons.get(errcode) ?? sqliteReasons.get(errcode & 0xff)
+  if (typeof code !== "string") return undefined
+  return nodeReasons.get(code) ?? (typeof syscall === "string" ? "io" : undefined)
+}
+
+const isFailedWrite = (thrown: unknown): boolean =>
+  Predicate.hasProperty(thrown, "errcode") && thrown.errcode === sqliteWriteFailed
+
+const detailOf = (thrown: unknown): string => {
+  if (!(thrown instanceof Error)) return String(thrown)
+  const { errcode } = thrown as { errcode?: number }
+  return errcode === undefined ? messageOf(thrown) : `${thrown.message}, SQLite code ${errcode}`
+}
+
+/** SQLITE_IOERR_WRITE. */
+const sqliteWriteFailed = 778
+
+/** As much as one write to the log may need. */
+const probeChunkBytes = 1_048_576
+const probeChunks = 16
+
+/**
+ * The system's error when a new file of that size is written beside the log; null if there is room, or for another
+ * error.
+ */
+const probeDiskFull = (dataDir: string): string | null => {
+  try {
+    fill(join(dataDir, "log.sqlite.room"))
+    return null
+  } catch (thrown) {
+    const error = thrown as NodeJS.ErrnoException
+    return isQuotaExceeded(error) || error.code === "ENOSPC" ? messageOf(error) : null
+  }
+}
+
+const fill = (path: string): void => {
+  const file = openSync(path, "w", 0o600)
+  try {
+    // Without a name the file is deleted when it is closed, even if this process is killed.
+    rmSync(path)
+    const chunk = noise()
+    for (let at = 0; at < probeChunks * probeChunkBytes;) at += writeSync(file, chunk, 0, probeChunkBytes, at)
+  } finally {
+    closeSync(file)
+  }
+}
+
+/** On a file system with compression, zeros would always find room. */
+const noise = (): Uint8Array => {
+  let state = 1
+  return new Uint8Array(probeChunkBytes).map(() => {
+    state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0
+    return state >>> 24
+  })
+}

@@ -1,0 +1,74 @@
+/**
+ * A snapshot store on any kind of disk: in files or in memory.
+ */
+import { Effect, Semaphore, Stream } from "effect"
+import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
+import { version as release } from "../Version.ts"
+import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
+import * as SnapshotCatalog from "./SnapshotCatalog.ts"
+import { makeEncoder, readPieces } from "./SnapshotFile.ts"
+import { receive } from "./SnapshotReceiver.ts"
+
+/** Opens the snapshots on a disk until the scope closes. */
+export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
+  yield* disk.remove(partName)
+  const catalog = yield* Effect.acquireRelease(SnapshotCatalog.open(disk), ({ close }) => close)
+  const [writing, receiving] = [yield* Semaphore.make(1), yield* Semaphore.make(1)]
+  let closeReceiving: Effect.Effect<void> = Effect.void
+  yield* Effect.addFinalizer(() => closeReceiving)
+  const store: SnapshotStore["Service"] = {
+    latest: () => catalog.latest()?.stored ?? null,
+    write: (snapshot, pieces) => writing.withPermit(write(disk, catalog, snapshot, pieces)),
+    pieces: Stream.suspend(() => {
+      const latest = catalog.latest()
+      if (latest === null) return Stream.empty
+      const { file, stored } = latest
+      const read = (offset: number, length: number) => catalog.read(stored, offset, length)
+      return readPieces({ ...SnapshotCatalog.sourceOf(file), read }, stored)
+    }),
+    read: catalog.read,
+    setAside: catalog.setAside,
+    receive: (stored) =>
+      receiving.withPermit(Effect.gen(function*() {
+        yield* closeReceiving
+        const begun = yield* receive(disk, catalog, stored)
+        closeReceiving = begun.close
+        return begun.receiving
+      }))
+  }
+  return store
+})
+
+/** The name of the file that is being written. After a crash its content is useless. */
+export const partName = "writing.part"
+
+const write = Effect.fnUntraced(function*<E>(
+  disk: SnapshotDisk,
+  catalog: SnapshotCatalog.SnapshotCatalog,
+  snapshot: Snapshot,
+  pieces: Stream.Stream<Uint8Array, E>
+): Effect.fn.Return<StoredSnapshot, SnapshotStoreError | E> {
+  yield* disk.remove(partName)
+  const file = yield* disk.open(partName)
+  const discard = Effect.andThen(file.close, Effect.ignore(disk.remove(partName)))
+  return yield* Effect.onExit(
+    Effect.flatMap(encode(file, snapshot, pieces), (stored) => catalog.put(stored, file, partName)),
+    (exit) => exit._tag === "Success" ? Effect.void : discard
+  )
+})
+
+/** Writes the whole file durably, and returns its description. */
+const encode = Effect.fnUntraced(function*<E>(
+  file: DiskFile,
+  snapshot: Snapshot,
+  pieces: Stream.Stream<Uint8Array, E>
+) {
+  const encoder = makeEncoder()
+  const append = makeAppend(file)
+  yield* append(encoder.header({ snapshot, release }))
+  yield* Stream.runForEach(pieces, (piece) => append(encoder.piece(piece)))
+  yield* append(encoder.end())
+  yield* file.sync
+  return { snapshot, bytes: file.bytes(), checksum: encoder.checksum() }
+})
