@@ -1,5 +1,5 @@
 /**
- * The commands in the log, and the queries to a node: those of the lock table, and those of the access table.
+ * The commands in the log and the queries to a node, for both the lock table and the access table.
  */
 import { Schema } from "effect"
 import { type AccessAnswer, AccessCommand, type AccessQuery, type AccessReply } from "../access/AccessCommand.ts"

@@ -1,8 +1,9 @@
 /**
- * The latest events of this node, in a ring. Each has a position, `<log index>.<n>`, which is the same on every node.
+ * A ring buffer of this node's most recent events. Each event has a position, `<log index>.<n>`, that is the same on
+ * every node.
  *
- * A reader remembers its own position and asks for later events, so a slow reader costs nothing. If events were
- * dropped from the ring, the reader gets a gap instead. Adding an event never waits.
+ * A reader keeps its own position and reads the events after it, so a slow reader costs nothing. If those events have
+ * been evicted, the reader is notified of a gap. Adding an event never blocks.
  */
 import type { LockEvent } from "../lock/LockEvent.ts"
 import type { Term } from "../raft/Entry.ts"
@@ -15,7 +16,7 @@ export type Happening = LockEvent | {
   readonly leaderId: NodeId | null
 }
 
-/** The n-th event of the entry at this index, counted from 1; with 0 the position before all of them. */
+/** The n-th event of the entry at `index`, counting from 1. With `n` = 0, the position before all of them. */
 export interface Position {
   readonly index: number
   readonly n: number
@@ -26,7 +27,7 @@ export interface Numbered {
   readonly happening: Happening
 }
 
-/** Why events are missing: a snapshot has replaced their entries, or the ring was full. */
+/** Why events are missing: a snapshot replaced their entries, or they were evicted. */
 export type Missing = "snapshot" | "forgotten"
 
 export interface Read {
@@ -41,7 +42,7 @@ export class EventLog {
   readonly #ring: Array<Numbered | undefined> = []
   readonly #countMax: number
   readonly #listeners = new Set<() => void>()
-  /** Count events: the oldest one in the ring, and the next one to be added. */
+  /** The sequence numbers of the oldest event in the ring, and of the next one to be added. */
   #first = 0
   #next = 0
   /** The ring has all events after this position. */
@@ -97,7 +98,7 @@ export class EventLog {
     return () => this.#listeners.delete(listener)
   }
 
-  /** Called when events may have been added. */
+  /** Notifies the listeners that events may have been added. */
   wake(): void {
     if (this.#listeners.size === 0) return
     const listeners = [...this.#listeners]

@@ -1,6 +1,6 @@
 /**
- * The lock table as Raft's state machine: it takes entries and returns outcomes. It connects `raft/` and `lock/`,
- * which do not know each other.
+ * The replicated state machine: applies committed entries to the lock table and the access table, and returns the
+ * replies. It connects `raft/` and `lock/`, which do not depend on each other.
  */
 import { Context, Layer } from "effect"
 import type { AccessReply } from "../access/AccessCommand.ts"
@@ -21,69 +21,65 @@ import * as Codec from "./codec/Codec.ts"
 import { type Command, isAccess, isOfLocks } from "./Command.ts"
 import { founds } from "./keys/FoundedClosed.ts"
 
-/** The result of applying an entry: the requests in it, and all requests that it has settled, earlier ones included. */
+/** The result of applying an entry: the requests it contains, and those it settles, which can be earlier ones. */
 export interface Applied {
   readonly requests: ReadonlyArray<string>
   readonly settled: ReadonlyArray<Settled>
-  /** The replies to its commands of the access table, if it has any. */
+  /** The replies to the entry's access commands, if it has any. */
   readonly access?: ReadonlyArray<{ readonly request: string; readonly reply: AccessReply }>
-  /** The events of locks that it caused. */
+  /** The lock events that the entry caused. */
   readonly events: ReadonlyArray<LockEvent>
-  /** The sessions whose clients should renew at once, because the answer has a notice for them. */
+  /** The sessions that should renew immediately to receive a revocation notice. */
   readonly toTell: ReadonlyArray<SessionHash>
 }
 
-/** A state that is being restored from a snapshot. It replaces the present one only when it is complete. */
+/** A state being loaded from a snapshot. It replaces the current state only when it is complete. */
 export interface Restoring {
-  /** Takes the pieces in order; they may be cut anywhere. Throws if it cannot read one. */
+  /** Adds the next chunk; chunks may be split anywhere. Throws if the data is malformed. */
   readonly add: (piece: Uint8Array) => void
-  /** Replaces the present state by the restored one. Throws if the snapshot is incomplete, and changes nothing then. */
+  /** Replaces the current state. Throws and changes nothing if the snapshot is incomplete. */
   readonly install: () => void
 }
 
 export class LockStore extends Context.Service<LockStore, {
   /** The payload of an entry with these commands, renewals first. */
   readonly encode: (commands: ReadonlyArray<Command>, note: Note) => Uint8Array<ArrayBuffer>
-  /** Call it once for each committed entry, in order. */
+  /** Must be called once for each committed entry, in order. */
   readonly apply: (entry: Entry) => Applied
   readonly answer: (query: LockQuery.LockQuery, now: number) => LockQuery.LockAnswer
-  /** The place in the queue of a waiter that is a client of this node, as far as this node has applied the log. */
+  /** The queue position of a waiter that is a client of this node, in the applied state. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   readonly hasSession: (session: SessionHash) => boolean
-  /** The next time on the replicated clock at which an entry would end something, even without commands. */
+  /** The next replicated time at which even an empty entry would expire something. */
   readonly nextDeadline: () => number | undefined
   readonly hasSessions: () => boolean
-  /** How long no lock is granted yet, because the cluster is made from a backup; 0 as a rule. */
+  /** After a restore from backup, the time until locks are granted again; otherwise 0. */
   readonly heldBackMillis: () => number
-  /**
-   * The earliest format of snapshots that has room for this state: 2 as long as every release can read it and its log.
-   */
+  /** The oldest snapshot format that can hold this state: 2 while every release can read the state and its log. */
   readonly format: () => FormatVersion
   readonly totals: () => Totals
-  /** About how much memory the state of the locks takes. */
+  /** The approximate memory usage of the lock state. */
   readonly bytes: () => number
-  /** Whether the memory has no room for what a command adds: see `noRoomFor` of the lock table. */
+  /** Whether a command would exceed the memory limit: see `LockTable.noRoomFor`. */
   readonly noRoomFor: LockTable["noRoomFor"]
-  /** The accounts and their rights, as far as this node has applied the log. After a snapshot it is another object. */
+  /** The accounts and their permissions in the applied state. Installing a snapshot replaces the object. */
   readonly access: () => AccessTable
-  /**
-   * Begins a snapshot of the present state. Later entries may be applied while it is read. Only one can be under way.
-   */
+  /** Begins a snapshot of the current state. Entries may be applied while it is read. Only one can be in progress. */
   readonly snapshot: () => SnapshotReader
   readonly restoring: () => Restoring
 }>()("node/LockStore") {
-  /** An empty table, which the log fills. */
+  /** An empty state machine. */
   static readonly layer = Layer.sync(LockStore, () => {
     let table = makeLockTable()
     let accessTable = new AccessTable()
     const limitsOf = (name: string) => limitsIn(accessTable, name)
     table.limit(limitsOf)
-    // A leader applies what it has just encoded, so it need not decode it again.
+    // A leader applies the entries that it has just encoded, so it need not decode them.
     const encoded = new WeakMap<Uint8Array, Codec.Batch>()
     const decoded = (bytes: Uint8Array) => {
       const batch = encoded.get(bytes)
       if (batch === undefined) return Codec.batch.decode(bytes)
-      // Delete it now: the log holds on to `bytes`, and so to the decoded commands.
+      // Delete explicitly: the log retains `bytes`, which would keep the decoded commands alive.
       encoded.delete(bytes)
       return batch
     }
@@ -104,7 +100,7 @@ export class LockStore extends Context.Service<LockStore, {
         const { payload, time } = entry
         if (payload._tag === "Config" && founds(entry)) accessTable = new AccessTable(foundedClosed)
         const { access, commands, note } = payload._tag === "Command" ? decoded(payload.bytes) : nothing
-        // If this entry revokes an account's keys, its other commands give that account nothing.
+        // If this entry revokes an account's keys, the entry's other commands grant that account nothing.
         const changed = access && accessTable.applyAll(access, note?.wallMillis ?? 0)
         const settled = table.apply(time, commands, note, changed?.revoked)
         const applied = { requests: requestsOf(commands), settled, ...toldBy(table) }
@@ -146,7 +142,7 @@ const unlimited: AccountLimits = {}
 
 const accessPart = "access"
 
-/** None while there are no accounts: the first release can read only a snapshot without parts. */
+/** Empty while there are no accounts, because the first release can read only snapshots without parts. */
 export const partsOf = (access: AccessTable): ReadonlyArray<Part> =>
   !access.isKept ? [] : [{ name: accessPart, bytes: Codec.accessState.encode(access.state) }]
 

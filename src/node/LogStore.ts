@@ -1,6 +1,6 @@
 /**
- * The node's durable memory: term, vote and log. A write that succeeds survives a crash of the machine; that is the
- * only promise. If data cannot be read back exactly, the store never guesses.
+ * A node's durable Raft state: term, vote and log. The only guarantee is that a successful write survives a machine
+ * crash. If data cannot be read back exactly, the store fails rather than guesses.
  */
 import { Context, type Effect, Schema } from "effect"
 import type { HardState } from "../raft/Action.ts"
@@ -8,42 +8,36 @@ import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
 import type { NodeId, StoreId } from "../raft/Membership.ts"
 import type { PeerMark } from "./peers/PeerMark.ts"
 
-/** What one turn of the node writes. All of it becomes durable together, or none. It is applied in this order. */
+/** Everything that one turn writes. It is applied atomically, in the order of these fields. */
 export interface LogWrite {
   readonly hardState: HardState | null
-  /** Deletes the whole log. From now on it starts after this place, because a snapshot has replaced it (§7). */
+  /** Deletes the whole log, which then starts after this position because a snapshot has replaced it (§7). */
   readonly reset?: Position | null
-  /** Consecutive entries. They replace all stored ones from the first one's index on. */
+  /** Consecutive entries. They replace all stored entries from the first one's index on. */
   readonly entries: ReadonlyArray<Entry>
-  /**
-   * From now on the log starts after this entry. The earlier ones are deleted little by little, by this write and
-   * later ones.
-   */
+  /** The log now starts after this entry. Earlier entries are deleted gradually, by this write and later ones. */
   readonly compactTo?: LogIndex | null
-  /**
-   * How far the stores of other nodes have come. Each mark replaces the earlier one of the same store. The 64 latest
-   * are kept.
-   */
+  /** High-water marks. Each replaces the previous mark of its store, and the latest `peerMarksMax` are kept. */
   readonly peers?: ReadonlyMap<StoreId, PeerMark>
 }
 
 /** The number of high-water marks that a store keeps: far more than the stores of a cluster over the years. */
 export const peerMarksMax = 64
 
-/** The content of the store when it was opened. */
+/** The contents of the store when it was opened. */
 export interface Recovered {
   readonly nodeId: NodeId
   readonly storeId: StoreId
   readonly hardState: HardState
-  /** The place before the first entry; 0 unless the log was compacted. */
+  /** The position before the first entry; index 0 unless the log was compacted. */
   readonly start: Position
   readonly entries: ReadonlyArray<Entry>
-  /** How often this store was opened and written, including this time. */
+  /** How many times this store has been opened and written to, including this time. */
   readonly boots: number
   readonly peers: ReadonlyMap<StoreId, PeerMark>
 }
 
-/** Why a store cannot be used or written. `message` says what to do. */
+/** The store cannot be opened or written. `message` includes the remedy. */
 export class LogStoreError extends Schema.TaggedError<LogStoreError>()("LogStoreError", {
   reason: Schema.Literals([
     "in-use",
@@ -62,16 +56,16 @@ export class LogStoreError extends Schema.TaggedError<LogStoreError>()("LogStore
 export class LogStore extends Context.Service<LogStore, {
   readonly recovered: Recovered
   /**
-   * One transaction and one sync. If it succeeds, everything is on disk; if it fails, nothing of it counts. Only one
-   * at a time.
+   * One transaction and one sync. On success everything is durable; on failure none of it counts. Calls must not
+   * overlap.
    *
-   * After the failure `full` you may try again. After any other failure, every later write fails with `io`. A write
-   * that breaks a rule of the log, such as one that leaves a gap or changes a vote, is a defect.
+   * A write that fails with `full` may be retried. After any other failure, every later write fails with `io`. A write
+   * that violates the log's invariants, for example by leaving a gap or changing a vote, is a defect.
    */
   readonly write: (write: LogWrite) => Effect.Effect<void, LogStoreError>
   /**
-   * As `write`, but it may succeed before the sync. Then it returns an effect that ends when this write and all earlier
-   * ones are on the disk, and that leaves the thread to other work meanwhile. Otherwise it returns null.
+   * Like `write`, but may succeed before the sync. It then returns a non-blocking effect that completes when this write
+   * and all earlier ones are durable. Otherwise it returns null.
    */
   readonly begin: (write: LogWrite) => Effect.Effect<Effect.Effect<void, LogStoreError> | null, LogStoreError>
 }>()("node/LogStore") {}

@@ -1,6 +1,6 @@
 /**
- * The settings of one node: about itself, its cluster and its limits. In a `NodeConfig` every value is valid, and the
- * values fit together. None of them is secret.
+ * The configuration of one node: its identity, its cluster and its limits. All values in a `NodeConfig` are valid and
+ * consistent with each other. None is secret.
  */
 import { Context, Effect, Layer, Result, Struct } from "effect"
 import { defaultLimits, type Limits } from "../lock/Limits.ts"
@@ -15,17 +15,17 @@ import { checkTls, type Tls, tlsOf } from "./config/Tls.ts"
 import { unknownNames, warningsOf } from "./config/Warnings.ts"
 import { WrongSettings } from "./config/WrongSettings.ts"
 
-/** The settings of this group, with their values. */
+/** The values of the timing settings. */
 export type Timings = { readonly [Key in keyof typeof timings]: number }
 
 /**
- * A node takes a snapshot when its log has grown by this many entries or bytes, but never before it has grown by the
- * size of the latest snapshot.
+ * A node takes a snapshot when its log has grown by `entries` entries, or by `bytesMin` bytes or the size of the latest
+ * snapshot, whichever is larger.
  */
 export interface SnapshotPolicy {
   readonly entries: number
   readonly bytesMin: number
-  /** Entries that stay in the log after a snapshot, so that a slow follower need not get the whole snapshot. */
+  /** Entries kept in the log after a snapshot, so that a slow follower need not fetch the whole snapshot. */
   readonly retainedEntries: number
 }
 
@@ -34,7 +34,7 @@ export interface Logging {
   readonly format: "auto" | "pretty" | "json"
 }
 
-/** The settings of all sources, checked and completed. */
+/** The merged and validated settings from all sources. */
 export interface Loaded {
   readonly config: NodeConfig["Service"]
   readonly logging: Logging
@@ -44,16 +44,16 @@ export interface Loaded {
 
 export class NodeConfig extends Context.Service<NodeConfig, {
   readonly nodeId: NodeId
-  /** The address at which all ports listen. */
+  /** The address that all ports bind to. */
   readonly host: string
   readonly httpPort: number
   readonly raftPort: number
   readonly rpcPort: number
-  /** Null if this node has no port for clients of Redis. */
+  /** Null if the Redis port is disabled. */
   readonly redisPort: number | null
-  /** Null if this node has no port for clients of etcd. */
+  /** Null if the etcd port is disabled. */
   readonly etcdPort: number | null
-  /** The origins whose pages may change things here. */
+  /** The origins that may send state-changing requests from a browser. */
   readonly ownOrigins: ReadonlyArray<string>
   /** How long an HTTP connection may be idle. */
   readonly keepAliveMillis: number
@@ -61,19 +61,19 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   /** Only the path; the code that needs the key reads the file. */
   readonly clusterKeyFile: string | null
   readonly tls: Tls
-  /** The Raft addresses of all nodes of the cluster, including this one. For a node that joins, those of some nodes. */
+  /** The Raft addresses of all members, including this node. A joining node may list only some of them. */
   readonly peers: Peers
-  /** Whether this node joins a cluster instead of bootstrapping one, while its log is empty. */
+  /** Whether a node with an empty log joins a cluster instead of bootstrapping one. */
   readonly joins: boolean
   readonly timings: Timings
   readonly snapshots: SnapshotPolicy
   /** How many events this node keeps for watchers that reconnect. */
   readonly eventsKept: number
-  /** How many ended grants the cluster remembers while this node leads. */
+  /** How many ended grants the cluster's history keeps while this node is leader. */
   readonly historyKept: number
   readonly limits: Limits
 }>()("node/NodeConfig") {
-  /** Reads the sources; earlier ones override later ones. Fails with all mistakes at once. */
+  /** Reads the sources, with earlier ones taking precedence. Fails with all errors at once. */
   static readonly load: (
     sources: ReadonlyArray<ConfigSource>,
     joins?: boolean
@@ -92,10 +92,10 @@ export class NodeConfig extends Context.Service<NodeConfig, {
         ...checkTls(parsed)
       ]
       if (Result.isFailure(cluster) || complaints.length > 0) {
-        // A setting that is missing may be there under a misspelt name.
+        // A missing setting may be present under a misspelled name.
         return yield* new WrongSettings({ complaints: [...complaints, ...unknownNames(sources)] })
       }
-      // There are no mistakes, so every setting has its value.
+      // There are no errors, so every setting has a valid value.
       const values = parsed.values as Values
       return {
         config: complete(values, cluster.success, joins),
@@ -104,7 +104,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
       }
     })
 
-  /** The same as a layer, which logs the warnings. */
+  /** Like `load`, as a layer that logs the warnings. */
   static readonly layer = (sources: ReadonlyArray<ConfigSource>): Layer.Layer<NodeConfig, WrongSettings> =>
     Layer.effect(
       NodeConfig,

@@ -1,7 +1,7 @@
 /**
- * The node's snapshots: the latest one, the one that is being written, and the one that is being received (§7).
+ * Stores a node's snapshots: the latest one, the one being written, and the one being received (§7).
  *
- * A snapshot exists completely and durably, or not at all. Damaged bytes are refused when they are read; the store
+ * A snapshot exists completely and durably, or not at all. Corruption is reported when the data is read; the store
  * never guesses.
  */
 import { Context, type Effect, Schema, type Stream } from "effect"
@@ -16,9 +16,9 @@ export const StoredSnapshot = Schema.Struct({
 })
 export type StoredSnapshot = typeof StoredSnapshot.Type
 
-/** Why a snapshot cannot be read or stored. `message` says what to do. */
+/** A snapshot cannot be read or stored. `message` includes the remedy. */
 export class SnapshotStoreError extends Schema.TaggedError<SnapshotStoreError>()("SnapshotStoreError", {
-  /** `gone`: a newer one has replaced it. */
+  /** `gone` means that a newer snapshot has replaced the requested one. */
   reason: Schema.Literals(["not-writable", "full", "corrupt", "unsupported-version", "io", "gone"]),
   message: Schema.String,
   cause: Schema.optional(Schema.Defect())
@@ -26,15 +26,13 @@ export class SnapshotStoreError extends Schema.TaggedError<SnapshotStoreError>()
 
 /** A snapshot that is being received from another node. */
 export interface Receiving {
-  /** How many of its bytes are here. The sender continues from there. */
+  /** The number of bytes received so far. The transfer continues from this offset. */
   readonly offset: () => number
-  /** Adds the bytes from there on. Bytes that are here already, or that come after a gap, are ignored. */
+  /** Appends the bytes at `offset`. Duplicate bytes and bytes after a gap are ignored. */
   readonly append: (offset: number, bytes: Uint8Array) => Effect.Effect<void, SnapshotStoreError>
-  /** All bytes are here. The pieces to load are verified one by one, and as a whole at the end, and then synced. */
+  /** Read this once all bytes have arrived. It verifies each piece and the whole file, and then syncs it. */
   readonly pieces: Stream.Stream<Uint8Array, SnapshotStoreError>
-  /**
-   * Verifies the whole snapshot and makes it the latest one, durably. After a failure with `full` you may try again.
-   */
+  /** Verifies the snapshot and durably makes it the latest one. May be retried after `full`. */
   readonly adopt: Effect.Effect<void, SnapshotStoreError>
 }
 
@@ -42,25 +40,23 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
   /** The newest durable snapshot; null if there is none. */
   readonly latest: () => StoredSnapshot | null
   /**
-   * Makes a snapshot from these pieces the latest one, and deletes older ones. If a newer one has come meanwhile, it
-   * keeps and returns that. Only one at a time. A piece may be overwritten once the next one is read.
+   * Writes these pieces as the latest snapshot and deletes older ones. If a newer snapshot has arrived in the meantime,
+   * it keeps and returns that one. Calls run one at a time. A piece may be overwritten once the next one is pulled.
    */
   readonly write: <E>(
     snapshot: Snapshot,
     pieces: Stream.Stream<Uint8Array, E>
   ) => Effect.Effect<StoredSnapshot, SnapshotStoreError | E>
-  /** The pieces from which the latest snapshot was written, verified one by one, and as a whole at the end. */
+  /** The pieces of the latest snapshot, each verified when it is read and all of them together at the end. */
   readonly pieces: Stream.Stream<Uint8Array, SnapshotStoreError>
-  /** Bytes of its file, for another node. A snapshot that is being read is not deleted before that ends. */
+  /** Reads raw bytes of the file for another node. A snapshot stays readable while it is being read. */
   readonly read: (
     stored: StoredSnapshot,
     offset: number,
     length: number
   ) => Effect.Effect<Uint8Array, SnapshotStoreError>
-  /**
-   * The latest snapshot is damaged: from now on there is none. Its file stays beside the others for an investigation.
-   */
+  /** Quarantines the corrupt latest snapshot, leaving the store without one. The file is kept for investigation. */
   readonly setAside: (stored: StoredSnapshot) => Effect.Effect<void, SnapshotStoreError>
-  /** Begins to receive, or continues an earlier transfer of the same file. Only one at a time. */
+  /** Starts a transfer, or resumes an earlier one of the same file. Only one can be in progress. */
   readonly receive: (stored: StoredSnapshot) => Effect.Effect<Receiving, SnapshotStoreError>
 }>()("node/SnapshotStore") {}

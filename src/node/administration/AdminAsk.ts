@@ -1,5 +1,5 @@
 /**
- * The requests of operators to the leader, and their outcomes.
+ * The schemas of administrative requests to the leader, and of their outcomes.
  */
 import { Schema } from "effect"
 import { Change } from "../../raft/Changes.ts"
@@ -7,9 +7,9 @@ import { Term } from "../../raft/Entry.ts"
 import { NodeId } from "../../raft/Membership.ts"
 
 export const AdminAsk = Schema.TaggedUnion({
-  /** A change of the membership. */
+  /** A membership change. */
   Change: { change: Change },
-  /** A transfer of leadership to this node, or with null to the voter that lacks the fewest entries. */
+  /** A leadership transfer to `to` or, if that is null, to the most up-to-date voter. */
   Transfer: { to: Schema.NullOr(NodeId) }
 })
 export type AdminAsk = typeof AdminAsk.Type
@@ -26,15 +26,15 @@ export const AdminRefusal = Schema.Literals([
 export type AdminRefusal = typeof AdminRefusal.Type
 
 export const AdminOutcome = Schema.TaggedUnion({
-  /** The change is committed. These are the present leader and its term. */
+  /** The change is committed. Includes the current leader and its term. */
   Done: { leaderId: NodeId, term: Term },
-  /** Nothing was done. */
+  /** The leader rejected the request. Nothing was changed. */
   Refused: { reason: AdminRefusal },
-  /** The node that was asked does not lead. Nothing was done. */
+  /** The receiving node is not the leader. Nothing was changed. */
   NotLeader: {},
-  /** There was no leader. Nothing was done. */
+  /** There was no leader. Nothing was changed. */
   NoLeader: {},
-  /** The connection to the leader was lost: the change may or may not be made. */
+  /** The connection to the leader was lost, so the change may or may not take effect. */
   Unknown: {}
 })
 export type AdminOutcome = typeof AdminOutcome.Type

@@ -1,6 +1,6 @@
 /**
- * Reads a backup without a node: the file of a snapshot, verified piece by piece and as a whole, and the lock table
- * in it.
+ * Reads a backup without a running node. A backup is a snapshot file; it is verified piece by piece and as a whole, and
+ * its lock table is loaded.
  */
 import { Effect, Schema, Stream } from "effect"
 import { createHash } from "node:crypto"
@@ -14,17 +14,17 @@ import { SnapshotStoreError } from "../SnapshotStore.ts"
 import { readHeader, readPieces, type Source } from "../snapshotstore/SnapshotFile.ts"
 import * as SnapshotStoreFile from "../snapshotstore/SnapshotStoreFile.ts"
 
-/** Why a backup cannot be used. `message` says what to do. */
+/** The backup cannot be used. `message` includes the remedy. */
 export class BackupRefused extends Schema.TaggedError<BackupRefused>()("BackupRefused", { message: Schema.String }) {}
 
 export interface Backup {
   readonly path: string
   readonly bytes: number
   readonly snapshot: Snapshot
-  /** The release that wrote it. */
+  /** The release that wrote the backup. */
   readonly release: string
   readonly table: LockTable
-  /** The accounts and their rights. */
+  /** The accounts and their permissions. */
   readonly access: AccessTable
 }
 
@@ -37,7 +37,7 @@ export const read = Effect.fnUntraced(function*(path: string) {
   return { path, bytes: source.bytes(), snapshot, release, ...(yield* readTables(source)) } satisfies Backup
 }, Effect.scoped)
 
-/** The first bytes of files that other tools have decompressors, in hex, and what unpacks them. */
+/** The magic numbers of compressed files, in hex, and the commands that decompress them. */
 const decompressors = {
   "1f8b": "gunzip",
   "28b52ffd": "unzstd",
@@ -55,7 +55,7 @@ const rejectCompressed = Effect.fnUntraced(function*({ path, read }: Source) {
   })
 })
 
-/** Verifies a file that was just written, and keeps nothing of it. */
+/** Verifies a newly written file without loading its state. */
 export const verify = Effect.fnUntraced(function*(path: string) {
   const source = yield* open(path, "Save it again")
   const { header: { snapshot } } = yield* readHeader(source)
@@ -63,7 +63,7 @@ export const verify = Effect.fnUntraced(function*(path: string) {
   return { snapshot, bytes: source.bytes() }
 }, Effect.scoped)
 
-/** The store's own message would advise to make the file writable, but a backup is only read. */
+/** Replaces the store's message, which would advise making the file writable. A backup is only read. */
 const open = (path: string, corruptionAdvice = advice) =>
   Effect.acquireRelease(SnapshotStoreFile.openToRead(path), ({ close }) => close).pipe(
     Effect.map((file): Source => ({
@@ -97,7 +97,7 @@ const readTables = Effect.fnUntraced(function*(source: Source) {
   return yield* attempt(source.path, () => ({ table: finish(), access: accessIn(parts()) }))
 })
 
-/** The bytes are undamaged, but they may come from a newer release, or there may be no tokens left. */
+/** The checksums match, but the state may come from a newer release, or its fencing tokens may be exhausted. */
 const attempt = <A>(path: string, run: () => A): Effect.Effect<A, BackupRefused> =>
   Effect.suspend(() => {
     try {
@@ -111,6 +111,6 @@ const attempt = <A>(path: string, run: () => A): Effect.Effect<A, BackupRefused>
     }
   })
 
-/** Turns the table into that of a new cluster, and returns what that changes. */
+/** Prepares the lock table for a new cluster, and returns what that changes. */
 export const renew = ({ path, table }: Backup, options: RestoreOptions): Effect.Effect<AfterRestore, BackupRefused> =>
   attempt(path, () => table.afterRestore(options))

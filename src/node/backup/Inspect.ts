@@ -1,5 +1,5 @@
 /**
- * The contents of a backup, in a few numbers for people.
+ * Summarizes the contents of a backup for `holdfast snapshot inspect`.
  */
 import { Effect } from "effect"
 import * as Backup from "./Backup.ts"
@@ -7,7 +7,7 @@ import * as Backup from "./Backup.ts"
 export interface BackupFacts {
   readonly file: string
   readonly bytes: number
-  /** Of the whole file, as `sha256sum` prints it. */
+  /** The hash of the whole file, as `sha256sum` prints it. */
   readonly sha256: string
   readonly release: string
   readonly clusterId: string
@@ -24,7 +24,7 @@ export const inspect = Effect.fnUntraced(function*(file: string) {
   const backup = yield* Backup.read(file)
   const { bytes, release, snapshot: { index, membership: { clusterId, members }, term } } = backup
   const { locks, sessions } = backup.table.totals()
-  // The table is not used otherwise, so a restore is tried on it, which gives the other numbers.
+  // The table is discarded afterward, so a trial restore on it can supply the remaining figures.
   const facts = yield* Backup.renew(backup, { time: 0, tokensAbove: 0, grantNow: false })
   return {
     file,

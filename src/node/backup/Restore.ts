@@ -1,9 +1,8 @@
 /**
- * Makes the data directory for the first node of a new cluster from a backup. Further nodes join it.
+ * Creates the data directory for the first node of a new cluster from a backup. Other nodes then join that node.
  *
- * The new cluster has its own id and its own store, and all sessions have ended. Existing files in the directory are
- * never changed, except for those of a restore that was interrupted: no node starts on them, and the restore begins
- * anew.
+ * The new cluster has its own cluster id and store id, and all sessions have ended. Existing files are never modified,
+ * except those of an interrupted restore: no node starts on them, and the restore starts over.
  */
 import { Effect, FileSystem, Layer, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -27,18 +26,18 @@ import { type Backup, BackupRefused, renew } from "./Backup.ts"
 
 export interface Options {
   readonly nodeId: NodeId
-  /** The future address of its Raft port, `host:port`. */
+  /** The address that the node's Raft port will have, as `host:port`. */
   readonly raft: string
   readonly dataDir: string
   readonly tokensAbove: number
   readonly grantNow: boolean
-  /** The new cluster knows no accounts and keys. If the old one was closed, it is closed all the same. */
+  /** Drops all accounts and keys. If the old cluster required authentication, the new one still does. */
   readonly forgetKeys: boolean
 }
 
 export interface Restored extends AfterRestore {
   readonly clusterId: ClusterId
-  /** Whether it asks everybody for a key, as the old cluster did. */
+  /** Whether the cluster requires authentication, as the old one did. */
   readonly isClosed: boolean
 }
 
@@ -85,7 +84,7 @@ const storesIn = ({ dataDir, nodeId }: Options) =>
     )
   )
 
-/** The mark is removed last, while this process still holds the directory. */
+/** The marker is removed last, while this process still holds the directory lock. */
 const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, options: Options) {
   const { dataDir, forgetKeys, nodeId, raft } = options
   const log = yield* LogStore

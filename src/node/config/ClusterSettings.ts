@@ -1,6 +1,6 @@
 /**
- * This node and its peers, from the settings that name them. A node does not start without these settings: if it
- * guessed, it would found a cluster of its own.
+ * Derives this node's identity and its peers from the settings. A node does not start without them, because a guess
+ * could bootstrap a separate cluster.
  */
 import { Result } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -12,11 +12,11 @@ import type { Key, ParsedSettings } from "./SettingsReader.ts"
 export interface Cluster {
   readonly nodeId: NodeId
   readonly peers: Peers
-  /** The address at which the others reach this node. */
+  /** The address at which peers reach this node. */
   readonly self: Address
 }
 
-/** If the node `joins`, `peers` has to name at least one node of the cluster, and need not name this node. */
+/** If the node `joins`, `peers` must list at least one member, and need not list this node. */
 export const clusterOf = (parsed: ParsedSettings, joins: boolean): Result.Result<Cluster, ReadonlyArray<string>> => {
   const { describe, values: { nodeId, peers: written } } = parsed
   const missing = [...unset(parsed, "nodeId"), ...unset(parsed, "peers")]

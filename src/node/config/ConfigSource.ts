@@ -1,6 +1,6 @@
 /**
- * The sources of settings: flags override the environment, which overrides a file, which overrides a profile. A
- * source knows how its user spelled each setting, so that an error can quote it, and which of its names are unknown.
+ * The sources of settings, in order of precedence: flags, the environment, a file, a profile. Each source knows how it
+ * spells a setting, so that errors can quote it, and which of its names are unknown.
  */
 import { Effect, FileSystem, Schema } from "effect"
 import * as ConfigFile from "./ConfigFile.ts"
@@ -11,13 +11,13 @@ import { shown, unknownSetting, WrongSettings } from "./WrongSettings.ts"
 
 export interface ConfigSource {
   readonly values: Readonly<Record<string, unknown>>
-  /** Where the user wrote this setting, such as `HOLDFAST_HTTP_PORT`. */
+  /** How this source names the setting, such as `HOLDFAST_HTTP_PORT`. */
   readonly place: (key: string) => string
-  /** Names that look like settings but are none. */
+  /** Names that look like settings but are not. */
   readonly unknownNames: ReadonlyArray<string>
 }
 
-/** The flags of the command line, by key. */
+/** Command-line flags, by setting key. */
 export const flags = (values: Readonly<Record<string, string>>): ConfigSource => ({
   values,
   place: (key) => `--${flagName(key)}`,
@@ -48,14 +48,14 @@ const otherVariables = new Set([
 ])
 
 /**
- * Variables that Kubernetes sets for each Service, here for one whose name begins with `holdfast`. A Service
- * `holdfast-http` has its address in `HOLDFAST_HTTP_PORT`, such as `tcp://10.0.0.1:8081`.
+ * Kubernetes sets these variables for any Service whose name starts with `holdfast`. For a Service named
+ * `holdfast-http`, `HOLDFAST_HTTP_PORT` holds an address such as `tcp://10.0.0.1:8081`.
  */
 const isServiceLink = (name: string, value: string): boolean =>
   /_SERVICE_(HOST|PORT|PORT_\w+)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/.test(name) ||
   (name.endsWith("_PORT") && /^(tcp|udp|sctp):\/\/\S+:\d+$/.test(value))
 
-/** The environment. An empty variable counts as not set. */
+/** Environment variables. An empty variable counts as unset. */
 export const environment = (variables: Readonly<Record<string, string | undefined>>): ConfigSource => {
   const known = new Map(keys.map((key) => [variableName(key), key]))
   const given = Object.entries(variables).flatMap(([name, value = ""]) =>
@@ -73,7 +73,7 @@ export const environment = (variables: Readonly<Record<string, string | undefine
 
 const Settings = Schema.Record(Schema.String, Schema.Unknown)
 
-/** A configuration file: one JSON object with settings by their keys. A null counts as not set. */
+/** A configuration file: one JSON object keyed by setting. A null value counts as unset. */
 export const file = Effect.fnUntraced(function*(path: string) {
   const fs = yield* FileSystem.FileSystem
   const content = yield* fs.readFile(path).pipe(

@@ -1,12 +1,12 @@
 /**
- * Rules between settings. A rule is checked only if both values are valid; a wrong value has its own error message
- * already.
+ * Constraints between settings. One is checked only if both values are valid, because an invalid value already has its
+ * own error.
  */
 import { doors } from "./Doors.ts"
 import type { Values } from "./Settings.ts"
 import type { ParsedSettings } from "./SettingsReader.ts"
 
-/** The keys of settings with numbers. */
+/** The keys of numeric settings. */
 type NumberKey = { readonly [K in keyof Values]: Values[K] extends number | null ? K : never }[keyof Values]
 
 /** The values that the node derives for settings that were not given. */
@@ -33,13 +33,13 @@ const differentFrom = (of: NumberKey, to: NumberKey): Constraint => ({
 const constraints: ReadonlyArray<Constraint> = [
   // A single late or lost heartbeat must not cause an election.
   { of: "heartbeatMillis", to: "electionMillisMin", words: "less than half of", holds: (a, b) => 2 * a < b },
-  // Timeouts are drawn between the two. If they are too close, votes may split for ever (§9.3).
+  // Timeouts are drawn from this range. If it is too narrow, votes can split forever (§9.3).
   lessThan("electionMillisMin", "electionMillisMax"),
   lessThan("lostLeaderMillisMin", "lostLeaderMillisMax"),
   lessThan("lostLeaderMillisMax", "electionMillisMin"),
-  // An idle leader takes a turn with each heartbeat, so a smaller step would lengthen every lease.
+  // An idle leader advances its clock once per heartbeat, so a smaller step would lengthen every lease.
   atLeast("clockStepMillisMax", "heartbeatMillis"),
-  // A longer step could count time in which another node has led.
+  // A larger step could count time during which another node was leader.
   atMost("clockStepMillisMax", "electionMillisMin"),
   atMost("ttlMillisMin", "ttlMillisMax"),
   atMost("maxHoldMillisMin", "maxHoldMillisMax"),

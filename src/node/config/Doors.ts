@@ -1,5 +1,5 @@
 /**
- * The ports for programs that take their locks with the client of another system. Each is open only if it is set.
+ * The compatibility ports, which serve Redis and etcd clients. Each is open only if it is configured.
  */
 import { formatAddress } from "./Peers.ts"
 

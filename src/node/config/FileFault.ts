@@ -1,5 +1,5 @@
 /**
- * Why a file could not be used, as the system reports it: `ENOENT: no such file or directory, open 'x'`.
+ * Describes and classifies file system errors, such as `ENOENT: no such file or directory, open 'x'`.
  */
 import type { PlatformError } from "effect"
 import { constants } from "node:os"
@@ -7,7 +7,7 @@ import { constants } from "node:os"
 export const fileFault = ({ message, reason: { cause } }: PlatformError.PlatformError): string =>
   cause instanceof Error ? messageOf(cause) : message
 
-// Node does not know this error: its `code` is "Unknown system error -122", where 122 is the number of EDQUOT.
+// Node has no name for EDQUOT: its `code` is "Unknown system error -122".
 export const isQuotaExceeded = (thrown: unknown): boolean =>
   thrown instanceof Error && (thrown as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
 

@@ -1,12 +1,12 @@
 /**
- * Which name somebody means who has written another one.
+ * Suggests the known name that a misspelled one probably stands for.
  */
 export const nearestOf = (name: string, known: ReadonlyArray<string>): string | undefined =>
   known.find((key) => distance(key, name) <= 2 || bare(key) === bare(name))
 
 const bare = (name: string): string => name.toLowerCase().replaceAll(/[^a-z0-9]/g, "")
 
-/** How many letters have to be added, removed or changed to turn one word into the other (Levenshtein). */
+/** The Levenshtein distance. */
 const distance = (a: string, b: string): number => {
   let row = Array.from({ length: b.length + 1 }, (_, j) => j)
   for (const [i, letter] of [...a].entries()) {

@@ -1,6 +1,6 @@
 /**
- * The addresses at which clients reach this node, as it reports them to peers and clients. `0.0.0.0` and `::` mean
- * another machine to each reader, so they are reported only if `peers` has them too.
+ * The client addresses that this node advertises to peers and clients. `0.0.0.0` and `::` are meaningless on another
+ * machine, so they are advertised only if `peers` uses them too.
  */
 import type { NodeId } from "../../raft/Membership.ts"
 import type { DoorPorts } from "./Doors.ts"
@@ -14,7 +14,7 @@ interface Listening {
   readonly peers: Peers
 }
 
-/** If a node listens at every address, clients reach it where its peers do. */
+/** A node that listens on all interfaces advertises the host by which its peers reach it. */
 const addressOf = ({ host, nodeId, peers }: Listening, port: number): string =>
   formatAddress({ host: isWildcard(host) ? peers.get(nodeId)?.host ?? host : host, port })
 

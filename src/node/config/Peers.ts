@@ -1,6 +1,5 @@
 /**
- * The addresses of a cluster's nodes, as people write them: `node1@10.0.0.1:9081`, with brackets around an IPv6
- * address. An error names the wrong entries.
+ * Parses the `peers` setting, a list of entries such as `node1@10.0.0.1:9081`. Errors name the invalid entries.
  */
 import { Option, Result, Schema } from "effect"
 import { type Address, formatAddress, parseAddress } from "../../data/Address.ts"
@@ -10,7 +9,7 @@ export type Peers = ReadonlyMap<NodeId, Address>
 
 export { formatAddress, parseAddress }
 
-/** Whether the host means every address of a machine: `0.0.0.0`, `::`, and other spellings of these. */
+/** Whether the host stands for all interfaces: `0.0.0.0`, `::`, or another spelling of these. */
 export const isWildcard = (host: string): boolean => /^[0.:]+$/.test(host)
 
 const parsePeer = (peer: string): Option.Option<readonly [NodeId, Address]> => {
@@ -22,7 +21,7 @@ const duplicates = (values: ReadonlyArray<string>): ReadonlyArray<string> => [
   ...new Set(values.filter((value, index) => values.indexOf(value) !== index))
 ]
 
-/** All peers, or everything that is wrong with them. */
+/** Returns the peers, or every error in the list. */
 export const parsePeers = (peers: ReadonlyArray<string>): Result.Result<Peers, ReadonlyArray<string>> => {
   const parsed = peers.map((peer) => ({ peer, entry: parsePeer(peer.trim()) }))
   const malformed = parsed.flatMap(({ entry, peer }) => Option.isNone(entry) ? [peer] : [])

@@ -1,6 +1,6 @@
 /**
- * The three nodes that a clone can start without any settings: fixed names, ports and directories on this machine. A
- * profile is a set of defaults, which all other settings override.
+ * Profiles for three local nodes with fixed names, ports and directories, so that a fresh checkout runs without
+ * configuration. A profile is a set of defaults that every other source overrides.
  */
 import { type ConfigSource, preset } from "./ConfigSource.ts"
 

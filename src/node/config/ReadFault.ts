@@ -1,6 +1,6 @@
 /**
- * Why the file of a key or a certificate cannot be read. Such a file is made for its owner alone, and a service runs as
- * another user. So the answer has the command that lets this one read it.
+ * Explains why a key or certificate file cannot be read. Such files are usually readable only by their owner, and a
+ * service runs as another user, so the message includes the command that grants access.
  */
 import { accessSync, constants, statSync } from "node:fs"
 import { userInfo } from "node:os"
@@ -22,10 +22,10 @@ export const forbidden = (path: string, user: number): string => {
   return `user ${user} may not. As root, run ${first}${remedy}`
 }
 
-/** Users that systemd makes for a service, and that exist only while it runs: nothing can belong to them. */
+/** The UID range of systemd's dynamic users. They exist only while the service runs, so they cannot own files. */
 const [dynamicUidMin, dynamicUidMax] = [61_184, 65_519]
 
-/** Another owner does not help where the directory is closed, as that of certbot is. */
+/** Changing the file's owner does not help if its directory is inaccessible, as certbot's is. */
 const isTraversable = (path: string): boolean => {
   try {
     accessSync(dirname(path), constants.X_OK)
@@ -35,12 +35,12 @@ const isTraversable = (path: string): boolean => {
   }
 }
 
-/** A name would be that of somebody else outside of the container. */
+/** Uses the UID because a name could refer to a different user outside the container. */
 const ownUid = (): number => {
   try {
     return userInfo().uid
   } catch {
-    // The system knows no user with this number.
+    // The UID has no passwd entry.
     return statSync("/proc/self").uid
   }
 }

@@ -1,6 +1,6 @@
 /**
- * One setting: its key, its valid values, and its default. The key is its name in a configuration file; the
- * environment and the command line spell the same name in their own ways.
+ * Defines a setting: its key, valid values and default. The key is its name in a configuration file; the environment
+ * variable and the flag are derived from it.
  */
 import { Config, Schema, SchemaGetter } from "effect"
 
@@ -8,9 +8,9 @@ export interface Setting<out A, out Fallback extends A | null = A | null> {
   /** `httpPort` in a file, `HOLDFAST_HTTP_PORT` in the environment, `--http-port` on the command line. */
   readonly key: string
   readonly about: string
-  /** The end of a sentence after "must be". */
+  /** Completes the phrase "must be …" in an error message. */
   readonly allowed: string
-  /** The value if no source has one; null if the node derives it or the user has to give it. */
+  /** The default; null if the node derives the value or the user must provide it. */
   readonly fallback: Fallback
   readonly config: Config.Config<A>
 }
@@ -21,7 +21,7 @@ export const variableName = (key: string): string => `HOLDFAST_${spelled(key, "_
 
 export const flagName = (key: string): string => spelled(key, "-").toLowerCase()
 
-/** A whole number in a range; `unit` is what it counts. */
+/** An integer within a range. `unit` describes it in error messages. */
 const integer = <F extends number | null>(
   key: string,
   range: { readonly minimum: number; readonly maximum: number; readonly unit: string },
@@ -38,7 +38,7 @@ const integer = <F extends number | null>(
 export const port = <F extends number | null>(key: string, fallback: F, about: string): Setting<number, F> =>
   integer(key, { minimum: 1, maximum: 65_535, unit: "a port" }, fallback, about)
 
-// Node's timers have 31 bits: a longer one fires at once.
+// Node's timers are limited to 31 bits; a longer delay fires immediately.
 const millisMax = 2_147_483_647
 
 export const millis = <F extends number | null>(
@@ -56,7 +56,7 @@ export const count = (
   about: string
 ): Setting<number, number> => integer(key, { minimum: 1, maximum, unit }, fallback, about)
 
-/** A text with the given schema. */
+/** A string that matches the schema. */
 export const text = <A extends string, F extends A | null>(
   key: string,
   schema: Schema.Codec<A, string>,
@@ -65,7 +65,7 @@ export const text = <A extends string, F extends A | null>(
   about: string
 ): Setting<A, F> => ({ key, about, allowed, fallback, config: Config.schema(schema, key) })
 
-/** One of a few words, in small or capital letters. */
+/** One of a fixed set of values, case-insensitive. */
 export const choice = <const A extends ReadonlyArray<string>>(
   key: string,
   choices: A,
@@ -78,7 +78,7 @@ export const choice = <const A extends ReadonlyArray<string>>(
   fallback,
   config: Config.schema(
     Schema.String.pipe(Schema.decodeTo(Schema.Literals(choices), {
-      // The next step checks whether it is one of them.
+      // The target schema checks that the value is one of the choices.
       decode: SchemaGetter.transform((written) => written.trim().toLowerCase() as A[number]),
       encode: SchemaGetter.transform((one: string) => one)
     })),
@@ -86,7 +86,7 @@ export const choice = <const A extends ReadonlyArray<string>>(
   )
 })
 
-/** Several texts: separated by commas, or as an array if the source has arrays. */
+/** A list of strings: comma-separated, or an array in sources that support arrays. */
 export const list = (
   key: string,
   allowed: string,

@@ -1,6 +1,6 @@
 /**
- * Every setting of a node, in the order of the help and of `docs/settings.md`. A setting that is added here gets its
- * flag, its variable, its key in a file, its check and its row in the documentation.
+ * Every setting of a node, in the order of the help text and `docs/settings.md`. Adding a setting here gives it a flag,
+ * an environment variable, a file key, validation and a row in the documentation.
  */
 import { Schema } from "effect"
 import { defaultLimits as limit } from "../../lock/Limits.ts"
@@ -9,7 +9,7 @@ import { choice, count, list, millis, port, type Setting, text } from "./Setting
 
 const HostName = Schema.String.check(Schema.isPattern(/^[A-Za-z0-9:._%-]+$/))
 
-/** Spelled as browsers send it: in small letters, and without the default port of the scheme. */
+/** As browsers send it: lowercase, and without the scheme's default port. */
 const Origin = Schema.String.check(
   Schema.makeFilter((text: string) => /^https?:/.test(text) && URL.canParse(text) && new URL(text).origin === text)
 )
@@ -247,7 +247,7 @@ export const sections: Readonly<Record<string, Readonly<Record<string, Setting<u
 
 type Settings = typeof settings
 
-/** A valid value for each setting; null if no source has it and the node derives it from the others. */
+/** A valid value for each setting; null if it is unset and has no fixed default. */
 export type Values = {
   readonly [Key in keyof Settings]: Settings[Key] extends Setting<infer A, infer F> ? A | Extract<F, null> : never
 }

@@ -1,6 +1,6 @@
 /**
- * Reads every setting from the first source that has it, and remembers that source. A wrong value becomes an error
- * message, and the parsed goes on, so that the user sees all mistakes at once.
+ * Reads each setting from the first source that has it, and remembers that source. An invalid value produces an error
+ * message and reading continues, so that the user sees all mistakes at once.
  */
 import { type Config, ConfigProvider, Effect } from "effect"
 import type { ConfigSource } from "./ConfigSource.ts"
@@ -11,12 +11,12 @@ import { shown } from "./WrongSettings.ts"
 export type Key = keyof Values
 
 export interface ParsedSettings {
-  /** Null also if the value is wrong. */
+  /** A value is null if it is unset or invalid. */
   readonly values: { readonly [K in Key]: Values[K] | null }
   readonly complaints: ReadonlyArray<string>
-  /** Whether any source has the setting, with a valid value or not. */
+  /** Whether any source has the setting, even with an invalid value. */
   readonly isGiven: (key: Key) => boolean
-  /** Such as `is 99 (from HOLDFAST_HTTP_PORT)`. If no source has the setting, the text shows `value`. */
+  /** For example, `is 99 (from HOLDFAST_HTTP_PORT)`. Shows `value` if no source has the setting. */
   readonly describe: (key: Key, value: unknown) => string
 }
 
@@ -39,7 +39,7 @@ export const read = Effect.fnUntraced(function*(sources: ReadonlyArray<ConfigSou
     )
   }
   const isGiven = (key: string) => sourceOf(key) !== undefined
-  // The loop has set each value as the setting's own `Config` decoded it.
+  // Each value was decoded by its own setting's `Config`, so the cast is safe.
   return { values: values as ParsedSettings["values"], complaints, isGiven, describe } satisfies ParsedSettings
 })
 

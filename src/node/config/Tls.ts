@@ -1,5 +1,5 @@
 /**
- * The settings of certificates of one's own, and what they must be to each other.
+ * The settings for operator-supplied certificates, and the dependencies between them.
  */
 import type { AuthorityFiles } from "../keys/Authority.ts"
 import type { CertificateFiles } from "../keys/Certificate.ts"
@@ -7,9 +7,9 @@ import type { Values } from "./Settings.ts"
 import type { Key, ParsedSettings } from "./SettingsReader.ts"
 
 export interface Tls {
-  /** Shown over HTTP. */
+  /** The certificate presented to HTTP clients. */
   readonly certificate: CertificateFiles | null
-  /** Judges the other nodes, in place of a cluster key. */
+  /** The CA that authenticates peers, instead of a cluster key. */
   readonly authority: AuthorityFiles | null
   /** Who may send access keys over plain HTTP. */
   readonly plainHttp: "loopback" | "proxied" | "strict"
@@ -27,13 +27,13 @@ export const tlsOf = (values: Values): Tls => {
   return { certificate, authority, plainHttp }
 }
 
-/** Each of the first is of no use without the second. */
+/** In each pair, the first setting requires the second. */
 const needs: ReadonlyArray<readonly [Key, Key]> = [
   ["tlsCertFile", "tlsKeyFile"],
   ["tlsKeyFile", "tlsCertFile"],
   ["tlsMinVersion", "tlsCertFile"],
   ["tlsCaFile", "tlsCertFile"],
-  // An authority that signs everything else too must not make nodes of it.
+  // A CA may issue certificates for other purposes too, and their holders must not be accepted as peers.
   ["tlsCaFile", "peerNames"],
   ["peerNames", "tlsCaFile"],
   ["operatorNames", "tlsCaFile"]

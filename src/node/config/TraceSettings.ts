@@ -1,7 +1,7 @@
 /**
- * Where spans are sent, by the environment variables of OpenTelemetry. These variables are often set for other
+ * Reads the trace exporter's configuration from the OpenTelemetry environment variables. They are often set for other
  * programs on the machine, so they never stop a node or a command. An invalid value is ignored with a warning, as the
- * OpenTelemetry specification demands ("Environment Variable Specification", types Boolean, Numeric and Enum).
+ * OpenTelemetry Environment Variable Specification requires for Boolean, Numeric and Enum values.
  */
 import { shown } from "./WrongSettings.ts"
 
@@ -10,15 +10,15 @@ export interface TraceSettings {
   readonly headers: Readonly<Record<string, string>>
   readonly protocol: "http/protobuf" | "http/json"
   readonly compression: "gzip" | "none"
-  /** How long the collector may take to answer. */
+  /** The timeout for the collector's response. */
   readonly timeoutMillis: number
-  /** How long spans are collected before they are sent. */
+  /** How long spans are batched before they are exported. */
   readonly delayMillis: number
   readonly serviceName: string
   readonly attributes: Readonly<Record<string, string>>
-  /** Whether a trace from another process is recorded if that process records it. */
+  /** Whether a trace from another process follows that process's sampling decision. */
   readonly followsParent: boolean
-  /** The share of the traces that begin here, from 0 to 1. */
+  /** The sampling ratio for traces that start here, from 0 to 1. */
   readonly ratio: number
 }
 
@@ -27,7 +27,7 @@ type Variables = Readonly<Record<string, string | undefined>>
 export interface ParsedTraceSettings {
   /** Null if tracing is off. */
   readonly settings: TraceSettings | null
-  /** One sentence for each ignored value; none if tracing is off or no endpoint is given. */
+  /** One warning for each ignored value; none if tracing is off or has no endpoint. */
   readonly warnings: ReadonlyArray<string>
 }
 
@@ -57,7 +57,7 @@ const settingsOf = (reader: VariableReader): TraceSettings | null => {
   }
 }
 
-/** The longest delay of a timer in Node. */
+/** The longest delay that a Node timer supports. */
 const millisMax = 2_147_483_647
 
 const samplers = [
@@ -74,10 +74,10 @@ const ratioOf = (sampler: typeof samplers[number], reader: VariableReader): numb
   return sampler.endsWith("on") ? 1 : 0
 }
 
-/** Exporters of the specification that Holdfast does not have. If one of them is named, no spans are sent. */
+/** Standard exporters that Holdfast does not implement. If only these are selected, no spans are exported. */
 const otherExporters = new Set(["none", "console", "logging", "zipkin", "jaeger"])
 
-/** The variable for traces overrides the variable for all signals. */
+/** The trace-specific variable overrides the one for all signals. */
 const ofTraces = (name: string) => [`OTEL_EXPORTER_OTLP_TRACES_${name}`, `OTEL_EXPORTER_OTLP_${name}`]
 
 class VariableReader {
@@ -88,7 +88,7 @@ class VariableReader {
     this.#variables = variables
   }
 
-  /** An empty variable counts as not set. */
+  /** An empty variable counts as unset. */
   value(name: string): string | null {
     return this.#variables[name]?.trim() || null
   }
@@ -99,7 +99,7 @@ class VariableReader {
     return exporters.length > 0 && exporters.every((name) => otherExporters.has(name))
   }
 
-  /** The endpoint for traces as it is, or the endpoint for all signals with the path for traces. */
+  /** The trace endpoint unchanged, or the general endpoint with the trace path appended. */
   url(): string | null {
     const [own, common] = ofTraces("ENDPOINT") as [string, string]
     const name = this.value(own) === null ? common : own
@@ -120,7 +120,7 @@ class VariableReader {
     return url.href
   }
 
-  /** An endpoint for gRPC does not accept HTTP. */
+  /** A gRPC endpoint does not accept OTLP over HTTP. */
   usesHttp(): boolean {
     const [name, value] = this.#first(ofTraces("PROTOCOL"))
     if (value?.toLowerCase() !== "grpc") return true
@@ -152,7 +152,7 @@ class VariableReader {
     return number >= 0 && number <= 1 ? number : this.#ignore(name, value, "a number from 0 to 1")
   }
 
-  /** `key=value,…`, with special characters in percent-encoding. One wrong pair discards them all. */
+  /** Percent-encoded `key=value,…` pairs. One invalid pair discards them all. */
   pairs(names: ReadonlyArray<string>): Readonly<Record<string, string>> {
     const [name, value] = this.#first(names)
     const pairs: Record<string, string> = {}
@@ -161,7 +161,7 @@ class VariableReader {
       const [, key, text] = /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(pair) ?? []
       const plain = text === undefined ? null : decoded(text)
       if (key === undefined || plain === null) {
-        // The wrong part may be a credential, so it is not shown.
+        // The invalid part may be a credential, so it is not shown.
         this.#warn(`${name} is ignored: it must be pairs, as in key=value,key=value`)
         return {}
       }

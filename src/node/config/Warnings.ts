@@ -1,5 +1,5 @@
 /**
- * Warnings about valid settings that are probably a mistake.
+ * Warnings about settings that are valid but probably a mistake.
  */
 import type { Cluster } from "./ClusterSettings.ts"
 import type { ConfigSource } from "./ConfigSource.ts"
@@ -16,14 +16,14 @@ export const warningsOf = (
   joins: boolean
 ): ReadonlyArray<string> => {
   const { clusterKeyFile, host, httpPort, raftPort, tlsCaFile } = values
-  // A warning and no error, because curl and proxies can use such a port.
+  // Only a warning, because curl and proxies can use such a port.
   const blocked = httpPort === null || !blockedPorts.has(httpPort)
     ? []
     : [
       `httpPort ${describe("httpPort", httpPort)}: browsers and fetch connect to no such port, so the dashboard and ` +
       "clients in JavaScript cannot reach it. Choose another, such as 8081"
     ]
-  // Without a key the cluster is open. With one its state decides, which no setting tells: see `OpenPorts`.
+  // Without a key, authentication is off. With one, it depends on the cluster's state, which is checked at runtime.
   const hasKey = clusterKeyFile !== null || tlsCaFile !== null
   const open = hasKey || isLoopback(host ?? "")
     ? []
@@ -31,7 +31,7 @@ export const warningsOf = (
       `host ${describe("host", host)}: everybody who reaches these ports can use the locks. With a cluster key ` +
       "(--cluster-key-file) nodes ask for keys"
     ]
-  // `peers` of a node that joins need not name all nodes.
+  // A joining node need not list all nodes in `peers`.
   const even = !joins && peers.size % 2 === 0
     ? [`a cluster of ${peers.size} nodes survives no more failures than one of ${peers.size - 1}`]
     : []
@@ -51,13 +51,13 @@ export const warningsOf = (
   return [...unknownNames(sources), ...open, ...even, ...unreachable, ...forwarded, ...blocked]
 }
 
-/** Names in the environment that look like settings, with the one that each may be meant to be. */
+/** Reports environment variables that look like settings but are not, with a suggestion for each. */
 export const unknownNames = (sources: ReadonlyArray<ConfigSource>): ReadonlyArray<string> =>
   sources.flatMap((source) =>
     source.unknownNames.map((name) => unknownSetting(name, "the environment", keys.map(variableName)))
   )
 
-/** Whether only this machine reaches a node that listens there. */
+/** Whether a listener on this host is reachable only from this machine. */
 export const isLoopback = (host: string): boolean =>
   host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host)
 

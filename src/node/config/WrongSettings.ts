@@ -1,6 +1,6 @@
 /**
- * Everything that is wrong with the settings, at once. Each message has the setting, where the user wrote it, its
- * value, and the valid values.
+ * The error that lists all invalid settings at once. Each message gives the setting, its source, its value and the
+ * valid values.
  */
 import { Schema } from "effect"
 import { nearestOf } from "./Nearest.ts"
@@ -17,7 +17,7 @@ export class WrongSettings extends Schema.TaggedError<WrongSettings>()("WrongSet
   static readonly about = (complaint: string): WrongSettings => new WrongSettings({ complaints: [complaint] })
 }
 
-/** A value for an error message, shortened if it is long. */
+/** Formats a value for an error message, truncated if it is long. */
 export const shown = (value: unknown): string => {
   const json = JSON.stringify(value)
   return json.length <= shownLengthMax ? json : `${json.slice(0, shownLengthMax)}…`

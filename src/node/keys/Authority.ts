@@ -1,6 +1,7 @@
 /**
- * A PKI of one's own in place of the cluster key: each node has a certificate of its own. A peer shows one of the same
- * authority, with a name that the settings list. Dates and chains are checked as always.
+ * Peer authentication with the operator's own PKI instead of a cluster key. Each node has its own certificate. A peer
+ * must present one from the same CA, with a name that the settings allow. Validity dates and chains are verified as
+ * usual.
  */
 import { Effect, Result } from "effect"
 import { type Authority, type ClusterKey, pinOf } from "../../net/ClusterKey.ts"
@@ -12,7 +13,7 @@ export interface AuthorityFiles extends CertificateFiles, Omit<Authority, "certi
   readonly caFile: string
 }
 
-/** A key for each certificate of the authority, so that it can be changed in two steps, as a cluster key can. */
+/** Yields one key per CA certificate, so that the CA can be rotated in two steps, like a cluster key. */
 export const authorityFiles = (
   { caFile, certFile, keyFile, operatorNames, peerNames }: AuthorityFiles
 ): Options<ReadonlyArray<ClusterKey>> => ({

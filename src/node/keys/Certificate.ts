@@ -1,6 +1,6 @@
 /**
- * Your own certificate, from the settings `tlsCertFile` and `tlsKeyFile`. Browsers and other programs trust it if
- * they trust its authority.
+ * The operator-supplied certificate from `tlsCertFile` and `tlsKeyFile`. Browsers and other clients trust it if they
+ * trust its CA.
  */
 import { Context, Effect, Layer, Result } from "effect"
 import { createPrivateKey, X509Certificate } from "node:crypto"
@@ -11,17 +11,17 @@ import { type Options, watch } from "./Watched.ts"
 
 export interface Certificate {
   readonly context: SecureContext
-  /** Whether it is valid for this host name or address. */
+  /** Whether the certificate is valid for this host name or IP address. */
   readonly isFor: (host: string) => boolean
   readonly endsAtMillis: number
-  /** PEM, as TLS takes them. */
+  /** Both in PEM format. */
   readonly privateKey: string
   readonly chain: string
-  /** The oldest TLS that clients may speak to whom it is shown. */
+  /** The minimum TLS version for the clients that are presented this certificate. */
   readonly minVersion: MinVersion
 }
 
-/** Returns the present certificate. Null if the node has none. */
+/** Returns the current certificate. Null if the node has none. */
 export class OwnCertificate
   extends Context.Service<OwnCertificate, (() => Certificate) | null>()("node/keys/OwnCertificate")
 {
@@ -52,8 +52,8 @@ export const certificateFiles = ({ certFile, keyFile, minVersion }: CertificateF
 })
 
 /**
- * Reads a certificate with its chain, and its key. Both may be in one file. An error does not contain any of their
- * text.
+ * Parses a certificate chain and its private key, which may come from the same file. Errors never include their
+ * contents.
  */
 export const parse = (
   chain: string,
@@ -79,7 +79,7 @@ export const parse = (
   })
 }
 
-/** Node throws on names that it cannot read. */
+/** Node throws on malformed names. */
 const isNamed = (certificate: X509Certificate, host: string): boolean => {
   try {
     return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
@@ -88,7 +88,7 @@ const isNamed = (certificate: X509Certificate, host: string): boolean => {
   }
 }
 
-/** All that a text holds beside keys, or none if one of them is cut short or damaged. */
+/** All certificates in a PEM string, ignoring keys. Empty if any of them is truncated or corrupt. */
 export const certificatesIn = (text: string): ReadonlyArray<X509Certificate> => {
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
   if (blocks.length !== text.match(/-----BEGIN (?!.*(?:KEY|PARAMETERS)-----)/g)?.length) return []

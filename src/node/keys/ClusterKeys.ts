@@ -1,5 +1,6 @@
 /**
- * The cluster keys of this node, for all its ports: one file, and one reader.
+ * Provides the node's cluster keys to all of its ports, from one watched file. If the file later becomes unusable, the
+ * node logs a warning and keeps the previous keys.
  */
 import { Context, Effect, Layer, Result } from "effect"
 import { type ClusterKey, parse } from "../../net/ClusterKey.ts"
@@ -7,7 +8,7 @@ import { TransportError } from "../Transport.ts"
 import { type AuthorityFiles, authorityFiles } from "./Authority.ts"
 import { type Options, watch } from "./Watched.ts"
 
-/** The present keys, the newest first; null if the node has none. */
+/** The current keys, newest first; null if the node has none. */
 export class ClusterKeys
   extends Context.Service<ClusterKeys, Effect.Effect<ReadonlyArray<ClusterKey>> | null>()("node/keys/ClusterKeys")
 {

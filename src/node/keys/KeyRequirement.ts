@@ -1,6 +1,7 @@
 /**
- * A node without a cluster key, on the data of a closed cluster. It could link with no other node, and no client would
- * trust it. So it does not start: most likely a setting was forgotten, and the operator should hear that at once.
+ * Determines at startup whether the node's data requires a cluster key. A node that lacks a required key could not
+ * connect to any peer, and no client would trust it. It fails to start instead, because the likely cause is a forgotten
+ * setting.
  */
 import { Effect } from "effect"
 import { foundedClosed } from "../../access/AccessState.ts"
@@ -11,7 +12,7 @@ import { NodeRefused } from "../NodeErrors.ts"
 import { ClusterKeys } from "./ClusterKeys.ts"
 import { founds } from "./FoundedClosed.ts"
 
-/** `access` is that of the latest snapshot, and `entries` is the log after it. */
+/** Fails if a required key is missing. `access` comes from the latest snapshot, and `entries` is the log after it. */
 export const check = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
   if ((yield* ClusterKeys) !== null || !replayAccess(access, entries).needsKey) return
   return yield* new NodeRefused({ by: [], message: advice })
@@ -22,7 +23,7 @@ const advice =
   "--cluster-key-file or HOLDFAST_CLUSTER_KEY_FILE. If the key is lost, make another with " +
   "`holdfast cluster-key new`, give all nodes this one file, and make new access keys"
 
-/** The table as it will be when all of the log is applied. */
+/** The access table as it will be once the whole log is applied. */
 const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): AccessTable => {
   let table = new AccessTable(access.state)
   for (const entry of entries) {

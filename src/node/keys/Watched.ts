@@ -1,10 +1,9 @@
 /**
- * Keys and certificates in files. The node reads them when it starts, and again every ten seconds and when an
- * operator asks, so that new ones need no restart. If the new files cannot be used, the node keeps the earlier ones,
- * and reports that in its log and its metrics.
+ * Loads key and certificate files, and reloads them every ten seconds and on request, so that rotation needs no
+ * restart. If the new files are unusable, the node keeps the previous contents and reports the problem in its log and
+ * metrics.
  *
- * It reads the contents each time, because Kubernetes replaces a link above the files, which a file watcher does not
- * notice.
+ * The files are polled because Kubernetes swaps a symbolic link above them, which a file watcher does not notice.
  */
 import { Context, Effect, type Result, type Scope } from "effect"
 import { readFile } from "node:fs/promises"
@@ -13,37 +12,37 @@ import { readFault } from "../config/ReadFault.ts"
 import { TransportError } from "../Transport.ts"
 import { makeComplaints } from "../transport/Complaints.ts"
 
-/** The state of the files of one kind. */
+/** The status of one set of files. */
 export interface FileState {
-  /** The files on the disk cannot be used, and the node keeps the earlier ones. */
+  /** The files on disk are unusable, so the node is using their previous contents. */
   isRefused: boolean
-  /** The end date, in Unix time; null if there is none. */
+  /** The expiration time in Unix milliseconds; null if there is none. */
   endsAtMillis: number | null
 }
 
-/** The state of each kind of files, for the metrics. */
+/** The status of each set of files, for metrics. */
 export const FileStates = Context.Reference<Map<string, FileState>>("node/keys/FileStates", {
   defaultValue: () => new Map()
 })
 
-/** Succeeds when the files should be read again at once. */
+/** Succeeds when the files should be reloaded immediately. */
 export const LookNow = Context.Reference<Effect.Effect<void>>("node/keys/LookNow", { defaultValue: () => Effect.never })
 
 export interface Options<A> {
-  /** For metrics. */
+  /** The label of this set in metrics. */
   readonly what: string
-  /** Each with its name in messages, such as `the cluster key file`. */
+  /** `name` is used in messages, such as `the cluster key file`. */
   readonly files: ReadonlyArray<{ readonly name: string; readonly path: string }>
-  /** Decodes their contents. An error does not contain any of them. */
+  /** Parses the files' contents. Errors must not include those contents. */
   readonly parse: (...texts: ReadonlyArray<string>) => Result.Result<A, TransportError>
   readonly endsAtMillis?: (content: A) => number
-  /** Logs that the new files cannot be used. */
+  /** Logs that the new files are unusable. */
   readonly refused: Effect.Effect<void>
 }
 
 export interface Watched<A> {
   readonly now: () => A
-  /** Reads the files again. It never fails: if they cannot be used, it logs that. */
+  /** Reloads the files. Never fails; it logs a warning if they are unusable. */
   readonly look: Effect.Effect<A>
 }
 
@@ -78,7 +77,7 @@ export const open = Effect.fnUntraced(
   }
 )
 
-/** The same, and reads the files again and again until the scope closes. */
+/** Like `open`, and keeps reloading the files until the scope closes. */
 export const watch = Effect.fnUntraced(
   function*<A>(options: Options<A>): Effect.fn.Return<() => A, TransportError, Scope.Scope> {
     const { look, now } = yield* open(options)
@@ -96,7 +95,7 @@ interface Content<A> {
   readonly value: A
 }
 
-/** Unchanged files give the same value. */
+/** Returns the same value if the files are unchanged. */
 const read = Effect.fnUntraced(function*<A>(
   { files, parse }: Options<A>,
   before: Content<A> | null

@@ -1,8 +1,8 @@
 /**
- * The directory with everything that a node remembers. It is made on the first start, and locked for one process.
+ * The directory that holds a node's persistent state. It is created on the first start and locked for one process.
  *
- * The operating system releases the lock when the process ends, however it ends. No other code opens the lock's file:
- * a process loses such a lock as soon as it closes the file anywhere.
+ * The operating system releases the lock when the process exits for any reason. No other code may open the lock file,
+ * because a process loses a POSIX lock when it closes any descriptor of that file.
  */
 import { Effect } from "effect"
 import {
@@ -33,13 +33,13 @@ export const acquire = Effect.fnUntraced(function*(dataDir: string) {
     (lock) => Effect.ignore(attempt(dataDir, () => lock.close()))
   )
   yield* attempt(dataDir, () => {
-    // A transaction that is begun and never used: SQLite locks the file, and writes nothing.
+    // The transaction is never used: SQLite locks the file and writes nothing.
     lock.exec("PRAGMA journal_mode = MEMORY")
     lock.exec("BEGIN EXCLUSIVE")
   })
 })
 
-/** Makes a file durable, or the names in a directory. False if the file system cannot do that for directories. */
+/** Syncs a file or a directory. Returns false if the file system cannot sync directories. */
 export const sync = (path: string): boolean => {
   const file = openSync(path, "r")
   try {
@@ -53,8 +53,8 @@ export const sync = (path: string): boolean => {
   }
 }
 
-// Not `mkdirSync` with `recursive`: if a parent cannot have children, as in /proc, it never returns.
-/** Makes the directory with its parents if it is missing, all of them durable. */
+// Avoids `mkdirSync` with `recursive`, which never returns under a parent that cannot have children, such as /proc.
+/** Durably creates the directory and any missing parents. */
 export const make = (dataDir: string, path = resolve(dataDir)): void => {
   if (!existsSync(path)) {
     make(dataDir, dirname(path))
@@ -64,7 +64,7 @@ export const make = (dataDir: string, path = resolve(dataDir)): void => {
   syncName(path)
 }
 
-/** False if it exists by now: nodes that start at the same moment may make the same parent directory. */
+/** Returns false if the directory already exists: nodes that start together may create the same parent. */
 const makeOne = (path: string): boolean => {
   try {
     mkdirSync(path, { mode: 0o700 })
@@ -75,8 +75,8 @@ const makeOne = (path: string): boolean => {
   }
 }
 
-// The process that made the directory may have been killed before its name was on disk. If this process cannot write
-// to the parent, it has not made it.
+// The process that created the directory may have been killed before it synced the parent. If the parent is not
+// writable, no node created the directory.
 const syncName = (path: string): void => {
   const parent = dirname(path)
   if (isWritable(parent)) sync(parent)
@@ -91,11 +91,14 @@ const isWritable = (path: string): boolean => {
   }
 }
 
-/** Files that are missing are no fault: this process will make them. */
+/**
+ * Checks that this process can read and write those of `paths` that exist. SQLite silently opens a read-only file,
+ * takes no lock on it, and later reports an I/O error on the first write.
+ */
 export const checkPermissions = (dataDir: string, paths: ReadonlyArray<string>): void => {
   for (const path of paths) {
     try {
-      // Not by opening them: a process loses its lock on a file when it closes that file anywhere.
+      // Do not open the files: closing any descriptor of a file releases the process's lock on it.
       if (existsSync(path)) accessSync(path, constants.R_OK | constants.W_OK)
     } catch (thrown) {
       throw (thrown as NodeJS.ErrnoException).code === "EACCES" ? permissionDenied(dataDir, path, thrown) : thrown
@@ -113,7 +116,7 @@ const permissionDenied = (dataDir: string, path: string, cause: unknown): LogSto
   })
 }
 
-/** In some containers the user has a number and no name. */
+/** In some containers the user has a UID but no name. */
 const userName = (): string => {
   try {
     return userInfo().username

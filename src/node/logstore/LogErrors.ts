@@ -1,8 +1,9 @@
 /**
- * Why a log store cannot be opened or written, as a message for the person who runs the node.
+ * Translates the exceptions of Node's file system and SQLite into `LogStoreError`. Any other exception is a bug and
+ * remains a defect.
  *
- * Every message names the data directory and says what to do. After `full` the node continues as soon as there is
- * room, and `in-use` concerns another process. After all other reasons a person has to act.
+ * Every message names the data directory and the remedy. After `full` the node resumes as soon as there is space, and
+ * `in-use` concerns another process. Every other reason needs an operator.
  */
 import { Effect, Predicate } from "effect"
 import { closeSync, openSync, rmSync, writeSync } from "node:fs"
@@ -12,7 +13,7 @@ import { LogStoreError } from "../LogStore.ts"
 
 type Reason = LogStoreError["reason"]
 
-// An older copy of a data directory would start without an error, and break the promises made since (§5.2).
+// An older copy of a data directory would start without an error and break the promises made since (§5.2).
 const corruptionAdvice = "Restore the directory from a copy that was made after this node last stopped, or start the " +
   "node with --rejoin: it sets this data aside and comes back as a new member with the data of the others"
 
@@ -37,13 +38,13 @@ const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
     "check the disk before this node starts again."
 }
 
-/** `detail` is the part of the sentence that says what was found. */
+/** `detail` describes what was found, and is inserted into the message. */
 export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
   const message = sentences[reason](dataDir, detail)
   return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
 }
 
-/** Runs code that calls Node or SQLite, or throws a `LogStoreError` itself. */
+/** Runs code that calls Node or SQLite, or that throws a `LogStoreError`. */
 export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
   Effect.suspend(() => {
     try {
@@ -62,8 +63,8 @@ export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogS
   })
 
 /**
- * Runs a transaction of SQLite, which leaves nothing if it fails. If a write has failed and there is room now, the
- * room may have just become free, so the transaction runs once more. A failed sync is not repeated.
+ * Runs a SQLite transaction. If a write fails but the disk is not full, space may just have been freed, so the
+ * transaction is retried once. A failed sync is never retried.
  */
 export const attemptWithRetry = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
   Effect.catchIf(
@@ -72,15 +73,15 @@ export const attemptWithRetry = <A>(dataDir: string, run: () => A): Effect.Effec
     () => attempt(dataDir, run)
   )
 
-/** The meaning of an error of Node or SQLite; undefined if it comes from neither. */
+/** Classifies an exception from Node or SQLite; undefined for any other. */
 export const classify = (thrown: unknown): { readonly reason: Reason; readonly detail: string } | undefined => {
   const reason = reasonOf(thrown)
   return reason === undefined ? undefined : { reason, detail: detailOf(thrown) }
 }
 
-/** Primary result codes of SQLite, https://sqlite.org/rescode.html. The others mean that we misuse it. */
+/** SQLite's primary result codes (https://sqlite.org/rescode.html). Any other code indicates misuse. */
 const sqliteReasons = new Map<number, Reason>([
-  [1, "corrupt"], // SQLITE_ERROR: our statements are right, so it is the tables that are not
+  [1, "corrupt"], // SQLITE_ERROR: the statements are valid, so the schema must be wrong
   [3, "not-writable"], // SQLITE_PERM
   [5, "in-use"], // SQLITE_BUSY
   [6, "in-use"], // SQLITE_LOCKED
@@ -94,10 +95,10 @@ const sqliteReasons = new Map<number, Reason>([
   [26, "corrupt"] // SQLITE_NOTADB
 ])
 
-/** Extended codes with another meaning than their primary code. */
+/** Extended codes whose meaning differs from that of their primary code. */
 const sqliteExtendedReasons = new Map<number, Reason>([
   [522, "corrupt"], // SQLITE_IOERR_SHORT_READ: the file is too short
-  [3850, "not-writable"], // SQLITE_IOERR_LOCK: the file system locks no files, or not for this process
+  [3850, "not-writable"], // SQLITE_IOERR_LOCK: the file system does not allow this process to lock files
   [8458, "corrupt"] // SQLITE_IOERR_CORRUPTFS: the file has changed
 ])
 
@@ -115,7 +116,7 @@ const nodeReasons = new Map<string, Reason>([
   ["EPERM", "not-writable"],
   ["EROFS", "not-writable"],
   ["ENOSPC", "full"],
-  // A number in the log beyond 2^53, which no node has written.
+  // The log contains a number above 2^53, which no node writes.
   ["ERR_OUT_OF_RANGE", "corrupt"]
 ])
 
@@ -140,13 +141,14 @@ const detailOf = (thrown: unknown): string => {
 /** SQLITE_IOERR_WRITE. */
 const sqliteWriteFailed = 778
 
-/** As much as one write to the log may need. */
+/** The probe is as large as the largest write to the log. */
 const probeChunkBytes = 1_048_576
 const probeChunks = 16
 
 /**
- * The system's error when a new file of that size is written beside the log; null if there is room, or for another
- * error.
+ * Writes a temporary file next to the log to find out whether a write failed for lack of space. SQLite reports a full
+ * disk as such, but an exceeded quota (EDQUOT) as an I/O error. Returns the system's message, or null if the probe
+ * succeeds or fails for another reason.
  */
 const probeDiskFull = (dataDir: string): string | null => {
   try {
@@ -161,7 +163,7 @@ const probeDiskFull = (dataDir: string): string | null => {
 const fill = (path: string): void => {
   const file = openSync(path, "w", 0o600)
   try {
-    // Without a name the file is deleted when it is closed, even if this process is killed.
+    // An unlinked file is deleted when it is closed, even if this process is killed.
     rmSync(path)
     const chunk = noise()
     for (let at = 0; at < probeChunks * probeChunkBytes;) at += writeSync(file, chunk, 0, probeChunkBytes, at)
@@ -170,7 +172,7 @@ const fill = (path: string): void => {
   }
 }
 
-/** On a file system with compression, zeros would always find room. */
+/** Zeros would always fit on a compressing file system. */
 const noise = (): Uint8Array => {
   let state = 1
   return new Uint8Array(probeChunkBytes).map(() => {

@@ -1,8 +1,7 @@
 /**
- * The SQLite file of a log: how it is made, opened and laid out.
+ * Creates, opens and checks the SQLite file that holds the log, and defines its schema.
  *
- * A file with this name is complete, because it is built under another name and then renamed. Only one process opens
- * it, and each commit is on disk when it returns.
+ * The file is built under a temporary name and then renamed, so it is always complete. Only one process opens it.
  */
 import { closeSync, existsSync, openSync, readSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -15,7 +14,7 @@ import { failure } from "./LogErrors.ts"
 import { checksumOfBoots, checksumOfHardState, checksumOfStart, checksumOfStore } from "./Row.ts"
 import { logStart } from "./WritePath.ts"
 
-/** Increase it if an older release could not read what is stored. */
+/** Increment this when an older release could no longer read the file. */
 const formatVersion = 2
 
 /** "Hold", in SQLite's field for the program that a file belongs to. */
@@ -73,12 +72,12 @@ const schema = `
 
 export const pathIn = (dataDir: string): string => join(dataDir, "log.sqlite")
 
-/** Makes an empty log. After a crash at any point there is either no log or a complete one. */
+/** Creates an empty log. After a crash at any point there is either no log or a complete one. */
 export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void => {
   const path = pathIn(dataDir)
   const unfinished = `${path}.new`
   for (const suffix of ["", "-journal", "-wal"]) rmSync(`${unfinished}${suffix}`, { force: true })
-  // SQLite lets everybody read a file that it makes, and gives its own rights to the write-ahead log beside it.
+  // SQLite creates world-readable files. The write-ahead log inherits the permissions of the database file.
   closeSync(openSync(unfinished, "w", 0o600))
   const database = new DatabaseSync(unfinished)
   try {
@@ -94,23 +93,23 @@ export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void 
 }
 
 /**
- * On macOS a sync alone leaves bytes in the drive's own cache, which is lost in a power cut. These pragmas make
- * SQLite flush that cache, as Node does in `fdatasync`. Elsewhere they change nothing.
+ * On macOS, `fsync` leaves data in the drive's cache, which a power failure loses. These pragmas make SQLite flush that
+ * cache, as Node does in `fdatasync`. They have no effect elsewhere.
  */
 const flushDriveCache = "PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1"
 
 const noHardState: HardState = { term: 0 as Term, votedFor: null }
 
-/** Locks the file for this process, and runs SQLite's own check. */
+/** Locks the file for this process and runs SQLite's integrity check. */
 export const configure = (database: DatabaseSync, dataDir: string): void => {
-  // Keep this order: a connection that is exclusive before it first reads the log keeps its index of the WAL in its
-  // own heap, where no other process can join.
+  // The order matters: a connection that is exclusive before its first read keeps the WAL index in its own heap, where
+  // no other process can attach to it.
   expectPragma(database, dataDir, "locking_mode", "EXCLUSIVE", "exclusive")
   expectPragma(database, dataDir, "journal_mode", "WAL", "wal")
-  // SQLite syncs what a checkpoint needs. `WalSync` syncs each commit.
+  // SQLite syncs only around checkpoints. `WalSync.ts` syncs each commit.
   expectPragma(database, dataDir, "synchronous", "NORMAL", 1)
   database.exec(flushDriveCache)
-  // We start the checkpoints, because SQLite's own ones do not report failures.
+  // The store runs checkpoints itself, because automatic checkpoints do not report failures.
   expectPragma(database, dataDir, "wal_autocheckpoint", "0", 0)
   const [found] = Object.values(database.prepare("PRAGMA quick_check(1)").get() ?? {})
   if (found !== "ok") {
@@ -132,7 +131,7 @@ const expectPragma = (
   }
 }
 
-/** Checks the first bytes of a file before SQLite opens it. */
+/** Checks the file header before SQLite opens the file. */
 export const checkHeader = (dataDir: string): void => {
   const path = pathIn(dataDir)
   const header = readStart(path, 100)
@@ -144,7 +143,7 @@ export const checkHeader = (dataDir: string): void => {
   throw failure(version > formatVersion ? "unsupported-version" : "corrupt", dataDir, known)
 }
 
-/** Missing bytes of a short file are zeros. */
+/** Pads a short file with zeros. */
 const readStart = (path: string, length: number): Buffer => {
   const bytes = Buffer.alloc(length)
   const file = openSync(path, "r")
@@ -157,8 +156,8 @@ const readStart = (path: string, length: number): Buffer => {
 }
 
 /**
- * Syncs the files before SQLite opens them. They may have bytes that a killed process wrote and never synced: the
- * operating system still shows these, and from now on they count as acknowledged.
+ * Syncs the files before SQLite opens them. A killed process may have left unsynced writes in the page cache, and from
+ * now on those count as acknowledged.
  */
 export const sync = (dataDir: string): void => {
   const path = pathIn(dataDir)
@@ -166,7 +165,7 @@ export const sync = (dataDir: string): void => {
   DataDirectory.sync(dataDir)
 }
 
-/** Whether a log was ever made here. If only its companion files exist, the log was lost. */
+/** Whether the log exists. Throws if only its companion files do, because the log was then lost. */
 export const exists = (dataDir: string, companions: ReadonlyArray<string>): boolean => {
   const path = pathIn(dataDir)
   if (existsSync(path)) return true

@@ -1,8 +1,7 @@
 /**
- * A log store in memory. Its disk outlives the store, so that a node can be stopped and started.
+ * An in-memory log store for tests and simulators. Its disk outlives the store, so a node can be restarted.
  *
- * It keeps the same promises as a store on a real disk, and can fail in the same ways on demand. For tests and
- * simulators.
+ * It gives the same guarantees as the SQLite store, and has hooks to inject the same failures.
  */
 import { Effect, Layer, Random } from "effect"
 import type { Entry, Term } from "../../raft/Entry.ts"
@@ -12,13 +11,13 @@ import { failure } from "./LogErrors.ts"
 import { type Change, type Disk, logStart, makeWritePath } from "./WritePath.ts"
 
 export interface MemoryDisk {
-  /** What was synced; null until a store was first opened on this disk. */
+  /** The synced contents; null until a store is first opened on this disk. */
   contents: Recovered | null
-  /** Runs before each write is stored. If it fails, nothing is stored: so a disk can be full here. */
+  /** Runs before each write is stored. Fail it to simulate a full disk; nothing is stored then. */
   room: Effect.Effect<void, LogStoreError>
-  /** Runs before what was stored becomes durable: so a disk can fail here, or be slow. */
+  /** Runs before a write becomes durable. Use it to simulate a failing or slow sync. */
   sync: Effect.Effect<void, LogStoreError>
-  /** Runs when a write is stored and its caller does not know it yet: so a node can fail at this point. */
+  /** Runs after a write is durable and before it returns. Use it to crash a node at that point. */
   kept: Effect.Effect<void>
   /** Whether a store is open on the disk. */
   isInUse: boolean
@@ -34,13 +33,13 @@ export const makeDisk = (): MemoryDisk => ({
 
 export interface Options {
   readonly nodeId: NodeId
-  /** Default: a new one, which is lost with the store. */
+  /** Defaults to a new disk, which is discarded with the store. */
   readonly disk?: MemoryDisk
 }
 
 const location = "memory"
 
-/** Opens a store on a disk in memory. */
+/** Opens a store on an in-memory disk. */
 export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError> =>
   Layer.effect(LogStore, Effect.suspend(() => make(options)))
 
@@ -51,7 +50,7 @@ const make = Effect.fnUntraced(function*({ disk = makeDisk(), nodeId }: Options)
     return yield* failure("wrong-node", location, `belongs to node ${contents.nodeId}, and this is node ${nodeId}`)
   }
   disk.contents = contents
-  // As on a real disk: a store that was opened but never written changes nothing.
+  // As on a real disk, the boot count is persisted only with the first write.
   const recovered = { ...contents, boots: contents.boots + 1 }
   const toFatal = ({ message }: LogStoreError) => failure("io", location, `an earlier write failed: ${message}`)
   return { recovered, ...makeWritePath(view(disk, recovered), toFatal) }
@@ -75,7 +74,7 @@ const makeContents = Effect.fnUntraced(function*(nodeId: NodeId) {
   return emptyContents(nodeId, StoreId.make(`${nodeId}-${drawn.toString(16)}`))
 })
 
-/** The content of a new store before it is first opened. */
+/** The contents of a store that has never been opened. */
 export const emptyContents = (nodeId: NodeId, storeId: StoreId): Recovered => ({
   nodeId,
   storeId,
@@ -87,7 +86,7 @@ export const emptyContents = (nodeId: NodeId, storeId: StoreId): Recovered => ({
 })
 
 const view = (disk: MemoryDisk, opened: Recovered): Disk => {
-  /** With what is stored and not synced. */
+  /** Includes writes that are not synced yet. */
   let stored = disk.contents ?? opened
   let [storedCount, syncedCount] = [0, 0]
   const positionAt = (index: number) => stored.entries[index - stored.start.index - 1] ?? stored.start
@@ -119,7 +118,7 @@ const view = (disk: MemoryDisk, opened: Recovered): Disk => {
   }
 }
 
-// New arrays and maps each time, because the content that was returned at the opening must not change.
+// Copies the arrays and maps, because `recovered` must not change after the store is opened.
 const keep = (before: Recovered, boots: number, { cutAfter, entries, peers, tail }: Change): Recovered => {
   const isKept = ({ index }: Entry) => index > tail.start.index
   const old = before.entries.filter((entry) => isKept(entry) && entry.index <= (cutAfter ?? Infinity))
@@ -133,6 +132,6 @@ const keep = (before: Recovered, boots: number, { cutAfter, entries, peers, tail
   }
 }
 
-/** The latest marks come last, and the oldest are dropped. */
+/** Orders the marks from oldest to newest, and evicts the oldest. */
 const mergeMarks = (before: Recovered["peers"], updated: Recovered["peers"]): Recovered["peers"] =>
   new Map([...before].filter(([storeId]) => !updated.has(storeId)).concat([...updated]).slice(-peerMarksMax))

@@ -1,8 +1,8 @@
 /**
- * A log store in a SQLite file of the data directory, with the SQLite that is built into Node.
+ * A log store in a SQLite file in the data directory, using Node's built-in SQLite.
  *
- * One write is one transaction and one sync of the write-ahead log. At its start the store reads and verifies
- * everything, so that a node never runs on a log that it could not have written.
+ * Each write is one transaction and one sync of the write-ahead log. On opening, the store reads and verifies the whole
+ * log, so a node never runs on a log that it could not have written.
  */
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -22,15 +22,13 @@ import { makeWritePath } from "./WritePath.ts"
 
 export interface Options {
   readonly nodeId: NodeId
-  /** Made if it is missing. It belongs to one node, and to one process at a time. */
+  /** Created if it is missing. It belongs to one node, and to one process at a time. */
   readonly dataDir: string
-  /**
-   * Runs once this process has locked the directory, before anything is read. Default: refuses an unfinished restore.
-   */
+  /** Runs after the directory is locked and before it is read. By default, it fails on an unfinished restore. */
   readonly prepare?: Effect.Effect<void, LogStoreError>
 }
 
-/** Opens the log in a data directory, or makes both. */
+/** Opens the log in a data directory, and creates both if necessary. */
 export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError, SecureRandom.SecureRandom> =>
   Layer.effect(LogStore, Effect.suspend(() => make(options)))
 
@@ -75,8 +73,8 @@ const createOnce = Effect.fnUntraced(function*(dataDir: string, nodeId: NodeId) 
   yield* attempt(dataDir, () => LogFile.create(dataDir, nodeId, storeId))
 })
 
-// Closing moves the write-ahead log into the file and removes it. If that fails, nothing is lost: everything
-// acknowledged is durable, and the next start reads it from the write-ahead log.
+// Closing checkpoints and removes the write-ahead log. A failure there loses nothing: every acknowledged write is
+// durable, and the next start reads it from the write-ahead log.
 const open = Effect.fnUntraced(function*(dataDir: string) {
   yield* attempt(dataDir, () => LogFile.sync(dataDir))
   yield* attempt(dataDir, () => LogFile.checkHeader(dataDir))
@@ -89,18 +87,18 @@ const open = Effect.fnUntraced(function*(dataDir: string) {
 })
 
 /**
- * Moves what a killed process has left in the write-ahead log into the file. A sync would not be enough: after a
- * failed sync the operating system may show bytes that are not on the disk, and the next sync reports success for
- * them. Bytes that are written again are also synced again.
+ * Checkpoints whatever a killed process left in the write-ahead log. A sync would not be enough: after a failed sync
+ * the page cache can hold data that is not on disk, and the next sync still reports success. Rewriting the data forces
+ * it to be synced again.
  */
 const checkpointOnOpen = (dataDir: string, database: DatabaseSync, { sync }: WalSync.WalSync) =>
   attempt(dataDir, () => database.exec("PRAGMA wal_checkpoint(TRUNCATE)")).pipe(
-    // Otherwise the old end of the write-ahead log might come back, and count as newer than the file.
+    // Without this sync, the old tail of the write-ahead log could reappear and override the database file.
     Effect.andThen(sync),
     Effect.catchIf(({ reason }) => reason === "full", () => Effect.void)
   )
 
-/** Compares the end of the log with the last write that is known to be stored, and continues from there. */
+/** Checks that the log contains the last write known to be durable, and opens the watermark for updates. */
 const openWatermark = Effect.fnUntraced(function*(dataDir: string, storeId: StoreId, sequence: number) {
   const acknowledged = yield* attempt(dataDir, () => Watermark.read(dataDir, storeId))
   if (acknowledged > sequence) {

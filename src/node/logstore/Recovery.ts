@@ -1,7 +1,6 @@
 /**
- * Reads a log back and verifies it: every row by its checksum, and all rows together by the rules of a log.
- *
- * An violation row is reported with its table and place. Nothing is repaired.
+ * Reads the log at startup and verifies it: each row against its checksum, and the rows together against the log's
+ * invariants. An invalid row is reported with its table and index. Nothing is repaired.
  */
 import type { DatabaseSync } from "node:sqlite"
 import type { HardState } from "../../raft/Action.ts"
@@ -27,7 +26,7 @@ import {
 } from "./Row.ts"
 import { checkLastTerm, checkSuccessor } from "./WritePath.ts"
 
-/** The store's id, once it is certain that the log belongs to this node. */
+/** Returns the store id after checking that the log belongs to this node. */
 export const readStore = (database: DatabaseSync, dataDir: string, self: NodeId): StoreId => {
   const row = database.prepare("SELECT node_id, store_id, checksum FROM store").get() as StoreRow | undefined
   if (row === undefined) throw failure("corrupt", dataDir, "table store has no row")
@@ -43,11 +42,11 @@ const expectChecksum = (dataDir: string, what: string, stored: number, computed:
 }
 
 type Found = Omit<Recovered, "nodeId" | "storeId"> & {
-  /** The number of the last write in it. */
+  /** The sequence number of the last write. */
   readonly sequence: number
 }
 
-/** Reads everything that has to survive a crash. */
+/** Reads all persistent state. */
 export const recover = (database: DatabaseSync, dataDir: string): Found => {
   const { hardState, ...hard } = readHardState(database, dataDir)
   const { start, ...begin } = readStart(database, dataDir)
@@ -60,7 +59,7 @@ export const recover = (database: DatabaseSync, dataDir: string): Found => {
   return { hardState, start, boots, peers, entries, sequence }
 }
 
-/** Term and vote are never guessed: without them a node could vote twice (§5.2). */
+/** The term and vote are never guessed, because a node without them could vote twice (§5.2). */
 const readHardState = (database: DatabaseSync, dataDir: string) => {
   const select = database.prepare("SELECT term, voted_for, sequence, checksum FROM hard_state")
   const row = select.get() as HardStateRow | undefined
@@ -70,7 +69,7 @@ const readHardState = (database: DatabaseSync, dataDir: string) => {
   return { hardState, sequence: row.sequence }
 }
 
-/** Without the recorded start it would be unclear whether a log that begins late is complete. */
+/** The recorded start distinguishes a compacted log from one that has lost its first entries. */
 const readStart = (database: DatabaseSync, dataDir: string) => {
   const select = database.prepare("SELECT log_index, term, time, sequence, checksum FROM start")
   const row = select.get() as StartRow | undefined
@@ -101,7 +100,7 @@ const readPeers = (database: DatabaseSync, dataDir: string) => {
   return { peers, sequence: last }
 }
 
-/** There may still be entries at and before the start. They are garbage and are not read. */
+/** Rows at or before the start may remain after compaction. They are not read. */
 const readEntries = (database: DatabaseSync, dataDir: string, start: Position) => {
   const pageAfter = makePager(database)
   const keep = makeSlab()
@@ -121,8 +120,8 @@ const readEntries = (database: DatabaseSync, dataDir: string, start: Position) =
 }
 
 /**
- * Reads the rows after an index in pages, because reading them one by one takes half as long again. The size of a
- * page in rows follows from the page before, so that it has about `pageBytes`.
+ * Reads the rows after an index in pages, because reading them individually takes 50% longer. Each page's row count is
+ * estimated from the previous page, aiming at `pageBytes`.
  */
 const makePager = (database: DatabaseSync): (after: number) => ReadonlyArray<EntryRow> => {
   const select = database.prepare(
@@ -132,8 +131,8 @@ const makePager = (database: DatabaseSync): (after: number) => ReadonlyArray<Ent
   select.setReturnArrays(true)
   let count = pageRowsFirst
   return (after) => {
-    // SQLite returns rows as arrays here, which its types do not express. It has just checked the types of the
-    // columns.
+    // The rows are arrays here, which SQLite's typings do not express. The integrity check has verified the column
+    // types.
     const page = select.all(after, count) as ReadonlyArray<unknown> as ReadonlyArray<EntryRow>
     const bytes = page.reduce((sum, [, , , , payload]) => sum + payload.length, 0)
     count = Math.min(pageRowsMax, Math.max(1, Math.floor(pageBytes * page.length / (bytes + 1))))
@@ -154,7 +153,7 @@ const readEntry = (dataDir: string, row: EntryRow, keep: (bytes: Uint8Array) => 
   return { index: index as LogIndex, term: term as Term, time, payload }
 }
 
-/** A write replaces everything after its first entry, so no entry comes from an older write than the one before it. */
+/** A write replaces everything after its first entry, so sequence numbers never decrease along the log. */
 const checkWriteOrder = (before: number, [index, , , , , sequence]: EntryRow): string | undefined =>
   sequence < before
     ? `entry ${index} comes from write ${sequence}, but the one before it from write ${before}`
@@ -162,19 +161,22 @@ const checkWriteOrder = (before: number, [index, , , , , sequence]: EntryRow): s
 
 const slabBytes = 65_536
 
-/** Returns a function that copies bytes into the current slab. */
+/**
+ * Returns a function that copies small byte arrays into shared slabs. For most entries, a separate array would cost
+ * more memory than its contents. The copies are never modified.
+ */
 const makeSlab = (): (bytes: Uint8Array) => Uint8Array => {
   let slab = new Uint8Array(0)
   let used = 0
   return (bytes) => {
     if (bytes.length > slab.length - used) {
-      // A large one gets its own array, so that the current slab stays for small ones.
+      // A large array is kept as it is, which leaves the current slab for small ones.
       if (bytes.length > slabBytes / 4) return bytes
       slab = new Uint8Array(slabBytes)
       used = 0
     }
     slab.set(bytes, used)
-    // Does the same as `subarray`, in half the time.
+    // Equivalent to `subarray`, and twice as fast.
     const kept = new Uint8Array(slab.buffer, used, bytes.length)
     used += bytes.length
     return kept

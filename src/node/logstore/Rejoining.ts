@@ -1,9 +1,9 @@
 /**
- * `--rejoin`: moves everything that a node remembers aside, once, and lets the node come back as a new member with
- *   the data of the others.
+ * Implements `--rejoin`: moves a node's data aside once, so that the node joins as a new member and fetches the
+ * cluster's data. Nothing is deleted; the old data stays in a subdirectory until an operator removes it.
  *
- * The flag may stay in the configuration of a service manager, and must not do this at each start: if all nodes did
- * so, all data would be lost. So the directory gets a marker, and a marked directory is left as it is.
+ * The flag may be left in a service definition, and must not act on every start: if all nodes did that, all data would
+ * be lost. A marker file therefore disables it after the first use.
  */
 import { Effect, FileSystem, Path, type PlatformError } from "effect"
 import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs"
@@ -16,7 +16,7 @@ import * as Watermark from "./Watermark.ts"
 
 const markerText = "This node came back with --rejoin. While this file is here, --rejoin does nothing.\n"
 
-/** Call it before anything else opens the data directory. */
+/** Call this before anything else opens the data directory. */
 export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
   const fs = yield* FileSystem.FileSystem
   const marker = (yield* Path.Path).join(dataDir, "rejoined")
@@ -38,20 +38,20 @@ export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
 const orNotWritable = <A, R>(dataDir: string, done: Effect.Effect<A, PlatformError.PlatformError, R>) =>
   Effect.mapError(done, (error) => failure("not-writable", dataDir, fileFault(error), error))
 
-/** Returns the directory with the old data; null if there was none. No process may use the data directory. */
+/** Returns the directory that holds the old data; null if there was none. The data directory must not be in use. */
 export const setAside = Effect.fnUntraced(function*(dataDir: string) {
   yield* DataDirectory.acquire(dataDir)
   return yield* attempt(dataDir, () => move(dataDir))
 }, Effect.scoped)
 
 /**
- * The files to move, in this order: the log first and its watermark last. If a crash leaves some of them behind, the
- * log file is missing, and no node starts on that.
+ * The files to move, with the log first and its watermark last. If a crash interrupts the move, the log is missing
+ * while its watermark remains, and no node starts in that state.
  */
 export const inOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => {
   const [log, watermark] = [LogFile.pathIn, Watermark.pathIn].map((pathIn) => basename(pathIn("")))
   const rank = (name: string) => (name === log ? 0 : name === watermark ? 2 : 1)
-  // A disk that is mounted here has a directory `lost+found`.
+  // The data directory may be a mount point, which contains `lost+found`.
   const isOurs = (name: string) => name !== "LOCK" && name !== "lost+found" && !name.startsWith("set-aside-")
   return names.filter(isOurs).toSorted((a, b) => rank(a) - rank(b))
 }

@@ -1,8 +1,8 @@
 /**
- * The rows in the tables of a log, each with its own checksum.
+ * The rows of the log's tables, and their checksums.
  *
- * SQLite guards the structure of the file but not its content, so a row counts only if its checksum is right. The
- * bytes of a command are stored unchanged.
+ * SQLite protects the structure of the file but not its contents, so a row is valid only if its checksum matches.
+ * Command payloads are stored unchanged.
  */
 import { Option, Schema } from "effect"
 import { crc32 } from "node:zlib"
@@ -31,7 +31,7 @@ export const encodeEntry = ({ index, payload, term, time }: Entry, sequence: num
   return [index, term, time, kind, bytes, sequence, checksumOfEntry(index, term, time, kind, bytes, sequence)]
 }
 
-// All fields of an entry, with the payload last, so that no length is needed. All calls use the same buffer.
+// The fixed-size fields of an entry. The payload follows them, so it needs no length. All calls share this buffer.
 const header = new DataView(new ArrayBuffer(33))
 const headerBytes = new Uint8Array(header.buffer)
 
@@ -51,7 +51,7 @@ export const checksumOfEntry = (
   return crcOf(payload, crc32InJs(headerBytes))
 }
 
-// For a few bytes a call into Node costs more than the checksum itself.
+// For short inputs, a native call costs more than computing the checksum in JavaScript.
 const crcOf = (bytes: Uint8Array, before: number): number =>
   bytes.length < jsBytesMax ? crc32InJs(bytes, before) : crc32(bytes, before)
 
@@ -74,7 +74,7 @@ const encodePayload = (payload: Payload): Uint8Array => {
   }
 }
 
-/** Undefined for a valid payload that this release cannot read. */
+/** Returns undefined for a payload that this release cannot decode. */
 export const decodePayload = (kind: number, bytes: Uint8Array): Payload | undefined => {
   switch (kind) {
     case kinds.Noop:

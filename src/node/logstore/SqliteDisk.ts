@@ -1,8 +1,9 @@
 /**
- * Writes to an open log: one transaction and one sync for each write, and checkpoints so small that they cause no
- * delay.
+ * Writes to an open SQLite log: one transaction and one sync per write, with checkpoints small enough not to add
+ * latency. A failed write leaves nothing behind, and a successful one survives a failure of the next checkpoint.
  *
- * A failed write leaves nothing behind. A successful write stays, even if the checkpoint after it fails.
+ * Compacted entries are deleted a few rows per transaction, so that no transaction takes long. They are never read
+ * again, because the log starts after them.
  */
 import { Effect } from "effect"
 import type { DatabaseSync } from "node:sqlite"
@@ -26,15 +27,15 @@ import type { Watermark } from "./Watermark.ts"
 import type { Change, Disk, Tail } from "./WritePath.ts"
 
 /**
- * How large the write-ahead log may get before it is moved into the file, which then takes about as long as two
- * commits. Small writes do not fill a page, so with them the log really grows to about four times this size, and to
- * thirty times while they also delete compacted entries.
+ * The bytes written between checkpoints. A checkpoint then takes about as long as two commits. Small writes do not fill
+ * their pages, so the write-ahead log can grow to about 4 times this size, or 30 times while compacted entries are
+ * being deleted.
  */
 const checkpointBytes = 1_048_576
 
 /**
- * With less than this, the store has one or a few requests to write, and nobody else waits. Another thread would cost
- * them more time than it saves.
+ * A smaller write holds only a few requests, and no other work is waiting. Handing its sync to another thread would add
+ * more latency than it saves.
  */
 const backgroundSyncBytesMin = 1_024
 
@@ -44,10 +45,10 @@ interface Options {
   readonly database: DatabaseSync
   readonly dataDir: string
   readonly storeId: StoreId
-  /** How often the store was opened, including this time. */
+  /** How many times the store has been opened, including this time. */
   readonly boots: number
   readonly tail: Tail
-  /** The number of the last write so far. */
+  /** The sequence number of the last write. */
   readonly sequence: number
   readonly wal: WalSync
   readonly watermark: Watermark
@@ -67,7 +68,7 @@ export const makeSqliteDisk = (options: Options): Disk => {
     tail = change.tail
     return bytes
   }
-  // The sync covers at least what was stored before it.
+  // A sync covers at least the writes that were stored before it began.
   const recorded = (sync: Effect.Effect<void, LogStoreError>) =>
     Effect.suspend(() => {
       const through = sequence
@@ -85,12 +86,11 @@ export const makeSqliteDisk = (options: Options): Disk => {
 }
 
 /**
- * Moves the write-ahead log into the file before it exceeds its limit. This happens before a write, so that a failed
- * sync counts as the failure of that write. If the disk is too full for a checkpoint, the write itself may still find
- * room.
+ * Checkpoints the write-ahead log when it reaches its limit. This happens before a write, so that a failed sync fails
+ * that write. If the disk is too full for the checkpoint, the write itself may still fit.
  *
- * All nodes of a cluster write the same. If all moved their logs before the same write, no majority would go on
- * meanwhile. So each store starts at a place of its own.
+ * All nodes write the same entries. If they all checkpointed before the same write, no quorum could make progress
+ * meanwhile, so each store starts at a different offset.
  */
 const makeCheckpoint = (database: DatabaseSync, dataDir: string, storeId: StoreId) => {
   const statement = database.prepare("PRAGMA wal_checkpoint(PASSIVE)")
@@ -113,17 +113,17 @@ const makeCheckpoint = (database: DatabaseSync, dataDir: string, storeId: StoreI
 }
 
 /**
- * The additional bytes that a write leaves for a checkpoint. Each write adds at least a page to the write-ahead log,
- * but successive writes change the same pages, which are moved once.
+ * The checkpoint cost of a write beyond its payload. Each write appends at least one page to the write-ahead log, but
+ * successive writes change the same pages, which are copied only once.
  */
 const overheadBytes = 1024
 
-/** How many compacted rows are deleted with each write at least, and how many more for each new entry. */
+/** Each write deletes this many compacted rows, plus this many for each new entry. */
 const [sweptMin, sweptPerEntry] = [64, 2]
 
 /**
- * Makes a change, and returns about how many bytes it has left for the next checkpoint. The first change also records
- * that the store was opened once more: before it, the store has promised nothing.
+ * Applies a change atomically, and returns roughly how many bytes it adds to the next checkpoint. The first change also
+ * records the new boot count; until then, this boot has promised nothing.
  */
 const makeTransact = (database: DatabaseSync, boots: number) => {
   const [begin, commit] = [database.prepare("BEGIN"), database.prepare("COMMIT")]
@@ -133,7 +133,7 @@ const makeTransact = (database: DatabaseSync, boots: number) => {
   const sweep = makeSweep(database)
   let isBootRecorded = false
 
-  /** SQLite makes a transaction of a single statement by itself, in two thirds of the time. */
+  /** A single statement is an implicit transaction, which takes two thirds of the time. */
   const isOneEntry = ({ cutAfter, hardState, peers, start }: Change, rows: ReadonlyArray<EntryRow>) =>
     rows.length === 1 && isBootRecorded && !sweep.isDue(start) && !hardState && cutAfter === null && peers.size === 0
 
@@ -153,7 +153,7 @@ const makeTransact = (database: DatabaseSync, boots: number) => {
       run(change, rows, sequence)
       commit.run()
     } catch (thrown) {
-      // After some failures SQLite has rolled back already.
+      // After some failures SQLite has already rolled back.
       if (database.isTransaction) database.exec("ROLLBACK")
       throw thrown
     }
@@ -167,7 +167,7 @@ const makeTransact = (database: DatabaseSync, boots: number) => {
   }
 }
 
-/** The tables beside the log. */
+/** Writes the tables other than `entry`. */
 const makeMetadataWriter = (database: DatabaseSync) => {
   const hardState = database.prepare("UPDATE hard_state SET term = ?, voted_for = ?, sequence = ?, checksum = ?")
   const boot = database.prepare("UPDATE boot SET boots = ?, sequence = ?, checksum = ?")
@@ -192,17 +192,16 @@ const makeMetadataWriter = (database: DatabaseSync) => {
   }
 }
 
-/** Deletes the oldest rows before the start of the log. If there are none, it waits until the start moves. */
+/** Deletes the oldest rows before the start of the log. When none are left, it pauses until the start moves. */
 const makeSweep = (database: DatabaseSync) => {
-  // With two bounds, SQLite would search by one and check the other on each row before it, perhaps a million rows. So
-  // there is only one.
+  // One combined bound. With two, SQLite would seek by one and test the other on up to a million rows.
   const oldest = database.prepare(
     "DELETE FROM entry WHERE log_index <= " +
       "min((SELECT log_index FROM start), (SELECT min(log_index) FROM entry) + ? - 1)"
   )
   let isClean = false
   return {
-    /** `start` is the new start of the log; null if it stays. */
+    /** `start` is the new start of the log; null if it is unchanged. */
     isDue: (start: Position | null): boolean => !isClean || start !== null,
     run: (appended: number): void => {
       isClean = oldest.run(sweptMin + sweptPerEntry * appended).changes === 0

@@ -1,10 +1,9 @@
 /**
- * The mark of a data directory in which `snapshot restore` is not finished.
+ * The marker file of a data directory in which `snapshot restore` has not finished. No node starts while it exists.
  *
- * After its first step the directory has an empty log and no snapshot. A node that started on that would found a new
- * cluster, whose tokens begin at 1 again. So the mark is durable before anything else is written, and is removed
- * last; no node starts while it is there. The directory may be a mount point, so it cannot be built elsewhere and
- * renamed.
+ * After the first step of a restore, the directory has an empty log and no snapshot. A node started on it would
+ * bootstrap a new cluster, with fencing tokens restarting at 1. The marker is therefore synced first and removed last.
+ * The directory cannot be built elsewhere and renamed, because it may be a mount point.
  */
 import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -25,7 +24,7 @@ export const mark = (dataDir: string): void => {
   DataDirectory.sync(dataDir)
 }
 
-/** Everything is written and durable. */
+/** Call this only when everything is durable. */
 export const unmark = (dataDir: string): void => {
   rmSync(pathIn(dataDir))
   DataDirectory.sync(dataDir)
@@ -35,7 +34,7 @@ export const refuse = (dataDir: string): void => {
   if (existsSync(pathIn(dataDir))) throw failure("unfinished", dataDir, "")
 }
 
-/** Removes what an interrupted attempt has left. If the mark is missing, another attempt was finished meanwhile. */
+/** Removes the files of an interrupted restore. A missing marker means that a concurrent restore has finished. */
 export const clear = (dataDir: string): void => {
   if (!existsSync(pathIn(dataDir))) throw failure("in-use", dataDir, "")
   const isOurs = (found: string) => found === "snapshots" || found.startsWith("log.")

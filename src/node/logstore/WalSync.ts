@@ -1,9 +1,9 @@
 /**
- * The sync that makes a commit durable: it syncs the write-ahead log after SQLite has written the whole commit.
+ * Makes a commit durable by syncing the write-ahead log after SQLite has written it.
  *
- * SQLite itself would use `fsync`. On a file system with a journal that takes twice as long, because it also writes
- * the time of the change; `fdatasync` omits only what is not needed to read the file. SQLite still does the syncs
- * around a checkpoint, and that of a new log's header.
+ * SQLite would use `fsync`, which takes twice as long on a journaling file system because it also writes the
+ * modification time. `fdatasync` omits only metadata that is not needed to read the file. SQLite still performs the
+ * syncs around a checkpoint and for the header of a new write-ahead log.
  */
 import { Effect } from "effect"
 import { closeSync, fdatasync, fdatasyncSync, openSync } from "node:fs"
@@ -11,21 +11,21 @@ import type { LogStoreError } from "../LogStore.ts"
 import { failure } from "./LogErrors.ts"
 import * as LogFile from "./LogFile.ts"
 
-/** Every failure is a `LogStoreError` with the reason `io`: the content of the disk is unknown from then on. */
+/** Every failure has the reason `io`, because the contents of the disk are unknown afterward. */
 export interface WalSync {
-  /** Syncs in this thread, which is the quickest way for a single short write. */
+  /** Syncs on this thread, which is fastest for a single small write. */
   readonly sync: Effect.Effect<void, LogStoreError>
-  /** Syncs in another thread. All that ask during a sync share the next one. */
+  /** Syncs on the thread pool. All callers that arrive during a sync share the next one. */
   readonly syncInBackground: Effect.Effect<void, LogStoreError>
   readonly close: () => void
 }
 
-/** The database must be open: while it is, the file stays the same. */
+/** The database must be open, which guarantees that the file is not replaced. */
 export const open = (dataDir: string): WalSync => {
   const file = openSync(`${LogFile.pathIn(dataDir)}-wal`, "r+")
   const waiting: Array<(outcome: Effect.Effect<void, LogStoreError>) => void> = []
   let isSyncing = false
-  // The system reports a failure only once. A later sync would succeed, although data is lost.
+  // The kernel reports a failure only once. A later sync would succeed even though data was lost.
   let failed: Effect.Effect<never, LogStoreError> | undefined
   const fail = (thrown: unknown) =>
     failed = Effect.fail(failure("io", dataDir, thrown instanceof Error ? thrown.message : String(thrown), thrown))
@@ -41,7 +41,7 @@ export const open = (dataDir: string): WalSync => {
       syncNext()
     })
   }
-  // The file may be closed only after the sync.
+  // Uninterruptible, because the file must not be closed during the sync.
   const syncInBackground = Effect.uninterruptible(Effect.callback<void, LogStoreError>((resume) => {
     waiting.push(resume)
     if (!isSyncing) syncNext()

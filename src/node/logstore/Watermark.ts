@@ -1,10 +1,10 @@
 /**
- * A note beside the log with the number of the last stored write. With it a log notices that it has lost its end.
+ * A small file next to the log that holds the sequence number of the last durable write. It detects a log that has lost
+ * its tail.
  *
- * SQLite takes the first bad frame of its write-ahead log for the end of an unfinished write, and ignores everything
- * after it; a missing file counts as empty. Both may have been acknowledged writes. The note is never synced. After a
- * crash of the machine it may be outdated or unreadable, and then proves nothing, but it is never ahead of what was
- * on disk when it was written.
+ * SQLite treats the first bad frame in the write-ahead log as a torn write and ignores everything after it, and treats
+ * a missing write-ahead log as empty. Both can hide acknowledged writes. The watermark is never synced. After a machine
+ * crash it may be outdated or unreadable, and then proves nothing, but it is never ahead of the durable log.
  */
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs"
 import { join } from "node:path"
@@ -13,12 +13,12 @@ import type { StoreId } from "../../raft/Membership.ts"
 
 export const pathIn = (dataDir: string): string => join(dataDir, "log.watermark")
 
-/** Shorter than a sector, which is written completely or not at all. */
+/** Smaller than a sector, so the record is written atomically. */
 const recordBytes = 256
 
 const checksumOf = (text: Buffer): string => crc32(text).toString(16).padStart(8, "0")
 
-/** The number of the last write that this store is known to have stored, or 0. */
+/** The sequence number of the last write known to be durable in this store, or 0. */
 export const read = (dataDir: string, storeId: StoreId): number => {
   const [checksum, sequence, owner] = readOrCreate(pathIn(dataDir)).split(" ")
   const isValid = owner === storeId && checksum === checksumOf(Buffer.from(`${Number(sequence)} ${owner}`, "latin1"))
@@ -35,15 +35,15 @@ const readOrCreate = (path: string): string => {
 }
 
 export interface Watermark {
-  /** Writes the number once the present turn of the event loop is over, so that no acknowledgement waits for it. */
+  /** Writes the number in a microtask, so that no acknowledgment waits for it. */
   readonly record: (sequence: number) => void
-  /** Writes what is still to be written. */
+  /** Flushes the pending number and closes the file. */
   readonly close: () => void
 }
 
 export const open = (dataDir: string, storeId: StoreId): Watermark => {
   const file = openSync(pathIn(dataDir), "r+")
-  // The numbers grow, so a note covers the one before it.
+  // The numbers only grow, so each record fully overwrites the previous one.
   const line = Buffer.from("\n".padStart(recordBytes), "latin1")
   let unwritten: number | null = null
   const write = (): void => {
@@ -54,7 +54,7 @@ export const open = (dataDir: string, storeId: StoreId): Watermark => {
     try {
       writeSync(file, line, 0, recordBytes, 0)
     } catch {
-      // The old note stays, which is outdated but not wrong.
+      // The old record remains, which is outdated but not wrong.
     }
   }
   return {
@@ -69,5 +69,5 @@ export const open = (dataDir: string, storeId: StoreId): Watermark => {
   }
 }
 
-/** After the checksum and a space. */
+/** The offset after the checksum and a space. */
 const textAt = 9

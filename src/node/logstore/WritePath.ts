@@ -1,8 +1,8 @@
 /**
- * The rules for what is written to a log store and read back.
+ * The write path that both log stores share, and the invariants that it enforces.
  *
- * A log has no gaps, its terms and times never fall, the node's term never falls, and a vote does not change within
- * its term (§5.2). A write that breaks a rule is a bug of ours; a disk that breaks one is damaged.
+ * A log has no gaps, its terms and timestamps never decrease, the node's term never decreases, and a vote does not
+ * change within its term (§5.2). A write that violates an invariant is a bug; stored data that violates one is corrupt.
  */
 import { Effect } from "effect"
 import type { HardState } from "../../raft/Action.ts"
@@ -11,31 +11,31 @@ import type { StoreId } from "../../raft/Membership.ts"
 import type { LogStore, LogStoreError, LogWrite } from "../LogStore.ts"
 import type { PeerMark } from "../peers/PeerMark.ts"
 
-/** The place before the very first entry. */
+/** The position before the first entry of a new log. */
 export const logStart: Position = { index: 0 as LogIndex, term: 0 as Term, time: 0 }
 
-/** What is known of a store without reading its disk. */
+/** The state of a store that is kept in memory. */
 export interface Tail {
   readonly hardState: HardState
-  /** The place before the first entry, and that of the last one. If there are no entries, they are equal. */
+  /** The position before the first entry, and that of the last entry. They are equal if the log is empty. */
   readonly start: Position
   readonly last: Position
 }
 
-/** A valid write, in the form in which a disk does it. */
+/** A validated write, in the form that a disk executes. */
 export interface Change {
   readonly hardState: HardState | null
-  /** Everything stored after this index is deleted first; null if nothing is. */
+  /** The entries after this index are deleted first; null if there are none. */
   readonly cutAfter: number | null
   readonly entries: ReadonlyArray<Entry>
-  /** The new start of the log; null if it stays. */
+  /** The new start of the log; null if it is unchanged. */
   readonly start: Position | null
   readonly peers: ReadonlyMap<StoreId, PeerMark>
   /** The tail of the store after this change. */
   readonly tail: Tail
 }
 
-/** Why this cannot be the entry after `before`; undefined if it can. */
+/** Why `entry` cannot follow `before`; undefined if it can. */
 export const checkSuccessor = (before: Position, entry: Position): string | undefined => {
   if (entry.index !== before.index + 1) return `entry ${before.index} is followed by entry ${entry.index}`
   if (entry.term < before.term) {
@@ -46,7 +46,7 @@ export const checkSuccessor = (before: Position, entry: Position): string | unde
     : undefined
 }
 
-/** Why a node with this hard state cannot have a log with this end; undefined if it can. */
+/** Why a log that ends with `last` contradicts this hard state; undefined if it does not. */
 export const checkLastTerm = ({ term }: HardState, last: Position): string | undefined =>
   last.term > term ? `entry ${last.index} has term ${last.term}, but the node's own term is ${term}` : undefined
 
@@ -58,9 +58,7 @@ const checkHardState = (before: HardState, next: HardState): string | undefined 
     : undefined
 }
 
-/**
- * The first rule that a write breaks; undefined if it breaks none. `before` is the place just before its first entry.
- */
+/** The first invariant that the write violates, if any. `before` is the position just before its first entry. */
 const findViolation = (tail: Tail, before: Position, write: LogWrite): string | undefined => {
   const violation = write.hardState && checkHardState(tail.hardState, write.hardState)
   if (violation) return violation
@@ -78,26 +76,26 @@ const findViolation = (tail: Tail, before: Position, write: LogWrite): string | 
   return checkLastTerm(write.hardState ?? tail.hardState, last)
 }
 
-/** The operations of a kind of disk. */
+/** The operations that a store implementation provides. */
 export interface Disk {
   readonly tail: () => Tail
-  /** The place of a stored entry. */
+  /** The position of a stored entry. */
   readonly positionAt: (index: number) => Effect.Effect<Position, LogStoreError>
-  /** Stores all of the change or nothing, and updates the tail. A crash may still lose it. */
+  /** Stores the change atomically and updates the tail. A crash can still lose it. */
   readonly store: (change: Change) => Effect.Effect<void, LogStoreError>
-  /** Makes durable what was stored before. */
+  /** Makes all stored changes durable. */
   readonly sync: Effect.Effect<void, LogStoreError>
-  /** As `sync`, but leaves the thread to other work. Null if that is not worth it for this change. */
+  /** Like `sync`, but without blocking the thread. Null if the change is too small to benefit. */
   readonly syncInBackground: (change: Change) => Effect.Effect<void, LogStoreError> | null
 }
 
-/** Writes valid changes to a disk. After a failure the disk is not used again, unless it was only full. */
+/** Validates writes and applies them to the disk. After any failure except `full`, all later writes fail. */
 export const makeWritePath = (
   disk: Disk,
   toFatal: (first: LogStoreError) => LogStoreError
 ): Pick<LogStore["Service"], "begin" | "write"> => {
   let fatal: LogStoreError | undefined
-  // After a failed sync the content of the disk is unknown.
+  // After a failed sync the contents of the disk are unknown.
   const latch = (error: LogStoreError) => {
     if (error.reason !== "full") fatal ??= toFatal(error)
   }
@@ -152,5 +150,5 @@ const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
   } satisfies Change
 })
 
-/** Without the payload, which would otherwise stay in memory. */
+/** Drops the payload, which would otherwise stay in memory. */
 const positionOf = ({ index, term, time }: Position): Position => ({ index, term, time })

@@ -1,5 +1,5 @@
 /**
- * Counts values by size. To add one costs a short search and three additions, and allocates nothing.
+ * A fixed-bucket histogram. Recording a value costs a short search and three additions, and allocates nothing.
  */
 export class Histogram {
   /** Upper bounds, inclusive, in ascending order. */
@@ -29,7 +29,7 @@ export class Histogram {
     this.#sum += value
   }
 
-  /** For each bound, the number of values up to it. */
+  /** For each bound, the number of values less than or equal to it. */
   cumulative(): ReadonlyArray<readonly [bound: number, count: number]> {
     let count = 0
     return this.bounds.map((bound, at) => [bound, count += this.#counts[at]!])

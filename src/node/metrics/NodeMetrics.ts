@@ -1,8 +1,8 @@
 /**
- * The counts and measurements of a node: plain numbers, which cost almost nothing. Most of them change once a turn,
- * and those of locks with each grant and each end.
+ * A node's counters and histograms, kept as plain numbers so that updates are almost free. Most change once per turn;
+ * the lock metrics change whenever a grant begins or ends.
  *
- * Entries that a node applies again at its start were counted before, so they are not counted twice.
+ * Entries that are replayed at startup were counted by the previous process, and are not counted again.
  */
 import type { EndReason } from "../../lock/EndReason.ts"
 import type { LockEvent } from "../../lock/LockEvent.ts"
@@ -39,7 +39,7 @@ export class NodeMetrics {
   readonly holdSeconds = new Histogram(secondsOfLocks)
   /** When this leader proposed the entries that it has not applied yet, by index. */
   readonly #proposed = new Map<number, number>()
-  /** The entries up to here were applied before this start. */
+  /** The entries up to this index were in the log at startup. */
   readonly #countedTo: number
   #leadership = ""
 

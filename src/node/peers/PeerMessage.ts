@@ -1,7 +1,6 @@
 /**
- * The messages between nodes: those of Raft, requests that a follower forwards to the leader with their answers, and
- * the bytes of a snapshot. The bodies of requests, answers and snapshots belong to the state machine; for the
- * transport they are just bytes.
+ * The messages between nodes: Raft messages, forwarded requests and their responses, and snapshot transfers. The bodies
+ * of requests, responses and snapshots belong to the state machine, and are opaque bytes to the transport.
  */
 import { Schema } from "effect"
 import { Term } from "../../raft/Entry.ts"
@@ -13,7 +12,7 @@ import { PeerMark } from "./PeerMark.ts"
 
 export const PeerMessage = Schema.TaggedUnion({
   Raft: { message: RaftMessage },
-  /** A command for the leader of this term, and for no later one. An older release sends no term. */
+  /** A command for the leader of `term` only. Older releases send no term. */
   Propose: {
     request: Schema.String,
     command: Schema.Uint8Array,
@@ -23,16 +22,16 @@ export const PeerMessage = Schema.TaggedUnion({
   },
   /** A linearizable read for the leader. */
   Query: { request: Schema.String, query: Schema.Uint8Array },
-  /** The outcome of a `Propose` or `Query`. */
+  /** The response to a `Propose` or `Query`. */
   Answer: { request: Schema.String, answer: Schema.Uint8Array },
-  /** The request was not done here: this node does not lead, or has no room for it. */
+  /** The request was not executed, because the receiver is not the leader or is overloaded. */
   Refuse: { request: Schema.String, reason: Schema.Literals(["not-leader", "overloaded"]) },
-  /** An operator's request for the leader, and its outcome. */
+  /** An administrative request for the leader, and its outcome. */
   Admin: { request: Schema.String, ask: AdminAsk },
   AdminAnswer: { request: Schema.String, outcome: AdminOutcome },
-  /** A leader reports how far its own store and those of its followers have come. */
+  /** The high-water marks of the leader's store and its followers' stores. */
   Marks: { marks: Schema.Array(Schema.Struct({ ...PeerMark.fields, storeId: StoreId })) },
-  /** A leader has a snapshot that replaces entries which the follower lacks (§7). `checksum` identifies its file. */
+  /** The leader offers a snapshot to a follower that is behind its log (§7). `checksum` identifies the file. */
   SnapshotOffer: {
     term: Term,
     round: Schema.Natural,
@@ -40,10 +39,10 @@ export const PeerMessage = Schema.TaggedUnion({
     bytes: Schema.Natural,
     checksum: Schema.String
   },
-  /** The follower asks for some bytes of it, and gets one chunk. */
+  /** The follower requests a byte range, and receives one chunk. */
   SnapshotWanted: { checksum: Schema.String, offset: Schema.Natural, length: Schema.Natural },
   SnapshotChunk: { checksum: Schema.String, offset: Schema.Natural, crc: Schema.Natural, bytes: Schema.Uint8Array },
-  /** One side cannot continue the transfer. */
+  /** Either side aborts the transfer. */
   SnapshotEnded: { checksum: Schema.String }
 })
 export type PeerMessage = typeof PeerMessage.Type

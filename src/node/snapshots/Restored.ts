@@ -1,6 +1,6 @@
 /**
- * The state with which a node starts: that of its latest snapshot, and the log after it. A crash may have left the
- * two at different places. The start completes what it can, and otherwise the node stops.
+ * Recovers a node's state at startup from its latest snapshot and the log after it. A crash can leave the two at
+ * different positions. Recovery completes an interrupted installation, and fails on any other inconsistency.
  */
 import { Effect, Stream } from "effect"
 import { mayBeVain } from "../../older/node/VainFounding.ts"
@@ -31,7 +31,7 @@ export const restore = Effect.gen(function*() {
   if (ofLog !== undefined && ofLog !== ofSnapshot && !mayBeVain(entries)) return yield* foreign(ofLog, ofSnapshot)
   yield* load(yield* LockStore, store)
   if (isIn(recovered, snapshot)) return { hardState, snapshot, start, entries } satisfies Restored
-  // The node stopped between the two steps of an installation: the second one is done now (figure 13, step 7).
+  // The node stopped between the two steps of an installation, so finish the second (figure 13, step 7).
   const reset = { index: snapshot.index, term: snapshot.term, time: snapshot.time }
   const reached = atLeast(hardState, snapshot)
   yield* write({ hardState: reached, reset, entries: [] })
@@ -39,17 +39,17 @@ export const restore = Effect.gen(function*() {
 })
 
 /**
- * The log never has a newer term than its node. If a term was not stored when the node stopped, the node has sent no
- * message in it, so its vote is free (§5.2).
+ * A node's term is never older than its log. If the new term was not stored before the crash, the node sent no message
+ * in that term, so it has not voted in it (§5.2).
  */
 const atLeast = (hardState: HardState, { term }: Snapshot): HardState =>
   hardState.term < term ? { term, votedFor: null } : hardState
 
-/** Whether the log has the last entry that the snapshot covers. */
+/** Whether the log contains the snapshot's last entry. */
 const isIn = ({ entries, start }: Recovered, { index, term }: Snapshot): boolean =>
   (index === start.index ? start : entries[index - start.index - 1])?.term === term
 
-/** The cluster of the log, if it is known: the rest of the log may have no membership. */
+/** The log's cluster id; undefined if the remaining entries contain no membership. */
 const clusterIn = (entries: ReadonlyArray<Entry>): ClusterId | undefined =>
   entries.flatMap(({ payload }) => payload._tag === "Config" ? [payload.membership.clusterId] : [])[0]
 
@@ -60,7 +60,7 @@ const load = Effect.fnUntraced(function*(lockStore: LockStore["Service"], store:
   yield* attempt(restoring.install)
 })
 
-// Its checksums are right, so it is undamaged: it comes from a release that this one does not know.
+// The checksums match, so the snapshot is intact and must come from a newer release.
 const unreadable = (cause: unknown) =>
   new SnapshotStoreError({
     reason: "unsupported-version",

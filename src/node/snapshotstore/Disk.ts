@@ -1,7 +1,7 @@
 /**
- * What snapshots are stored on: a directory of files that only grow, on a real disk or in memory.
+ * The storage beneath a snapshot store: a directory of append-only files, on disk or in memory.
  *
- * Bytes and names survive a crash of the machine only after they were synced, each separately.
+ * File contents and directory entries survive a machine crash only after each has been synced.
  */
 import { Effect } from "effect"
 import type { SnapshotStoreError } from "../SnapshotStore.ts"
@@ -14,9 +14,9 @@ export interface DiskFile {
   /** Returns fewer than `length` bytes only at the end of the file. */
   readonly read: (offset: number, length: number) => Effect.Effect<Uint8Array, SnapshotStoreError>
   readonly append: (bytes: Uint8Array) => Effect.Effect<void, SnapshotStoreError>
-  /** Fails with `io` for every error, because the content of the disk is unknown then, and no later sync repairs it. */
+  /** Every error is reported as `io`, because the contents are then unknown and no later sync can repair them. */
   readonly sync: Effect.Effect<void, SnapshotStoreError>
-  /** Until then the file can be read, even if its name is gone. */
+  /** An open file stays readable even after it is unlinked. */
   readonly close: Effect.Effect<void>
 }
 
@@ -24,13 +24,13 @@ export interface SnapshotDisk {
   /** For messages. */
   readonly path: string
   readonly names: Effect.Effect<ReadonlyArray<string>, SnapshotStoreError>
-  /** Makes the file if it is missing. */
+  /** Creates the file if it is missing. */
   readonly open: (name: string) => Effect.Effect<DiskFile, SnapshotStoreError>
   /** Replaces an existing file with that name. */
   readonly rename: (from: string, to: string) => Effect.Effect<void, SnapshotStoreError>
   /** Does nothing if the file is missing. */
   readonly remove: (name: string) => Effect.Effect<void, SnapshotStoreError>
-  /** Makes names durable, or fails with `io`. */
+  /** Syncs the directory, or fails with `io`. */
   readonly sync: Effect.Effect<void, SnapshotStoreError>
 }
 

@@ -1,5 +1,8 @@
 /**
- * A snapshot store on any kind of disk: in files or in memory.
+ * Implements `SnapshotStore` on any `SnapshotDisk`, on files or in memory.
+ *
+ * A snapshot is written to a temporary file, synced, and then renamed. A failure before the rename leaves nothing
+ * behind.
  */
 import { Effect, Semaphore, Stream } from "effect"
 import type { Snapshot } from "../../raft/Snapshot.ts"
@@ -10,7 +13,7 @@ import * as SnapshotCatalog from "./SnapshotCatalog.ts"
 import { makeEncoder, readPieces } from "./SnapshotFile.ts"
 import { receive } from "./SnapshotReceiver.ts"
 
-/** Opens the snapshots on a disk until the scope closes. */
+/** Opens the store until the scope closes. */
 export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   yield* disk.remove(partName)
   const catalog = yield* Effect.acquireRelease(SnapshotCatalog.open(disk), ({ close }) => close)
@@ -40,7 +43,7 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   return store
 })
 
-/** The name of the file that is being written. After a crash its content is useless. */
+/** The name of the file being written. After a crash its contents are discarded. */
 export const partName = "writing.part"
 
 const write = Effect.fnUntraced(function*<E>(
@@ -58,7 +61,7 @@ const write = Effect.fnUntraced(function*<E>(
   )
 })
 
-/** Writes the whole file durably, and returns its description. */
+/** Writes and syncs the whole file, and returns its metadata. */
 const encode = Effect.fnUntraced(function*<E>(
   file: DiskFile,
   snapshot: Snapshot,

@@ -1,8 +1,8 @@
 /**
- * The complete snapshots: the latest one, and older ones while they are being read.
+ * Tracks the complete snapshots: the latest one, and older ones that are still being read.
  *
- * A file with the name of a snapshot is complete and durable, because it gets that name after all of it was synced.
- * Then older files are deleted. Their bytes stay readable through open files.
+ * A file gets its final name only after it has been synced, so a file with such a name is complete and durable. Older
+ * files are then unlinked, and stay readable through their open handles.
  */
 import { Clock, Effect, Semaphore } from "effect"
 import type { StoredSnapshot } from "../SnapshotStore.ts"
@@ -10,13 +10,13 @@ import type { DiskFile, SnapshotDisk } from "./Disk.ts"
 import { failure } from "./SnapshotErrors.ts"
 import { readHeader, type Source } from "./SnapshotFile.ts"
 
-/** How long an older snapshot stays readable after the last read: longer than any pause of a transfer. */
+/** How long an older snapshot stays open after its last read: longer than any pause in a transfer. */
 const retentionNanos = 60_000_000_000n
 
 const advice = "Restore the data directory from a copy that was made after this node last stopped, or start the " +
   "node with --rejoin: it sets this data aside and comes back as a new member with the data of the others"
 
-/** The index gives the order, and the checksum verifies the content. */
+/** The index orders the files, and the checksum verifies their contents. */
 const nameOf = ({ checksum, snapshot }: StoredSnapshot): string => `${snapshot.index}-${checksum}.snapshot`
 
 const readName = (
@@ -38,8 +38,9 @@ export interface OpenSnapshot {
 export const sourceOf = (file: DiskFile): Source => ({ ...file, advice })
 
 /**
- * Deletes what a crash may have left beside the latest snapshot. A killed process may have renamed a file without
- * syncing the name. Other files are deleted and the log is reset because of it, so the name is made durable first.
+ * Opens the latest snapshot and deletes any older ones that a crash left behind. A killed process may have renamed the
+ * file without syncing the directory. Deleting other files and resetting the log depend on that name, so the directory
+ * is synced first.
  */
 export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   yield* disk.sync
@@ -55,13 +56,13 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   return yield* makeCatalog(disk, latest)
 })
 
-/** Keeps only one such file. */
+/** Quarantines a corrupt file. Only the most recent one is kept. */
 const renameAside = Effect.fnUntraced(function*(disk: SnapshotDisk, damaged: string) {
   for (const name of yield* disk.names) if (name.endsWith(asideSuffix)) yield* disk.remove(name)
   yield* disk.rename(damaged, damaged + asideSuffix)
 })
 
-/** If a reader got fewer bytes than expected, it would ask for the rest for ever. */
+/** A short read is an error, because the reader would otherwise request the rest forever. */
 const readExactly = Effect.fnUntraced(function*({ file, stored }: OpenSnapshot, offset: number, length: number) {
   const bytes = yield* file.read(offset, length)
   if (bytes.length >= Math.min(length, stored.bytes - offset)) return bytes
@@ -85,7 +86,7 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
     const names = (yield* disk.names).filter((name) => readName(name) !== null)
     for (const name of names) if (latest === null || name !== nameOf(latest.stored)) yield* disk.remove(name)
   })
-  // A file that cannot be deleted now is deleted the next time. It only takes room.
+  // A file that cannot be deleted now is deleted next time. Until then it only takes up space.
   const prune = Effect.ignore(Effect.suspend(removeOlder))
   yield* prune
 
@@ -120,7 +121,7 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
 
   return {
     latest: () => latest,
-    /** Makes a complete, synced file with another name the latest snapshot, unless there is a newer one. */
+    /** Renames a complete, synced file to become the latest snapshot, unless there is a newer one. */
     put: (stored: StoredSnapshot, file: DiskFile, name: string) =>
       Effect.uninterruptible(mutex.withPermit(put(stored, file, name))),
     setAside: (damaged: StoredSnapshot) => Effect.uninterruptible(mutex.withPermit(setAside(damaged))),

@@ -1,7 +1,5 @@
 /**
- * Why a snapshot cannot be read or stored, as a message for the person who runs the node.
- *
- * Every message names the file or its directory, and says what to do.
+ * Builds `SnapshotStoreError` values. Every message names the file or its directory, and the remedy.
  */
 import { Effect } from "effect"
 import { classify } from "../logstore/LogErrors.ts"
@@ -21,13 +19,13 @@ const sentences: Record<Reason, (path: string, detail: string) => string> = {
 
 const isSnapshotReason = (reason: string): reason is Reason => reason in sentences
 
-/** `detail` is the part of the sentence that says what was found. */
+/** `detail` describes what was found, and is inserted into the message. */
 export const failure = (reason: Reason, path: string, detail: string, cause?: unknown): SnapshotStoreError => {
   const message = sentences[reason](path, detail)
   return new SnapshotStoreError(cause === undefined ? { reason, message } : { reason, message, cause })
 }
 
-/** Runs code that calls Node's file system. Any other error is a bug of ours, and stays a defect. */
+/** Runs a call to Node's file system. Any other exception is a bug and remains a defect. */
 export const attempt = <A>(path: string, run: () => Promise<A>): Effect.Effect<A, SnapshotStoreError> =>
   Effect.tryPromise({ try: run, catch: (thrown) => thrown }).pipe(
     Effect.catch((thrown) => {
@@ -37,7 +35,7 @@ export const attempt = <A>(path: string, run: () => Promise<A>): Effect.Effect<A
     })
   )
 
-/** For a sync: after any failure the content of the disk is unknown. */
+/** Reports every failure of a sync as `io`, because the contents of the disk are unknown afterward. */
 export const ofSync = <A>(
   path: string,
   sync: Effect.Effect<A, SnapshotStoreError>

@@ -1,12 +1,12 @@
 /**
- * How a snapshot is written down, on disk, on the wire and as a backup: a header, pieces with a checksum each, and the
- * SHA-256 of all that at the end.
+ * Encodes, reads and verifies the snapshot format, which is the same on disk, on the wire and in backups: a header,
+ * checksummed pieces, and a trailer with the SHA-256 of everything before it. Reading needs no running node.
  *
  *     magic 8 | version 4 | header length 4 | header (JSON) | CRC-32 4      numbers are big-endian
  *     ( piece length 4 | CRC-32 4 | piece )*
- *     0 4 | SHA-256 of all before it 32
+ *     0 4 | SHA-256 of all preceding bytes 32
  *
- * Where the version stands and that the header is guarded by its checksum stays so in every later version.
+ * Every later version keeps the position of the version field and the checksum over the header.
  */
 import { Effect, Option, Schema, Stream } from "effect"
 import { createHash } from "node:crypto"
@@ -16,20 +16,20 @@ import type { SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import type { DiskFile } from "./Disk.ts"
 import { failure } from "./SnapshotErrors.ts"
 
-/** Increase it if an older release could not read what is written. */
+/** Increment this when an older release could no longer read the file. */
 export const formatVersion = 1
 
 const magic: Uint8Array = Uint8Array.from("HOLDSNAP", (letter) => letter.charCodeAt(0))
 
-/** The lengths of magic, version and header length; of a checksum; of what comes before a piece; and of the end. */
+/** The sizes of the file prefix (magic, version, header length), a checksum, a piece prefix, and the trailer. */
 const [startBytes, checksumBytes, pieceStartBytes, endBytes] = [16, 4, 8, 36]
 
-/** The largest lengths that a file may claim. Above them the file is damaged, and no memory is reserved. */
+/** A file that declares a larger length is corrupt, and no memory is allocated for it. */
 const [headerBytesMax, pieceBytesMax] = [1_048_576, 16_777_216]
 
 export const Header = Schema.Struct({
   snapshot: Snapshot,
-  /** The release that wrote it. */
+  /** The release that wrote the file. */
   release: Schema.String
 })
 export type Header = typeof Header.Type
@@ -47,14 +47,14 @@ export interface Encoder {
   /** The returned bytes are overwritten by the next piece. */
   readonly piece: (bytes: Uint8Array) => Uint8Array
   readonly end: () => Uint8Array
-  /** The SHA-256 of everything that was returned, in hex. */
+  /** The SHA-256 of all bytes returned so far, in hex. */
   readonly checksum: () => string
 }
 
-/** Writes one snapshot: its header, its pieces, and its end. An empty piece writes nothing. */
+/** Encodes one snapshot: the header, the pieces and the trailer. An empty piece produces no bytes. */
 export const makeEncoder = (): Encoder => {
   const hash = createHash("sha256")
-  // One buffer for all pieces: V8 would run its garbage collector between them if each had its own.
+  // All pieces share one buffer. Allocating one per piece would trigger garbage collections between them.
   let buffer = Buffer.alloc(0)
   const hashed = (...parts: ReadonlyArray<Uint8Array>): Uint8Array => {
     const bytes = Buffer.concat(parts)
@@ -87,7 +87,7 @@ export const makeEncoder = (): Encoder => {
   }
 }
 
-/** The file to read, and the advice for a damaged one. */
+/** The file to read, and the remedy to suggest if it is corrupt. */
 export interface Source extends Pick<DiskFile, "path" | "bytes" | "read"> {
   readonly advice: string
 }
@@ -96,7 +96,7 @@ const corrupt = ({ advice, path }: Source, what: string) => failure("corrupt", p
 
 const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 
-/** Reads exactly this many bytes. If there are fewer, the file is truncated. */
+/** Reads exactly `length` bytes, or fails because the file is truncated. */
 const readExactly = Effect.fnUntraced(function*(source: Source, offset: number, length: number) {
   const bytes = yield* source.read(offset, length)
   if (bytes.length === length) return bytes
@@ -105,7 +105,7 @@ const readExactly = Effect.fnUntraced(function*(source: Source, offset: number, 
 
 const decodeHeader = Schema.decodeOption(Schema.fromJsonString(Header))
 
-/** The description of the snapshot, and where its pieces begin. */
+/** The header, and the offset of the first piece. */
 export const readHeader = Effect.fnUntraced(function*(source: Source) {
   const start = yield* readExactly(source, 0, startBytes)
   if (Buffer.compare(start.subarray(0, magic.length), magic) !== 0) {
@@ -127,7 +127,7 @@ export const readHeader = Effect.fnUntraced(function*(source: Source) {
   return yield* failure("unsupported-version", source.path, known)
 })
 
-/** The pieces of a snapshot. If `expected` is given, the file must match it exactly. */
+/** Streams and verifies the pieces. If `expected` is given, the file's size and checksum must match it. */
 export const readPieces = (source: Source, expected?: StoredSnapshot): Stream.Stream<Uint8Array, SnapshotStoreError> =>
   Stream.unwrap(Effect.gen(function*() {
     if (expected !== undefined && source.bytes() !== expected.bytes) {
@@ -140,7 +140,7 @@ export const readPieces = (source: Source, expected?: StoredSnapshot): Stream.St
 
 type Hash = ReturnType<typeof createHash>
 
-/** The piece at a place, and the place after it; nothing at a valid end. */
+/** The piece at an offset and the offset after it; undefined at a valid trailer. */
 const readNext = Effect.fnUntraced(function*(source: Source, at: number, hash: Hash, expected?: StoredSnapshot) {
   const start = yield* readExactly(source, at, pieceStartBytes)
   const length = viewOf(start).getUint32(0)

@@ -1,9 +1,9 @@
 /**
- * Receives a snapshot from another node into a separate file. The file outlives a broken transfer and the process.
- * Its name is the checksum of the complete snapshot, so that no other data is ever added to it.
+ * Receives a snapshot from another node into a temporary file, which survives an interrupted transfer and a restart.
+ * The file is named after the checksum of the complete snapshot, so no other data is ever appended to it.
  *
- * The bytes are used only when all of them are verified and synced. Wrong data is deleted and fetched again. So is
- * everything after a disk failure, because after a failed sync it is unknown what was stored.
+ * The data is used only after all of it is verified and synced. A corrupt file is deleted and fetched again. So is any
+ * file after an I/O error, because its contents are unknown after a failed sync.
  */
 import { Effect, Schema, Semaphore, Stream } from "effect"
 import { Snapshot } from "../../raft/Snapshot.ts"
@@ -21,7 +21,7 @@ const advice = "It is thrown away and asked for again"
 
 const isSame = Schema.toEquivalence(Snapshot)
 
-/** Deletes all unfinished files except that of this snapshot. */
+/** Starts or resumes a transfer, and deletes the partial files of all other snapshots. */
 export const receive = Effect.fnUntraced(
   function*(disk: SnapshotDisk, catalog: SnapshotCatalog, stored: StoredSnapshot) {
     const name = nameOf(stored)
@@ -63,7 +63,7 @@ const makeReceiving = Effect.fnUntraced(function*(
     const missing = bytes.subarray(file.bytes() - offset, stored.bytes - offset)
     if (offset <= file.bytes() && missing.length > 0) yield* append(missing)
   })
-  // Everything is synced here, where a failure costs only this transfer.
+  // Sync here, where a failure costs only this transfer.
   const verified = Effect.map(file.sync, () => {
     state.isVerified = true
   })
@@ -72,7 +72,7 @@ const makeReceiving = Effect.fnUntraced(function*(
     Stream.tapError(discardIfLost)
   )
   const put = Effect.suspend(() => {
-    // From now on it must not be closed.
+    // The catalog takes ownership of the open file.
     state.isOpen = false
     return Effect.tapError(catalog.put(stored, file, nameOf(stored)), (error) => {
       state.isOpen = true
@@ -93,7 +93,7 @@ const makeReceiving = Effect.fnUntraced(function*(
   return { receiving, close }
 })
 
-/** The pieces of a snapshot, whose state must be the announced one. */
+/** Streams the pieces, after checking that the header matches the leader's offer. */
 const readAnnounced = Effect.fnUntraced(function*(source: Source, stored: StoredSnapshot) {
   const { header } = yield* readHeader(source)
   if (isSame(header.snapshot, stored.snapshot)) return readPieces(source, stored)

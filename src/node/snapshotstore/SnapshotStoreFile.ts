@@ -1,5 +1,6 @@
 /**
- * Snapshots in files of the data directory, in a directory of their own.
+ * A snapshot store in the `snapshots` subdirectory of the data directory. All I/O runs on Node's thread pool, so it
+ * never blocks the node.
  */
 import { Effect, Layer } from "effect"
 import { constants } from "node:fs"
@@ -16,7 +17,7 @@ export interface Options {
   readonly dataDir: string
 }
 
-/** The log store comes first, because it locks the data directory for this node and this process. */
+/** Depends on the log store, which locks the data directory for this node and process. */
 export const layer = ({ dataDir }: Options): Layer.Layer<SnapshotStore, SnapshotStoreError, LogStore> =>
   Layer.effect(
     SnapshotStore,
@@ -26,7 +27,7 @@ export const layer = ({ dataDir }: Options): Layer.Layer<SnapshotStore, Snapshot
     })
   )
 
-/** Makes the directory, durably if it is new. Its parent must exist. */
+/** Durably creates the directory if it is missing. Its parent must exist. */
 export const makeDisk = Effect.fnUntraced(function*(path: string) {
   const made = yield* attempt(path, () => mkdir(path, { recursive: true, mode: 0o700 }))
   if (made !== undefined) yield* attempt(path, () => syncDirectory(dirname(path)))
@@ -40,7 +41,7 @@ export const makeDisk = Effect.fnUntraced(function*(path: string) {
   } satisfies SnapshotDisk
 })
 
-// If directories cannot be synced, the node has warned at its start.
+// If the file system cannot sync directories, the node has already logged a warning at startup.
 const syncDirectory = (path: string): Promise<void> =>
   open(path, "r").then((handle) =>
     handle.sync()
@@ -48,7 +49,7 @@ const syncDirectory = (path: string): Promise<void> =>
       .finally(() => handle.close())
   )
 
-/** Opens a file only for reading, such as a backup on a read-only disk. */
+/** Opens a file read-only, such as a backup on a read-only disk. */
 export const openToRead = (path: string) => openFile(path, constants.O_RDONLY)
 
 const openFile = Effect.fnUntraced(function*(path: string, flags: number) {
@@ -69,7 +70,7 @@ const openFile = Effect.fnUntraced(function*(path: string, flags: number) {
   } satisfies DiskFile
 })
 
-/** A disk that is nearly full accepts only a part. The next write then fails with the reason. */
+/** A nearly full disk accepts a partial write. The next write then fails with the actual error. */
 const writeAll = (handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> =>
   handle.write(bytes, 0, bytes.length, at).then(({ bytesWritten }) =>
     bytesWritten < bytes.length ? writeAll(handle, bytes.subarray(bytesWritten), at + bytesWritten) : undefined

@@ -1,6 +1,8 @@
 /**
- * A snapshot store in memory, for tests and simulators. It keeps the same promises as the store in files, and can
- * fail in the same ways on demand.
+ * An in-memory snapshot store for tests and simulators. Its disk outlives the store, can fail on demand, and loses
+ * unsynced data in a crash.
+ *
+ * As on a real disk, a failed sync loses its data, and the next sync still reports success.
  */
 import { Effect, Layer } from "effect"
 import { SnapshotStore, type SnapshotStoreError } from "../SnapshotStore.ts"
@@ -8,7 +10,7 @@ import type { DiskFile, SnapshotDisk } from "./Disk.ts"
 import * as Store from "./DiskSnapshotStore.ts"
 import { failure, ofSync } from "./SnapshotErrors.ts"
 
-/** On a disk that outlives the store, or on a new one that is lost with it. */
+/** Without `disk`, the store gets a new disk that is discarded with it. */
 export const layer = (
   disk: MemoryDisk = makeDisk()
 ): Layer.Layer<SnapshotStore, SnapshotStoreError> =>
@@ -18,21 +20,21 @@ interface MemoryFile {
   bytes: Uint8Array
   length: number
   syncedLength: number
-  /** The data from here on was lost in a failed sync, and no later sync repairs that. */
+  /** The data from this offset on was lost in a failed sync. No later sync restores it. */
   lostFrom: number
 }
 
 export interface MemoryDisk {
-  /** The files by their present names, and by the names that they have after a crash. */
+  /** The files under their current names, and under the names that survive a crash. */
   files: Map<string, MemoryFile>
   syncedFiles: Map<string, MemoryFile>
-  /** Runs before anything is written, synced or renamed: so a disk can fail here, or be slow. */
+  /** Runs before each write, sync or rename. Use it to simulate a failing or slow disk. */
   trouble: Effect.Effect<void, SnapshotStoreError>
 }
 
 export const makeDisk = (): MemoryDisk => ({ files: new Map(), syncedFiles: new Map(), trouble: Effect.void })
 
-/** Loses all bytes and names that were not synced, as in a power cut. */
+/** Discards all unsynced data and directory entries, like a power failure. */
 export const crash = (disk: MemoryDisk): void => {
   disk.files = new Map(disk.syncedFiles)
   for (const file of disk.files.values()) file.length = file.syncedLength

@@ -1,8 +1,8 @@
 /**
- * The replicated clock as the leader keeps it: a sum of short steps of monotonic time.
+ * The replicated clock as the leader keeps it: a sum of bounded steps of monotonic time.
  *
- * If a step is longer than the bound, only the bound counts. So a pause of the leader lengthens leases and never
- * shortens one. A new leader's sum starts at the largest stamp in its log, so the clock never falls and never runs
+ * A step longer than the bound counts only as the bound, so a pause of the leader lengthens leases and never shortens
+ * them. A new leader starts from the largest timestamp in its log, so the clock never goes backward and never runs
  * faster than real time.
  */
 export interface LeaderClock {
@@ -30,9 +30,9 @@ export const advance = (self: LeaderClock, monotonicMillis: number, stepMillisMa
   }
 }
 
-/** The stamp for an entry that is made now, in whole milliseconds. */
+/** The timestamp for an entry created now, in whole milliseconds. */
 export const stamp = (self: LeaderClock): number => Math.floor(self.micros / 1000)
 
-/** How long until the stamp reaches this value, if the leader is not paused. */
+/** The time until the clock reaches `stampMillis`, assuming that the leader is not paused. */
 export const millisUntil = (self: LeaderClock, stampMillis: number): number =>
   Math.max(0, Math.ceil((stampMillis * 1000 - self.micros) / 1000))
