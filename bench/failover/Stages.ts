@@ -39,8 +39,8 @@ export const stagesSince = (nodes: ReadonlyArray<Pick<TestNode, "said">>, since:
   const first = (start: string) => lines.find(({ message }) => message.startsWith(start))?.at ?? null
   return {
     noticed: first("Lost the link to a peer"),
-    asked: first("asks its peers whether it could win an election"),
+    asked: first("starting a pre-vote"),
     led: first("became leader"),
-    candidacies: lines.filter(({ message }) => message.startsWith("stands for election")).length
+    candidacies: lines.filter(({ message }) => message.startsWith("starting an election")).length
   }
 }

@@ -91,7 +91,6 @@ export class Housekeeping {
 const removedError = ({ self }: RaftState): NodeRefused =>
   new NodeRefused({
     by: [],
-    message:
-      `${self} was removed from its cluster, and stops. To bring it back, empty its data directory and start it ` +
-      "with --join"
+    message: `${self} was removed from its cluster and is stopping. To add it again, empty its data directory ` +
+      "and start it with --join"
   })

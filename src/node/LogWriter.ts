@@ -101,12 +101,12 @@ export class LogWriter {
     if (this.#stallReason !== null) return Effect.void
     this.#stallReason = reason
     this.#deps.leaderTracker.markLeaderless()
-    return Effect.annotateLogs(Effect.logError("takes no writes until there is room on the disk"), { reason })
+    return Effect.annotateLogs(Effect.logError("the disk is full; writes are suspended"), { reason })
   }
 
   #resume(): Effect.Effect<void> {
     this.#stallReason = null
-    return Effect.logInfo("there is room on the disk again: takes writes")
+    return Effect.logInfo("disk space is available again; writes have resumed")
   }
 }
 

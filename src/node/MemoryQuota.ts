@@ -100,7 +100,7 @@ export class MemoryQuota {
       }
       if (warnedAtMillis === null || usage.usedBytes > (usage.maxBytes ?? Infinity) * recoveredRatio) return Effect.void
       warnedAtMillis = null
-      return Effect.annotateLogs(Effect.logInfo("the memory has room for further locks again"), { ...usage })
+      return Effect.annotateLogs(Effect.logInfo("memory is available again; accepting new locks"), { ...usage })
     })
     return Effect.forever(Effect.andThen(check, CoalescedTimers.pause(checkIntervalMillis)))
   }
@@ -116,8 +116,8 @@ export class MemoryQuota {
   }
 }
 
-const fullWarning =
-  "the memory is full: refuses new sessions, locks and waiters. What is held can be renewed and released"
+const fullWarning = "the memory limit is reached: rejecting new sessions, locks and waiters. Held locks can still be " +
+  "renewed and released"
 
 const checkIntervalMillis = 1_000
 const warningIntervalMillis = 60_000

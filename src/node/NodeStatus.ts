@@ -82,7 +82,7 @@ export const statusOf = (replica: Replica): NodeStatus => {
   }
 }
 
-const diskFull = "The disk of this node is full, so it takes no writes. Make room there, and it goes on."
+const diskFull = "This node's disk is full, so it accepts no writes. It resumes when space is freed."
 
 const roleOf = (state: RaftState): NodeStatus["role"] => {
   const isVoter = memberOf(state, state.self)?.voter ?? false

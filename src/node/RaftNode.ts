@@ -264,7 +264,9 @@ const handOver = (replica: Replica.Replica, request: string): Effect.Effect<void
     )
     const drain = Effect.repeat(Effect.sleep(drainPollMillis), { until: () => isDrained })
     return replica.administration.submit(request, { _tag: "Transfer", to: null }).pipe(
-      Effect.tap(({ _tag }) => Effect.annotateLogs(Effect.logInfo("hands over before it stops"), { outcome: _tag })),
+      Effect.tap(({ _tag }) =>
+        Effect.annotateLogs(Effect.logInfo("transferring leadership before shutdown"), { outcome: _tag })
+      ),
       Effect.flatMap(({ _tag }) => _tag === "Done" ? drain : Effect.void),
       Effect.timeoutOption(handOverTimeoutMillis),
       Effect.ignore

@@ -43,7 +43,7 @@ const enter = (replica: Replica, role: Role): Effect.Effect<Role, TurnError> => 
 
 /** Follows a leader. Becomes a candidate when the election timer fires. */
 const follower = Effect.fnUntraced(function*(replica: Replica, role: Role) {
-  if (leaderOf(replica.state) === null) yield* Effect.logInfo("has no leader yet")
+  if (leaderOf(replica.state) === null) yield* Effect.logInfo("waiting for a leader")
   yield* replica.electionTimer.fork(replica.inbox)
   return yield* processInbox(replica, role, null)
 }, Effect.scoped)
@@ -55,7 +55,7 @@ const follower = Effect.fnUntraced(function*(replica: Replica, role: Role) {
 const candidate = Effect.fnUntraced(function*(replica: Replica, role: Role) {
   const isPreVote = role._tag === "PreCandidate"
   yield* Effect.logInfo(
-    isPreVote ? "asks its peers whether it could win an election" : `stands for election in term ${role.term}`
+    isPreVote ? "starting a pre-vote" : `starting an election in term ${role.term}`
   )
   yield* replica.electionTimer.fork(replica.inbox)
   return yield* processInbox(replica, role, null)

@@ -62,7 +62,7 @@ export const runTurn = Effect.fnUntraced(function*(
 })
 
 const logLeader = (state: RaftState): Effect.Effect<void> =>
-  Effect.annotateLogs(Effect.logInfo(`follows ${leaderOf(state)} in term ${state.term}`), { term: state.term })
+  Effect.annotateLogs(Effect.logInfo(`following ${leaderOf(state)} in term ${state.term}`), { term: state.term })
 
 /** True for a write whose sync continues in the background. An effect only if there is something to wait for. */
 type TaskResult = boolean | Effect.Effect<boolean, LogStoreError | SnapshotStoreError>

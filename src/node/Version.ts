@@ -1,4 +1,4 @@
 /**
- * The release, as nodes report it to people and to each other.
+ * The release version that nodes report to users and to each other.
  */
 export const version = "0.2.0"

@@ -14,17 +14,17 @@ describe("the stages since a strike", () => {
     const one = node(
       line(-900, "became leader of term 2"),
       line(3, "Lost the link to a peer"),
-      line(19, "stands for election in term 2"),
+      line(19, "starting an election in term 2"),
       line(24, "became leader of term 2")
     )
-    const other = node(line(2, "Lost the link to a peer"), line(16, "asks its peers whether it could win an election"))
+    const other = node(line(2, "Lost the link to a peer"), line(16, "starting a pre-vote"))
     assert.deepStrictEqual(stagesSince([one, other], struck), { noticed: 2, asked: 16, led: 24, candidacies: 1 })
   })
 
   it("show a vote that was split as more candidacies than one", () => {
     const nodes = [
-      node(line(10, "stands for election in term 2"), line(400, "stands for election in term 2")),
-      node(line(11, "stands for election in term 2"))
+      node(line(10, "starting an election in term 2"), line(400, "starting an election in term 2")),
+      node(line(11, "starting an election in term 2"))
     ]
     assert.strictEqual(stagesSince(nodes, struck).candidacies, 3)
   })

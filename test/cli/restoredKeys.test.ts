@@ -81,7 +81,7 @@ describe("A backup of a cluster with keys", () => {
       const { path, restore } = yield* backupAfter({ _tag: "Close", ...asked })
       const { dataDir } = yield* restore("data", "--forget-keys")
       const keyless = yield* Effect.flip(Effect.scoped(RealNode.start(dataDir)))
-      assert.match(keyless.message, /^this cluster is closed, and the node has no cluster key/)
+      assert.match(keyless.message, /^this cluster requires authentication, but the node has no cluster key/)
       const clusterKeyFile = join(path, "cluster.pem")
       yield* holdfast("cluster-key", "new", clusterKeyFile)
       const { http } = yield* RealNode.start(dataDir, { clusterKeyFile })

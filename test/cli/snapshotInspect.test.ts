@@ -89,7 +89,7 @@ describe("A file that is no backup", () => {
       const file = join(yield* directory, "backup.gz")
       writeFileSync(file, gzipSync(backupBytes()))
       const { code, stderr } = yield* holdfast("snapshot", "inspect", file)
-      assert.deepStrictEqual([code, stderr], [1, `The backup ${file} is packed: unpack it first, with \`gunzip\`.`])
+      assert.deepStrictEqual([code, stderr], [1, `The backup ${file} is compressed: unpack it first with \`gunzip\`.`])
     }))
 
   it.live("is not there, or is a directory", () =>

@@ -193,7 +193,7 @@ describe("A restore that is cut short", () => {
       assert.includeMembers(readdirSync(at.dataDir), ["restoring", "log.sqlite"])
       const error = yield* Effect.flip(open(at.dataDir))
       assert.strictEqual(error.reason, "unfinished")
-      assert.include(error.message, `${at.dataDir} is that of a restore that was cut short`)
+      assert.include(error.message, `${at.dataDir} contains an interrupted restore`)
       assert.include(error.message, "Run `holdfast snapshot restore` with it once more")
       assert.strictEqual((yield* restore(at)).code, 0)
       assert.deepStrictEqual(readdirSync(at.dataDir).toSorted(), made)
@@ -224,7 +224,7 @@ describe("A restore that is cut short", () => {
     Effect.gen(function*() {
       const at = yield* place
       yield* restore(at)
-      assert.match((yield* restore(at)).stderr, / has the data of a node already, .* start that node, or choose/)
+      assert.match((yield* restore(at)).stderr, / already contains a node's data .* start that node, or choose/)
       const error = Effect.try({ try: () => Unfinished.clear(at.dataDir), catch: (thrown) => thrown as LogStoreError })
       assert.strictEqual((yield* Effect.flip(error)).reason, "in-use")
       assert.deepStrictEqual(readdirSync(at.dataDir).toSorted(), made)
@@ -239,7 +239,7 @@ describe("A restore that cannot be", () => {
       writeFileSync(join(at.dataDir, "LOCK"), "")
       const { code, stderr, stdout } = yield* restore(at)
       assert.deepStrictEqual([code, stdout], [1, ""])
-      assert.match(stderr, / is not empty: it holds LOCK\. Nothing was touched; choose another directory\.$/)
+      assert.match(stderr, / is not empty: it contains LOCK\. Nothing was modified; choose another directory\.$/)
       assert.deepStrictEqual(readdirSync(at.dataDir), ["LOCK"])
     }))
 

@@ -73,7 +73,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("A backu
       assert.deepStrictEqual([code, stdout], [1, ""])
       assert.match(
         stderr,
-        /backup\.\w+\.part is damaged: it ends with byte \d+, where more must come\. Save it again\.$/
+        /backup\.\w+\.part is corrupt: it is truncated at byte \d+\. Save it again\.$/
       )
       assert.deepStrictEqual(readdirSync(path), [])
     }))

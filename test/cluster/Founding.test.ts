@@ -43,7 +43,7 @@ describe("Three new nodes", () => {
     yield* TestClock.adjust("1 minute")
     assert.isNull(yield* cluster.leader)
     for (const id of [first!, second!]) {
-      assert.match(yield* waitsFor(cluster, id), /waits for node3 at 127\.0\.0\.1:9083 \(no connection\)/)
+      assert.match(yield* waitsFor(cluster, id), /is waiting for node3 at 127\.0\.0\.1:9083 \(no connection\)/)
     }
     yield* cluster.start(late!)
     yield* cluster.elect
@@ -57,7 +57,7 @@ describe("Three new nodes", () => {
     yield* cluster.start(second)
     yield* TestClock.adjust("1 minute")
     assert.isNull(yield* cluster.leader)
-    assert.match(yield* waitsFor(cluster, first), /its peers are others: node1, node2, node3/)
+    assert.match(yield* waitsFor(cluster, first), /it lists different peers: node1, node2, node3/)
     yield* cluster.crash(second)
     yield* cluster.start(second, ourVersions, [first, second])
     yield* TestClock.adjust("2 seconds")
@@ -131,7 +131,7 @@ describe("A restored backup", () => {
     yield* cluster.join(second)
     yield* TestClock.adjust("1 minute")
     assert.isNull(yield* cluster.leader)
-    assert.match(yield* waitsFor(cluster, first), /restored backup.* waits for node3 at 127/)
+    assert.match(yield* waitsFor(cluster, first), /restored from a backup.* is waiting for node3 at 127/)
     yield* cluster.join(third)
     yield* TestClock.adjust("10 seconds")
     assert.strictEqual(yield* cluster.leader, first)

@@ -12,7 +12,7 @@ import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
-const why = /has gone back in time: its log ends with entry \d+, and it has acknowledged entry \d+\..*--rejoin/
+const why = /has a stale data directory: its log ends with entry \d+, and it has acknowledged entry \d+\..*--rejoin/
 
 /** Why a node has stopped by itself. */
 const endOf = (cluster: Cluster, id: NodeId) =>

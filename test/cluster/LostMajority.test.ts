@@ -45,7 +45,7 @@ describe("A cluster that has lost two of three disks", () => {
   clusterTest("says who is missing, and where the way out is", function*() {
     const { left, lost, waitsFor } = yield* lostTwo
     const words = yield* waitsFor(left)
-    assert.include(words, `Missing: ${lost.toSorted().join(", ")}. Without a majority of the 3 voters`)
+    assert.include(words, `Missing: ${lost.toSorted().join(", ")}. A leader needs a majority of the 3 voters`)
     assert.match(words, wayOut)
   })
 
@@ -69,7 +69,7 @@ describe("A cluster that has lost two of three disks", () => {
       yield* TestClock.adjust("1 minute")
       assert.include(yield* waitsFor(left), first)
       const words = yield* waitsFor(first)
-      assert.include(words, `asks to join the cluster of ${left}`)
+      assert.include(words, `is asking to join the cluster of ${left}`)
       assert.match(words, wayOut)
       assert.lengthOf(logs.lines.filter(({ level, message }) => level === "WARN" && message === words), 1)
     }))

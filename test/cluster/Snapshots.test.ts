@@ -121,7 +121,7 @@ describe("a snapshot of another cluster than the log's", () => {
     yield* cluster.crash(mixed!)
     cluster.disk(mixed!).founded("another")
     const { message } = yield* Effect.flip(cluster.start(mixed!))
-    assert.match(message, /^The log in .* is of cluster another, and the snapshot beside it of cluster .*--rejoin/)
+    assert.match(message, /^The log in .* belongs to cluster another, but the snapshot belongs to cluster .*--rejoin/)
   })
 })
 

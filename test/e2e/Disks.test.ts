@@ -25,7 +25,7 @@ describe("a data directory that", { concurrent: true }, () => {
       assert.strictEqual(
         stderr,
         `holdfast: The data directory ${dataDir} cannot be written (${join(directory, "file")} is not a directory). ` +
-          "Let this user write there, or choose another directory.\n"
+          "Give this user write permission, or choose another directory.\n"
       )
     }))
 
@@ -89,11 +89,11 @@ describe("a disk that is full", { concurrent: true }, () => {
         )
         assert.isAbove(acknowledged.length, 3)
         assert.include([503, 504], refused)
-        assert.include(node.said(), "takes no writes until there is room on the disk")
+        assert.include(node.said(), "the disk is full; writes are suspended")
         const unready = yield* node.request("GET", "/readyz")
         assert.strictEqual(unready.status, 503)
-        assert.match(JSON.stringify(unready.body), /The disk of this node is full.* Make room/)
-        assert.match((yield* node.status).waitsFor ?? "", /^The disk of this node is full/)
+        assert.match(JSON.stringify(unready.body), /This node's disk is full.* when space is freed/)
+        assert.match((yield* node.status).waitsFor ?? "", /^This node's disk is full/)
         assert.include([503, 504], (yield* write("while it is full")).status)
 
         yield* makeRoom(disk)

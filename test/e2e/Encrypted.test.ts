@@ -175,7 +175,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
           const keyless = yield* make({ ...follower, flags: [] })
           assert.isTrue(Exit.isFailure(yield* Effect.exit(keyless.start)))
           assert.deepInclude(yield* keyless.process().ended, { code: 1 })
-          assert.include(keyless.said(), "this cluster is closed, and the node has no cluster key")
+          assert.include(keyless.said(), "this cluster requires authentication, but the node has no cluster key")
           yield* follower.start
           const opened = yield* until(
             "the cluster is open",

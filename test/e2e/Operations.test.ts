@@ -43,7 +43,7 @@ const isGone = (asked: TestNode, { nodeId }: TestNode) =>
 const shortLog = ["--snapshot-entries=50", "--snapshot-retained-entries=10"]
 
 /** What a node logs that misses its leader. */
-const asks = "asks its peers whether it could win an election"
+const asks = "starting a pre-vote"
 
 /** Fills the log with this many entries at least. */
 const work = Effect.fnUntraced(function*(node: TestNode, cycles: number) {
@@ -123,7 +123,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
         "it has caught up",
         Effect.map(away.status, ({ lastApplied }) => lastApplied >= commitIndex ? true : null)
       )
-      assert.include(away.said(), "fetches a snapshot from")
+      assert.include(away.said(), "fetching a snapshot from")
       assert.deepStrictEqual(tokensOf(yield* show(away, "kept by a snapshot")), [held.body["token"]])
       yield* Effect.forEach(members, (node) => node.kill("SIGKILL"), { discard: true })
       yield* Effect.forEach(members, ({ start }) => start, { concurrency: "unbounded", discard: true })

@@ -34,13 +34,13 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       assert.strictEqual(putBack.code, 1)
       assert.match(
         putBack.stderr,
-        new RegExp(`^holdfast: ${damaged.nodeId} has gone back in time: its log ends with entry .*--rejoin`, "m")
+        new RegExp(`^holdfast: ${damaged.nodeId} has a stale data directory: its log ends with entry .*--rejoin`, "m")
       )
 
       writeFileSync(join(damaged.dataDir, "log.sqlite"), "no log at all")
       const refused = yield* runToEnd(argsOf(damaged))
       assert.strictEqual(refused.code, 1)
-      assert.match(refused.stderr, /is damaged[^]*--rejoin/)
+      assert.match(refused.stderr, /is corrupt[^]*--rejoin/)
 
       const rejoining = yield* make({ ...damaged, flags: ["--rejoin"] })
       yield* rejoining.start

@@ -51,7 +51,7 @@ const rejectCompressed = Effect.fnUntraced(function*({ path, read }: Source) {
   const [, tool] = Object.entries(decompressors).find(([mark]) => start.startsWith(mark)) ?? []
   if (tool === undefined) return
   return yield* new BackupRefused({
-    message: `The backup ${path} is decompressors: unpack it first, with \`${tool}\`.`
+    message: `The backup ${path} is compressed: unpack it first with \`${tool}\`.`
   })
 })
 

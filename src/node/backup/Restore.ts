@@ -61,13 +61,13 @@ const requireEmpty = Effect.fnUntraced(function*(dataDir: string) {
   )
   if (names.includes(Unfinished.name)) return
   if (names.includes(basename(LogFile.pathIn(dataDir)))) {
-    const message = `${dataDir} has the data of a node already, and was not touched: start that node, or choose ` +
+    const message = `${dataDir} already contains a node's data and was not modified: start that node, or choose ` +
       "another directory."
     return yield* new BackupRefused({ message })
   }
   const found = names.find((name) => name !== "lost+found")
   if (found !== undefined) {
-    const message = `${dataDir} is not empty: it holds ${found}. Nothing was touched; choose another directory.`
+    const message = `${dataDir} is not empty: it contains ${found}. Nothing was modified; choose another directory.`
     return yield* new BackupRefused({ message })
   }
 })

@@ -33,7 +33,7 @@ export const clusterOf = (parsed: ParsedSettings, joins: boolean): Result.Result
 const bootstrapping = (nodeId: NodeId, peers: Peers): Result.Result<Cluster, string> => {
   const self = peers.get(nodeId)
   return self === undefined
-    ? Result.fail(`name this node, ${nodeId}, too`)
+    ? Result.fail(`include this node, ${nodeId}`)
     : Result.succeed({ nodeId, peers, self })
 }
 
@@ -42,11 +42,11 @@ const joining = (
   nodeId: NodeId,
   peers: Peers
 ): Result.Result<Cluster, string> => {
-  if ([...peers.keys()].every((id) => id === nodeId)) return Result.fail("name a node of the cluster that is joined")
+  if ([...peers.keys()].every((id) => id === nodeId)) return Result.fail("list a member of the cluster to join")
   const named = peers.get(nodeId)
   if (named !== undefined) return Result.succeed({ nodeId, peers, self: named })
-  if (host === null || raftPort === null) return Result.fail(`name this node, ${nodeId}, too, or raftPort must be set`)
-  if (isWildcard(host)) return Result.fail(`name this node, ${nodeId}, too: nobody can reach it at ${host}`)
+  if (host === null || raftPort === null) return Result.fail(`include this node, ${nodeId}, unless raftPort is set`)
+  if (isWildcard(host)) return Result.fail(`include this node, ${nodeId}, because peers cannot reach it at ${host}`)
   const self = { host, port: raftPort }
   return Result.succeed({ nodeId, peers: new Map([...peers, [nodeId, self]]), self })
 }
@@ -54,4 +54,4 @@ const joining = (
 const unset = ({ isGiven }: ParsedSettings, key: Key): ReadonlyArray<string> =>
   isGiven(key)
     ? []
-    : [`${key} is not set: give --${flagName(key)}, ${variableName(key)}, "${key}" in a config file, or a profile`]
+    : [`${key} is not set: use --${flagName(key)}, ${variableName(key)}, "${key}" in a config file, or a profile`]

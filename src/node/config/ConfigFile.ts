@@ -8,10 +8,12 @@ import type { Buffer } from "node:buffer"
 /** The parsed value, or an error message that follows the file name. */
 export const parse = (bytes: Uint8Array): Result.Result<unknown, string> =>
   Result.flatMap(textOf(bytes), (text) => {
-    if (text.trim() === "") return Result.fail("is empty: it must hold a JSON object, such as {\"nodeId\": \"node1\"}")
+    if (text.trim() === "") {
+      return Result.fail("is empty: it must contain a JSON object, such as {\"nodeId\": \"node1\"}")
+    }
     return Result.try({
       try: (): unknown => JSON.parse(plainJson(text)),
-      catch: (error) => `is no JSON: ${String(error).replaceAll(/\s+/g, " ")}${quotesIn(text)}`
+      catch: (error) => `is not valid JSON: ${String(error).replaceAll(/\s+/g, " ")}${quotesIn(text)}`
     })
   })
 
@@ -47,4 +49,4 @@ const blank = (part: string): string => part.replace(/[^\r\n]/g, " ")
 
 /** Word processors and web pages replace straight quotes with typographic ones. */
 const quotesIn = (text: string): string =>
-  /[“”„‘’«»]/.test(text.replace(/"(?:\\.|[^"\\\n])*"/g, "")) ? ". Use plain quotes (\") around keys and texts" : ""
+  /[“”„‘’«»]/.test(text.replace(/"(?:\\.|[^"\\\n])*"/g, "")) ? ". Use straight quotes (\") around keys and strings" : ""

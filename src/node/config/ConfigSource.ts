@@ -83,7 +83,7 @@ export const file = Effect.fnUntraced(function*(path: string) {
     Effect.mapError((fault) => WrongSettings.about(`the config file ${path} ${fault}`))
   )
   const settings = yield* Schema.decodeUnknownEffect(Settings)(json).pipe(
-    Effect.mapError(() => WrongSettings.about(`the config file ${path} holds no JSON object, but ${shown(json)}`))
+    Effect.mapError(() => WrongSettings.about(`the config file ${path} must contain a JSON object, not ${shown(json)}`))
   )
   const unknownNames = Object.keys(settings).filter((name) => !keys.includes(name))
   if (unknownNames.length > 0) {

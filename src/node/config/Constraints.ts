@@ -26,7 +26,7 @@ const lessThan = (of: NumberKey, to: NumberKey): Constraint => ({ of, to, words:
 const differentFrom = (of: NumberKey, to: NumberKey): Constraint => ({
   of,
   to,
-  words: "another than",
+  words: "different from",
   holds: (a, b) => a !== b
 })
 

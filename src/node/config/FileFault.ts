@@ -12,7 +12,7 @@ export const isQuotaExceeded = (thrown: unknown): boolean =>
   thrown instanceof Error && (thrown as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
 
 export const messageOf = (thrown: Error): string =>
-  isQuotaExceeded(thrown) ? "EDQUOT: the disk quota of this user is used up" : thrown.message
+  isQuotaExceeded(thrown) ? "EDQUOT: disk quota exceeded" : thrown.message
 
 /**
  * Whether a sync failed because the file system cannot sync directories, like VirtualBox shared folders. Such a file

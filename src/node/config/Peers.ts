@@ -28,11 +28,9 @@ export const parsePeers = (peers: ReadonlyArray<string>): Result.Result<Peers, R
   const entries = parsed.flatMap(({ entry }) => Option.toArray(entry))
   const wrong = [
     ...malformed.map((peer) => `${JSON.stringify(peer)} is not node@host:port`),
-    ...duplicates(entries.map(([id]) => id)).map((id) => `${id} stands there twice`),
-    ...duplicates(entries.map(([, address]) => formatAddress(address))).map((address) =>
-      `${address} stands there twice`
-    ),
-    ...(entries.length > membersMax ? [`${entries.length} nodes are more than ${membersMax}`] : [])
+    ...duplicates(entries.map(([id]) => id)).map((id) => `${id} is listed twice`),
+    ...duplicates(entries.map(([, address]) => formatAddress(address))).map((address) => `${address} is listed twice`),
+    ...(entries.length > membersMax ? [`${entries.length} nodes exceed the maximum of ${membersMax}`] : [])
   ]
   return wrong.length > 0 ? Result.fail(wrong) : Result.succeed(new Map(entries))
 }

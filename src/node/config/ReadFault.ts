@@ -19,7 +19,7 @@ export const forbidden = (path: string, user: number): string => {
     ? `\`chown ${owner} ${path}\``
     : `\`install -D --owner ${owner} --mode 400 --target-directory /etc/holdfast ${path}\`, and name the file there`
   const first = isDynamic ? "`systemctl stop holdfast`, `useradd --system --user-group holdfast` and " : ""
-  return `user ${user} may not. As root, run ${first}${remedy}`
+  return `permission denied for user ${user}. As root, run ${first}${remedy}`
 }
 
 /** The UID range of systemd's dynamic users. They exist only while the service runs, so they cannot own files. */

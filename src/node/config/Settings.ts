@@ -18,42 +18,42 @@ const node = {
   nodeId: text(
     "nodeId",
     NodeId,
-    "1 to 64 letters, digits, dots, dashes or underscores, the first a letter or digit",
+    "1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit",
     null,
     "The name of this node, unique in its cluster"
   ),
-  host: text("host", HostName, "a host name or an IP address", "127.0.0.1", "The address at which all ports listen"),
+  host: text("host", HostName, "a host name or an IP address", "127.0.0.1", "The address that all ports bind to"),
   httpPort: port("httpPort", 8081, "The port for HTTP: the API, the dashboard and metrics"),
-  raftPort: port("raftPort", null, "The port for the other nodes; by default the one that peers names for this node"),
+  raftPort: port("raftPort", null, "The port for peer traffic; by default this node's port in peers"),
   rpcPort: port("rpcPort", 7081, "The port for the client library and the command line"),
   redisPort: port(
     "redisPort",
     null,
-    "The port for programs that take their locks with a client of Redis; by default none"
+    "The port for Redis lock clients; disabled by default"
   ),
   etcdPort: port(
     "etcdPort",
     null,
-    "The port for programs that take their locks with a client of etcd; by default none"
+    "The port for etcd lock clients; disabled by default"
   ),
   dataDir: text(
     "dataDir",
     Schema.NonEmptyString,
     "a directory",
     null,
-    "The directory of the log and the snapshots; by default .holdfast/ and the node's name"
+    "The directory for the log and snapshots; by default .holdfast/ followed by the node's name"
   ),
   peers: list(
     "peers",
-    "node@host:port for each node, with commas between them",
-    "All nodes of the cluster with their Raft addresses, this node included"
+    "a comma-separated list of node@host:port",
+    "The Raft addresses of all nodes in the cluster, including this one"
   ),
   clusterKeyFile: text(
     "clusterKeyFile",
     Schema.NonEmptyString,
-    "a file that `holdfast cluster-key new` has made",
+    "a file created by `holdfast cluster-key new`",
     null,
-    "The key of the cluster, the same on all nodes: they speak encrypted with each other; by default none"
+    "The cluster key, shared by all nodes, which authenticates and encrypts peer traffic; by default none"
   )
 }
 
@@ -61,48 +61,49 @@ const encryption = {
   tlsCertFile: text(
     "tlsCertFile",
     Schema.NonEmptyString,
-    "a file with a certificate and its chain, in PEM",
+    "a PEM file with a certificate and its chain",
     null,
-    "A certificate of your own, for HTTP: browsers and other programs trust it as they do that of a web site; by " +
+    "Your own TLS certificate for HTTP, which browsers and other clients verify like a website's; by " +
       "default none"
   ),
   tlsKeyFile: text(
     "tlsKeyFile",
     Schema.NonEmptyString,
-    "a file with a private key, in PEM",
+    "a PEM file with a private key",
     null,
-    "The private key of tlsCertFile; by default none"
+    "The private key for tlsCertFile; by default none"
   ),
   tlsMinVersion: choice(
     "tlsMinVersion",
     ["1.3", "1.2"],
     "1.3",
-    "The oldest version of TLS for clients of HTTP to whom the node shows tlsCertFile: some load balancers and older " +
-      "systems speak 1.2 only"
+    "The minimum TLS version for HTTP clients that are served tlsCertFile; some load balancers and " +
+      "older systems support only 1.2"
   ),
   tlsCaFile: text(
     "tlsCaFile",
     Schema.NonEmptyString,
-    "a file with the certificates of an authority, in PEM",
+    "a PEM file with CA certificates",
     null,
-    "A PKI of your own in place of the cluster key: it judges the certificates of the other nodes; by default none"
+    "Your own CA, which authenticates peers instead of a cluster key; by default none"
   ),
   peerNames: list(
     "peerNames",
-    "DNS names and URIs with commas between them; *. at the beginning of a name stands for one label",
-    "With tlsCaFile: a node needs one of these names in its certificate; by default none"
+    "a comma-separated list of DNS names and URIs; a leading *. matches one label",
+    "With tlsCaFile, a peer's certificate must contain one of these names; by default none"
   ),
   operatorNames: list(
     "operatorNames",
     "as for peerNames",
-    "With tlsCaFile: the same for operators; by default none"
+    "With tlsCaFile, an operator's certificate must contain one of these names; by default none"
   ),
   plainHttp: choice(
     "plainHttp",
     ["loopback", "proxied", "strict"],
     "loopback",
-    "Who may send access keys over plain HTTP: programs on this machine (loopback); everybody, because a proxy " +
-      "terminates TLS (proxied); or as loopback, but a local proxy must report that it used TLS (strict)"
+    "Who may send access keys over plain HTTP: programs on this machine (loopback); anyone, because " +
+      "a proxy terminates TLS (proxied); or as loopback, but a local proxy must report that it used " +
+      "TLS (strict)"
   )
 }
 
@@ -110,46 +111,50 @@ const http = {
   ownOrigins: list(
     "ownOrigins",
     "origins as browsers send them, such as https://locks.example.com",
-    "Names under which people open the dashboard and change things there; addresses and localhost always may; " +
-      "by default none",
+    "Origins from which the dashboard may make changes; IP addresses and localhost are always " +
+      "allowed; by default none",
     Origin
   ),
   keepAliveMillis: millis(
     "keepAliveMillis",
     620_000,
-    "How long an HTTP connection may be idle; if the load balancer in front waits longer, it answers 502 at times"
+    "The idle timeout for HTTP connections; a load balancer with a longer timeout occasionally returns 502"
   )
 }
 
 export const timings = {
-  heartbeatMillis: millis("heartbeatMillis", 60, "The time between two heartbeats of a leader"),
+  heartbeatMillis: millis("heartbeatMillis", 60, "The interval between a leader's heartbeats"),
   electionMillisMin: millis(
     "electionMillisMin",
     300,
-    "The shortest time without a heartbeat after which a follower starts an election"
+    "The minimum election timeout: how long a follower waits for a heartbeat before it starts an election"
   ),
   electionMillisMax: millis(
     "electionMillisMax",
     600,
-    "The longest such time; each follower draws its own between the two"
+    "The maximum election timeout; each follower picks a random timeout in this range"
   ),
   lostLeaderMillisMin: millis(
     "lostLeaderMillisMin",
     5,
-    "The shortest time until an election when the connection to the leader has closed",
+    "The minimum delay before an election after the connection to the leader closes",
     0
   ),
-  lostLeaderMillisMax: millis("lostLeaderMillisMax", 40, "The longest such time"),
+  lostLeaderMillisMax: millis(
+    "lostLeaderMillisMax",
+    40,
+    "The maximum delay before an election after the connection to the leader closes"
+  ),
   clockStepMillisMax: millis(
     "clockStepMillisMax",
     null,
-    "The most that the cluster's clock moves at once; a longer pause of the leader lengthens leases; " +
-      "by default electionMillisMin"
+    "The largest step of the cluster's clock; a longer leader pause extends leases; by default " +
+      "electionMillisMin"
   ),
   clockTickMillis: millis(
     "clockTickMillis",
     250,
-    "The longest time that the cluster's clock stands still while there are sessions"
+    "The longest interval between updates of the cluster's clock while sessions exist"
   ),
   leaderWaitMillis: millis("leaderWaitMillis", 2_000, "How long a request waits while there is no leader", 0)
 }
@@ -160,59 +165,66 @@ const retention = {
     1_000_000_000,
     "entries",
     100_000,
-    "A snapshot is taken when the log has grown by so many entries"
+    "Take a snapshot when the log has grown by this many entries"
   ),
   snapshotBytesMin: count(
     "snapshotBytesMin",
     1_073_741_824,
     "bytes",
     67_108_864,
-    "A snapshot is taken when the log has grown by so many bytes, or by the size of the latest snapshot if that is more"
+    "Take a snapshot when the log has grown by this many bytes, or by the size of the latest " +
+      "snapshot if that is larger"
   ),
   snapshotRetainedEntries: count(
     "snapshotRetainedEntries",
     1_000_000_000,
     "entries",
     10_000,
-    "Entries that stay in the log after a snapshot, for followers that are behind"
+    "Entries kept in the log after a snapshot, for lagging followers"
   ),
   eventsKept: count(
     "eventsKept",
     1_000_000,
     "events",
     10_000,
-    "Events that this node keeps for watchers that connect again"
+    "Events that this node retains for reconnecting watchers"
   ),
   historyKept: count(
     "historyKept",
     100_000,
     "grants",
     10_000,
-    "Ended grants that the cluster remembers; the leader's setting counts"
+    "Ended grants kept in the cluster's history; the leader's value applies"
   )
 }
 
 const limits = {
-  nameBytesMax: count("nameBytesMax", 4_096, "bytes", limit.nameBytesMax, "The longest name of a lock"),
-  labelBytesMax: count("labelBytesMax", 4_096, "bytes", limit.labelBytesMax, "The longest label of a session"),
-  ownerBytesMax: count("ownerBytesMax", 4_096, "bytes", limit.ownerBytesMax, "The longest name of an owner"),
-  valueBytesMax: count("valueBytesMax", 65_536, "bytes", limit.valueBytesMax, "The longest value on a lock"),
-  bodyBytesMax: count("bodyBytesMax", 1_048_576, "bytes", limit.bodyBytesMax, "The longest body of an HTTP request"),
-  permitsMax: count("permitsMax", 1_000_000, "permits", limit.permitsMax, "The most permits of a lock"),
-  ttlMillisMin: millis("ttlMillisMin", limit.ttlMillisMin, "The shortest TTL of a session"),
-  ttlMillisMax: millis("ttlMillisMax", limit.ttlMillisMax, "The longest TTL of a session"),
-  waitMillisMax: millis("waitMillisMax", limit.waitMillisMax, "The longest time that one acquire waits"),
-  lockDelayMillisMax: millis("lockDelayMillisMax", limit.lockDelayMillisMax, "The longest lock-delay"),
-  maxHoldMillisMin: millis("maxHoldMillisMin", limit.maxHoldMillisMin, "The shortest maxHoldMs of an acquire"),
-  maxHoldMillisMax: millis("maxHoldMillisMax", limit.maxHoldMillisMax, "The longest maxHoldMs of an acquire"),
+  nameBytesMax: count("nameBytesMax", 4_096, "bytes", limit.nameBytesMax, "The maximum length of a lock name"),
+  labelBytesMax: count("labelBytesMax", 4_096, "bytes", limit.labelBytesMax, "The maximum length of a session label"),
+  ownerBytesMax: count("ownerBytesMax", 4_096, "bytes", limit.ownerBytesMax, "The maximum length of an owner name"),
+  valueBytesMax: count("valueBytesMax", 65_536, "bytes", limit.valueBytesMax, "The maximum size of a lock's value"),
+  bodyBytesMax: count(
+    "bodyBytesMax",
+    1_048_576,
+    "bytes",
+    limit.bodyBytesMax,
+    "The maximum size of an HTTP request body"
+  ),
+  permitsMax: count("permitsMax", 1_000_000, "permits", limit.permitsMax, "The maximum permits of a lock"),
+  ttlMillisMin: millis("ttlMillisMin", limit.ttlMillisMin, "The minimum session TTL"),
+  ttlMillisMax: millis("ttlMillisMax", limit.ttlMillisMax, "The maximum session TTL"),
+  waitMillisMax: millis("waitMillisMax", limit.waitMillisMax, "The maximum wait time of one acquire"),
+  lockDelayMillisMax: millis("lockDelayMillisMax", limit.lockDelayMillisMax, "The maximum lock-delay"),
+  maxHoldMillisMin: millis("maxHoldMillisMin", limit.maxHoldMillisMin, "The minimum maxHoldMs of an acquire"),
+  maxHoldMillisMax: millis("maxHoldMillisMax", limit.maxHoldMillisMax, "The maximum maxHoldMs of an acquire"),
   pageLengthDefault: count(
     "pageLengthDefault",
     10_000,
     "rows",
     limit.pageLengthDefault,
-    "Rows of a list on one page, if the request does not say how many"
+    "The default page size of a list"
   ),
-  pageLengthMax: count("pageLengthMax", 10_000, "rows", limit.pageLengthMax, "The most rows that a request can ask for")
+  pageLengthMax: count("pageLengthMax", 10_000, "rows", limit.pageLengthMax, "The maximum page size of a list")
 }
 
 const logs = {
@@ -220,13 +232,13 @@ const logs = {
     "logLevel",
     ["trace", "debug", "info", "warn", "error", "none"],
     "info",
-    "The least severe level that is logged"
+    "The minimum log level"
   ),
   logFormat: choice(
     "logFormat",
     ["auto", "pretty", "json"],
     "auto",
-    "Lines for people (pretty) or for programs (json); auto is pretty on a terminal"
+    "Human-readable (pretty) or machine-readable (json) logs; auto uses pretty on a terminal"
   )
 }
 
@@ -239,9 +251,9 @@ export const sections: Readonly<Record<string, Readonly<Record<string, Setting<u
   "The node and its cluster": node,
   "Encryption": encryption,
   "HTTP": http,
-  "Times": timings,
-  "What is kept": retention,
-  "Limits of requests": limits,
+  "Timing": timings,
+  "Retention": retention,
+  "Request limits": limits,
   "Logs": logs
 }
 

@@ -46,6 +46,6 @@ export const checkTls = ({ describe, isGiven, values }: ParsedSettings): Readonl
       : []
   ),
   ...(isGiven("tlsCaFile") && isGiven("clusterKeyFile")
-    ? [`tlsCaFile ${describe("tlsCaFile", null)}, but takes the place of clusterKeyFile: set one of the two`]
+    ? [`tlsCaFile ${describe("tlsCaFile", null)}, but replaces clusterKeyFile: set only one of them`]
     : [])
 ]

@@ -107,13 +107,13 @@ class VariableReader {
     if (value === null) return null
     const url = URL.parse(value)
     if (url?.protocol !== "http:" && url?.protocol !== "https:") {
-      return this.#warn(`${name} is ${shown(value)}, which is no URL with http:// or https://: nothing is traced`)
+      return this.#warn(`${name} is ${shown(value)}, which is not an http:// or https:// URL: tracing is disabled`)
     }
     // The value contains a secret, so it is not shown.
     if (url.username !== "" || url.password !== "") {
       return this.#warn(
-        `${name} has a user name or a password in it, which cannot be sent so: nothing is traced. ` +
-          "Give them in OTEL_EXPORTER_OTLP_HEADERS"
+        `${name} contains a user name or password, which is not supported: tracing is disabled. Put ` +
+          "credentials in OTEL_EXPORTER_OTLP_HEADERS"
       )
     }
     if (name === common) url.pathname = `${url.pathname.replace(/\/$/, "")}/v1/traces`
@@ -125,7 +125,7 @@ class VariableReader {
     const [name, value] = this.#first(ofTraces("PROTOCOL"))
     if (value?.toLowerCase() !== "grpc") return true
     this.#warn(
-      `${name} is "grpc", which Holdfast does not speak: nothing is traced. For traces set ` +
+      `${name} is "grpc", which Holdfast does not support: tracing is disabled. Set ` +
         "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf and OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
     )
     return false

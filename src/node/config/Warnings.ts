@@ -20,33 +20,33 @@ export const warningsOf = (
   const blocked = httpPort === null || !blockedPorts.has(httpPort)
     ? []
     : [
-      `httpPort ${describe("httpPort", httpPort)}: browsers and fetch connect to no such port, so the dashboard and ` +
-      "clients in JavaScript cannot reach it. Choose another, such as 8081"
+      `httpPort ${describe("httpPort", httpPort)}: browsers and fetch block this port, so the ` +
+      "dashboard and JavaScript clients cannot reach it. Choose another, such as 8081"
     ]
   // Without a key, authentication is off. With one, it depends on the cluster's state, which is checked at runtime.
   const hasKey = clusterKeyFile !== null || tlsCaFile !== null
   const open = hasKey || isLoopback(host ?? "")
     ? []
     : [
-      `host ${describe("host", host)}: everybody who reaches these ports can use the locks. With a cluster key ` +
-      "(--cluster-key-file) nodes ask for keys"
+      `host ${describe("host", host)}: anyone who can reach these ports can use the locks. A cluster ` +
+      "key (--cluster-key-file) enables authentication"
     ]
   // A joining node need not list all nodes in `peers`.
   const even = !joins && peers.size % 2 === 0
-    ? [`a cluster of ${peers.size} nodes survives no more failures than one of ${peers.size - 1}`]
+    ? [`a cluster of ${peers.size} nodes tolerates no more failures than one of ${peers.size - 1}`]
     : []
   const forwarded = raftPort === null || raftPort === self.port
     ? []
     : [
-      `raftPort ${describe("raftPort", raftPort)}, but peers go to ${
-        formatAddress(self)
-      }: right only if that is forwarded here`
+      `raftPort ${describe("raftPort", raftPort)}, but peers connect to ${formatAddress(self)}: this ` +
+      "works only if that address is forwarded here"
     ]
   const unreachable = !isLoopback(host ?? "") || isLoopback(self.host)
     ? []
     : [
-      `host ${describe("host", host)}, where no other machine gets in, but peers go to ${formatAddress(self)}: right ` +
-      "only if that is forwarded here. To let other machines in, give --host ::"
+      `host ${describe("host", host)}, which other machines cannot reach, but peers connect to ` +
+      `${formatAddress(self)}: this works only if that address is forwarded here. To accept remote ` +
+      "connections, use --host ::"
     ]
   return [...unknownNames(sources), ...open, ...even, ...unreachable, ...forwarded, ...blocked]
 }

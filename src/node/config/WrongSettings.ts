@@ -27,5 +27,5 @@ const shownLengthMax = 120
 
 export const unknownSetting = (name: string, place: string, known: ReadonlyArray<string>): string => {
   const nearest = nearestOf(name, known)
-  return `${shown(name)} in ${place} is no setting${nearest === undefined ? "" : `; did you mean ${nearest}?`}`
+  return `${shown(name)} in ${place} is not a known setting${nearest === undefined ? "" : `; did you mean ${nearest}?`}`
 }

@@ -19,14 +19,14 @@ export const authorityFiles = (
 ): Options<ReadonlyArray<ClusterKey>> => ({
   what: "authority",
   files: [
-    { name: "the file of the authority", path: caFile },
+    { name: "the CA file", path: caFile },
     { name: "the certificate file", path: certFile },
     { name: "the key file", path: keyFile }
   ],
   parse: (certificates = "", chain = "", privateKey = "") => {
     const authorities = certificatesIn(certificates)
     if (authorities.length === 0 || authorities.length > authoritiesMax) {
-      const message = `the file of the authority ${caFile} must hold 1 to ${authoritiesMax} whole certificates in PEM`
+      const message = `the CA file ${caFile} must contain 1 to ${authoritiesMax} complete PEM certificates`
       return Result.fail(new TransportError({ message }))
     }
     const authority = { certificates, operatorNames, peerNames }
@@ -36,7 +36,7 @@ export const authorityFiles = (
         new TransportError({ message: `the certificate ${certFile} and its key ${keyFile}: ${fault}` })
     })
   },
-  refused: Effect.logWarning("Cannot use the new certificates for peers; the node keeps the earlier ones")
+  refused: Effect.logWarning("Cannot use the new peer certificates; keeping the previous ones")
 })
 
 const authoritiesMax = 8

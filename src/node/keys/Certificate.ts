@@ -48,7 +48,7 @@ export const certificateFiles = ({ certFile, keyFile, minVersion }: CertificateF
       (fault) => new TransportError({ message: `the certificate ${certFile} and its key ${keyFile}: ${fault}` })
     ),
   endsAtMillis: ({ endsAtMillis }) => endsAtMillis,
-  refused: Effect.logWarning("Cannot use the new certificate; the node keeps the earlier one")
+  refused: Effect.logWarning("Cannot use the new certificate; keeping the previous one")
 })
 
 /**
@@ -62,10 +62,10 @@ export const parse = (
 ): Result.Result<Certificate, string> => {
   const certificates = certificatesIn(chain)
   const [own] = certificates
-  if (own === undefined) return Result.fail("the first holds no certificate in PEM, or not all of it")
+  if (own === undefined) return Result.fail("the certificate file contains no complete PEM certificate")
   const key = keyIn(privateKey)
-  if (key === null) return Result.fail("the second holds no private key in PEM without a passphrase, or not all of it")
-  if (!own.checkPrivateKey(key)) return Result.fail("they do not belong together")
+  if (key === null) return Result.fail("the key file contains no complete, unencrypted PEM private key")
+  if (!own.checkPrivateKey(key)) return Result.fail("the key does not match the certificate")
   return Result.try({
     try: () => ({
       context: contextWith(privateKey, chain, minVersion),

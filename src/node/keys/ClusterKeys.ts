@@ -35,5 +35,5 @@ export const keyFile = (path: string): Options<ReadonlyArray<ClusterKey>> => ({
       parse(text),
       (fault) => new TransportError({ message: `the cluster key file ${path} ${fault}` })
     ),
-  refused: Effect.logWarning("Cannot use the new cluster key file; the node keeps the earlier keys")
+  refused: Effect.logWarning("Cannot use the new cluster key file; keeping the previous keys")
 })

@@ -18,10 +18,9 @@ export const check = Effect.fnUntraced(function*(access: AccessTable, entries: R
   return yield* new NodeRefused({ by: [], message: advice })
 })
 
-const advice =
-  "this cluster is closed, and the node has no cluster key, so it does not start. Name the key file with " +
-  "--cluster-key-file or HOLDFAST_CLUSTER_KEY_FILE. If the key is lost, make another with " +
-  "`holdfast cluster-key new`, give all nodes this one file, and make new access keys"
+const advice = "this cluster requires authentication, but the node has no cluster key. Set --cluster-key-file " +
+  "or HOLDFAST_CLUSTER_KEY_FILE. If the key is lost, create a new one with `holdfast cluster-key " +
+  "new`, copy that file to all nodes, and create new access keys"
 
 /** The access table as it will be once the whole log is applied. */
 const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): AccessTable => {

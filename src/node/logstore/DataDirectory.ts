@@ -110,8 +110,9 @@ const permissionDenied = (dataDir: string, path: string, cause: unknown): LogSto
   const user = userName()
   return new LogStoreError({
     reason: "not-writable",
-    message: `The data directory ${dataDir} cannot be written: the user ${user} may not read and write ${path}. ` +
-      `As root, run \`chown -R ${user} ${dataDir}\` and \`chmod -R u+rwX ${dataDir}\`.`,
+    message: `The data directory ${dataDir} cannot be written: the user ${user} lacks read or write ` +
+      `permission on ${path}. As root, run \`chown -R ${user} ${dataDir}\` and \`chmod -R u+rwX ` +
+      `${dataDir}\`.`,
     cause
   })
 }

@@ -14,28 +14,30 @@ import { LogStoreError } from "../LogStore.ts"
 type Reason = LogStoreError["reason"]
 
 // An older copy of a data directory would start without an error and break the promises made since (§5.2).
-const corruptionAdvice = "Restore the directory from a copy that was made after this node last stopped, or start the " +
-  "node with --rejoin: it sets this data aside and comes back as a new member with the data of the others"
+const corruptionAdvice =
+  "Restore the directory from a copy made after this node last stopped, or start the node with " +
+  "--rejoin, which moves this data aside and joins as a new member"
 
 const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
   "in-use": (dataDir) =>
     `The data directory ${dataDir} is in use by another process. Stop that process, or choose another directory.`,
   "not-writable": (dataDir, detail) =>
-    `The data directory ${dataDir} cannot be written (${detail}). ` +
-    "Let this user write there, or choose another directory.",
+    `The data directory ${dataDir} cannot be written (${detail}). Give this user write permission, ` +
+    "or choose another directory.",
   full: (dataDir, detail) =>
-    `The disk that holds ${dataDir} is full (${detail}). Nothing of this write was kept; make room, and it can go on.`,
-  corrupt: (dataDir, detail) => `The log in ${dataDir} is damaged: ${detail}. ${corruptionAdvice}.`,
+    `The disk that holds ${dataDir} is full (${detail}). The write was discarded; make space ` +
+    "available to continue.",
+  corrupt: (dataDir, detail) => `The log in ${dataDir} is corrupt: ${detail}. ${corruptionAdvice}.`,
   "wrong-node": (dataDir, detail) =>
     `The data directory ${dataDir} ${detail}. Start the node that it belongs to, or choose another directory.`,
   "unsupported-version": (dataDir, detail) =>
     `The log in ${dataDir} was written by a newer release: ${detail}. Start that release, or a later one.`,
   unfinished: (dataDir) =>
-    `The data directory ${dataDir} is that of a restore that was cut short, and no node starts on it. ` +
-    "Run `holdfast snapshot restore` with it once more, or choose another directory.",
+    `The data directory ${dataDir} contains an interrupted restore, so no node can start on it. Run ` +
+    "`holdfast snapshot restore` on it again, or choose another directory.",
   io: (dataDir, detail) =>
-    `The disk that holds ${dataDir} has failed (${detail}). Nothing more is written to it; ` +
-    "check the disk before this node starts again."
+    `The disk that holds ${dataDir} has failed (${detail}). Nothing more is written to it; check the ` +
+    "disk before restarting this node."
 }
 
 /** `detail` describes what was found, and is inserted into the message. */

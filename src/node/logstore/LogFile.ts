@@ -17,7 +17,7 @@ import { logStart } from "./WritePath.ts"
 /** Increment this when an older release could no longer read the file. */
 const formatVersion = 2
 
-/** "Hold", in SQLite's field for the program that a file belongs to. */
+/** "Hold" in ASCII, stored as SQLite's application id. */
 const applicationId = 0x486f6c64
 
 const schema = `
@@ -127,7 +127,7 @@ const expectPragma = (
   database.exec(`PRAGMA ${name} = ${value}`)
   const [found] = Object.values(database.prepare(`PRAGMA ${name}`).get() ?? {})
   if (found !== expected) {
-    throw failure("io", dataDir, `SQLite has ${name} ${String(found)} there and not ${String(expected)}`)
+    throw failure("io", dataDir, `SQLite reports ${name} ${String(found)} instead of ${String(expected)}`)
   }
 }
 
@@ -136,10 +136,10 @@ export const checkHeader = (dataDir: string): void => {
   const path = pathIn(dataDir)
   const header = readStart(path, 100)
   const isOurs = header.toString("latin1", 0, 16) === "SQLite format 3\0" && header.readInt32BE(68) === applicationId
-  if (!isOurs) throw failure("corrupt", dataDir, `${path} is not a log of this program`)
+  if (!isOurs) throw failure("corrupt", dataDir, `${path} is not a Holdfast log`)
   const version = header.readUInt32BE(60)
   if (version === formatVersion) return
-  const known = `${path} has format ${version}, and this release knows format ${formatVersion}`
+  const known = `${path} has format ${version}, but this release supports format ${formatVersion}`
   throw failure(version > formatVersion ? "unsupported-version" : "corrupt", dataDir, known)
 }
 
@@ -170,6 +170,6 @@ export const exists = (dataDir: string, companions: ReadonlyArray<string>): bool
   const path = pathIn(dataDir)
   if (existsSync(path)) return true
   const left = companions.find((name) => existsSync(name))
-  if (left !== undefined) throw failure("corrupt", dataDir, `${path} is missing, but ${left} is there`)
+  if (left !== undefined) throw failure("corrupt", dataDir, `${path} is missing, but ${left} exists`)
   return false
 }

@@ -38,7 +38,7 @@ export const readStore = (database: DatabaseSync, dataDir: string, self: NodeId)
 
 const expectChecksum = (dataDir: string, what: string, stored: number, computed: number): void => {
   if (stored === computed) return
-  throw failure("corrupt", dataDir, `${what} has checksum ${stored} where its content gives ${computed}`)
+  throw failure("corrupt", dataDir, `${what} has checksum ${stored}, but its contents give ${computed}`)
 }
 
 type Found = Omit<Recovered, "nodeId" | "storeId"> & {
@@ -148,7 +148,7 @@ const readEntry = (dataDir: string, row: EntryRow, keep: (bytes: Uint8Array) => 
   if (checksum !== computed) expectChecksum(dataDir, `entry ${index} in table entry`, checksum, computed)
   const payload = decodePayload(kind, keep(bytes))
   if (payload === undefined) {
-    throw failure("unsupported-version", dataDir, `entry ${index} has a payload of kind ${kind} unknown here`)
+    throw failure("unsupported-version", dataDir, `entry ${index} has an unknown payload of kind ${kind}`)
   }
   return { index: index as LogIndex, term: term as Term, time, payload }
 }

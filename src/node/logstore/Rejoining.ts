@@ -14,7 +14,7 @@ import { attempt, failure } from "./LogErrors.ts"
 import * as LogFile from "./LogFile.ts"
 import * as Watermark from "./Watermark.ts"
 
-const markerText = "This node came back with --rejoin. While this file is here, --rejoin does nothing.\n"
+const markerText = "This node has rejoined with --rejoin. While this file exists, --rejoin has no effect.\n"
 
 /** Call this before anything else opens the data directory. */
 export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
@@ -22,16 +22,16 @@ export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
   const marker = (yield* Path.Path).join(dataDir, "rejoined")
   if (yield* orNotWritable(dataDir, fs.exists(marker))) {
     return yield* Effect.logWarning(
-      `--rejoin does nothing, for this node came back with it already: start it without. Its data is damaged again? ` +
-        `Then delete ${marker} first`
+      "--rejoin has no effect because this node has already rejoined: start it without the flag. If " +
+        `its data is corrupt again, delete ${marker} first`
     )
   }
   const aside = yield* setAside(dataDir)
   yield* orNotWritable(dataDir, fs.writeFileString(marker, markerText))
   const found = aside === null
-    ? `there was nothing to set aside in ${dataDir}, and this node joins as a new member`
-    : `all that this node had is in ${aside} now, and it joins as a new member. Keep that until the cluster is well, ` +
-      "and then delete it"
+    ? `${dataDir} had no data to move aside; joining as a new member`
+    : `moved this node's data to ${aside}; joining as a new member. Keep that directory until the ` +
+      "cluster is healthy, then delete it"
   yield* Effect.logWarning(`--rejoin: ${found}`)
 })
 

@@ -15,7 +15,7 @@ export const name = "restoring"
 const pathIn = (dataDir: string): string => join(dataDir, name)
 
 const markerText =
-  "A restore from a backup has begun here. While this file is here, no node starts on this directory.\n"
+  "A restore from a backup has started here. While this file exists, no node starts on this directory.\n"
 
 export const mark = (dataDir: string): void => {
   DataDirectory.make(dataDir)

@@ -115,17 +115,17 @@ const firstIndex = LogIndex.make(1)
 /** The message for a rejected peer: the cause and the remedy. */
 const messages: Record<Exclude<Decision, "admitted" | "gone-back">, (peer: Hello, state: RaftState) => string> = {
   "wrong-cluster": ({ clusterId, nodeId }, state) =>
-    `${nodeId} has the data of cluster ${clusterId}, and ${state.self} belongs to cluster ` +
+    `${nodeId} has the data of cluster ${clusterId}, but ${state.self} belongs to cluster ` +
     `${clusterIdOf(state)}: point one of them at the right data directory, or empty the wrong one`,
   "unknown-node": ({ nodeId }, { self }) =>
-    `${nodeId} is not a member of the cluster as ${self} knows it: compare HOLDFAST_PEERS on both, ` +
-    "or start it with --join on an empty data directory",
+    `${nodeId} is not a member of the cluster according to ${self}: compare HOLDFAST_PEERS on both ` +
+    `nodes, or start ${nodeId} with --join on an empty data directory`,
   "name-in-use": ({ nodeId }) =>
-    `the name ${nodeId} is in use: another process runs under it, with a data directory of its own. Start this ` +
-    `one with another --node-id; or, if it is to take the other's place, stop the other first`,
+    `the name ${nodeId} is in use by another process with a different data directory. Start this ` +
+    "node with another --node-id, or stop the other process first if this one replaces it",
   "removed": ({ nodeId }) =>
-    `${nodeId} was removed from its cluster. To bring it back, start it with --join on an empty data directory`,
+    `${nodeId} was removed from its cluster. To add it again, start it with --join on an empty data directory`,
   "disk-replaced": ({ nodeId }) =>
-    `disk replaced: ${nodeId} was a member with another data directory than the one it has now. ` +
-    "Give it its old one back; or, if that is lost, start it with --rejoin, which lets it come back as a new member"
+    `disk replaced: ${nodeId} joined the cluster with a different data directory. Restore that ` +
+    "directory or, if it is lost, start the node with --rejoin to add it as a new member"
 }

@@ -52,20 +52,22 @@ const checkIntervalMillis = 3_000
 
 const sentences = {
   founding: (missing: string) =>
-    `A cluster begins when all nodes in peers agree. This one waits for ${missing}. If one of them has data, start ` +
-    "it. If it is new too and will not come, take it out of peers on all nodes, restart them, and add it later with " +
-    "--join.",
-  joining: "A cluster begins when a majority of the nodes in peers is started without --join, and most ask to join.",
+    `Bootstrapping a cluster needs all nodes in peers. This node is waiting for ${missing}. If one ` +
+    "of them has data, start it. If it is also new and will not start, remove it from peers on all " +
+    "nodes, restart them, and add it later with --join.",
+  joining: "Bootstrapping a cluster needs a majority of the nodes in peers to be started without --join, " +
+    "but most were started with it.",
   restored: (missing: string) =>
-    "This node has a restored backup. It begins when all others in peers are linked, each started with --join on an " +
-    `empty data directory. It waits for ${missing}. To begin at once, start it with itself alone in peers.`,
+    "This node was restored from a backup. The cluster starts when all other nodes in peers have " +
+    "connected, each started with --join on an empty data directory. This node is waiting for " +
+    `${missing}. To proceed without them, start it with only itself in peers.`,
   minority: (missing: string, voters: number) =>
-    `Missing: ${missing}. Without a majority of the ${voters} voters there is no leader. If they are gone for good, ` +
-    "see \"A majority is lost\" in docs/operate.md.",
-  refused: (by: string) => `Other nodes refuse this one, and its log says why: ${by}.`,
+    `Missing: ${missing}. A leader needs a majority of the ${voters} voters. If the missing nodes ` +
+    "are permanently lost, see \"A majority is lost\" in docs/operate.md.",
+  refused: (by: string) => `Other nodes reject this node, and its log has the details: ${by}.`,
   outside: (met: string) =>
-    `This node asks to join the cluster of ${met}, and no leader has let it in. If a majority there is gone for ` +
-    "good, see \"A majority is lost\" in docs/operate.md."
+    `This node is asking to join the cluster of ${met}, but no leader has admitted it. If that ` +
+    "cluster has permanently lost its majority, see \"A majority is lost\" in docs/operate.md."
 }
 
 /** Null if a quorum is connected. A voter that returns with a new disk has no vote until a leader admits it. */
@@ -95,10 +97,10 @@ const describeJoin = ({ links }: RaftState): string | null => {
 const bootstrapObstacle = ({ peers }: Dependencies, state: RaftState, id: NodeId): string | null => {
   const link = state.links.get(id)
   const { rejection } = peers.get(id)
-  if (link === undefined) return rejection === undefined ? "no connection" : `refuses this node: ${rejection.reason}`
+  if (link === undefined) return rejection === undefined ? "no connection" : `rejects this node: ${rejection.reason}`
   return link.listed === null || Founding.isSameList(state, link.listed)
     ? null
-    : `its peers are others: ${link.listed.join(", ")}`
+    : `it lists different peers: ${link.listed.join(", ")}`
 }
 
 const withAddress = ({ dialedPeers, env }: Dependencies, id: NodeId): string => {

@@ -128,13 +128,15 @@ const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
 /** Why a store with this mark cannot be in the reported state; undefined if it can. Older releases report 0 boots. */
 export const staleReason = (mark: PeerMark, reported: Pick<Hello, "boots" | "lastIndex">): string | undefined => {
   if (reported.boots === 0) return undefined
-  if (reported.boots < mark.boots) return `it has been opened ${reported.boots} times, and was at ${mark.boots} before`
+  if (reported.boots < mark.boots) {
+    return `it has been opened ${reported.boots} times, but was previously seen at ${mark.boots}`
+  }
   return reported.lastIndex < mark.matchIndex
-    ? `its log ends with entry ${reported.lastIndex}, and it has acknowledged entry ${mark.matchIndex}`
+    ? `its log ends with entry ${reported.lastIndex}, but it has acknowledged entry ${mark.matchIndex}`
     : undefined
 }
 
 const messageOf = (nodeId: string, reason: string): string =>
-  `${nodeId} has gone back in time: ${reason}. Its data directory is an older copy of itself, which has forgotten ` +
-  "what the cluster counts on. Give it the newest one back; or start it with --rejoin, which sets this data aside " +
-  "and lets it come back as a new member with the data of the others"
+  `${nodeId} has a stale data directory: ${reason}. The directory is an older copy that lacks data ` +
+  "the cluster relies on. Restore the latest copy, or start the node with --rejoin, which moves " +
+  "this data aside and joins as a new member"

@@ -71,16 +71,15 @@ const unreadable = (cause: unknown) =>
 const missing = ({ index }: Position) =>
   new SnapshotStoreError({
     reason: "corrupt",
-    message:
-      `The log in the data directory starts after entry ${index}, and the snapshot of what was before is missing. ` +
-      "Restore the directory from a copy that was made after this node last stopped, or start the node with --rejoin."
+    message: `The log in the data directory starts after entry ${index}, but the snapshot of the earlier ` +
+      "entries is missing. Restore the directory from a copy made after this node last stopped, or " +
+      "start the node with --rejoin."
   })
 
 const foreign = (ofLog: ClusterId, ofSnapshot: ClusterId) =>
   new SnapshotStoreError({
     reason: "corrupt",
-    message:
-      `The log in the data directory is of cluster ${ofLog}, and the snapshot beside it of cluster ${ofSnapshot}: ` +
-      "files of two directories were mixed. Put back those that belong together, or start the node with --rejoin: it " +
-      "sets this data aside and comes back as a new member with the data of the others."
+    message: `The log in the data directory belongs to cluster ${ofLog}, but the snapshot belongs to cluster ` +
+      `${ofSnapshot}: files from two directories were mixed. Restore the matching files, or start the ` +
+      "node with --rejoin, which moves this data aside and joins as a new member."
   })

@@ -140,7 +140,7 @@ export class SnapshotFetcher {
     const { inbox, lockStore, snapshotStore } = this.#deps
     const { from, stored } = transfer
     return Effect.gen({ self: this }, function*() {
-      yield* Effect.annotateLogs(Effect.logInfo(`fetches a snapshot from ${from}`), {
+      yield* Effect.annotateLogs(Effect.logInfo(`fetching a snapshot from ${from}`), {
         index: stored.snapshot.index,
         bytes: stored.bytes
       })
@@ -179,7 +179,7 @@ export class SnapshotFetcher {
   #abort(transfer: Transfer, reason: string): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { from, stored: { checksum } } = transfer
-      yield* Effect.annotateLogs(Effect.logError(`could not take over a snapshot from ${from}`), { reason })
+      yield* Effect.annotateLogs(Effect.logError(`snapshot transfer from ${from} failed`), { reason })
       yield* Effect.sleep(retryMillis)
       this.#drop(transfer)
       yield* this.#deps.outbox.links.send(from, [{ _tag: "SnapshotEnded", checksum }])

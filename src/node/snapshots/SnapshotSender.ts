@@ -101,7 +101,7 @@ export class SnapshotSender {
       })),
       Effect.forever,
       Effect.catch(({ message }) =>
-        Effect.logWarning(`could not go on sending a snapshot to ${to}`).pipe(
+        Effect.logWarning(`snapshot transfer to ${to} failed`).pipe(
           Effect.annotateLogs({ reason: message }),
           Effect.andThen(() => links.send(to, [{ _tag: "SnapshotEnded", checksum: stored.checksum }])),
           Effect.andThen(this.#fail(to, stored))

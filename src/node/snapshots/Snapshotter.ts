@@ -77,7 +77,7 @@ export class Snapshotter {
     return Effect.callback((resume) => {
       const callback: Callback = (result) => resume("_tag" in result ? Effect.fail(result) : Effect.succeed(result))
       const isEnqueued = Queue.offerUnsafe(this.#deps.inbox, { _tag: "SnapshotRequested", callback })
-      if (!isEnqueued) callback(new SnapshotRefused({ message: "this node is overloaded; ask again" }))
+      if (!isEnqueued) callback(new SnapshotRefused({ message: "this node is overloaded; wait and retry" }))
     })
   }
 
@@ -163,7 +163,7 @@ export class Snapshotter {
     this.#retryAtMillis = now() + retryMillis
     this.#coveredBytes -= logBytes
     metrics.snapshotsFailed++
-    return Effect.annotateLogs(Effect.logError("could not write a snapshot; the log is kept"), { reason: message })
+    return Effect.annotateLogs(Effect.logError("failed to write a snapshot; keeping the log"), { reason: message })
   }
 
   #endWrite({ callbacks, lateCallbacks }: Write, result: StoredSnapshot | SnapshotStoreError): Effect.Effect<void> {
@@ -214,14 +214,14 @@ export class Snapshotter {
       },
       // Do not retry: until another entry is applied, that would read the same corrupt file.
       onFailure: (error) =>
-        Effect.logError("could not set a damaged snapshot aside").pipe(
+        Effect.logError("failed to quarantine a corrupt snapshot").pipe(
           Effect.annotateLogs({ reason: error.message }),
           Effect.map(() => {
             for (const callback of this.#endVerification()) callback(error)
           })
         )
     })
-    return Effect.logError("the latest snapshot is damaged; it is set aside and taken anew").pipe(
+    return Effect.logError("the latest snapshot is corrupt; quarantining it and taking a new one").pipe(
       Effect.annotateLogs({ index: stored.snapshot.index, reason: message }),
       Effect.andThen(quarantined)
     )
@@ -237,14 +237,13 @@ const chunksOf = (reader: SnapshotReader): Stream.Stream<Uint8Array> =>
     }))
 
 const nothingApplied = new SnapshotRefused({
-  message:
-    "this node has nothing to take a snapshot of yet: it has not joined its cluster, or the cluster has no leader"
+  message: "this node has no state to snapshot yet: it has not joined its cluster, or the cluster has no leader"
 })
 
 /** Only a leader can determine how much of the log is committed. */
 const commitIndexUnknown = new SnapshotRefused({
-  message: "since its start this node has had no leader, so it does not know which entries of its log count. If a " +
-    "majority is gone for good, restore the latest backup"
+  message: "this node has had no leader since it started, so it does not know which log entries are " +
+    "committed. If a majority is permanently lost, restore the latest backup"
 })
 
 /** Fewer entries than this are not worth a snapshot, even if they are large. */

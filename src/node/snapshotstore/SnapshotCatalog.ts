@@ -13,8 +13,8 @@ import { readHeader, type Source } from "./SnapshotFile.ts"
 /** How long an older snapshot stays open after its last read: longer than any pause in a transfer. */
 const retentionNanos = 60_000_000_000n
 
-const advice = "Restore the data directory from a copy that was made after this node last stopped, or start the " +
-  "node with --rejoin: it sets this data aside and comes back as a new member with the data of the others"
+const advice = "Restore the data directory from a copy made after this node last stopped, or start the node " +
+  "with --rejoin, which moves this data aside and joins as a new member"
 
 /** The index orders the files, and the checksum verifies their contents. */
 const nameOf = ({ checksum, snapshot }: StoredSnapshot): string => `${snapshot.index}-${checksum}.snapshot`
@@ -66,7 +66,7 @@ const renameAside = Effect.fnUntraced(function*(disk: SnapshotDisk, damaged: str
 const readExactly = Effect.fnUntraced(function*({ file, stored }: OpenSnapshot, offset: number, length: number) {
   const bytes = yield* file.read(offset, length)
   if (bytes.length >= Math.min(length, stored.bytes - offset)) return bytes
-  const end = `it ends with byte ${offset + bytes.length}, and must have ${stored.bytes}`
+  const end = `it ends at byte ${offset + bytes.length}, but should have ${stored.bytes} bytes`
   return yield* failure("corrupt", file.path, `${end}. ${advice}.`)
 })
 

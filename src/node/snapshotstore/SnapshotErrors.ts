@@ -8,13 +8,14 @@ import { SnapshotStoreError } from "../SnapshotStore.ts"
 type Reason = SnapshotStoreError["reason"]
 
 const sentences: Record<Reason, (path: string, detail: string) => string> = {
-  "not-writable": (path, detail) => `${path} cannot be read or written (${detail}). Let this user do so.`,
-  full: (path, detail) => `The disk that holds ${path} is full (${detail}). No snapshot was made; make room.`,
-  corrupt: (path, detail) => `The snapshot ${path} is damaged: ${detail}`,
+  "not-writable": (path, detail) => `${path} cannot be read or written (${detail}). Check its permissions.`,
+  full: (path, detail) =>
+    `The disk that holds ${path} is full (${detail}). No snapshot was written; make space available.`,
+  corrupt: (path, detail) => `The snapshot ${path} is corrupt: ${detail}`,
   "unsupported-version": (path, detail) =>
     `The snapshot ${path} was written by a newer release: ${detail}. Use that release, or a later one.`,
   io: (path, detail) => `The disk that holds ${path} has failed (${detail}). Check the disk.`,
-  gone: (path, detail) => `The snapshot ${detail} in ${path} has made way for a newer one. Ask for that.`
+  gone: (path, detail) => `The snapshot ${detail} in ${path} has been replaced by a newer one. Use that one.`
 }
 
 const isSnapshotReason = (reason: string): reason is Reason => reason in sentences

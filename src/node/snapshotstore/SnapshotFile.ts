@@ -100,7 +100,7 @@ const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffse
 const readExactly = Effect.fnUntraced(function*(source: Source, offset: number, length: number) {
   const bytes = yield* source.read(offset, length)
   if (bytes.length === length) return bytes
-  return yield* corrupt(source, `it ends with byte ${offset + bytes.length}, where more must come`)
+  return yield* corrupt(source, `it is truncated at byte ${offset + bytes.length}`)
 })
 
 const decodeHeader = Schema.decodeOption(Schema.fromJsonString(Header))
@@ -109,7 +109,7 @@ const decodeHeader = Schema.decodeOption(Schema.fromJsonString(Header))
 export const readHeader = Effect.fnUntraced(function*(source: Source) {
   const start = yield* readExactly(source, 0, startBytes)
   if (Buffer.compare(start.subarray(0, magic.length), magic) !== 0) {
-    return yield* corrupt(source, "it is not a snapshot of this program")
+    return yield* corrupt(source, "it is not a Holdfast snapshot")
   }
   const version = viewOf(start).getUint32(8)
   const length = viewOf(start).getUint32(12)
@@ -117,13 +117,13 @@ export const readHeader = Effect.fnUntraced(function*(source: Source) {
   const rest = yield* readExactly(source, startBytes, length + checksumBytes)
   const json = rest.subarray(0, length)
   if (viewOf(rest).getUint32(length) !== crc32(json, crc32(start))) {
-    return yield* corrupt(source, "its header does not have the checksum that it says")
+    return yield* corrupt(source, "its header has a wrong checksum")
   }
   const header = decodeHeader(new TextDecoder().decode(json))
   if (version === formatVersion && Option.isSome(header)) {
     return { header: header.value, offset: startBytes + length + checksumBytes }
   }
-  const known = `it has format ${version}, and this release knows format ${formatVersion}`
+  const known = `it has format ${version}, but this release supports format ${formatVersion}`
   return yield* failure("unsupported-version", source.path, known)
 })
 
@@ -131,7 +131,7 @@ export const readHeader = Effect.fnUntraced(function*(source: Source) {
 export const readPieces = (source: Source, expected?: StoredSnapshot): Stream.Stream<Uint8Array, SnapshotStoreError> =>
   Stream.unwrap(Effect.gen(function*() {
     if (expected !== undefined && source.bytes() !== expected.bytes) {
-      return yield* corrupt(source, `it has ${source.bytes()} bytes, and must have ${expected.bytes}`)
+      return yield* corrupt(source, `it has ${source.bytes()} bytes, but should have ${expected.bytes}`)
     }
     const { offset } = yield* readHeader(source)
     const hash = createHash("sha256").update(yield* source.read(0, offset))
@@ -151,7 +151,7 @@ const readNext = Effect.fnUntraced(function*(source: Source, at: number, hash: H
   if (checksum !== computed) {
     return yield* corrupt(
       source,
-      `the piece at byte ${at} has checksum ${checksum} where its content gives ${computed}`
+      `the piece at byte ${at} has checksum ${checksum}, but its contents give ${computed}`
     )
   }
   hash.update(start).update(piece)
@@ -163,14 +163,14 @@ const checkEnd = Effect.fnUntraced(function*(source: Source, at: number, hash: H
   hash.update(end.subarray(0, 4))
   const recorded = end.subarray(4)
   if (Buffer.compare(recorded, hash.copy().digest()) !== 0) {
-    return yield* corrupt(source, "its content does not have the SHA-256 that it says")
+    return yield* corrupt(source, "its contents do not match the recorded SHA-256")
   }
   if (source.bytes() !== at + endBytes) {
-    return yield* corrupt(source, `something follows its end at byte ${at + endBytes}`)
+    return yield* corrupt(source, `it has trailing data after byte ${at + endBytes}`)
   }
   const checksum = hash.update(recorded).digest("hex")
   if (expected !== undefined && checksum !== expected.checksum) {
-    return yield* corrupt(source, `it has the SHA-256 ${checksum}, and must have ${expected.checksum}`)
+    return yield* corrupt(source, `it has the SHA-256 ${checksum}, but should have ${expected.checksum}`)
   }
   return undefined
 })

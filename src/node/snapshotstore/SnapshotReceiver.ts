@@ -17,7 +17,7 @@ const nameOf = ({ checksum }: StoredSnapshot): string => `${checksum}.part`
 
 const isPart = (name: string): boolean => /^[0-9a-f]{64}\.part$/.test(name)
 
-const advice = "It is thrown away and asked for again"
+const advice = "It is discarded and requested again"
 
 const isSame = Schema.toEquivalence(Snapshot)
 
@@ -97,5 +97,5 @@ const makeReceiving = Effect.fnUntraced(function*(
 const readAnnounced = Effect.fnUntraced(function*(source: Source, stored: StoredSnapshot) {
   const { header } = yield* readHeader(source)
   if (isSame(header.snapshot, stored.snapshot)) return readPieces(source, stored)
-  return yield* failure("corrupt", source.path, `it is of another state than was announced. ${advice}.`)
+  return yield* failure("corrupt", source.path, `its header does not match the offer. ${advice}.`)
 })

@@ -51,12 +51,12 @@ const newer = (): Buffer => backupBytes([Buffer.from("what a newer release wrote
 
 /** No command makes anything of such a file. */
 export const wrongFiles: ReadonlyArray<readonly [what: string, bytes: () => Uint8Array, said: RegExp]> = [
-  ["is empty", () => new Uint8Array(), /is damaged: it ends with byte 0, where more must come/],
-  ["is something else", () => Buffer.alloc(1000, "Lorem ipsum "), /is damaged: it is not a snapshot of this program/],
-  ["has one bit wrong in its header", () => flipped(30), /is damaged: its header does not have the checksum/],
-  ["has one bit wrong in its middle", () => flipped(backupBytes().length - 60), /is damaged: the piece at byte \d+/],
-  ["has one bit wrong at its end", () => flipped(backupBytes().length - 1), /is damaged: its content does not have/],
-  ["is cut", () => backupBytes().subarray(0, -10), /is damaged: it ends with byte \d+/],
-  ["goes on", () => Buffer.concat([backupBytes(), Buffer.from("x")]), /is damaged: something follows its end/],
+  ["is empty", () => new Uint8Array(), /is corrupt: it is truncated at byte 0/],
+  ["is something else", () => Buffer.alloc(1000, "Lorem ipsum "), /is corrupt: it is not a Holdfast snapshot/],
+  ["has one bit wrong in its header", () => flipped(30), /is corrupt: its header has a wrong checksum/],
+  ["has one bit wrong in its middle", () => flipped(backupBytes().length - 60), /is corrupt: the piece at byte \d+/],
+  ["has one bit wrong at its end", () => flipped(backupBytes().length - 1), /is corrupt: its contents do not match/],
+  ["is cut", () => backupBytes().subarray(0, -10), /is corrupt: it is truncated at byte \d+/],
+  ["goes on", () => Buffer.concat([backupBytes(), Buffer.from("x")]), /is corrupt: it has trailing data/],
   ["holds no lock state", newer, /cannot be used: the snapshot of the lock state cannot be read/]
 ]

@@ -111,7 +111,7 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
       yield* receiving.append(100, wrong)
       const error = yield* Effect.flip(receiving.adopt)
       assert.strictEqual(error.reason, "corrupt")
-      assert.include(error.message, "It is thrown away and asked for again")
+      assert.include(error.message, "It is discarded and requested again")
       assert.isNull(store.latest())
       const again = yield* store.receive(stored)
       assert.strictEqual(again.offset(), 0)

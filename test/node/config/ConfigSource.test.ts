@@ -54,10 +54,10 @@ describe("a config file", () => {
         yield* complaintOf(`{"httpport": 1, "hartbeatMillis": 2, "colour": 3, "__proto__": 4}`),
         [
           "4 settings are wrong:",
-          `  "httpport" in x.json is no setting; did you mean httpPort?`,
-          `  "hartbeatMillis" in x.json is no setting; did you mean heartbeatMillis?`,
-          `  "colour" in x.json is no setting`,
-          `  "__proto__" in x.json is no setting`
+          `  "httpport" in x.json is not a known setting; did you mean httpPort?`,
+          `  "hartbeatMillis" in x.json is not a known setting; did you mean heartbeatMillis?`,
+          `  "colour" in x.json is not a known setting`,
+          `  "__proto__" in x.json is not a known setting`
         ].join("\n")
       )
     }).pipe(Effect.provide(NodeFileSystem.layer)))
@@ -66,7 +66,10 @@ describe("a config file", () => {
     "that holds something else than an object stops the start: %s",
     (content) =>
       Effect.gen(function*() {
-        assert.strictEqual(yield* complaintOf(content), `the config file x.json holds no JSON object, but ${content}`)
+        assert.strictEqual(
+          yield* complaintOf(content),
+          `the config file x.json must contain a JSON object, not ${content}`
+        )
       }).pipe(Effect.provide(NodeFileSystem.layer))
   )
 
@@ -108,12 +111,12 @@ describe("a config file", () => {
   it.effect("that cannot be read so stops the start with the cause", () =>
     Effect.gen(function*() {
       const causes: ReadonlyArray<readonly [string | Uint8Array, string]> = [
-        [" \r\n", `is empty: it must hold a JSON object, such as {"nodeId": "node1"}`],
+        [" \r\n", `is empty: it must contain a JSON object, such as {"nodeId": "node1"}`],
         [Buffer.from(`{"dataDir": "müller"}`, "latin1"), "is not in UTF-8: save it in UTF-8"],
         [
           "{“nodeId”: “a”}",
-          "is no JSON: SyntaxError: Expected property name or '}' in JSON at position 1 (line 1 column 2). " +
-          `Use plain quotes (") around keys and texts`
+          "is not valid JSON: SyntaxError: Expected property name or '}' in JSON at position 1 (line 1 column 2). " +
+          `Use straight quotes (") around keys and strings`
         ]
       ]
       for (const [content, cause] of causes) {
@@ -122,10 +125,10 @@ describe("a config file", () => {
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
   it.effect.each(["{", `{"a": 1,,}`, `{"a": 1 "b": 2}`, "a: 1"])(
-    "that is no JSON stops the start with the position of the fault: %s",
+    "that is not valid JSON stops the start with the position of the fault: %s",
     (content) =>
       Effect.gen(function*() {
-        assert.match(String(yield* complaintOf(content)), /^the config file x\.json is no JSON: SyntaxError: .+/)
+        assert.match(String(yield* complaintOf(content)), /^the config file x\.json is not valid JSON: SyntaxError: .+/)
       }).pipe(Effect.provide(NodeFileSystem.layer))
   )
 
@@ -142,8 +145,8 @@ describe("the environment", () => {
       const { config, warnings } = yield* loadNode1({ HOLDFAST_HTTPPORT: "1", HOLDFAST_COLOUR: "red", PATH: "/bin" })
       assert.strictEqual(config.httpPort, 8081)
       assert.deepStrictEqual(warnings, [
-        `"HOLDFAST_HTTPPORT" in the environment is no setting; did you mean HOLDFAST_HTTP_PORT?`,
-        `"HOLDFAST_COLOUR" in the environment is no setting`
+        `"HOLDFAST_HTTPPORT" in the environment is not a known setting; did you mean HOLDFAST_HTTP_PORT?`,
+        `"HOLDFAST_COLOUR" in the environment is not a known setting`
       ])
     }))
 

@@ -47,10 +47,10 @@ const pairs: ReadonlyArray<{ readonly right: Values; readonly wrong: Values; rea
   {
     right: { httpPort: 9080 },
     wrong: { httpPort: 9081 },
-    words: "must be another than raftPort, which is 9081 (by default)"
+    words: "must be different from raftPort, which is 9081 (by default)"
   },
-  { right: { rpcPort: 9080 }, wrong: { rpcPort: 9081 }, words: "must be another than raftPort" },
-  { right: { rpcPort: 8080 }, wrong: { rpcPort: 8081 }, words: "must be another than httpPort" }
+  { right: { rpcPort: 9080 }, wrong: { rpcPort: 9081 }, words: "must be different from raftPort" },
+  { right: { rpcPort: 8080 }, wrong: { rpcPort: 8081 }, words: "must be different from httpPort" }
 ]
 
 describe("settings that belong together", () => {

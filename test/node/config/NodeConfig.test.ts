@@ -55,8 +55,8 @@ describe("a port that browsers and fetch refuse", () => {
       const { config, warnings } = yield* loadNode1({ HOLDFAST_HTTP_PORT: "10080" })
       assert.strictEqual(config.httpPort, 10_080)
       assert.deepStrictEqual(warnings, [
-        `httpPort is "10080" (from HOLDFAST_HTTP_PORT): browsers and fetch connect to no such port, so the dashboard ` +
-        "and clients in JavaScript cannot reach it. Choose another, such as 8081"
+        `httpPort is "10080" (from HOLDFAST_HTTP_PORT): browsers and fetch block this port, so the dashboard ` +
+        "and JavaScript clients cannot reach it. Choose another, such as 8081"
       ])
       // The same list as Node's own: nothing is sent.
       const refused = yield* Effect.promise(() => fetch("http://127.0.0.1:10080").catch(({ cause }) => String(cause)))
@@ -128,8 +128,8 @@ describe("a node that was not told", () => {
         message,
         [
           "2 settings are wrong:",
-          `  nodeId is not set: give --node-id, HOLDFAST_NODE_ID, "nodeId" in a config file, or a profile`,
-          `  peers is not set: give --peers, HOLDFAST_PEERS, "peers" in a config file, or a profile`
+          `  nodeId is not set: use --node-id, HOLDFAST_NODE_ID, "nodeId" in a config file, or a profile`,
+          `  peers is not set: use --peers, HOLDFAST_PEERS, "peers" in a config file, or a profile`
         ].join("\n")
       )
     }))
@@ -193,8 +193,8 @@ describe("what is worth a word", () => {
       assert.deepStrictEqual(logged, [[
         "Warn",
         [
-          `host is "0.0.0.0" (from HOLDFAST_HOST): everybody who reaches these ports can use the locks. ` +
-          "With a cluster key (--cluster-key-file) nodes ask for keys"
+          `host is "0.0.0.0" (from HOLDFAST_HOST): anyone who can reach these ports can use the locks. ` +
+          "A cluster key (--cluster-key-file) enables authentication"
         ]
       ]])
     }))
@@ -222,8 +222,8 @@ describe("what is worth a word", () => {
         HOLDFAST_RAFT_PORT: "9"
       })
       assert.deepStrictEqual(warnings, [
-        "a cluster of 2 nodes survives no more failures than one of 1",
-        `raftPort is "9" (from HOLDFAST_RAFT_PORT), but peers go to h:1: right only if that is forwarded here`
+        "a cluster of 2 nodes tolerates no more failures than one of 1",
+        `raftPort is "9" (from HOLDFAST_RAFT_PORT), but peers connect to h:1: this works only if that address is forwarded here`
       ])
     }))
 })
@@ -235,8 +235,8 @@ describe("a host that only this machine reaches", () => {
     Effect.gen(function*() {
       const { warnings } = yield* NodeConfig.load([Source.flags({ nodeId: "node1", peers })])
       assert.deepStrictEqual(warnings, [
-        `host is "127.0.0.1" (by default), where no other machine gets in, but peers go to 10.0.0.1:9081: right only ` +
-        "if that is forwarded here. To let other machines in, give --host ::"
+        `host is "127.0.0.1" (by default), which other machines cannot reach, but peers connect to 10.0.0.1:9081: ` +
+        "this works only if that address is forwarded here. To accept remote connections, use --host ::"
       ])
     }))
 

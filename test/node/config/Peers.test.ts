@@ -46,19 +46,19 @@ describe("peers", () => {
   })
 
   it("have each a name and an address of their own", () => {
-    assert.deepStrictEqual(wrongOf("a@h:1", "a@h:2", "b@h:1"), ["a stands there twice", "h:1 stands there twice"])
+    assert.deepStrictEqual(wrongOf("a@h:1", "a@h:2", "b@h:1"), ["a is listed twice", "h:1 is listed twice"])
   })
 
   it("are nine at most", () => {
     const peers = (count: number) => Array.from({ length: count }, (_, i) => `n${i}@h:${i + 1}`)
     assert.isTrue(Result.isSuccess(parsePeers(peers(9))))
-    assert.deepStrictEqual(wrongOf(...peers(10)), ["10 nodes are more than 9"])
+    assert.deepStrictEqual(wrongOf(...peers(10)), ["10 nodes exceed the maximum of 9"])
   })
 
   it.effect("contain the node itself", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* complaintsOf({ HOLDFAST_PEERS: "b@h:1" }), [
-        `peers is "b@h:1" (from HOLDFAST_PEERS), but must name this node, node1, too`
+        `peers is "b@h:1" (from HOLDFAST_PEERS), but must include this node, node1`
       ])
       const { config } = yield* loadNode1({ HOLDFAST_PEERS: "node1@h:1" })
       assert.strictEqual(config.peers.size, 1)
@@ -86,10 +86,13 @@ describe("peers of a node that joins", () => {
 
   it.effect("name another node, and leave no doubt about this node's address", () =>
     Effect.gen(function*() {
-      assert.include(yield* complaint("d@h:4"), "must name a node of the cluster that is joined")
-      assert.include(yield* complaint("a@h:1"), "must name this node, d, too, or raftPort must be set")
+      assert.include(yield* complaint("d@h:4"), "must list a member of the cluster that is joined")
+      assert.include(yield* complaint("a@h:1"), "must include this node, d, unless raftPort is set")
       const wildcard = { HOLDFAST_HOST: "0.0.0.0", HOLDFAST_RAFT_PORT: "4" }
-      assert.include(yield* complaint("a@h:1", wildcard), "must name this node, d, too: nobody can reach it at 0.0.0.0")
+      assert.include(
+        yield* complaint("a@h:1", wildcard),
+        "must include this node, d, because peers cannot reach it at 0.0.0.0"
+      )
     }))
 
   it.effect("do not matter for a node that does not join", () =>

@@ -10,7 +10,8 @@ import { directory } from "../../cli/support/Directory.ts"
 it("The user of a unit that exists only while it runs has to be made", () => {
   assert.strictEqual(
     forbidden("/etc/key.pem", 61_234),
-    "user 61234 may not. As root, run `systemctl stop holdfast`, `useradd --system --user-group holdfast` and " +
+    "permission denied for user 61234. As root, run `systemctl stop holdfast`, " +
+      "`useradd --system --user-group holdfast` and " +
       "`chown holdfast /etc/key.pem`"
   )
 })

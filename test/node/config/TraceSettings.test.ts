@@ -89,16 +89,17 @@ describe("Traces", () => {
     const wrong: ReadonlyArray<readonly [Readonly<Record<string, string>>, string]> = [
       [
         { OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4318" },
-        "OTEL_EXPORTER_OTLP_ENDPOINT is \"collector:4318\", which is no URL with http:// or https://: nothing is traced"
+        "OTEL_EXPORTER_OTLP_ENDPOINT is \"collector:4318\", which is not an http:// or https:// URL: " +
+        "tracing is disabled"
       ],
       [
         { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "https://me:hidden@collector" },
-        "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT has a user name or a password in it, which cannot be sent so: " +
-        "nothing is traced. Give them in OTEL_EXPORTER_OTLP_HEADERS"
+        "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT contains a user name or password, which is not supported: " +
+        "tracing is disabled. Put credentials in OTEL_EXPORTER_OTLP_HEADERS"
       ],
       [
         { ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" },
-        "OTEL_EXPORTER_OTLP_PROTOCOL is \"grpc\", which Holdfast does not speak: nothing is traced. For traces set " +
+        "OTEL_EXPORTER_OTLP_PROTOCOL is \"grpc\", which Holdfast does not support: tracing is disabled. Set " +
         "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf and OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
       ]
     ]

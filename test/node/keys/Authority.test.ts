@@ -106,8 +106,8 @@ describe("Nodes with certificates of one authority", () => {
   it("do not start with half a file", () => {
     const { parse } = authorityFiles(files)
     const cut = parse(authority.slice(0, -100), a.certificate, a.privateKey)
-    assert.include(Result.isFailure(cut) && cut.failure.message, "must hold 1 to 8 whole certificates")
+    assert.include(Result.isFailure(cut) && cut.failure.message, "must contain 1 to 8 complete PEM certificates")
     const unlike = parse(authority, a.certificate, b.privateKey)
-    assert.include(Result.isFailure(unlike) && unlike.failure.message, "do not belong together")
+    assert.include(Result.isFailure(unlike) && unlike.failure.message, "does not match the certificate")
   })
 })

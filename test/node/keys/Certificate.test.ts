@@ -38,19 +38,19 @@ describe("A certificate", () => {
   })
 
   it.each([
-    ["", first.privateKey, "the first holds no certificate in PEM, or not all of it"],
-    [first.certificate.slice(0, 200), first.privateKey, "the first holds no certificate in PEM, or not all of it"],
+    ["", first.privateKey, "the certificate file contains no complete PEM certificate"],
+    [first.certificate.slice(0, 200), first.privateKey, "the certificate file contains no complete PEM certificate"],
     [
       first.certificate + second.certificate.slice(0, 200),
       first.privateKey,
-      "the first holds no certificate in PEM, or not all of it"
+      "the certificate file contains no complete PEM certificate"
     ],
     [
       first.certificate,
       first.privateKey.slice(0, 100),
-      "the second holds no private key in PEM without a passphrase, or not all of it"
+      "the key file contains no complete, unencrypted PEM private key"
     ],
-    [first.certificate, second.privateKey, "they do not belong together"]
+    [first.certificate, second.privateKey, "the key does not match the certificate"]
   ])("is nothing else: %#", (chain, key, fault) => {
     assert.deepStrictEqual(parse(chain, key), Result.fail(fault))
   })

@@ -93,11 +93,11 @@ const forgeries: ReadonlyArray<Damage> = [
 const files: ReadonlyArray<Damage> = [
   ["cut in half", (dataDir) => cut(logFile(dataDir), 0.5), "SQLite"],
   ["cut to a page", (dataDir) => cut(logFile(dataDir), 0.15), "SQLite"],
-  ["empty", (dataDir) => writeFileSync(logFile(dataDir), ""), "is not a log of this program"],
-  ["another file", (dataDir) => writeFileSync(logFile(dataDir), "Dear diary"), "is not a log of this program"],
-  ["another program's database", edit("PRAGMA application_id = 7"), "is not a log of this program"],
-  ["without its header", (dataDir) => flip(logFile(dataDir), 3), "is not a log of this program"],
-  ["of format 0", edit("PRAGMA user_version = 0"), "has format 0, and this release knows format 2"],
+  ["empty", (dataDir) => writeFileSync(logFile(dataDir), ""), "is not a Holdfast log"],
+  ["another file", (dataDir) => writeFileSync(logFile(dataDir), "Dear diary"), "is not a Holdfast log"],
+  ["another program's database", edit("PRAGMA application_id = 7"), "is not a Holdfast log"],
+  ["without its header", (dataDir) => flip(logFile(dataDir), 3), "is not a Holdfast log"],
+  ["of format 0", edit("PRAGMA user_version = 0"), "has format 0, but this release supports format 2"],
   ["gone", (dataDir) => rmSync(logFile(dataDir)), "log.sqlite is missing, but"]
 ]
 
@@ -114,10 +114,10 @@ layer(FilledDirs.layer)("A closed log", (it) => {
 
   it.effect.each(
     [
-      ["a newer format", edit("PRAGMA user_version = 3"), "has format 3, and this release knows format 2"],
-      ["an entry of a newer kind", forgeKind(7), "entry 4 has a payload of kind 7 unknown here"],
-      ["an opening entry that says more", forgeKind(0), "entry 4 has a payload of kind 0 unknown here"],
-      ["a membership that says other things", forgeKind(1), "entry 4 has a payload of kind 1 unknown here"]
+      ["a newer format", edit("PRAGMA user_version = 3"), "has format 3, but this release supports format 2"],
+      ["an entry of a newer kind", forgeKind(7), "entry 4 has an unknown payload of kind 7"],
+      ["an opening entry that says more", forgeKind(0), "entry 4 has an unknown payload of kind 0"],
+      ["a membership that says other things", forgeKind(1), "entry 4 has an unknown payload of kind 1"]
     ] satisfies ReadonlyArray<Damage>
   )("with %s is left to a newer release", ([, damage, message]) =>
     Effect.gen(function*() {

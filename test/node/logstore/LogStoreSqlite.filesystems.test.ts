@@ -54,7 +54,7 @@ describe("A write that fails", () => {
       syncBuiltinESMExports()
       const error = yield* Effect.flip(store.write(write))
       assert.strictEqual(error.reason, "full")
-      assert.include(error.message, "is full (EDQUOT: the disk quota of this user is used up)")
+      assert.include(error.message, "is full (EDQUOT: disk quota exceeded)")
       vi.restoreAllMocks()
       syncBuiltinESMExports()
       assert.notInclude(fs.readdirSync(dataDir), "log.sqlite.room")
@@ -111,7 +111,7 @@ describe("A file that this user may only read", () => {
         assert.strictEqual(reason, "not-writable")
         assert.strictEqual(
           message,
-          `The data directory ${dataDir} cannot be written: the user ${username} may not read and write ${path}. ` +
+          `The data directory ${dataDir} cannot be written: the user ${username} lacks read or write permission on ${path}. ` +
             `As root, run \`chown -R ${username} ${dataDir}\` and \`chmod -R u+rwX ${dataDir}\`.`
         )
       })

@@ -30,7 +30,7 @@ describe("A node that rejoins", () => {
       const before = yield* storeIdIn(dataDir)
       const log = readFileSync(join(dataDir, "log.sqlite"))
       const said = yield* rejoin(dataDir)
-      assert.match(said, /^Warn: --rejoin: all that this node had is in \S+\/set-aside-1 now, and it joins as a new/)
+      assert.match(said, /^Warn: --rejoin: moved this node's data to \S+\/set-aside-1; joining as a new/)
       assert.deepEqual(readFileSync(join(dataDir, "set-aside-1", "log.sqlite")), log)
       assert.isFalse(existsSync(join(dataDir, "log.sqlite")))
       assert.notStrictEqual(yield* storeIdIn(dataDir), before)
@@ -42,10 +42,10 @@ describe("A node that rejoins", () => {
       yield* storeIdIn(dataDir)
       yield* rejoin(dataDir)
       const joined = yield* storeIdIn(dataDir)
-      assert.match(yield* rejoin(dataDir), /^Warn: --rejoin does nothing, for this node came back with it already/)
+      assert.match(yield* rejoin(dataDir), /^Warn: --rejoin has no effect because this node has already rejoined/)
       assert.strictEqual(yield* storeIdIn(dataDir), joined)
       rmSync(join(dataDir, "rejoined"))
-      assert.match(yield* rejoin(dataDir), /set-aside-2 now/)
+      assert.match(yield* rejoin(dataDir), /set-aside-2; joining/)
       assert.includeMembers(readdirSync(dataDir), ["set-aside-1", "set-aside-2"])
     }))
 
@@ -54,7 +54,7 @@ describe("A node that rejoins", () => {
       const dataDir = join(yield* tempDir, "new")
       assert.strictEqual(
         yield* rejoin(dataDir),
-        `Warn: --rejoin: there was nothing to set aside in ${dataDir}, and this node joins as a new member`
+        `Warn: --rejoin: ${dataDir} had no data to move aside; joining as a new member`
       )
     }))
 

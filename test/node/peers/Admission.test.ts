@@ -166,7 +166,7 @@ describe("A peer whose store was replaced by an older copy", () => {
     assert.strictEqual(refusal?.reason, "gone-back")
     assert.match(
       refusal?.message ?? "",
-      /^n2 has gone back in time: its log ends with entry 2, and it has .* entry 3\. .*--rejoin/
+      /^n2 has a stale data directory: its log ends with entry 2, but it has .* entry 3\. .*--rejoin/
     )
     assert.strictEqual(reasonOf(acknowledged, hello("n2", { lastIndex: 3 })), "admitted")
   })

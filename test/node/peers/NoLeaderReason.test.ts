@@ -20,12 +20,12 @@ const reasonAfter = Effect.fnUntraced(function*(millis: number) {
 describe("A node with data and no leader", () => {
   it.effect("reports peers that reject it, as they would a clone, as rejecting rather than missing", () =>
     Effect.gen(function*() {
-      const expected = "Other nodes refuse this one, and its log says why: n2 (name-in-use), n3 (name-in-use)."
+      const expected = "Other nodes reject this node, and its log has the details: n2 (name-in-use), n3 (name-in-use)."
       assert.strictEqual(yield* reasonAfter(4_999), expected)
     }))
 
   it.effect("reports them as missing after five seconds without a rejection", () =>
     Effect.gen(function*() {
-      assert.match(yield* reasonAfter(5_000), /^Missing: n2, n3\. .* gone for good/)
+      assert.match(yield* reasonAfter(5_000), /^Missing: n2, n3\. .* permanently lost/)
     }))
 })

@@ -35,8 +35,8 @@ describe("A store that was opened 3 times and has acknowledged entry 20", () => 
   })
 
   it.each([
-    ["was opened only twice", 2, 20, "it has been opened 2 times, and was at 3 before"],
-    ["has lost an entry", 4, 19, "its log ends with entry 19, and it has acknowledged entry 20"]
+    ["was opened only twice", 2, 20, "it has been opened 2 times, but was previously seen at 3"],
+    ["has lost an entry", 4, 19, "its log ends with entry 19, but it has acknowledged entry 20"]
   ])("is stale when it %s", (_, boots, lastIndex, reason) => {
     assert.strictEqual(staleReason(mark(3, 20), { boots, lastIndex: LogIndex.make(lastIndex) }), reason)
   })
@@ -50,7 +50,7 @@ describe("A node that checks its own store", () => {
     assert.isNull(detector.checkSelfAgainst(state, mark(1, 3)))
     assert.match(
       detector.checkSelfAgainst(state, mark(1, 4))?.message ?? "",
-      /n1 has gone back in time: its log ends with entry 3/
+      /n1 has a stale data directory: its log ends with entry 3/
     )
     assert.isNull(detector.checkSelfAgainst(state, undefined))
   })

@@ -86,6 +86,6 @@ describe("A node whose log starts after its snapshot", () => {
       const log = { hardState: hardStateOf(3, null), start: place(20, 3) as Position }
       const error = yield* Effect.flip(start(log, [10, 1]))
       assert.strictEqual(error.reason, "corrupt")
-      assert.include(error.message, "starts after entry 20, and the snapshot of what was before is missing")
+      assert.include(error.message, "starts after entry 20, but the snapshot of the earlier entries is missing")
     }))
 })

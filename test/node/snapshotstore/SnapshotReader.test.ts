@@ -47,18 +47,18 @@ describe("A snapshot's file, wherever it lies", () => {
 
   it.effect.each(
     [
-      ["is empty", (path: string) => truncateSync(path, 0), "it ends with byte 0, where more must come"],
-      ["is cut", (path: string) => truncateSync(path, 1_000_000), "it ends with byte 1000000, where more must come"],
+      ["is empty", (path: string) => truncateSync(path, 0), "it is truncated at byte 0"],
+      ["is cut", (path: string) => truncateSync(path, 1_000_000), "it is truncated at byte 1000000"],
       [
         "has lost its end",
         (path: string) => truncateSync(path, readFileSync(path).length - 36),
         "where more must come"
       ],
-      ["has more", (path: string) => writeFileSync(path, "x", { flag: "a" }), "something follows its end at byte"],
+      ["has more", (path: string) => writeFileSync(path, "x", { flag: "a" }), "it has trailing data after byte"],
       [
         "is something else",
         (path: string) => writeFileSync(path, "Dear diary, ".repeat(9)),
-        "is not a snapshot of this"
+        "is not a Holdfast snapshot"
       ],
       ["has a wrong bit", (path: string) => flip(path, 500_000), "has checksum"],
       [
@@ -66,8 +66,8 @@ describe("A snapshot's file, wherever it lies", () => {
         (path: string) => flip(path, headerOf(path), 0x80),
         "it claims a piece of 2147745792 bytes"
       ],
-      ["has two pieces in each other's places", swapPieces, "its content does not have the SHA-256 that it says"],
-      ["has a wrong header", (path: string) => flip(path, 20), "its header does not have the checksum that it says"]
+      ["has two pieces in each other's places", swapPieces, "its contents do not match the recorded SHA-256"],
+      ["has a wrong header", (path: string) => flip(path, 20), "its header has a wrong checksum"]
     ] as const
   )("that %s is refused", ([, damage, message]) =>
     Effect.gen(function*() {
@@ -89,7 +89,7 @@ describe("A snapshot's file, wherever it lies", () => {
       writeFileSync(path, bytes)
       const error = yield* Effect.flip(load(path))
       assert.strictEqual(error.reason, "unsupported-version")
-      assert.include(error.message, "it has format 2, and this release knows format 1. Use that release")
+      assert.include(error.message, "it has format 2, but this release supports format 1. Use that release")
     }))
 
   it.effect("that is not there is named", () =>
