@@ -3,7 +3,7 @@
  * and does not check whether anything listens there.
  */
 import { Option, Schema } from "effect"
-import { formatAddress, parseAddress } from "../data/Address.ts"
+import { formatAddress, parseAddress as parse } from "../data/Address.ts"
 
 export interface HostAndPort {
   readonly host: string
@@ -12,6 +12,10 @@ export interface HostAndPort {
   readonly name?: string
 }
 
-export { formatAddress, parseAddress }
+export { formatAddress }
+
+/** Unlike a node's settings, the API accepts only an IPv6 address without a zone in brackets. */
+export const parseAddress = (text: string): Option.Option<HostAndPort> =>
+  Option.filter(parse(text), ({ host }) => !text.startsWith("[") || /^[0-9A-Fa-f:.]{2,45}$/.test(host))
 
 export const Address = Schema.String.check(Schema.makeFilter((text: string) => Option.isSome(parseAddress(text))))

@@ -194,7 +194,7 @@ describe("A restore that is cut short", () => {
       const error = yield* Effect.flip(open(at.dataDir))
       assert.strictEqual(error.reason, "unfinished")
       assert.include(error.message, `${at.dataDir} contains an interrupted restore`)
-      assert.include(error.message, "Run `holdfast snapshot restore` with it once more")
+      assert.include(error.message, "Run `holdfast snapshot restore` on it again")
       assert.strictEqual((yield* restore(at)).code, 0)
       assert.deepStrictEqual(readdirSync(at.dataDir).toSorted(), made)
       assert.strictEqual((yield* open(at.dataDir)).recovered.start.index, 42)

@@ -1,6 +1,6 @@
 /**
- * A closed cluster is closed at each of its nodes, also at one that does not know of it yet: a node that has just
- * started has not applied the end of its log, and a node that joins has no log at all.
+ * Tests that every node enforces required authentication, even before it knows of it: a restarted node has not applied
+ * the end of its log, and a joining node has no log at all.
  */
 import { assert, describe } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
@@ -12,7 +12,7 @@ import { clusterTest, during, makeCluster, pass } from "./Cluster.ts"
 
 const hasKey = Effect.succeed([])
 
-/** What the guard of a node with a cluster key tells whoever comes without a key and wants to see all locks. */
+/** The response of a node with a cluster key to an unauthenticated request to list all locks. */
 const toldBy = Effect.fnUntraced(function*(node: RaftNode["Service"]) {
   const ground = Layer.mergeAll(Layer.succeed(RaftNode, node), Layer.succeed(ClusterKeys, hasKey))
   const guard = Context.get(yield* Layer.build(Layer.provide(Guard.layer, ground)), Guard)
@@ -27,8 +27,8 @@ const closed = Effect.gen(function*() {
   return cluster
 })
 
-describe("A closed cluster is closed", () => {
-  clusterTest("at a node that has started again, and reaches nobody", function*() {
+describe("Required authentication", () => {
+  clusterTest("is enforced by a restarted node that cannot reach any peer", function*() {
     const cluster = yield* closed
     for (const id of cluster.ids) yield* cluster.crash(id)
     const [first] = cluster.ids
@@ -37,13 +37,13 @@ describe("A closed cluster is closed", () => {
     assert.strictEqual(yield* toldBy(cluster.at(first!).node), "Unauthenticated")
   })
 
-  clusterTest("at a node that joins, before it has the state", function*() {
+  clusterTest("is enforced by a joining node before it has the state", function*() {
     const cluster = yield* closed
     const id = yield* cluster.join("node4")
     assert.strictEqual(yield* toldBy(cluster.at(id).node), "Unauthenticated")
   })
 
-  clusterTest("only when the leader, too, has on its disk that it takes nobody without the key", function*() {
+  clusterTest("is enabled only once the leader, too, has persisted that peers need the key", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { node } = cluster.at(leader)

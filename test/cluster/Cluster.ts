@@ -1,6 +1,6 @@
 /**
- * A cluster in one process: whole nodes over a network in memory and disks that outlive them, moved by
- * the test's clock alone.
+ * An in-process cluster: complete nodes on an in-memory network, with disks that outlive them, driven only by the test
+ * clock.
  */
 import { it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Random, Scope, Stream } from "effect"
@@ -51,7 +51,7 @@ const troubleOf = (nodeId: NodeId) => `the disk of ${nodeId} is in trouble`
 
 type Disk = ReturnType<typeof makeDisk>
 
-/** One bit of it is another, or its end is gone. */
+/** One bit is flipped, or the file is truncated. */
 export type Damage = "bit" | "end"
 
 const damage = (file: { bytes: Uint8Array; length: number }, how: Damage): void => {
@@ -59,7 +59,7 @@ const damage = (file: { bytes: Uint8Array; length: number }, how: Damage): void 
   else file.bytes[file.length - 60]! ^= 1
 }
 
-/** What survives a node: its disk, which may be in trouble. */
+/** A node's disk, which outlives the node and can be made to fail. */
 const makeDisk = (nodeId: NodeId) => {
   const log = LogStoreMemory.makeDisk()
   const snapshots = SnapshotStoreMemory.makeDisk()
@@ -78,30 +78,30 @@ const makeDisk = (nodeId: NodeId) => {
       for (const [name, file] of snapshots.files) if (name.endsWith(".snapshot")) damage(file, how)
     },
     snapshotNames: () => [...snapshots.files.keys()],
-    /** Every operation on its snapshots takes so long. */
+    /** The duration of each snapshot I/O operation. */
     slow: (millis: number) => {
       snapshots.trouble = Effect.sleep(millis)
     },
-    /** Holds what `snapshot restore` makes of this state, for a cluster of this node alone. */
+    /** Stores what `snapshot restore` creates from this state, for a cluster of only this node. */
     restored: (table: LockTable) => Effect.scoped(Effect.provide(restore(nodeId, table), Layer.fresh(layer))),
-    /** Another one, with nothing on it. */
+    /** Replaces the disk with an empty one. */
     wipe: () => {
       log.contents = LogStoreMemory.emptyContents(nodeId, StoreId.make(`new-store-of-${nodeId}`))
       Object.assign(snapshots, SnapshotStoreMemory.makeDisk())
     },
-    /** A copy of the log as it is now, which is put back when it is called. */
+    /** Copies the current log. The returned function restores that copy. */
     backup: () => {
       const { contents } = log
       return () => {
         log.contents = contents
       }
     },
-    /** Holds the log of a cluster of this node alone. */
+    /** Stores the log of a cluster of only this node. */
     founded: (cluster: string) => {
       const empty = LogStoreMemory.emptyContents(nodeId, StoreId.make(`store-of-${cluster}`))
       log.contents = withFirstEntry(empty, cluster, [{ nodeId, storeId: empty.storeId }])
     },
-    /** Holds the first entry of a cluster that a majority has founded, as release 0.1.0 did. */
+    /** Stores the first entry of a cluster that only a majority bootstrapped, as release 0.1.0 did. */
     foundedBy: (cluster: string, voted: ReadonlyArray<NodeId>, others: ReadonlyArray<NodeId>) => {
       const recorded = voted.map((id) => ({ nodeId: id, storeId: StoreId.make(`store-of-${id}`) }))
       const unknown = others.map((id) => ({ nodeId: id, storeId: null }))
@@ -133,7 +133,7 @@ const withFirstEntry = (
   return { ...empty, hardState: { term, votedFor: empty.nodeId }, entries }
 }
 
-/** Everything one node is made of, over the network and the disk given. */
+/** All layers of one node, on the given network and disk. */
 const nodeLayer = (
   id: NodeId,
   peers: NodeConfig["Service"]["peers"],
@@ -156,11 +156,11 @@ const nodeLayer = (
     Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make(bytesOf(id))))
   )
 
-/** What a test may set. A node that `joins` knows the nodes there are, and is none of them. */
+/** Test options. A node that `joins` knows the existing nodes and is not one of them. */
 export interface Settings {
   readonly joins?: boolean
   readonly snapshots?: Partial<NodeConfig["Service"]["snapshots"]>
-  /** For each node; a node traces only if a test wants that. */
+  /** Per node. Tracing is off unless a test enables it. */
   readonly tracing?: (id: NodeId) => Tracing | null
 }
 
@@ -212,13 +212,13 @@ export const makeCluster = Effect.fnUntraced(function*(
     isUp: (id: NodeId) => running.has(id),
     disk: (id: NodeId) => disks.get(id)!,
     others: (id: NodeId) => ids.filter((other) => other !== id),
-    /** Starts a node of the present release, or of one that speaks other versions of the protocol. */
+    /** Starts a node of the current release, or one that speaks other protocol versions. */
     start: Effect.fnUntraced(function*(id: NodeId, versions = ourVersions, listed: ReadonlyArray<NodeId> = ids) {
       running.set(id, yield* start(nodeLayer(id, knownOf(listed), network, disks.get(id)!, versions, settings)))
     }),
     /**
-     * Starts a node that the others do not know, on an empty disk, to join them; or one whose disk was wiped. It knows
-     * all of them, or those given.
+     * Starts a new or wiped node on an empty disk, to join the cluster. It knows all other nodes, or only the given
+     * ones.
      */
     join: Effect.fnUntraced(function*(name: string, knows: ReadonlyArray<NodeId> = ids) {
       const id = NodeId.make(name)
@@ -247,7 +247,7 @@ export const makeCluster = Effect.fnUntraced(function*(
 const statusesOf = (running: ReadonlyMap<NodeId, Running>) =>
   Effect.suspend(() => Effect.all([...running.values()].map(({ node }) => node.status)))
 
-/** Moves the clock in small steps until a majority follows one leader. */
+/** Advances the clock in small steps until a majority follows one leader. */
 const elect = Effect.fnUntraced(function*(running: ReadonlyMap<NodeId, Running>, size: number) {
   for (let step = 0; step < 500; step++) {
     const all = yield* statusesOf(running)
@@ -260,14 +260,14 @@ const elect = Effect.fnUntraced(function*(running: ReadonlyMap<NodeId, Running>,
   return yield* Effect.die(new Error("no leader within 5 s"))
 })
 
-// Session ids and the like need no secrecy here, but each node needs its own.
+// Session ids need not be secret here, but they must differ between nodes.
 let drawn = 0
 const bytesOf = (id: string) => (size: number) => {
   drawn += 1
   return new TextEncoder().encode(`${drawn}-${id}`.padEnd(size, "-")).slice(0, size)
 }
 
-/** A test of a cluster: a network of its own, and all chance from one seed. The timeout is for what is much to do. */
+/** A cluster test, with its own network and all randomness from one seed. Long tests can raise the timeout. */
 export const clusterTest = <Y extends Effect.Effect<unknown, unknown, Network | Scope.Scope>>(
   name: string,
   test: () => Generator<Y, void, never>,
@@ -278,10 +278,10 @@ export const clusterTest = <Y extends Effect.Effect<unknown, unknown, Network | 
   it.effect(name, run, timeoutMillis)
 }
 
-/** In steps of a millisecond, so that the events of one step are over before the next. */
+/** Advances one millisecond at a time, so that the events of each step finish before the next. */
 export const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(1), millis, { discard: true })
 
-/** Does something that needs the cluster, moving the clock until it is done. */
+/** Runs an effect that needs the cluster, and advances the clock until it completes. */
 export const during = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, R>, millisMax = 10_000) {
   const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
   for (let millis = 0; millis < millisMax && !fiber.pollUnsafe(); millis += 5) yield* TestClock.adjust(5)
@@ -289,7 +289,7 @@ export const during = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect
   return yield* Fiber.join(fiber)
 })
 
-/** What an acquire asks for unless the test says otherwise. */
+/** The default options of an acquire. */
 export const wanted = {
   ttlMs: 5000,
   label: "test",

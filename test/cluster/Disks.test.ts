@@ -1,14 +1,14 @@
 /**
- * What a node does about its disk: it acknowledges nothing that is not on it, waits for room, stops
- * when it fails, and is not let in when it has been replaced.
+ * Tests a node with a faulty disk: it acknowledges only durable data, waits for space, stops on a failure, and is
+ * rejected after its disk is replaced.
  */
 import { assert, describe } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
-describe("a full disk", () => {
-  clusterTest("of the leader: nothing is acknowledged there, and the others elect another", function*() {
+describe("A full disk", () => {
+  clusterTest("on the leader stops its acknowledgments, and the others elect a new leader", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     cluster.disk(first).trouble("full")
@@ -22,7 +22,7 @@ describe("a full disk", () => {
     yield* during(cluster.at(second!).locks.acquire("gate", wanted))
   })
 
-  clusterTest("of a follower costs the others nothing, and it catches up when there is room", function*() {
+  clusterTest("on a follower does not affect the others, and the follower catches up once there is space", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [full] = cluster.others(leader)
@@ -42,8 +42,8 @@ describe("a full disk", () => {
   })
 })
 
-describe("a disk that hangs", () => {
-  clusterTest("under the leader: the others' disks are enough for a while, and then another node leads", function*() {
+describe("A hung disk", () => {
+  clusterTest("on the leader is tolerated briefly, and then another node becomes leader", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     cluster.disk(first).trouble("hangs")
@@ -57,8 +57,8 @@ describe("a disk that hangs", () => {
   })
 })
 
-describe("a snapshot that is ahead of its node's log", () => {
-  clusterTest("brings back a leader that crashed before its disk had what the others have", function*() {
+describe("A snapshot that is ahead of its node's log", () => {
+  clusterTest("recovers a leader that crashed before it had synced committed entries", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     yield* TestClock.adjust(1000)
@@ -76,21 +76,24 @@ describe("a snapshot that is ahead of its node's log", () => {
   })
 })
 
-describe("a slow disk", () => {
-  clusterTest("under a new leader whose vote is needed: it commits the entry that opens its term", function*() {
-    const cluster = yield* makeCluster(3)
-    const first = yield* cluster.elect
-    for (const id of cluster.others(first)) cluster.disk(id).trouble("slow")
-    yield* cluster.crash(first)
-    const second = yield* cluster.elect
-    yield* TestClock.adjust(1000)
-    const { commitIndex, lastLogIndex } = yield* cluster.at(second).node.status
-    assert.strictEqual(commitIndex, lastLogIndex)
-  })
+describe("A slow disk", () => {
+  clusterTest(
+    "on a new leader that is needed for the quorum still lets it commit the first entry of its term",
+    function*() {
+      const cluster = yield* makeCluster(3)
+      const first = yield* cluster.elect
+      for (const id of cluster.others(first)) cluster.disk(id).trouble("slow")
+      yield* cluster.crash(first)
+      const second = yield* cluster.elect
+      yield* TestClock.adjust(1000)
+      const { commitIndex, lastLogIndex } = yield* cluster.at(second).node.status
+      assert.strictEqual(commitIndex, lastLogIndex)
+    }
+  )
 })
 
-describe("a failed disk", () => {
-  clusterTest("ends a leader too, which did not wait for it", function*() {
+describe("A failed disk", () => {
+  clusterTest("stops a leader even if the failed sync ran in the background", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     cluster.disk(leader).trouble("io")
@@ -101,7 +104,7 @@ describe("a failed disk", () => {
     if (Exit.isFailure(exit)) assert.include(Cause.pretty(exit.cause), "is in trouble")
   })
 
-  clusterTest("ends the node, and whoever runs it learns why", function*() {
+  clusterTest("stops the node, and join reports the cause", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [broken] = cluster.others(leader)
@@ -113,8 +116,8 @@ describe("a failed disk", () => {
   })
 })
 
-describe("a replaced disk", () => {
-  clusterTest("is refused by name, and its node stops and says so", function*() {
+describe("A replaced disk", () => {
+  clusterTest("is rejected, and its node stops with an error that names it", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [wiped] = cluster.others(leader)
@@ -129,7 +132,7 @@ describe("a replaced disk", () => {
     assert.strictEqual((yield* cluster.at(leader).node.status).role, "Leader")
   })
 
-  clusterTest("does not help to elect a leader over the others' log", function*() {
+  clusterTest("cannot help elect a leader that lacks the others' entries", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [wiped, other] = cluster.others(leader)

@@ -1,5 +1,5 @@
 /**
- * Events of a cluster: every node tells the same under the same ids, and goes on doing so after it was started again.
+ * Tests that every node reports the same events with the same ids, also after a restart.
  */
 import { assert, describe } from "@effect/vitest"
 import { TestClock } from "effect/testing"
@@ -12,13 +12,13 @@ const start: Position = { index: 0, n: 0 }
 
 const told = ({ events }: RaftNode["Service"]) => events.read(start, 1000).events
 
-/** Who leads a term that is over is known to those who were there. */
+/** Only the nodes that took part in a past term know its leader. */
 const line = ({ happening, position }: Numbered) =>
   `${position.index}.${position.n} ` +
   (happening.kind === "leader" ? `term ${happening.term}` : `${happening.kind} ${happening.lock} ${happening.token}`)
 
-describe("the events of a cluster", () => {
-  clusterTest("are the same on every node, by day and after a restart", function*() {
+describe("A cluster's events", () => {
+  clusterTest("are the same on every node, both live and after a restart", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { locks } = cluster.at(leader)
@@ -43,7 +43,7 @@ describe("the events of a cluster", () => {
     assert.deepStrictEqual(told(cluster.at(again!).node).map(line), first!.map(line))
   })
 
-  clusterTest("have the same ids on a node that a snapshot has taken into a later term", function*() {
+  clusterTest("have the same ids on a node that a snapshot has moved to a later term", function*() {
     const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }
     const cluster = yield* makeCluster(3, undefined, small)
     const first = yield* cluster.elect
@@ -64,7 +64,7 @@ describe("the events of a cluster", () => {
     assert.deepStrictEqual(events, told(node).filter(({ position }) => position.index >= since))
   })
 
-  clusterTest("tell of a new leader, and that a snapshot has taken the place of the old ones", function*() {
+  clusterTest("report a new leader, and a gap where a snapshot has replaced older events", function*() {
     const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }
     const cluster = yield* makeCluster(3, undefined, small)
     const old = yield* cluster.elect
@@ -76,7 +76,7 @@ describe("the events of a cluster", () => {
     yield* cluster.start(late!)
     yield* TestClock.adjust(3000)
     const { events } = cluster.at(late!).node
-    // Behind what a node has that knows of nothing, which is missing nowhere.
+    // The position of a node with no events, from which nothing counts as missing.
     assert.strictEqual(events.read({ index: 1, n: 0 }, 1).missing, "snapshot")
     const before = events.end
     yield* cluster.crash(old)

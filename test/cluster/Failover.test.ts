@@ -1,18 +1,18 @@
 /**
- * A whole cluster of three loses its leader: locks, tokens, waiters and requests under way live on.
+ * Tests that locks, tokens, waiters and in-flight requests survive the loss of the leader in a three-node cluster.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
-describe("when the leader dies", () => {
-  clusterTest("another is elected at once, and the lock is still held with the same token", function*() {
+describe("When the leader crashes,", () => {
+  clusterTest("a new one is elected promptly, and the lock is still held with the same token", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const grant = yield* during(cluster.at(first).locks.acquire("door", wanted))
     yield* cluster.crash(first)
-    // Far less than an election timeout: the lost connection is enough of a sign (lostLeaderMillisMax).
+    // Far less than an election timeout, because the closed connection triggers the election (lostLeaderMillisMax).
     yield* pass(50)
     const second = yield* cluster.leader
     assert.isNotNull(second)
@@ -21,7 +21,7 @@ describe("when the leader dies", () => {
     assert.deepStrictEqual(view.holders.map(({ token }) => token), [grant.token])
   })
 
-  clusterTest("a waiter keeps its place and is granted after the holder's TTL and not before", function*() {
+  clusterTest("a waiter keeps its position and is granted after the holder's TTL, not before", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const [asked] = cluster.others(first)
@@ -31,8 +31,7 @@ describe("when the leader dies", () => {
     )
     yield* TestClock.adjust(100)
     yield* cluster.crash(first)
-    // The holder never renews. Its TTL began a little more than 100 ms ago; the clock stood still while there was no
-    // leader.
+    // The holder never renews. Its TTL began just over 100 ms ago, and the clock was stopped while there was no leader.
     yield* TestClock.adjust(4800)
     assert.isUndefined(waiter.pollUnsafe())
     yield* TestClock.adjust(1000)
@@ -40,7 +39,7 @@ describe("when the leader dies", () => {
     assert.isAbove(granted.token, held.token)
   })
 
-  clusterTest("a request that a follower had passed on is done once", function*() {
+  clusterTest("a request that a follower had forwarded is executed once", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const [asked, other] = cluster.others(first)
@@ -56,7 +55,7 @@ describe("when the leader dies", () => {
     assert.strictEqual(view.queueLength, 0)
   })
 
-  clusterTest("a request that the old leader had goes to the new one without waiting for a heartbeat", function*() {
+  clusterTest("a pending request is retried with the new leader without waiting for a heartbeat", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const [, asked] = cluster.others(first)
@@ -70,7 +69,7 @@ describe("when the leader dies", () => {
     assert.isDefined(acquire.pollUnsafe(), "the acquire is answered")
   })
 
-  clusterTest("all three may stop: locks and tokens are there when they are back", function*() {
+  clusterTest("locks and tokens survive even a restart of all three nodes", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const grant = yield* during(cluster.at(first).locks.acquire("door", wanted))
@@ -85,8 +84,8 @@ describe("when the leader dies", () => {
   })
 })
 
-describe("when a leader is cut off", () => {
-  clusterTest("it steps down within two election timeouts and answers nothing meanwhile", function*() {
+describe("In a network partition,", () => {
+  clusterTest("an isolated leader answers nothing and steps down within two election timeouts", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     yield* during(cluster.at(first).locks.acquire("door", wanted))
@@ -98,25 +97,28 @@ describe("when a leader is cut off", () => {
     assert.isUndefined(read.pollUnsafe())
     yield* TestClock.adjust(2200)
     assert.strictEqual((yield* Fiber.join(read))._tag, "NoLeader")
-    // The command stands in the log of a leader that was: it may still be done.
+    // The command is in a former leader's log, so it may still be executed.
     assert.strictEqual((yield* Fiber.join(write))._tag, "OutcomeUnknown")
   })
 
-  clusterTest("the others elect, and it follows them when it is back without disturbing them", function*() {
-    const cluster = yield* makeCluster(3)
-    const first = yield* cluster.elect
-    const others = cluster.others(first)
-    yield* cluster.network.isolate(first, { silent: true })
-    yield* TestClock.adjust(5000)
-    const second = yield* cluster.leader
-    const { term } = yield* cluster.at(second!).node.status
-    for (const other of others) yield* cluster.network.repair(first, other)
-    yield* TestClock.adjust(2000)
-    const back = yield* cluster.at(first).node.status
-    assert.deepStrictEqual([back.role, back.leaderId, back.term], ["Follower", second, term])
-  })
+  clusterTest(
+    "the majority elects a new leader, which the old one follows without disruption after the partition heals",
+    function*() {
+      const cluster = yield* makeCluster(3)
+      const first = yield* cluster.elect
+      const others = cluster.others(first)
+      yield* cluster.network.isolate(first, { silent: true })
+      yield* TestClock.adjust(5000)
+      const second = yield* cluster.leader
+      const { term } = yield* cluster.at(second!).node.status
+      for (const other of others) yield* cluster.network.repair(first, other)
+      yield* TestClock.adjust(2000)
+      const back = yield* cluster.at(first).node.status
+      assert.deepStrictEqual([back.role, back.leaderId, back.term], ["Follower", second, term])
+    }
+  )
 
-  clusterTest("a follower that hears nobody for long has not raised its term", function*() {
+  clusterTest("a follower that is isolated for a long time does not increase its term", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [lonely] = cluster.others(leader)

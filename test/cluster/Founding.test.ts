@@ -1,5 +1,6 @@
 /**
- * Which nodes found a cluster: all that are listed, or none. Nobody founds a second one, whatever the lists say.
+ * Tests bootstrapping: either all listed nodes create a cluster or none does, and no configuration creates a second
+ * one.
  */
 import { assert, describe } from "@effect/vitest"
 import { Cause, Effect } from "effect"
@@ -11,14 +12,14 @@ import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
-/** Nodes that are all down, on empty disks. */
+/** Stopped nodes with empty disks. */
 const stopped = Effect.fnUntraced(function*(size = 3) {
   const cluster = yield* makeCluster(size)
   for (const id of cluster.ids) yield* cluster.crash(id)
   return cluster
 })
 
-/** Starts nodes with their list, and keeps the reason why each stops by itself. */
+/** Starts nodes with their peer list, and records why each one stops. */
 const watched = Effect.fnUntraced(function*(cluster: Cluster, starts: ReadonlyArray<readonly [NodeId, Array<NodeId>]>) {
   const ends = new Map<NodeId, string>()
   for (const [id, lists] of starts) {
@@ -36,21 +37,24 @@ const waitsFor = (cluster: Cluster, id: NodeId) =>
   Effect.map(cluster.at(id).node.status, ({ waitsFor }) => waitsFor ?? "for nobody")
 
 describe("Three new nodes", () => {
-  clusterTest("begin when all of them are there, however long one takes, and say for whom they wait", function*() {
-    const cluster = yield* makeCluster(3)
-    const [first, second, late] = cluster.ids
-    yield* cluster.crash(late!)
-    yield* TestClock.adjust("1 minute")
-    assert.isNull(yield* cluster.leader)
-    for (const id of [first!, second!]) {
-      assert.match(yield* waitsFor(cluster, id), /is waiting for node3 at 127\.0\.0\.1:9083 \(no connection\)/)
+  clusterTest(
+    "bootstrap once all have started, however long that takes, and report which one they are waiting for",
+    function*() {
+      const cluster = yield* makeCluster(3)
+      const [first, second, late] = cluster.ids
+      yield* cluster.crash(late!)
+      yield* TestClock.adjust("1 minute")
+      assert.isNull(yield* cluster.leader)
+      for (const id of [first!, second!]) {
+        assert.match(yield* waitsFor(cluster, id), /is waiting for node3 at 127\.0\.0\.1:9083 \(no connection\)/)
+      }
+      yield* cluster.start(late!)
+      yield* cluster.elect
+      assert.strictEqual(yield* waitsFor(cluster, first!), "for nobody")
     }
-    yield* cluster.start(late!)
-    yield* cluster.elect
-    assert.strictEqual(yield* waitsFor(cluster, first!), "for nobody")
-  })
+  )
 
-  clusterTest("begin without one that is taken out of every list, and not of some", function*() {
+  clusterTest("bootstrap without a node only once it is removed from every peer list", function*() {
     const cluster = yield* stopped()
     const [first, second, third] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.start(first, ourVersions, [first, second])
@@ -68,7 +72,7 @@ describe("Three new nodes", () => {
     assert.deepStrictEqual(members.map(({ nodeId, voter }) => [nodeId, voter]), cluster.ids.map((id) => [id, true]))
   })
 
-  clusterTest("begin although one is started to join", function*() {
+  clusterTest("bootstrap even if one is started with --join", function*() {
     const cluster = yield* stopped()
     const [first, second, third] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.join(third)
@@ -80,8 +84,8 @@ describe("Three new nodes", () => {
   })
 })
 
-describe("A node that ran alone, and whose list names two new nodes", () => {
-  clusterTest("keeps its locks, and the new ones found no cluster", function*() {
+describe("A former single-node cluster whose peer list adds two new nodes", () => {
+  clusterTest("keeps its locks, and the new nodes do not bootstrap another cluster", function*() {
     const cluster = yield* stopped()
     const [old, second, third] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.start(old, ourVersions, [old])
@@ -93,12 +97,12 @@ describe("A node that ran alone, and whose list names two new nodes", () => {
     assert.strictEqual(yield* cluster.leader, old)
     yield* TestClock.adjust("10 seconds")
     assert.deepStrictEqual([...ends.keys()].toSorted(), [second, third])
-    for (const end of ends.values()) assert.match(end, /not a member of the cluster as node1 knows it.*--join/)
+    for (const end of ends.values()) assert.match(end, /not a member of the cluster according to node1.*--join/)
     const next = yield* during(cluster.at(old).locks.acquire("other", wanted))
     assert.isAbove(next.token, held.token)
   })
 
-  clusterTest("is waited for when it is down", function*() {
+  clusterTest("is awaited by the new nodes while it is down", function*() {
     const cluster = yield* stopped()
     const [old, ...others] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.start(old, ourVersions, [old])
@@ -111,7 +115,7 @@ describe("A node that ran alone, and whose list names two new nodes", () => {
 })
 
 describe("A restored backup", () => {
-  clusterTest("on each of three nodes makes no cluster, and never three", function*() {
+  clusterTest("on each of three nodes starts no cluster, rather than three", function*() {
     const cluster = yield* stopped()
     for (const id of cluster.ids) yield* cluster.disk(id).restored(makeLockTable())
     const ends = yield* watched(cluster, cluster.ids.map((id) => [id, [...cluster.ids]]))
@@ -123,7 +127,7 @@ describe("A restored backup", () => {
     for (const end of ends.values()) assert.match(end, /has the data of cluster restored-on-node/)
   })
 
-  clusterTest("begins when the others in its list are there to join, or when it is alone in it", function*() {
+  clusterTest("starts once all other listed nodes are joining, or if it lists only itself", function*() {
     const cluster = yield* stopped()
     const [first, second, third] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.disk(first).restored(makeLockTable())
@@ -139,7 +143,7 @@ describe("A restored backup", () => {
   })
 })
 
-describe("The disk of a first leader of release 0.1.0, who fell before anybody heard of its cluster", () => {
+describe("A first leader of release 0.1.0 that crashed before it replicated its bootstrap entry", () => {
   const vain = Effect.fnUntraced(function*(voters: (others: ReadonlyArray<NodeId>) => Array<NodeId>) {
     const cluster = yield* stopped()
     const [id, ...others] = cluster.ids as [NodeId, NodeId, NodeId]
@@ -151,7 +155,7 @@ describe("The disk of a first leader of release 0.1.0, who fell before anybody h
   })
 
   for (const votes of [0, 1, 2]) {
-    clusterTest(`gives way to the cluster of the others, ${votes} of whom have voted for it`, function*() {
+    clusterTest(`yields to the cluster of the other nodes, ${votes} of which voted for it`, function*() {
       const { cluster, ends, id } = yield* vain((others) => others.slice(0, votes))
       yield* cluster.elect
       yield* TestClock.adjust("10 seconds")
@@ -166,8 +170,8 @@ describe("The disk of a first leader of release 0.1.0, who fell before anybody h
   }
 })
 
-describe("a node that is alone in its cluster", () => {
-  clusterTest("is not stopped by one that was removed and has the data of another", function*() {
+describe("The only member of a cluster", () => {
+  clusterTest("is not stopped by a removed node that has another cluster's data", function*() {
     const cluster = yield* makeCluster(3, () => ourVersions, {
       snapshots: { entries: 16, bytesMin: 1, retainedEntries: 0 }
     })
@@ -179,7 +183,7 @@ describe("a node that is alone in its cluster", () => {
       return Effect.flatMap(cluster.elect, (asked) => during(cluster.at(asked).node.administer(change)))
     }
     yield* remove(foreign!)
-    // After a snapshot no node remembers that it was ever a member.
+    // After a snapshot, no node remembers that the removed node was ever a member.
     for (let lock = 0; lock < 20; lock++) yield* during(cluster.at(leader).locks.acquire(`lock${lock}`, wanted))
     for (const id of [other!, leader]) {
       yield* cluster.crash(id)

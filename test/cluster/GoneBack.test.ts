@@ -1,7 +1,7 @@
 /**
- * If the disk of a node was replaced by an older copy of itself, it lacks data that the others rely on. The remaining
- * nodes recognise that. The node does not vote, stops, and says what to do. A node that has lost only unacknowledged
- * data is not refused.
+ * Tests stale store detection. A node whose disk was replaced by an older copy lacks data that the cluster relies on.
+ * Its peers detect that, and the node stops with advice instead of voting. A node that has lost only unacknowledged
+ * data is not rejected.
  */
 import { assert, describe } from "@effect/vitest"
 import { Cause, Effect, Exit } from "effect"
@@ -12,9 +12,9 @@ import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
-const why = /has a stale data directory: its log ends with entry \d+, and it has acknowledged entry \d+\..*--rejoin/
+const why = /has a stale data directory: its log ends with entry \d+, but it has acknowledged entry \d+\..*--rejoin/
 
-/** Why a node has stopped by itself. */
+/** The error with which a node has stopped. */
 const endOf = (cluster: Cluster, id: NodeId) =>
   Effect.map(
     Effect.exit(during(cluster.at(id).node.join)),
@@ -31,7 +31,7 @@ const write = (cluster: Cluster, id: NodeId, count: number) =>
     { discard: true }
   )
 
-/** A cluster, and how to put back the disk of one of its nodes to where it was before the last writes. */
+/** A cluster, and a function that rolls one node's disk back to before the latest writes. */
 const written = Effect.fnUntraced(function*(pick: (cluster: Cluster, leader: NodeId) => NodeId) {
   const cluster = yield* makeCluster(3)
   const leader = yield* cluster.elect
@@ -46,8 +46,8 @@ const written = Effect.fnUntraced(function*(pick: (cluster: Cluster, leader: Nod
 
 const follower = (cluster: Cluster, leader: NodeId) => cluster.others(leader)[0]!
 
-describe("a disk that was put back to an older copy", () => {
-  clusterTest("is recognised by the leader, and its node comes back as a new member", function*() {
+describe("A disk that was rolled back to an older copy", () => {
+  clusterTest("is detected by the leader, and its node can rejoin as a new member", function*() {
     const { cluster, leader, picked, putBack } = yield* written(follower)
     yield* cluster.crash(picked)
     putBack()
@@ -61,7 +61,7 @@ describe("a disk that was put back to an older copy", () => {
     assert.strictEqual((yield* cluster.at(picked).node.status).role, "Follower")
   })
 
-  clusterTest("is recognised by one that has never led, and elects nobody with it", function*() {
+  clusterTest("is detected by a node that has never been leader, and takes no part in an election", function*() {
     const { cluster, leader, picked, putBack } = yield* written(follower)
     const other = cluster.others(leader).find((id) => id !== picked)
     yield* cluster.crash(leader)
@@ -73,9 +73,9 @@ describe("a disk that was put back to an older copy", () => {
     assert.isNull((yield* cluster.at(other!).node.status).leaderId)
   })
 
-  clusterTest("is recognised though all were stopped", function*() {
+  clusterTest("is detected even after all nodes were restarted", function*() {
     const { cluster, leader, picked, putBack } = yield* written(follower)
-    // What is known is written with what is written next.
+    // The marks are persisted with the next write.
     yield* write(cluster, leader, 1)
     for (const id of cluster.ids) yield* cluster.crash(id)
     putBack()
@@ -85,7 +85,7 @@ describe("a disk that was put back to an older copy", () => {
     assert.isNotNull(yield* cluster.leader)
   })
 
-  clusterTest("is recognised when it is the leader's own", function*() {
+  clusterTest("is detected when it belongs to the leader", function*() {
     const { cluster, picked, putBack } = yield* written((_, leader) => leader)
     yield* cluster.crash(picked)
     putBack()
@@ -94,8 +94,8 @@ describe("a disk that was put back to an older copy", () => {
   })
 })
 
-describe("a node that loses what it has not acknowledged", () => {
-  clusterTest("is not accused, whenever it crashes", function*() {
+describe("A node that loses unacknowledged writes", () => {
+  clusterTest("is never considered stale, whenever it crashes", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     for (const millis of [0, 1, 2, 5, 13, 55, 233]) {

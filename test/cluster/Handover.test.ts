@@ -1,13 +1,13 @@
 /**
- * A leader lets another node lead: at once, without losing what was acknowledged, and with no lease cut short.
+ * Tests leadership transfer: it is immediate, loses no acknowledged write, and shortens no lease.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
-describe("a leader that is asked to hand over", () => {
-  clusterTest("does so to the node named, within milliseconds, whoever is asked", function*() {
+describe("A leadership transfer", () => {
+  clusterTest("reaches the named node within milliseconds, whichever node receives the request", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [target, asked] = cluster.others(leader)
@@ -19,7 +19,7 @@ describe("a leader that is asked to hand over", () => {
     assert.deepStrictEqual(outcome, { _tag: "Done", leaderId: target!, term: (term + 1) as typeof term })
   })
 
-  clusterTest("answers what was asked meanwhile, once, with the next leader's help", function*() {
+  clusterTest("leaves concurrent requests to the new leader, which answers each once", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const asked = cluster.ids.map((id, at) => cluster.at(id).locks.acquire(`lock ${at}`, wanted))
@@ -31,7 +31,7 @@ describe("a leader that is asked to hand over", () => {
     assert.strictEqual(new Set(grants.map(({ token }) => token)).size, 3)
   })
 
-  clusterTest("goes on when the other cannot take over, and takes writes again", function*() {
+  clusterTest("is abandoned if the target cannot take over, and the leader accepts writes again", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [target] = cluster.others(leader)
@@ -45,7 +45,7 @@ describe("a leader that is asked to hand over", () => {
     assert.isAbove((yield* during(locks.acquire("another", wanted))).token, 0)
   })
 
-  clusterTest("refuses a stranger, and itself has nothing to do", function*() {
+  clusterTest("is rejected for a non-member, and is a no-op for the leader itself", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { node } = cluster.at(leader)
@@ -61,7 +61,7 @@ describe("a leader that is asked to hand over", () => {
     })
   })
 
-  clusterTest("cuts no lease short, ten times over, and adds a tick each time at most", function*() {
+  clusterTest("shortens no lease in ten repetitions, and extends it by at most one tick each time", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     yield* during(cluster.at(first).locks.acquire("door", { ...wanted, ttlMs: 10_000 }))
@@ -80,8 +80,8 @@ describe("a leader that is asked to hand over", () => {
   })
 })
 
-describe("a leader that stops", () => {
-  clusterTest("hands over first, and is alone with nobody to hand over to for a second at most", function*() {
+describe("A leader that shuts down", () => {
+  clusterTest("transfers leadership first, and waits at most one second if there is no other node", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     yield* during(cluster.at(leader).node.handOver, 500)

@@ -1,5 +1,5 @@
 /**
- * The history of a lock across nodes: the same on all of them, and it outlives crashes, snapshots and leaders.
+ * Tests that a lock's history is the same on all nodes, and survives crashes, snapshots and leader changes.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
@@ -9,9 +9,9 @@ import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 const noon = Date.parse("2026-01-02T12:00:00.000Z")
 
-describe("the history of a lock", () => {
+describe("A lock's history", () => {
   clusterTest(
-    "tells by the leader's clock who held it when, on every node, also one that was sent a snapshot",
+    "shows each holder with the leader's wall-clock times on every node, including one restored from a snapshot",
     function*() {
       yield* TestClock.setTime(noon)
       const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }

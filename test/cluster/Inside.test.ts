@@ -1,6 +1,6 @@
 /**
- * What the ports for other clients use, which act by the hash of a session: grants without an end, holders with their
- * sessions, other TTLs and values.
+ * Tests the operations of the compatibility ports, which act by session hash: grants without expiry, holders with their
+ * sessions, and changed TTLs and values.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
@@ -29,35 +29,38 @@ const forEver = {
   mint: { ttlMs: Infinity, label: "redis" }
 } as const
 
-describe("a port for other clients", () => {
-  clusterTest("takes a lock without an end, which outlives its node and the leader, and gives it an end", function*() {
-    const cluster = yield* makeCluster(3)
-    const first = yield* cluster.elect
-    const [one, other] = cluster.others(first)
-    const granted = yield* perform(cluster.at(one!), forEver)
-    assert.deepInclude(granted, { _tag: "Granted", expires: "never" })
-    yield* cluster.crash(first)
-    yield* cluster.elect
-    yield* cluster.start(first)
-    yield* TestClock.adjust("10 seconds")
-    const held = yield* during(cluster.at(other!).locks.holders("cron", "linearizable"))
-    assert.deepStrictEqual(held.map(({ expires, session, value }) => ({ expires, session, value })), [
-      { expires: "never", session, value: "1" }
-    ])
-    const { token } = held[0]!
-    assert.deepInclude(yield* perform(cluster.at(first), { _tag: "SetValue", lock: "cron", token, value: "2" }), {
-      _tag: "ValueSet"
-    })
-    const renewed = yield* perform(cluster.at(other!), { _tag: "RenewSession", ttlMs: 5000 })
-    assert.deepInclude(renewed, { ttlMs: 5000, expiresInMs: 5000 })
-    const [present] = yield* during(cluster.at(one!).locks.holders("cron", "linearizable"))
-    assert.deepInclude(present, { token, value: "2" })
-    assert.notProperty(present, "expires")
-    yield* TestClock.adjust(6000)
-    assert.deepStrictEqual(yield* during(cluster.at(one!).locks.holders("cron", "linearizable")), [])
-  })
+describe("A compatibility port", () => {
+  clusterTest(
+    "acquires a lock without expiry, which survives its node and the leader, and later sets an expiry",
+    function*() {
+      const cluster = yield* makeCluster(3)
+      const first = yield* cluster.elect
+      const [one, other] = cluster.others(first)
+      const granted = yield* perform(cluster.at(one!), forEver)
+      assert.deepInclude(granted, { _tag: "Granted", expires: "never" })
+      yield* cluster.crash(first)
+      yield* cluster.elect
+      yield* cluster.start(first)
+      yield* TestClock.adjust("10 seconds")
+      const held = yield* during(cluster.at(other!).locks.holders("cron", "linearizable"))
+      assert.deepStrictEqual(held.map(({ expires, session, value }) => ({ expires, session, value })), [
+        { expires: "never", session, value: "1" }
+      ])
+      const { token } = held[0]!
+      assert.deepInclude(yield* perform(cluster.at(first), { _tag: "SetValue", lock: "cron", token, value: "2" }), {
+        _tag: "ValueSet"
+      })
+      const renewed = yield* perform(cluster.at(other!), { _tag: "RenewSession", ttlMs: 5000 })
+      assert.deepInclude(renewed, { ttlMs: 5000, expiresInMs: 5000 })
+      const [present] = yield* during(cluster.at(one!).locks.holders("cron", "linearizable"))
+      assert.deepInclude(present, { token, value: "2" })
+      assert.notProperty(present, "expires")
+      yield* TestClock.adjust(6000)
+      assert.deepStrictEqual(yield* during(cluster.at(one!).locks.holders("cron", "linearizable")), [])
+    }
+  )
 
-  clusterTest("is told which node is too old for that, and nothing is done", function*() {
+  clusterTest("gets an error that names a node too old for the command, and nothing is executed", function*() {
     const cluster = yield* makeCluster(
       3,
       (at: number) => at === 2 ? { oldest: 2, newest: 3 } : { oldest: 2, newest: 4 }
@@ -70,7 +73,7 @@ describe("a port for other clients", () => {
     assert.deepStrictEqual(view.holders, [])
   })
 
-  clusterTest("is told which node may be too old, because it has been down since the others were started", function*() {
+  clusterTest("gets an error that names a possibly old node that has been down since the others started", function*() {
     const cluster = yield* makeCluster(3)
     yield* cluster.elect
     for (const node of cluster.ids) yield* cluster.crash(node)

@@ -1,4 +1,6 @@
-/** What a caller has asked for is not done later, when the caller has lost the right to it meanwhile. */
+/**
+ * Tests that a request is not executed if its caller has lost the permission in the meantime.
+ */
 import { assert, describe } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { ClusterKeys } from "../../src/node/keys/ClusterKeys.ts"
@@ -13,7 +15,7 @@ import { clusterTest, during, makeCluster, pass, type Running, wanted } from "./
 
 const worker = withKey("worker")
 
-/** What the programs of a node have. */
+/** The services that a node's clients use. */
 const portsOf = Effect.fnUntraced(function*({ locks, node }: Pick<Running, "locks" | "node">) {
   const ground = Layer.mergeAll(
     Layer.succeed(RaftNode, node),
@@ -24,7 +26,7 @@ const portsOf = Effect.fnUntraced(function*({ locks, node }: Pick<Running, "lock
   return { guard: Context.get(context, Guard), locks: yield* Effect.provide(GuardedLocks.make, context) }
 })
 
-/** A cluster with an account, as its program sees it at a node that does not lead. */
+/** A cluster with an account, as that account's client sees it through a follower. */
 const secured = Effect.gen(function*() {
   const cluster = yield* makeCluster(3)
   const leader = yield* cluster.elect
@@ -44,8 +46,8 @@ const secured = Effect.gen(function*() {
   }
 })
 
-describe("A right that is lost", () => {
-  clusterTest("brings no lock to an acquire that had to wait for the leader alone", function*() {
+describe("A revoked permission", () => {
+  clusterTest("prevents the grant of an acquire that was waiting only for the leader", function*() {
     const { cut, locks, lose, repair } = yield* secured
     yield* cut
     const acquired = yield* Effect.forkChild(as(worker)(tagOf(locks.acquire("jobs/a", wanted))))
@@ -58,7 +60,7 @@ describe("A right that is lost", () => {
     assert.deepStrictEqual((yield* during(as(worker)(locks.get("jobs/a", "linearizable")))).holders, [])
   })
 
-  clusterTest("changes nothing, when the request has to be sent again", function*() {
+  clusterTest("makes a retried request change nothing", function*() {
     const { cut, guard, lose, lost, node, repair } = yield* secured
     const makeKey = node.changeAccess((request) => (
       {
@@ -83,7 +85,7 @@ describe("A right that is lost", () => {
     assert.isUndefined(node.access().account("thief"))
   })
 
-  clusterTest("ends a wait whose node has crashed, when its client goes on at another one", function*() {
+  clusterTest("ends a wait whose node has crashed, when the client resumes it on another node", function*() {
     const { crash, elsewhere, locks, lose } = yield* secured
     const { session: other } = yield* during(as(operator)(locks.openSession({ ttlMs: 60_000, label: "" })))
     const { token } = yield* during(as(operator)(locks.acquire("jobs/a", { ...wish, session: other })))

@@ -1,6 +1,6 @@
 /**
- * Time as clients see it: leases, waits and lock-delays run in full and end within the next
- * millisecond, by the clock of the log and no other.
+ * Tests time as clients see it. Leases, waits and lock-delays run in full and end within one more millisecond, by the
+ * replicated clock only.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -8,22 +8,22 @@ import { TestClock } from "effect/testing"
 import * as InSession from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
-/** A cluster with its leader, where everything asked of the leader is answered within the same millisecond. */
+/** A cluster whose leader answers every request within the same millisecond. */
 const led = Effect.gen(function*() {
   const cluster = yield* makeCluster(3)
   return cluster.at(yield* cluster.elect).locks
 })
 
-/** Asks for something that needs no time, and moves the clock by none. */
+/** Runs a request that takes no time, without advancing the clock. */
 const atOnce = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, R>) {
   const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  // One adjustment lets a chain of fibers run until it rests; a message to a peer and back is several chains.
+  // One adjustment runs a chain of fibers until it suspends. A round trip to a peer takes several chains.
   for (let chain = 0; chain < 20 && !fiber.pollUnsafe(); chain++) yield* TestClock.adjust(0)
   assert.isDefined(fiber.pollUnsafe(), "is answered without time passing")
   return yield* Fiber.join(fiber)
 })
 
-describe("a lease", () => {
+describe("A lease", () => {
   clusterTest("ends within a millisecond after its TTL", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", wanted))
@@ -33,9 +33,9 @@ describe("a lease", () => {
     assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 0)
   })
 
-  clusterTest("has run in full before another is granted, wherever between two milliseconds it began", function*() {
+  clusterTest("runs in full before the next grant, at whatever fraction of a millisecond it began", function*() {
     const locks = yield* led
-    // Parts that a float can have, or the test's clock would never quite come to where its sleepers wait for it.
+    // Use fractions that are exact in floating point, or the test clock would never quite reach its sleepers.
     yield* TestClock.adjust(0.875)
     yield* atOnce(locks.acquire("door", wanted))
     for (const passes of [4999.125, 0.75]) {
@@ -47,7 +47,7 @@ describe("a lease", () => {
     yield* atOnce(locks.acquire("door", wanted))
   })
 
-  clusterTest("begins anew with each renewal", function*() {
+  clusterTest("restarts with each renewal", function*() {
     const locks = yield* led
     const { session } = yield* atOnce(locks.openSession({ ttlMs: 5000, label: "" }))
     yield* atOnce(locks.acquire("door", { ...wanted, session }))
@@ -59,23 +59,26 @@ describe("a lease", () => {
     assert.strictEqual((yield* atOnce(Effect.flip(InSession.renew(locks, session))))._tag, "SessionExpired")
   })
 
-  clusterTest("is made longer or shorter by a renewal, at any node, and the answer says how long it is", function*() {
-    const cluster = yield* makeCluster(3)
-    const { locks } = cluster.at(yield* cluster.elect)
-    const { session } = yield* during(locks.acquire("door", wanted))
-    const other = cluster.ids.find((id) => cluster.at(id).locks !== locks)
-    const longer = yield* during(InSession.renewAs(cluster.at(other!).locks, { session, ttlMs: 60_000 }))
-    assert.deepStrictEqual(longer, { ttlMs: 60_000, expiresInMs: 60_000 })
-    yield* TestClock.adjust(50_000)
-    const shorter = yield* atOnce(InSession.renewAs(locks, { session, ttlMs: 500 }))
-    assert.deepStrictEqual(shorter, { ttlMs: 500, expiresInMs: 500 })
-    yield* TestClock.adjust(500)
-    assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 1)
-    yield* TestClock.adjust(1)
-    assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 0)
-  })
+  clusterTest(
+    "can be lengthened or shortened by a renewal on any node, and the response gives its new length",
+    function*() {
+      const cluster = yield* makeCluster(3)
+      const { locks } = cluster.at(yield* cluster.elect)
+      const { session } = yield* during(locks.acquire("door", wanted))
+      const other = cluster.ids.find((id) => cluster.at(id).locks !== locks)
+      const longer = yield* during(InSession.renewAs(cluster.at(other!).locks, { session, ttlMs: 60_000 }))
+      assert.deepStrictEqual(longer, { ttlMs: 60_000, expiresInMs: 60_000 })
+      yield* TestClock.adjust(50_000)
+      const shorter = yield* atOnce(InSession.renewAs(locks, { session, ttlMs: 500 }))
+      assert.deepStrictEqual(shorter, { ttlMs: 500, expiresInMs: 500 })
+      yield* TestClock.adjust(500)
+      assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 1)
+      yield* TestClock.adjust(1)
+      assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 0)
+    }
+  )
 
-  clusterTest("is renewed in time, however many are renewed at once, at the cost of few entries", function*() {
+  clusterTest("is renewed in time during a burst of renewals, which takes few entries", function*() {
     const cluster = yield* makeCluster(3)
     const { locks, node } = cluster.at(yield* cluster.elect)
     const open = locks.openSession({ ttlMs: 5000, label: "" })
@@ -87,7 +90,7 @@ describe("a lease", () => {
     assert.isAtMost((yield* node.status).lastApplied - lastApplied, 25)
   })
 
-  clusterTest("goes to the waiter at its end, and not before", function*() {
+  clusterTest("passes to the waiter when it expires, and not before", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", wanted))
     const waiter = yield* Effect.forkChild(locks.acquire("door", { ...wanted, waitMs: 60_000 }))
@@ -95,15 +98,15 @@ describe("a lease", () => {
     assert.isUndefined(waiter.pollUnsafe())
     yield* TestClock.adjust(1)
     const granted = yield* atOnce(Fiber.join(waiter))
-    // A session that the node has made begins its TTL at the grant.
+    // The TTL of an implicit session starts at the grant.
     assert.strictEqual(granted.expiresInMs, 5000)
   })
 
-  clusterTest("is kept back for its lock-delay after it expired", function*() {
+  clusterTest("blocks new grants for its lock-delay after it expires", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", { ...wanted, lockDelayMs: 2000 }))
     yield* TestClock.adjust(5001)
-    // Its lock-delay begins with the entry that ends it.
+    // The lock-delay starts with the entry that expires the lease.
     yield* TestClock.adjust(2000)
     const refused = yield* atOnce(Effect.flip(locks.acquire("door", wanted)))
     assert.strictEqual(refused._tag, "LockHeld")
@@ -111,7 +114,7 @@ describe("a lease", () => {
     yield* atOnce(locks.acquire("door", wanted))
   })
 
-  clusterTest("ends with maxHoldMs however often it is renewed, and the session lives on", function*() {
+  clusterTest("ends after maxHoldMs however often it is renewed, and its session survives", function*() {
     const locks = yield* led
     const { session } = yield* atOnce(locks.openSession({ ttlMs: 5000, label: "" }))
     yield* atOnce(locks.acquire("door", { ...wanted, session, maxHoldMs: 6000 }))
@@ -125,7 +128,7 @@ describe("a lease", () => {
   })
 })
 
-describe("a wait", () => {
+describe("A wait", () => {
   clusterTest("ends within a millisecond after waitMs", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", { ...wanted, ttlMs: 60_000 }))
@@ -138,7 +141,7 @@ describe("a wait", () => {
   })
 
   clusterTest(
-    "gets its time-out, and not an unknown outcome, however long it was, from a slow leader",
+    "of any length ends with a timeout, not an unknown outcome, even with a slow leader",
     function*() {
       const cluster = yield* makeCluster(3)
       const leader = yield* cluster.elect
@@ -153,7 +156,7 @@ describe("a wait", () => {
     }
   )
 
-  clusterTest("outlives the TTL of the session that the node has made for it", function*() {
+  clusterTest("outlives the TTL of its implicit session", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", { ...wanted, ttlMs: 10_000 }))
     const waiter = yield* Effect.forkChild(locks.acquire("door", { ...wanted, ttlMs: 1000, waitMs: 3_600_000 }))
@@ -163,7 +166,7 @@ describe("a wait", () => {
     yield* atOnce(Fiber.join(waiter))
   })
 
-  clusterTest("is withdrawn when its caller hangs up, together with the session made for it", function*() {
+  clusterTest("is withdrawn with its implicit session when its caller disconnects", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", { ...wanted, ttlMs: 60_000 }))
     const waiter = yield* Effect.forkChild(locks.acquire("door", { ...wanted, waitMs: 3_600_000 }))
@@ -177,8 +180,8 @@ describe("a wait", () => {
   })
 })
 
-describe("without a leader", () => {
-  clusterTest("leases stand still, and no longer than that", function*() {
+describe("Without a leader,", () => {
+  clusterTest("leases are paused, and only for that time", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [one, two] = cluster.others(leader)
@@ -189,13 +192,13 @@ describe("without a leader", () => {
     yield* cluster.start(one!)
     const next = yield* cluster.elect
     const { expiresInMs } = (yield* during(cluster.at(next).locks.get("door", "linearizable"))).holders[0]!
-    // Elections lose at most a tick each; the time that the old leader led on counts.
+    // Each election loses at most one tick. The time during which the old leader remained leader counts.
     assert.isAbove(expiresInMs, 3000)
     yield* TestClock.adjust(expiresInMs + 1)
     assert.lengthOf((yield* during(cluster.at(next).locks.get("door", "linearizable"))).holders, 0)
   })
 
-  clusterTest("a request that surely did nothing is refused after leaderWaitMillis and not before", function*() {
+  clusterTest("a request that was certainly not executed fails after leaderWaitMillis, and not before", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [one, two] = cluster.others(leader)

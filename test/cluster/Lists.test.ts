@@ -1,7 +1,6 @@
 /**
- * Whole nodes with any disks and any lists of peers, which are started in any order and started again with other lists.
- * However they are mixed, no cluster is founded beside the data of a listed node, and no copy of a backup becomes one
- * of several clusters.
+ * Starts and restarts complete nodes in any order, with arbitrary disks and peer lists. No combination bootstraps a
+ * cluster alongside a listed node's data, and no restored backup becomes one of several clusters.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
@@ -24,7 +23,7 @@ interface Mixture {
   readonly cluster: Cluster
   readonly rng: Rng
   readonly lives: Map<NodeId, Life>
-  /** The members of each cluster that was founded. */
+  /** The members of each bootstrapped cluster. */
   readonly founded: Map<string, ReadonlyArray<NodeId>>
 }
 
@@ -43,7 +42,7 @@ const mixtureOf = Effect.fnUntraced(function*(seed: number) {
   return { cluster, rng, lives, founded: new Map() } satisfies Mixture as Mixture
 })
 
-/** Starts a node with a list of its own, some of them to join. */
+/** Starts a node with its own peer list, sometimes with --join. */
 const start = Effect.fnUntraced(function*({ cluster, lives, rng }: Mixture, id: NodeId) {
   const { disk } = lives.get(id)!
   const lists = rng.chance(0.7) ? cluster.ids : cluster.ids.filter((other) => other === id || rng.chance(0.3))
@@ -53,7 +52,7 @@ const start = Effect.fnUntraced(function*({ cluster, lives, rng }: Mixture, id: 
   else yield* cluster.start(id, ourVersions, lists)
 })
 
-/** Judges the clusters that were founded since the last look. */
+/** Checks the clusters that were bootstrapped since the last check. */
 const lookForNew = ({ cluster, founded, lives }: Mixture): void => {
   for (const id of cluster.ids) {
     const [first] = cluster.disk(id).stored().entries
@@ -70,7 +69,7 @@ const lookForNew = ({ cluster, founded, lives }: Mixture): void => {
   }
 }
 
-/** The restored copies that lead. All others that they list have to join them. */
+/** The restored nodes that are leaders. All other nodes that they list must join them. */
 const lookForCopies = Effect.fnUntraced(function*({ cluster, lives }: Mixture) {
   let leaders = 0
   for (const id of cluster.ids) {
@@ -84,7 +83,7 @@ const lookForCopies = Effect.fnUntraced(function*({ cluster, lives }: Mixture) {
   return leaders
 })
 
-/** Runs one mixture, and says what has come of it. */
+/** Runs one combination, and returns its outcome. */
 const run = Effect.fnUntraced(function*(seed: number) {
   const mixture = yield* mixtureOf(seed)
   const { cluster, founded, lives, rng } = mixture
@@ -111,10 +110,14 @@ const run = Effect.fnUntraced(function*(seed: number) {
   return copies > 0 ? "a copy leads" : founded.size > 0 ? "founded" : "nothing begins"
 })
 
-describe("Nodes with any disks and lists", () => {
+describe("Nodes with arbitrary disks and peer lists", () => {
   const seeds = Array.from({ length: 40 }, (_, at) => at + 1)
-  clusterTest(`are in one cluster at most, and found none beside old data (${seeds.length} mixtures)`, function*() {
-    const ends = yield* Effect.forEach(seeds, (seed) => Effect.annotateLogs(run(seed), { seed }))
-    assert.sameMembers([...new Set(ends)], ["a copy leads", "founded", "nothing begins"])
-  }, 120_000)
+  clusterTest(
+    `belong to at most one cluster, and never bootstrap alongside existing data (${seeds.length} combinations)`,
+    function*() {
+      const ends = yield* Effect.forEach(seeds, (seed) => Effect.annotateLogs(run(seed), { seed }))
+      assert.sameMembers([...new Set(ends)], ["a copy leads", "founded", "nothing begins"])
+    },
+    120_000
+  )
 })

@@ -1,6 +1,6 @@
 /**
- * When a majority of a cluster is gone for good, nothing brings it back by itself. So the nodes that are left say which
- * ones are missing and what to do, and so does everything that fails because of that.
+ * Tests a cluster that has permanently lost its majority and cannot recover by itself. The remaining nodes report which
+ * nodes are missing and what to do, and so does every request that fails as a result.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -13,9 +13,9 @@ import * as ClusterStatusNode from "../../src/server/ClusterStatusNode.ts"
 import { makeLogs } from "../node/transport/Logs.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
-const wayOut = /gone for good, see "A majority is lost" in docs\/operate\.md\.$/
+const wayOut = /permanently lost.*, see "A majority is lost" in docs\/operate\.md\.$/
 
-/** A cluster of three that has granted a lock and has then lost two disks. */
+/** A three-node cluster that has granted a lock and then lost two disks. */
 const lostTwo = Effect.gen(function*() {
   const cluster = yield* makeCluster(3)
   const left = yield* cluster.elect
@@ -30,7 +30,7 @@ const lostTwo = Effect.gen(function*() {
   return { cluster, left, lost, waitsFor }
 })
 
-/** What the operators of this node use. */
+/** This node's administrative services. */
 const adminOf = (node: RaftNode["Service"]) =>
   Effect.provide(
     ClusterAdmin,
@@ -42,14 +42,14 @@ const adminOf = (node: RaftNode["Service"]) =>
   )
 
 describe("A cluster that has lost two of three disks", () => {
-  clusterTest("says who is missing, and where the way out is", function*() {
+  clusterTest("reports the missing nodes and points to the recovery procedure", function*() {
     const { left, lost, waitsFor } = yield* lostTwo
     const words = yield* waitsFor(left)
     assert.include(words, `Missing: ${lost.toSorted().join(", ")}. A leader needs a majority of the 3 voters`)
     assert.match(words, wayOut)
   })
 
-  clusterTest("says so to those whose requests fail", function*() {
+  clusterTest("includes that report in failed requests", function*() {
     const { cluster, left, lost: [first] } = yield* lostTwo
     const read = yield* Effect.flip(during(cluster.at(left).locks.get("job", "linearizable")))
     assert.match(read.detail, /^The cluster has had no leader for too long, and this read requires one\. /)
@@ -61,7 +61,7 @@ describe("A cluster that has lost two of three disks", () => {
     assert.match(String(change), wayOut)
   })
 
-  clusterTest("counts a node with a new disk as missing, and that one says why it is not let in", function*() {
+  clusterTest("counts a node with a new disk as missing, and that node reports why it is not admitted", function*() {
     const logs = makeLogs()
     yield* logs.keep(Effect.gen(function*() {
       const { cluster, left, lost: [first], waitsFor } = yield* lostTwo
@@ -75,7 +75,7 @@ describe("A cluster that has lost two of three disks", () => {
     }))
   })
 
-  clusterTest("makes a backup of the node that is left, and has it when that one is started anew", function*() {
+  clusterTest("can back up the remaining node, also after that node restarts", function*() {
     const { cluster, left } = yield* lostTwo
     const { snapshot } = yield* during(cluster.at(left).node.takeSnapshot)
     assert.isAbove(snapshot.index, 0)
@@ -84,7 +84,7 @@ describe("A cluster that has lost two of three disks", () => {
     assert.strictEqual((yield* during(cluster.at(left).node.takeSnapshot)).snapshot.index, snapshot.index)
   })
 
-  clusterTest("makes no backup of a node that was started anew without a snapshot, and says why", function*() {
+  clusterTest("cannot back up a node that restarted without a snapshot, and reports why", function*() {
     const { cluster, left } = yield* lostTwo
     yield* cluster.crash(left)
     yield* cluster.start(left)
@@ -93,8 +93,8 @@ describe("A cluster that has lost two of three disks", () => {
   })
 })
 
-describe("A cluster of three", () => {
-  clusterTest("says nothing of the kind when one is down, or when the others are back", function*() {
+describe("A three-node cluster", () => {
+  clusterTest("reports no lost majority while one node is down, or after the others return", function*() {
     const cluster = yield* makeCluster(3)
     const [first, second] = cluster.others(yield* cluster.elect) as [NodeId, NodeId]
     const waiting = Effect.suspend(() =>

@@ -1,6 +1,6 @@
 /**
- * The members of a cluster change while it serves: one joins with an empty disk, one is removed, the
- * leader goes, a lost disk comes back; locks, tokens and waiters live on.
+ * Tests membership changes in a running cluster: a join, a removal, the leader's removal and a replaced disk. Locks,
+ * tokens and waiters survive all of them.
  */
 import { assert, describe } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber } from "effect"
@@ -26,7 +26,7 @@ const votersOn = (cluster: Cluster, id: NodeId) =>
 
 const tagOf = ({ _tag }: AdminOutcome) => _tag
 
-/** Why a node has stopped by itself. */
+/** The error with which a node has stopped. */
 const endOf = (cluster: Cluster, id: NodeId) =>
   Effect.map(
     Effect.exit(during(cluster.at(id).node.join)),
@@ -39,8 +39,8 @@ const heldOn = (cluster: Cluster, id: NodeId) =>
     ({ holders }) => holders.map(({ token }) => token)
   )
 
-describe("a node with an empty disk that asks to join", () => {
-  clusterTest("is a learner, then a voter by itself, and has all that the others have", function*() {
+describe("A node that joins with an empty disk", () => {
+  clusterTest("becomes a learner, is promoted to voter automatically, and has the full state", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const held = yield* during(cluster.at(leader).locks.acquire("kept", { ...wanted, ttlMs: 60_000 }))
@@ -49,12 +49,12 @@ describe("a node with an empty disk that asks to join", () => {
     const four = ["node1", "node2", "node3", "node4"]
     for (const id of [leader, joined]) assert.deepStrictEqual(yield* votersOn(cluster, id), four)
     assert.deepStrictEqual(yield* heldOn(cluster, joined), [held.token])
-    // It counts: with one of the first three gone, three of four are a majority only with its help.
+    // Its vote counts: with one original node down, a quorum of three out of four needs it.
     yield* cluster.crash(cluster.others(leader)[0]!)
     assert.isAbove((yield* during(cluster.at(leader).locks.acquire("later", wanted))).token, held.token)
   })
 
-  clusterTest("is sent a snapshot if the log does not reach back", function*() {
+  clusterTest("is sent a snapshot if the log has been compacted", function*() {
     const snapshots = { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 }
     const cluster = yield* makeCluster(3, () => ourVersions, { snapshots })
     const leader = yield* cluster.elect
@@ -69,7 +69,7 @@ describe("a node with an empty disk that asks to join", () => {
     assert.deepStrictEqual(yield* heldOn(cluster, joined), [held.token])
   })
 
-  clusterTest("gets in though it crashes on its way, wherever that is", function*() {
+  clusterTest("joins successfully even if it crashes at any point along the way", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     for (const millis of [1, 2, 3, 5, 8, 50, 100]) {
@@ -82,7 +82,7 @@ describe("a node with an empty disk that asks to join", () => {
     assert.include(yield* votersOn(cluster, leader), "node4")
   })
 
-  clusterTest("starts again as what it has become", function*() {
+  clusterTest("is still a member after a restart", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const joined = yield* cluster.join("node4")
@@ -95,8 +95,8 @@ describe("a node with an empty disk that asks to join", () => {
   })
 })
 
-describe("a member that is removed", () => {
-  clusterTest("stops, says why, and disturbs nobody", function*() {
+describe("A removed member", () => {
+  clusterTest("stops with the reason and does not disrupt the cluster", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed, other] = cluster.others(leader)
@@ -109,7 +109,7 @@ describe("a member that is removed", () => {
     assert.lengthOf(yield* votersOn(cluster, leader), 2)
   })
 
-  clusterTest("hears of it also where one other is left to say so", function*() {
+  clusterTest("learns of its removal even if only one other node remains", function*() {
     const cluster = yield* makeCluster(2)
     const leader = yield* cluster.elect
     const [removed] = cluster.others(leader)
@@ -119,7 +119,7 @@ describe("a member that is removed", () => {
     assert.include(yield* endOf(cluster, removed!), `${removed} was removed from its cluster`)
   })
 
-  clusterTest("hears of it also where the others but one are on empty disks, and have nothing to say", function*() {
+  clusterTest("learns of its removal even if all other nodes but one have empty disks", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed, other] = cluster.others(leader)
@@ -135,7 +135,7 @@ describe("a member that is removed", () => {
     assert.include(yield* endOf(cluster, removed!), `${removed} was removed from its cluster`)
   })
 
-  clusterTest("hears of it when it comes back, if it was away", function*() {
+  clusterTest("learns of its removal when it returns after an absence", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed] = cluster.others(leader)
@@ -146,7 +146,7 @@ describe("a member that is removed", () => {
     assert.strictEqual(yield* cluster.leader, leader)
   })
 
-  clusterTest("hears of it from those who follow, though the leader that removed it could not tell it", function*() {
+  clusterTest("learns of its removal from the followers if the leader could not notify it", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed] = cluster.others(leader)
@@ -158,7 +158,7 @@ describe("a member that is removed", () => {
     assert.strictEqual(yield* cluster.leader, leader)
   })
 
-  clusterTest("is told by the leader that the change is committed, and needs nobody else to say so", function*() {
+  clusterTest("learns from the leader that the change is committed, without any other node's rejection", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed, other] = cluster.others(leader)
@@ -168,7 +168,7 @@ describe("a member that is removed", () => {
     assert.strictEqual((yield* cluster.at(leader).node.status).role, "Leader")
   })
 
-  clusterTest("hears of it also when it lacks what was compacted away", function*() {
+  clusterTest("learns of its removal even if it lacks compacted entries", function*() {
     const snapshots = { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 }
     const cluster = yield* makeCluster(3, () => ourVersions, { snapshots })
     const leader = yield* cluster.elect
@@ -185,7 +185,7 @@ describe("a member that is removed", () => {
     assert.strictEqual(yield* cluster.leader, leader)
   })
 
-  clusterTest("may be the leader: another leads, and nothing is lost", function*() {
+  clusterTest("can be the leader, in which case another takes over and nothing is lost", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)
@@ -204,7 +204,7 @@ describe("a member that is removed", () => {
     assert.isAbove((yield* during(Fiber.join(waiter))).token, held.token)
   })
 
-  clusterTest("is not the last voter", function*() {
+  clusterTest("cannot be the last voter", function*() {
     const cluster = yield* makeCluster(1)
     const leader = yield* cluster.elect
     const outcome = yield* during(cluster.at(leader).node.administer(remove(leader)))
@@ -212,8 +212,8 @@ describe("a member that is removed", () => {
   })
 })
 
-describe("a leader that joined while another node was away", () => {
-  clusterTest("is followed by that one, though its log does not name it", function*() {
+describe("A leader that joined while another node was down", () => {
+  clusterTest("is followed by that node, even though its log does not list the leader", function*() {
     const cluster = yield* makeCluster(5)
     const leader = yield* cluster.elect
     const [away] = cluster.others(leader)
@@ -232,8 +232,8 @@ describe("a leader that joined while another node was away", () => {
   })
 })
 
-describe("an operator who adds a member", () => {
-  clusterTest("names it before it is there, and it becomes a voter when it comes", function*() {
+describe("An operator who adds a member", () => {
+  clusterTest("can add it before it starts, and it becomes a voter once it connects", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)
@@ -255,7 +255,7 @@ describe("an operator who adds a member", () => {
     assert.lengthOf(yield* votersOn(cluster, leader), 4)
   })
 
-  clusterTest("hears that nobody leads, and nothing was done", function*() {
+  clusterTest("gets a no-leader error if there is no leader, and nothing is changed", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked, other] = cluster.others(leader)
@@ -266,8 +266,8 @@ describe("an operator who adds a member", () => {
   })
 })
 
-describe("a node with the data of another cluster", () => {
-  clusterTest("hears of it, though by that data it has no peers", function*() {
+describe("A node with another cluster's data", () => {
+  clusterTest("is rejected, even though that data lists no peers", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [stranger] = cluster.others(leader)
@@ -283,8 +283,8 @@ describe("a node with the data of another cluster", () => {
   })
 })
 
-describe("a member whose disk was lost", () => {
-  clusterTest("comes back as a new member when it asks to", function*() {
+describe("A member that has lost its disk", () => {
+  clusterTest("returns as a new member when it asks to join", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [lost] = cluster.others(leader)

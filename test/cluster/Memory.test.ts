@@ -1,6 +1,6 @@
 /**
- * A cluster whose memory is full: it takes nothing new, wherever it is asked, and serves its holders until there is
- * room again, also when all its nodes have started anew.
+ * Tests a cluster at its memory limit. Every node rejects new state, and holders are served until memory is available
+ * again, also after all nodes restart.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Result } from "effect"
@@ -9,14 +9,14 @@ import type { NodeId } from "../../src/raft/Membership.ts"
 import * as InSession from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
-/** Every node has room for so many bytes of locks. */
+/** Gives every node a memory limit of this many bytes. */
 const withRoom = (bytes: number) => Effect.provideService(MemoryLimit, bytes)
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
 const hour = 3_600_000
 
-/** Takes locks until one is refused. */
+/** Acquires locks until one is rejected. */
 const fill = Effect.fnUntraced(function*(cluster: Cluster, asked: NodeId) {
   const held = []
   for (let at = 0; at < 1_000; at++) {
@@ -28,8 +28,8 @@ const fill = Effect.fnUntraced(function*(cluster: Cluster, asked: NodeId) {
   return { held, refusal: "none" }
 })
 
-describe("A cluster whose memory is full", () => {
-  clusterTest("goes by the voter with the least room, and tells it at every node", function*() {
+describe("A cluster at its memory limit", () => {
+  clusterTest("enforces the smallest limit of any voter, and reports it on every node", function*() {
     const cluster = yield* withRoom(100_000)(makeCluster(3))
     const [small] = cluster.others(yield* cluster.elect)
     yield* cluster.crash(small!)
@@ -38,7 +38,7 @@ describe("A cluster whose memory is full", () => {
     const leader = yield* cluster.elect
     const { held, refusal } = yield* fill(cluster, cluster.others(leader)[0]!)
     assert.strictEqual(refusal, "Overloaded")
-    // A lock with a session of its own takes some 950 bytes.
+    // A lock with its own session takes about 950 bytes.
     assert.isTrue(held.length >= 18 && held.length <= 22, `${held.length} locks`)
     for (const id of cluster.ids) {
       const refused = yield* during(Effect.flip(cluster.at(id).locks.acquire("another", wanted)))
@@ -49,7 +49,7 @@ describe("A cluster whose memory is full", () => {
     assert.isAtMost(memory.usedBytes, 20_000)
   })
 
-  clusterTest("renews, reads and releases, and what is released is room", function*() {
+  clusterTest("still serves renewals, reads and releases, and a release frees memory", function*() {
     const cluster = yield* withRoom(20_000)(makeCluster(3))
     const { locks } = cluster.at(yield* cluster.elect)
     const { held } = yield* fill(cluster, cluster.ids[0]!)
@@ -62,7 +62,7 @@ describe("A cluster whose memory is full", () => {
     yield* during(locks.acquire("another", wanted))
   })
 
-  clusterTest("starts again with less room than it needs, and can be emptied", function*() {
+  clusterTest("can restart with a limit below its usage, and can then be emptied", function*() {
     const cluster = yield* withRoom(20_000)(makeCluster(3))
     const { held } = yield* fill(cluster, yield* cluster.elect)
     for (const id of cluster.ids) yield* cluster.crash(id)

@@ -1,5 +1,6 @@
 /**
- * Sessions that a node opens for an acquire without one. No client knows their ids, so the node has to end them.
+ * Tests implicit sessions, which a node opens for an acquire without a session. No client knows their ids, so the node
+ * must end them.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -8,8 +9,8 @@ import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 const forever = { ...wanted, ttlMs: 86_400_000, waitMs: 3_600_000 }
 
-describe("a session that the node has made", () => {
-  clusterTest("ends with its waiter when that is told that its outcome is unknown", function*() {
+describe("An implicit session", () => {
+  clusterTest("ends with its waiter when the caller gets outcome-unknown", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked, other] = cluster.others(leader)
@@ -27,7 +28,7 @@ describe("a session that the node has made", () => {
     assert.lengthOf((yield* during(locks.sessions({ limit: 10, consistency: "linearizable" }))).sessions, 1)
   })
 
-  clusterTest("ends when its caller hangs up in the very moment of the grant, whichever moment that is", function*() {
+  clusterTest("ends when its caller disconnects at any moment around the grant", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)
@@ -46,7 +47,7 @@ describe("a session that the node has made", () => {
     assert.fail("no acquire was granted before it was hung up")
   })
 
-  clusterTest("ends when its caller hangs up and the leader dies with the request in its hands", function*() {
+  clusterTest("ends when its caller disconnects and the leader crashes with the request in flight", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)
@@ -62,7 +63,7 @@ describe("a session that the node has made", () => {
     assert.deepStrictEqual([view.holders.length, view.queueLength], [0, 0])
   })
 
-  clusterTest("is kept alive over a change of leaders for as long as its caller waits", function*() {
+  clusterTest("is kept alive across a leader change for as long as its caller waits", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked, other] = cluster.others(leader)
@@ -79,7 +80,7 @@ describe("a session that the node has made", () => {
     assert.strictEqual((yield* Fiber.join(waiter)).ttlMs, 1000)
   })
 
-  clusterTest("ends after a long outage too, if it has no end of its own", function*() {
+  clusterTest("ends even after a long outage if it has no expiry of its own", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     for (const other of cluster.others(leader)) yield* cluster.crash(other)

@@ -1,4 +1,6 @@
-/** Nodes that come: what their death costs, and who has not heard of them yet. */
+/**
+ * Tests joining nodes: the effect of their failure, and members that have not learned of them yet.
+ */
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
@@ -15,8 +17,8 @@ const votersOn = (cluster: Cluster, id: NodeId) =>
     ({ members }) => members.filter(({ voter }) => voter).map(({ nodeId }) => String(nodeId)).toSorted()
   )
 
-describe("a node that joins and knows one follower", () => {
-  clusterTest("is let in: that one tells the leader of it", function*() {
+describe("A joining node that knows only one follower", () => {
+  clusterTest("is admitted, because that follower notifies the leader", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [follower] = cluster.others(leader)
@@ -26,7 +28,7 @@ describe("a node that joins and knows one follower", () => {
     assert.strictEqual((yield* cluster.at(joined).node.status).leaderId, leader)
   })
 
-  clusterTest("is let in also when there is a leader only later", function*() {
+  clusterTest("is admitted even if a leader is elected only later", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [follower, other] = cluster.others(leader)
@@ -41,8 +43,8 @@ describe("a node that joins and knows one follower", () => {
   })
 })
 
-describe("a node that joins a leader without a majority, and starts again", () => {
-  clusterTest("is let in by the next leader, whose log does not have its admission", function*() {
+describe("A node that joins a leader without a quorum and then restarts", () => {
+  clusterTest("is admitted by the next leader, whose log lacks the first admission", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const others = cluster.others(leader)
@@ -65,8 +67,8 @@ describe("a node that joins a leader without a majority, and starts again", () =
 const namesIn = ({ payload }: Entry): ReadonlyArray<NodeId> =>
   payload._tag === "Config" ? payload.membership.members.map(({ nodeId }) => nodeId) : []
 
-describe("nodes that join and die", () => {
-  clusterTest("never take the majority from three that are well", function*() {
+describe("Nodes that join and then crash", () => {
+  clusterTest("never cost three healthy nodes their quorum", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     for (const name of ["node4", "node5", "node6"]) {
@@ -79,7 +81,7 @@ describe("nodes that join and die", () => {
     yield* during(cluster.at(leader).locks.acquire("door", wanted))
   })
 
-  clusterTest("make the second voter of a single one, and the third", function*() {
+  clusterTest("let a single-node cluster grow to a second and a third voter", function*() {
     const cluster = yield* makeCluster(1)
     const leader = yield* cluster.elect
     for (const name of ["node2", "node3"]) {
@@ -90,8 +92,8 @@ describe("nodes that join and die", () => {
   })
 })
 
-describe("a node that joined and was removed before it heard of either", () => {
-  clusterTest("is told when it meets the leader before that knows again what is committed", function*() {
+describe("A node that was added and removed before it learned of either", () => {
+  clusterTest("is rejected even if it reaches a leader that does not know the commit index yet", function*() {
     const snapshots = { entries: 16, bytesMin: 1, retainedEntries: 16 }
     const cluster = yield* makeCluster(1, () => ourVersions, { snapshots })
     const leader = yield* cluster.elect
@@ -118,7 +120,7 @@ describe("a node that joined and was removed before it heard of either", () => {
 
 const twenty = (word: string) => Array.from({ length: 20 }, (_, at) => `${word}-${at}`)
 
-/** A millisecond at a time. */
+/** Advance one millisecond at a time. */
 const waitFor = Effect.fnUntraced(function*(cluster: Cluster, id: NodeId, members: ReadonlyArray<string>) {
   for (let millis = 0; millis < 2000; millis++) {
     const known = (yield* cluster.at(id).node.status).members.map(({ nodeId }) => String(nodeId))
@@ -128,8 +130,8 @@ const waitFor = Effect.fnUntraced(function*(cluster: Cluster, id: NodeId, member
   assert.fail(`the members are never ${members.join()}`)
 })
 
-describe("a follower that was away while its leader came back on a new disk", () => {
-  clusterTest("catches up: on that disk the leader is a stranger that knows more", function*() {
+describe("A follower that was down while its leader rejoined with a new disk", () => {
+  clusterTest("catches up, treating the leader's new store as a non-member that is ahead", function*() {
     const cluster = yield* makeCluster(5)
     const leader = yield* cluster.elect
     const [away, replaced] = cluster.others(leader)

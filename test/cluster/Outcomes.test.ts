@@ -1,6 +1,6 @@
 /**
- * Answers are true: if a caller learns that nothing was done, the request never takes effect later; and an outcome
- * that a caller has got never changes.
+ * Tests that outcomes are final. A request reported as not executed never takes effect later, and an outcome never
+ * changes once the caller has it.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import * as InSession from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
-/** A cluster whose leader stands before a full disk with one write in its hands: its inbox fills. */
+/** A cluster whose leader is blocked on a full disk with one write in progress, so its inbox fills up. */
 const stalled = Effect.gen(function*() {
   const cluster = yield* makeCluster(3)
   const leader = yield* cluster.elect
@@ -25,8 +25,8 @@ const holdersOf = (cluster: Effect.Success<ReturnType<typeof makeCluster>>, name
     Effect.map(({ holders }) => holders)
   )
 
-describe("a request that is refused with no-leader", () => {
-  clusterTest("is not done afterwards, when its node has room on its disk again", function*() {
+describe("A request that fails with no-leader", () => {
+  clusterTest("is not executed later, when its node has disk space again", function*() {
     const { cluster, leader, locks } = yield* stalled
     const late = yield* Effect.forkChild(Effect.flip(locks.acquire("late", { ...wanted, ttlMs: 60_000 })))
     yield* TestClock.adjust(2500)
@@ -37,8 +37,8 @@ describe("a request that is refused with no-leader", () => {
   })
 })
 
-describe("a request that is refused with overloaded", () => {
-  clusterTest("is not done afterwards", function*() {
+describe("A request that fails with overloaded", () => {
+  clusterTest("is not executed later", function*() {
     const { cluster, leader, locks } = yield* stalled
     const { node } = cluster.at(leader)
     const reads = Array.from({ length: 16_384 }, () => node.query({ _tag: "Sessions", limit: 1, cursor: null }))
@@ -51,14 +51,14 @@ describe("a request that is refused with overloaded", () => {
   })
 })
 
-describe("a request that finds the lock held", () => {
-  clusterTest("does not get it from a second copy of itself", function*() {
+describe("A request that finds the lock held", () => {
+  clusterTest("is not granted through a duplicate of itself", function*() {
     const { cluster, leader, held, locks } = yield* stalled
     const acquire = yield* Effect.forkChild(Effect.flip(locks.acquire("held", { ...wanted, ttlMs: 60_000 })), {
       startImmediately: true
     })
     const release = yield* Effect.forkChild(InSession.release(locks, "held", held), { startImmediately: true })
-    // Long enough for the node to ask itself whether anything must be sent again.
+    // Long enough for the node to check for requests to retry.
     yield* TestClock.adjust(200)
     cluster.disk(leader).trouble(null)
     yield* TestClock.adjust(1000)
@@ -67,7 +67,7 @@ describe("a request that finds the lock held", () => {
     assert.deepStrictEqual(yield* holdersOf(cluster, "held"), [])
   })
 
-  clusterTest("does not get it from a copy that went to the next leader", function*() {
+  clusterTest("is not granted through a retry with the next leader", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const [asked, next] = cluster.others(first)
@@ -76,7 +76,8 @@ describe("a request that finds the lock held", () => {
     const acquire = yield* Effect.forkChild(
       Effect.flip(cluster.at(asked!).locks.acquire("door", { ...wanted, ttlMs: 60_000 }))
     )
-    // The leader and the third node have the request, and it is refused; the one that was asked does not know it.
+    // The leader and the third node have the entry, which denies the request. The node that received it does not know
+    // that.
     yield* pass(100)
     yield* cluster.network.delay(asked!, next!, "20 millis")
     yield* cluster.crash(first)

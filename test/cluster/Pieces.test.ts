@@ -1,5 +1,6 @@
 /**
- * A wait in pieces: no request is silent for longer than its client asked, and the place in the queue outlives them.
+ * Tests long polling: no request stays silent longer than its client allows, and the queue position survives between
+ * requests.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
@@ -13,7 +14,7 @@ type Door = Locks["Service"]
 
 const inPieces = { ...wanted, ttlMs: 60_000, waitMs: 10_000, pollMs: 4000 }
 
-/** A cluster whose lock `door` is held for a day, the leader's locks, and those of a follower. */
+/** A cluster whose lock `door` is held for a day, with the lock services of the leader and of a follower. */
 const heldDoor = Effect.gen(function*() {
   const cluster = yield* makeCluster(3)
   const leader = yield* cluster.elect
@@ -25,7 +26,7 @@ const heldDoor = Effect.gen(function*() {
 
 const queueLength = (locks: Door) => Effect.map(during(locks.get("door", "linearizable")), (lock) => lock.queueLength)
 
-/** Sends one piece and moves the clock for as long as it may take. */
+/** Sends one poll, and advances the clock by its maximum duration. */
 const piece = (locks: Door, request: Parameters<Door["acquire"]>[1], millis = 4000) =>
   Effect.gen(function*() {
     const fiber = yield* Effect.forkChild(Effect.result(locks.acquire("door", request)), { startImmediately: true })
@@ -42,8 +43,8 @@ const waitingOf = (answer: unknown): Waiting => {
   return answer as Waiting
 }
 
-describe("a wait in pieces", () => {
-  clusterTest("keeps its place from one request to the next, at any node, and ends after all of `waitMs`", function*() {
+describe("A long-polling wait", () => {
+  clusterTest("keeps its position between requests on any node, and ends after the full `waitMs`", function*() {
     const { follower, locks } = yield* heldDoor
     const first = yield* piece(follower, inPieces)
     const { expiresInMs, owner, position, session } = waitingOf(first.answer)
@@ -54,13 +55,13 @@ describe("a wait in pieces", () => {
     const second = yield* piece(locks, { ...inPieces, session, owner })
     assert.deepStrictEqual([second.isEarly, waitingOf(second.answer).position], [false, 1])
     assert.strictEqual(yield* queueLength(locks), 2)
-    // 8.1 s of the 10 s are over.
+    // 8.1 of the 10 seconds have passed.
     const third = yield* piece(follower, { ...inPieces, session, owner }, 1700)
     assert.deepStrictEqual([third.isEarly, (third.answer as Error & { _tag: string })._tag], [false, "WaitTimeout"])
     assert.strictEqual(yield* queueLength(locks), 1)
   })
 
-  clusterTest("tells each waiter its place in the queue", function*() {
+  clusterTest("reports each waiter's position in the queue", function*() {
     const { follower, locks } = yield* heldDoor
     const waiters = [locks, follower, locks]
     const pieces: Array<Fiber.Fiber<Waiting, unknown>> = []
@@ -74,7 +75,7 @@ describe("a wait in pieces", () => {
     assert.deepStrictEqual(told.map(({ position }) => position), [1, 2, 3])
   })
 
-  clusterTest("tells the next request that the wait ended between two of them", function*() {
+  clusterTest("reports a timeout between two requests to the next request", function*() {
     const { locks } = yield* heldDoor
     const { owner, session } = waitingOf((yield* piece(locks, { ...inPieces, waitMs: 4500 })).answer)
     yield* TestClock.adjust(2000)
@@ -83,7 +84,7 @@ describe("a wait in pieces", () => {
     assert.strictEqual(yield* queueLength(locks), 0)
   })
 
-  clusterTest("is granted between two requests, and the next one is told", function*() {
+  clusterTest("reports a grant between two requests to the next request", function*() {
     const { holder, locks } = yield* heldDoor
     const { owner, session } = waitingOf((yield* piece(locks, inPieces)).answer)
     yield* during(InSession.release(locks, "door", holder))
@@ -92,7 +93,7 @@ describe("a wait in pieces", () => {
     assert.deepStrictEqual(holders.map(({ token }) => token), [granted.token])
   })
 
-  clusterTest("lives on in a session that a node made while somebody asks, and not for longer", function*() {
+  clusterTest("keeps its implicit session alive only while the client keeps polling", function*() {
     const { locks } = yield* heldDoor
     const brief = { ...inPieces, ttlMs: 1000, waitMs: 3_600_000 }
     const { expiresInMs, owner, session } = waitingOf((yield* piece(locks, brief)).answer)
@@ -106,14 +107,14 @@ describe("a wait in pieces", () => {
     assert.strictEqual(late._tag, "SessionExpired")
   })
 
-  clusterTest("keeps no session alive that its client has made", function*() {
+  clusterTest("does not keep a client's own session alive", function*() {
     const { locks } = yield* heldDoor
     const { session } = yield* during(locks.openSession({ ttlMs: 3000, label: "" }))
     const answer = yield* piece(locks, { ...inPieces, session }, 3200)
     assert.strictEqual((answer.answer as Error & { _tag: string })._tag, "SessionExpired")
   })
 
-  clusterTest("leaves the queue when its client hangs up, and not when it has had its answer", function*() {
+  clusterTest("leaves the queue when its client disconnects, but not after a completed poll", function*() {
     const { locks } = yield* heldDoor
     const { owner, session } = waitingOf((yield* piece(locks, inPieces)).answer)
     yield* TestClock.adjust(1000)

@@ -1,14 +1,14 @@
 /**
- * What readers see: an expiry is decided by the log and not by the reader, and however many are due, no
- * reader waits for more than one entry.
+ * Tests reads during expiry. The log, not the reader, decides each expiry, and no read waits for more than one entry
+ * however many are due.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
-describe("a read while sessions expire", () => {
-  clusterTest("waits for one entry, also when another session expires in each millisecond", function*() {
+describe("A read while sessions expire", () => {
+  clusterTest("waits for only one entry, even if another session expires every millisecond", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { locks } = cluster.at(leader)
@@ -41,8 +41,8 @@ describe("a read while sessions expire", () => {
   })
 })
 
-describe("the status of a node", () => {
-  clusterTest("never shows more applied than committed, not even to who has just been answered", function*() {
+describe("A node's status", () => {
+  clusterTest("never shows more entries applied than committed, even right after a reply", function*() {
     const cluster = yield* makeCluster(3)
     const { locks, node } = cluster.at(yield* cluster.elect)
     const { commitIndex, lastApplied } = yield* during(Effect.andThen(locks.acquire("door", wanted), node.status))

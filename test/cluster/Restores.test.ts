@@ -1,5 +1,6 @@
 /**
- * A cluster that was made from a backup, and backups of a cluster: what they have in them, and how long is waited.
+ * Tests backups and restored clusters: what a backup contains, and how long a restored cluster waits before it grants
+ * locks.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
@@ -13,7 +14,7 @@ import { clusterTest, type Damage, during, makeCluster, pass, wanted } from "./C
 
 const createHash = () => createHashOf("sha256")
 
-describe("A cluster that was made from a backup", () => {
+describe("A cluster restored from a backup", () => {
   const tableOf = () => {
     const story = new Story({ ann: 10_000 })
     story.at(1_000, acquire("a", "ann"))
@@ -21,7 +22,7 @@ describe("A cluster that was made from a backup", () => {
     return story.table
   }
 
-  clusterTest("waits for the longest TTL once, however often it is started, though nobody asks", function*() {
+  clusterTest("waits out the longest TTL only once across restarts, even without requests", function*() {
     const cluster = yield* makeCluster(1)
     const node = cluster.ids[0]!
     yield* cluster.crash(node)
@@ -36,7 +37,7 @@ describe("A cluster that was made from a backup", () => {
     }
     yield* cluster.start(node)
     yield* cluster.elect
-    // No life has lost more than a tick.
+    // No restart has lost more than one tick.
     yield* TestClock.adjust(4 * 250)
     assert.strictEqual(yield* heldBack, 0)
     const { lastLogIndex } = yield* cluster.at(node).node.status
@@ -48,32 +49,35 @@ describe("A cluster that was made from a backup", () => {
 })
 
 describe("A backup", () => {
-  clusterTest("has all that was acknowledged before it was asked for, also while a snapshot is taken", function*() {
-    const cluster = yield* makeCluster(1)
-    const leader = yield* cluster.elect
-    const { locks, node } = cluster.at(leader)
-    yield* during(locks.acquire("first", { ...wanted, ttlMs: 60_000 }))
-    cluster.disk(leader).slow(100)
-    const indexOf = Effect.map(node.takeSnapshot, ({ snapshot }) => snapshot.index)
-    const begun = yield* Effect.forkChild(indexOf, { startImmediately: true })
-    yield* TestClock.adjust(20)
-    const shared = yield* Effect.forkChild(indexOf, { startImmediately: true })
-    yield* during(locks.acquire("second", { ...wanted, ttlMs: 60_000 }))
-    const { lastApplied } = yield* node.status
-    const [one, other] = yield* during(Effect.all([indexOf, indexOf], { concurrency: 2 }))
-    assert.isAtLeast(one, lastApplied)
-    assert.strictEqual(other, one)
-    assert.isBelow(yield* Fiber.join(begun), lastApplied)
-    assert.strictEqual(yield* Fiber.join(shared), yield* Fiber.join(begun))
-  })
+  clusterTest(
+    "contains everything acknowledged before it was requested, even while another snapshot is being written",
+    function*() {
+      const cluster = yield* makeCluster(1)
+      const leader = yield* cluster.elect
+      const { locks, node } = cluster.at(leader)
+      yield* during(locks.acquire("first", { ...wanted, ttlMs: 60_000 }))
+      cluster.disk(leader).slow(100)
+      const indexOf = Effect.map(node.takeSnapshot, ({ snapshot }) => snapshot.index)
+      const begun = yield* Effect.forkChild(indexOf, { startImmediately: true })
+      yield* TestClock.adjust(20)
+      const shared = yield* Effect.forkChild(indexOf, { startImmediately: true })
+      yield* during(locks.acquire("second", { ...wanted, ttlMs: 60_000 }))
+      const { lastApplied } = yield* node.status
+      const [one, other] = yield* during(Effect.all([indexOf, indexOf], { concurrency: 2 }))
+      assert.isAtLeast(one, lastApplied)
+      assert.strictEqual(other, one)
+      assert.isBelow(yield* Fiber.join(begun), lastApplied)
+      assert.strictEqual(yield* Fiber.join(shared), yield* Fiber.join(begun))
+    }
+  )
 })
 
-describe("A snapshot that is damaged on the disk of a node that runs", () => {
+describe("A corrupt snapshot on a running node", () => {
   const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }
   const namesOf = (cluster: Cluster, id: Cluster["ids"][number]) =>
     cluster.disk(id).snapshotNames().map((name) => name.replace(/^\d+-[0-9a-f]+/, "").replace(/^[0-9a-f]+/, ""))
 
-  /** A leader that has deleted the entries that a stopped node needs, in an idle cluster. */
+  /** The leader of an idle cluster, which has compacted the entries that a stopped node needs. */
   const makeCompacted = Effect.gen(function*() {
     const cluster = yield* makeCluster(3, () => ourVersions, small)
     const leader = yield* cluster.elect
@@ -90,7 +94,7 @@ describe("A snapshot that is damaged on the disk of a node that runs", () => {
   type Cluster = Effect.Success<typeof makeCompacted>["cluster"]
 
   const afterDamage = (damage: Damage) =>
-    clusterTest(`is taken anew for a follower that needs it, be it a ${damage} of it`, function*() {
+    clusterTest(`is replaced when a follower needs it (${damage})`, function*() {
       const { away, cluster, leader } = yield* makeCompacted
       cluster.disk(leader).damageSnapshot(damage)
       yield* cluster.start(away)
@@ -98,21 +102,21 @@ describe("A snapshot that is damaged on the disk of a node that runs", () => {
       const { lastApplied } = yield* cluster.at(away).node.status
       assert.strictEqual(lastApplied, (yield* cluster.at(leader).node.status).commitIndex)
       assert.sameMembers(namesOf(cluster, leader), [".snapshot.damaged", ".snapshot"])
-      // What it starts from the next time is whole.
+      // The snapshot that the node would restart from is intact.
       yield* cluster.crash(leader)
       yield* cluster.start(leader)
       assert.isAbove((yield* cluster.at(leader).node.status).snapshotIndex, 0)
     }, 120_000)
   for (const damage of ["bit", "end"] as const) afterDamage(damage)
 
-  clusterTest("is taken anew for a backup", function*() {
+  clusterTest("is replaced when a backup is requested", function*() {
     const { cluster, leader } = yield* makeCompacted
     const { node } = cluster.at(leader)
     const before = yield* during(node.takeSnapshot)
     assert.deepStrictEqual(yield* during(node.takeSnapshot), before)
     cluster.disk(leader).damageSnapshot("bit")
     const after = yield* during(Effect.all([node.takeSnapshot, node.takeSnapshot], { concurrency: 2 }))
-    // It is the same state, and so the same bytes that were written first.
+    // The state is unchanged, so the bytes equal those of the original file.
     assert.deepStrictEqual(after, [before, before])
     const bytes = yield* Stream.runFold(node.readSnapshot(before), createHash, (hash, chunk) => hash.update(chunk))
     assert.strictEqual(bytes.digest("hex"), before.checksum)

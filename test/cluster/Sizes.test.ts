@@ -1,19 +1,19 @@
 /**
- * Large amounts at once: what does not fit into one message between nodes is split or refused, and other requests are
- * not affected.
+ * Tests large volumes. Data that does not fit in one peer message is split or rejected, and other requests are
+ * unaffected.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
-// Together more than the longest frame, and each as long as a node may be told to take.
+// Each value has the largest configurable size, and together they exceed the frame limit.
 const count = 260
-// The codec writes equal strings once, so no two are equal.
+// The codec deduplicates equal strings, so all values differ.
 const optionsOf = (at: number) =>
   ({ ...wanted, mode: "shared", ttlMs: 60_000, value: String(at).padStart(65_536, "v") }) as const
 
-describe("long values that come in by the hundred at once", () => {
-  clusterTest("are all kept, and refused to a reader for whom they are too long to be passed on", function*() {
+describe("Hundreds of large values submitted at once", () => {
+  clusterTest("are all stored, and a forwarded read whose response would be too large is rejected", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [follower] = cluster.others(leader)

@@ -1,6 +1,6 @@
 /**
- * A cluster whose logs do not grow for ever: what was compacted away is still so, for a node that
- * starts, for one that was away for long, and for every lease.
+ * Tests log compaction in a cluster. Compacted state is preserved for a restarted node, for a node that was down for a
+ * long time, and for every lease.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -16,7 +16,7 @@ const makeSmall = (size: number) => makeCluster(size, () => ourVersions, small)
 
 type Cluster = Effect.Success<ReturnType<typeof makeSmall>>
 
-/** Acquires and releases so many locks, each with an entry or two of the log. */
+/** Acquires and releases this many locks, each taking one or two log entries. */
 const work = Effect.fnUntraced(function*(cluster: Cluster, asked: NodeId, cycles: number) {
   const { locks } = cluster.at(asked)
   for (let cycle = 0; cycle < cycles; cycle++) {
@@ -37,15 +37,15 @@ const staleTokensOn = (cluster: Cluster, asked: NodeId, name: string) =>
 const snapshotIndexOf = (cluster: Cluster, id: NodeId) =>
   Effect.map(cluster.at(id).node.status, ({ snapshotIndex }) => snapshotIndex)
 
-/** With what is committed now, a heartbeat later. */
+/** Waits one more heartbeat, so that followers learn the current commit index. */
 const assertHasCaughtUp = Effect.fnUntraced(function*(cluster: Cluster, follower: NodeId, leader: NodeId) {
   const { commitIndex } = yield* cluster.at(leader).node.status
   yield* TestClock.adjust(100)
   assert.isAtLeast((yield* cluster.at(follower).node.status).lastApplied, commitIndex)
 })
 
-describe("a log that grows", () => {
-  clusterTest("becomes a snapshot, and a cluster that starts from it goes on where it was", function*() {
+describe("A growing log", () => {
+  clusterTest("is compacted into a snapshot, from which a restarted cluster resumes", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const held = yield* during(cluster.at(leader).locks.acquire("kept", { ...wanted, ttlMs: 60_000 }))
@@ -65,7 +65,7 @@ describe("a log that grows", () => {
     assert.isAbove(later.token, held.token + 40)
   })
 
-  clusterTest("is kept for a follower that is a little behind, which gets entries and no snapshot", function*() {
+  clusterTest("is retained for a slightly lagging follower, which gets entries instead of a snapshot", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [away] = cluster.others(leader)
@@ -80,40 +80,43 @@ describe("a log that grows", () => {
   })
 })
 
-describe("a node that was away", () => {
-  clusterTest("has caught up when it has what the leader has committed, and not when it knows who leads", function*() {
-    const cluster = yield* makeSmall(3)
-    const leader = yield* cluster.elect
-    const statusOf = (id: NodeId) => cluster.at(id).node.status
-    const [away, other] = cluster.others(leader)
-    yield* work(cluster, leader, 40)
-    yield* TestClock.adjust(100)
-    assert.deepInclude(yield* statusOf(leader), { isCaughtUp: true })
-    assert.deepInclude(yield* statusOf(other!), { isCaughtUp: true })
-    yield* cluster.crash(away!)
-    yield* work(cluster, leader, 40)
-    // What it lacks is a snapshot, and to write that takes a while.
-    yield* cluster.start(away!)
-    cluster.disk(away!).slow(500)
-    const { commitIndex } = yield* statusOf(leader)
-    let waited = 0
-    for (let now = yield* statusOf(away!); now.lastApplied < commitIndex; now = yield* statusOf(away!)) {
-      assert.isFalse(now.isCaughtUp)
-      if (now.leaderId !== null) waited += 10
-      yield* TestClock.adjust(10)
+describe("A node that was down", () => {
+  clusterTest(
+    "counts as caught up once it has applied the leader's commit index, not once it knows the leader",
+    function*() {
+      const cluster = yield* makeSmall(3)
+      const leader = yield* cluster.elect
+      const statusOf = (id: NodeId) => cluster.at(id).node.status
+      const [away, other] = cluster.others(leader)
+      yield* work(cluster, leader, 40)
+      yield* TestClock.adjust(100)
+      assert.deepInclude(yield* statusOf(leader), { isCaughtUp: true })
+      assert.deepInclude(yield* statusOf(other!), { isCaughtUp: true })
+      yield* cluster.crash(away!)
+      yield* work(cluster, leader, 40)
+      // The node needs a snapshot, which takes a while to write.
+      yield* cluster.start(away!)
+      cluster.disk(away!).slow(500)
+      const { commitIndex } = yield* statusOf(leader)
+      let waited = 0
+      for (let now = yield* statusOf(away!); now.lastApplied < commitIndex; now = yield* statusOf(away!)) {
+        assert.isFalse(now.isCaughtUp)
+        if (now.leaderId !== null) waited += 10
+        yield* TestClock.adjust(10)
+      }
+      assert.isAtLeast(waited, 500)
+      yield* TestClock.adjust(100)
+      assert.deepInclude(yield* statusOf(away!), { isCaughtUp: true })
+      // The node must catch up again with a new leader.
+      yield* cluster.crash(leader)
+      yield* TestClock.adjust(2000)
+      for (const id of [away!, other!]) assert.deepInclude(yield* statusOf(id), { isCaughtUp: true })
     }
-    assert.isAtLeast(waited, 500)
-    yield* TestClock.adjust(100)
-    assert.deepInclude(yield* statusOf(away!), { isCaughtUp: true })
-    // A new leader is one to catch up with.
-    yield* cluster.crash(leader)
-    yield* TestClock.adjust(2000)
-    for (const id of [away!, other!]) assert.deepInclude(yield* statusOf(id), { isCaughtUp: true })
-  })
+  )
 })
 
-describe("a snapshot of another cluster than the log's", () => {
-  clusterTest("stops the start, and nothing of either is taken", function*() {
+describe("A snapshot from a different cluster than the log", () => {
+  clusterTest("fails the start, and neither file is used", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [mixed] = cluster.others(leader)
@@ -125,8 +128,8 @@ describe("a snapshot of another cluster than the log's", () => {
   })
 })
 
-describe("a follower that lacks what was compacted away", () => {
-  clusterTest("is sent a snapshot and goes on from there, while others go on meanwhile", function*() {
+describe("A follower that lacks compacted entries", () => {
+  clusterTest("is sent a snapshot and resumes from it, while the cluster keeps serving", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [away] = cluster.others(leader)
@@ -139,33 +142,36 @@ describe("a follower that lacks what was compacted away", () => {
     yield* assertHasCaughtUp(cluster, away!, leader)
     assert.deepStrictEqual(yield* staleTokensOn(cluster, away!, "kept"), [held.token])
     assert.isAbove(yield* snapshotIndexOf(cluster, away!), 0)
-    // It has what the others have: with one of them gone it makes a majority, and may lead.
+    // It has the full state: with another node down it completes the quorum, and can become leader.
     yield* cluster.crash(leader)
     const next = yield* cluster.elect
     assert.deepStrictEqual(yield* tokensOn(cluster, next, "kept"), [held.token])
   })
 
-  clusterTest("that crashes in the middle of it starts with what it had, and is sent it again", function*() {
-    const cluster = yield* makeSmall(3)
-    const leader = yield* cluster.elect
-    const [away] = cluster.others(leader)
-    const held = yield* during(cluster.at(leader).locks.acquire("kept", { ...wanted, ttlMs: 60_000 }))
-    yield* cluster.crash(away!)
-    yield* work(cluster, leader, 60)
-    // It takes a few milliseconds; somewhere in between it stops.
-    for (const millis of [1, 3, 5, 8, 13]) {
-      yield* cluster.start(away!)
-      yield* pass(millis)
+  clusterTest(
+    "and crashes during the transfer restarts with its old state, and is sent the snapshot again",
+    function*() {
+      const cluster = yield* makeSmall(3)
+      const leader = yield* cluster.elect
+      const [away] = cluster.others(leader)
+      const held = yield* during(cluster.at(leader).locks.acquire("kept", { ...wanted, ttlMs: 60_000 }))
       yield* cluster.crash(away!)
+      yield* work(cluster, leader, 60)
+      // The transfer takes a few milliseconds, and the node crashes at some point during it.
+      for (const millis of [1, 3, 5, 8, 13]) {
+        yield* cluster.start(away!)
+        yield* pass(millis)
+        yield* cluster.crash(away!)
+      }
+      yield* cluster.start(away!)
+      yield* TestClock.adjust(2000)
+      assert.deepStrictEqual(yield* staleTokensOn(cluster, away!, "kept"), [held.token])
     }
-    yield* cluster.start(away!)
-    yield* TestClock.adjust(2000)
-    assert.deepStrictEqual(yield* staleTokensOn(cluster, away!, "kept"), [held.token])
-  })
+  )
 })
 
-describe("through a snapshot", () => {
-  clusterTest("a lease ends when it would have ended, and its waiter is granted then", function*() {
+describe("Across a snapshot installation,", () => {
+  clusterTest("a lease expires at its original time, and its waiter is granted then", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [away, other] = cluster.others(leader)
@@ -178,7 +184,7 @@ describe("through a snapshot", () => {
     yield* work(cluster, leader, 60)
     yield* cluster.start(away!)
     yield* TestClock.adjust(2000)
-    // Only the node that has it from the snapshot and one other are left.
+    // Only the node that installed the snapshot and one other remain.
     yield* cluster.crash(other!)
     yield* TestClock.adjust(10_000)
     assert.isUndefined(waiter.pollUnsafe())
@@ -187,7 +193,7 @@ describe("through a snapshot", () => {
     assert.isAbove((yield* Fiber.join(waiter)).token, held.token)
   })
 
-  clusterTest("a caller of the node that was away hears that nobody knows what came of its wait", function*() {
+  clusterTest("a waiting caller of the lagging node gets outcome-unknown", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [away] = cluster.others(leader)
@@ -197,8 +203,7 @@ describe("through a snapshot", () => {
     )
     yield* TestClock.adjust(100)
     yield* cluster.network.isolate(away!)
-    // The wait ends, and the entry that says so is compacted away, before the node would give up because it has no
-    // leader.
+    // The wait ends, and its entry is compacted, before the node would fail the request for lack of a leader.
     yield* during(InSession.release(cluster.at(leader).locks, "door", held))
     yield* work(cluster, leader, 60)
     for (const other of cluster.others(away!)) yield* cluster.network.repair(away!, other)
@@ -210,8 +215,8 @@ describe("through a snapshot", () => {
   })
 })
 
-describe("a client that asks for a snapshot", () => {
-  clusterTest("gets one of what the node has applied, whose file can be read", function*() {
+describe("A client that requests a snapshot", () => {
+  clusterTest("gets one of the node's applied state, and can read its file", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     yield* during(cluster.at(leader).locks.acquire("kept", wanted))

@@ -1,12 +1,13 @@
 /**
- * A node that stops answers all waiting requests, and withdraws those whose answers can no longer be delivered.
+ * Tests that a stopping node answers all pending requests, and withdraws those whose responses can no longer be
+ * delivered.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
-/** Starts something on a node and gives it the time to get under way. */
+/** Starts a request on a node and lets it get in flight. */
 const underWay = <E>(effect: Effect.Effect<unknown, E>) =>
   Effect.tap(Effect.forkChild(Effect.flip(effect), { startImmediately: true }), TestClock.adjust(100))
 
@@ -16,8 +17,8 @@ const atOnce = Effect.fnUntraced(function*<A, E>(fiber: Fiber.Fiber<A, E>) {
   return yield* Fiber.join(fiber)
 })
 
-describe("a node that stops", () => {
-  clusterTest("answers whoever waits for a change that its outcome is unknown", function*() {
+describe("A stopping node", () => {
+  clusterTest("fails pending writes with outcome-unknown", function*() {
     const cluster = yield* makeCluster(3)
     const { locks } = cluster.at(yield* cluster.elect)
     yield* during(locks.acquire("door", wanted))
@@ -26,7 +27,7 @@ describe("a node that stops", () => {
     assert.strictEqual((yield* atOnce(waiter))._tag, "OutcomeUnknown")
   })
 
-  clusterTest("answers whoever waits for a read that it was not made", function*() {
+  clusterTest("fails pending reads as not executed", function*() {
     const cluster = yield* makeCluster(3)
     const [one, two, three] = cluster.ids
     yield* cluster.crash(one!)
@@ -42,7 +43,7 @@ describe("a node that stops", () => {
     for (const read of reads) assert.strictEqual((yield* atOnce(read))._tag, "NoLeader")
   })
 
-  clusterTest("takes nothing on any more", function*() {
+  clusterTest("accepts no new requests", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     yield* cluster.at(leader).locks.drain
@@ -51,7 +52,7 @@ describe("a node that stops", () => {
     assert.strictEqual((yield* cluster.at(leader).node.status).lastLogIndex, lastLogIndex)
   })
 
-  clusterTest("leaves a waiter in its session's place, and ends a session that it has made itself", function*() {
+  clusterTest("keeps a waiter queued in the client's own session, and ends an implicit session", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)

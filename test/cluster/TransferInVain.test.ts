@@ -1,9 +1,11 @@
-/** A leader that hands over to one that cannot take over: it is refused, and nothing comes of it later. */
+/**
+ * Tests a leadership transfer to a node that cannot take over. The request is rejected and has no delayed effect.
+ */
 import { assert, describe } from "@effect/vitest"
 import { clusterTest, during, makeCluster, pass } from "./Cluster.ts"
 
-describe("A node that was to take over while its disk was full", () => {
-  clusterTest("deposes nobody when there is room again, long after that was given up", function*() {
+describe("A transfer target whose disk was full", () => {
+  clusterTest("does not depose the leader when it gets space long after the transfer was abandoned", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [target] = cluster.others(leader)

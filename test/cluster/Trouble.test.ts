@@ -1,8 +1,6 @@
 /**
- * Nodes, links and disks fail at random while clients ask for locks and disconnect. After the faults the state agrees
- * with all answers, and no lock is held or waited for by a caller that is gone.
- *
- * Each seed is one history, which is the same each time.
+ * Injects random node, link and disk faults while clients acquire locks and disconnect. Afterward the state agrees with
+ * every response, and no disconnected caller holds or waits for a lock. Each seed gives one reproducible history.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Option, Random } from "effect"
@@ -13,17 +11,17 @@ import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
-/** A request of a client to one node. */
+/** A client's request to one node. */
 type Client = (asked: NodeId, name: string) => Effect.Effect<void>
 
 const seeds = [1, 2, 3, 4]
 
-// No lease ends by itself while a history lasts, so what is left behind is seen.
+// No lease expires during a history, so any leaked lock is visible.
 const lasting = { ...wanted, ttlMs: 86_400_000 }
 
 const below = (limit: number) => Random.nextIntBetween(0, limit - 1)
 
-/** One more thing goes wrong with links and disks, or right again. */
+/** Injects or heals one more link or disk fault. */
 const meddle = Effect.fnUntraced(function*({ disk, ids, network }: Cluster) {
   const at = yield* below(ids.length)
   const [one, other] = [ids[at]!, ids[(at + 1) % ids.length]!]
@@ -51,8 +49,8 @@ const cutAll = ({ ids, network }: Cluster) =>
   Effect.forEach(ids, (id) => network.isolate(id, { silent: true }), { discard: true })
 
 /**
- * Clients ask at every node that is up while the faults happen. Then there are no faults for longer than any client
- * waits. In between there is a time without a possible leader, so every history has refusals.
+ * Clients send requests to every running node during the faults. A fault-free period follows that is longer than any
+ * wait. One interval has no possible leader, so every history includes rejections.
  */
 const history = Effect.fnUntraced(function*<E, R>(cluster: Cluster, happen: Effect.Effect<void, E, R>, client: Client) {
   for (let step = 0; step < 250; step++) {
@@ -69,7 +67,7 @@ const history = Effect.fnUntraced(function*<E, R>(cluster: Cluster, happen: Effe
   yield* TestClock.adjust(60_000)
 })
 
-/** The results of requests for locks that only one client asks for: a token, an error, or nothing yet. */
+/** The results of acquires for uncontended locks: a token, an error, or no response yet. */
 type Told = Map<string, number | string | null>
 
 const crashOrStart = Effect.fnUntraced(function*(cluster: Cluster, told: Told) {
@@ -79,9 +77,9 @@ const crashOrStart = Effect.fnUntraced(function*(cluster: Cluster, told: Told) {
   for (const [name, what] of told) if (what === null && name.endsWith(id)) told.set(name, "OutcomeUnknown")
 })
 
-describe("what callers were told", () => {
+describe("The responses that callers received", () => {
   for (const seed of seeds) {
-    clusterTest(`is so, in history ${seed}`, function*() {
+    clusterTest(`match the final state in history ${seed}`, function*() {
       const cluster = yield* makeCluster(3)
       const { locks } = cluster.at(yield* cluster.elect)
       const { session } = yield* during(locks.openSession({ ttlMs: 86_400_000, label: "" }))
@@ -118,7 +116,7 @@ const tokens = Effect.fnUntraced(function*(cluster: Cluster) {
   return new Map(page.locks.map(({ holders, name }) => [name, holders[0]!.token]))
 })
 
-/** Asks for the lock, disconnects after a while, and releases what it has got, if need be several times. */
+/** Requests the lock, disconnects after a while, and releases any grant, retrying if necessary. */
 const impatient = (cluster: Cluster, door: Door): Client =>
   Effect.fnUntraced(function*(asked) {
     const { locks } = cluster.at(asked)
@@ -144,9 +142,9 @@ interface Door {
   hangUps: number
 }
 
-describe("a lock whose callers hang up", () => {
+describe("A lock whose callers disconnect", () => {
   for (const seed of seeds) {
-    clusterTest(`is held by one at a time, and in the end by none, in history ${seed}`, function*() {
+    clusterTest(`has at most one holder at a time and none at the end, in history ${seed}`, function*() {
       const cluster = yield* makeCluster(3)
       yield* cluster.elect
       const door: Door = { inside: 0, visits: 0, hangUps: 0 }

@@ -1,5 +1,5 @@
 /**
- * The contract of every `LogStore`, on any disk.
+ * The contract that every `LogStore` implementation must satisfy.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Cause, Effect, Exit, type Scope } from "effect"
@@ -13,7 +13,7 @@ import { starts } from "./logstore/Starts.ts"
 
 const term1 = hardStateOf(1, null)
 
-/** `runs` is how many random histories the disk is fast enough for. */
+/** `runs` is the number of random histories to test; slower disks get fewer. */
 export const logStoreContract = (
   name: string,
   makeGround: Effect.Effect<Ground, never, Scope.Scope>,
@@ -21,24 +21,24 @@ export const logStoreContract = (
 ): void => {
   const on: On = (run) => () => Effect.flatMap(makeGround, run)
   describe(`${name}: writes`, () => writes(on))
-  describe(`${name}: starts`, () => starts(on))
-  describe(`${name}: marks`, () => marks(on))
-  describe(`${name}: owners`, () => owners(on, makeGround))
+  describe(`${name}: compaction and reset`, () => starts(on))
+  describe(`${name}: boot count and high-water marks`, () => marks(on))
+  describe(`${name}: ownership`, () => owners(on, makeGround))
   describe(`${name}: failures`, () => failures(on))
-  describe(`${name}: impossible writes`, () => impossibleWrites(on))
-  describe(`${name}: at random`, () => atRandom(makeGround, runs))
+  describe(`${name}: invalid writes`, () => impossibleWrites(on))
+  describe(`${name}: random histories`, () => atRandom(makeGround, runs))
 }
 
 const writes = (on: On) => {
   it.effect(
-    "is empty at first: term 0, no vote, no entry",
+    "starts empty, with term 0, no vote and no entries",
     on(Effect.fnUntraced(function*(ground) {
       assert.deepStrictEqual(yield* reopened(ground), emptyModel)
     }))
   )
 
   it.effect(
-    "keeps what was written, in order, whatever its kind",
+    "stores entries of every kind, in order",
     on(Effect.fnUntraced(function*(ground) {
       const first = [configOf(1), noopAt(2)]
       const second = [commandOf(3, new Uint8Array(0)), commandOf(4, new Uint8Array(300_000).fill(9)), entryAt(5)]
@@ -56,7 +56,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "keeps numbers as large as a double counts",
+    "stores numbers up to the largest safe integer",
     on(Effect.fnUntraced(function*(ground) {
       const largest = Number.MAX_SAFE_INTEGER
       const entry = entryAt(1, { term: largest, time: largest })
@@ -70,7 +70,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "replaces whatever is stored at or after the first entry",
+    "replaces all entries from the index of the first written entry on",
     on(Effect.fnUntraced(function*(ground) {
       const replacement = [entryAt(3, { term: 2 })]
       yield* use(ground, (store) =>
@@ -83,7 +83,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "keeps the log when there is only hard state, and hard state when there are only entries",
+    "leaves the entries unchanged when it writes only hard state, and vice versa",
     on(
       Effect.fnUntraced(function*(ground) {
         yield* use(ground, (store) =>
@@ -103,7 +103,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "does not change what it gave when it was opened",
+    "never modifies the recovered state that it returned when it was opened",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) => write(store, { hardState: term1, entries: entriesOf(1, 2) }))
       yield* use(ground, (store) =>
@@ -121,7 +121,7 @@ const writes = (on: On) => {
 
 const owners = (on: On, makeGround: Effect.Effect<Ground, never, Scope.Scope>) => {
   it.effect(
-    "keeps its node and its store id for life",
+    "keeps its node id and store id across restarts",
     on(Effect.fnUntraced(function*(ground) {
       const ids = () => use(ground, ({ recovered: { nodeId, storeId } }) => Effect.succeed({ nodeId, storeId }))
       const first = yield* ids()
@@ -131,7 +131,7 @@ const owners = (on: On, makeGround: Effect.Effect<Ground, never, Scope.Scope>) =
   )
 
   it.effect(
-    "is another store on another disk",
+    "gets a different store id on a different disk",
     on(Effect.fnUntraced(function*(ground) {
       const other = yield* makeGround
       const first = yield* use(ground, ({ recovered }) => Effect.succeed(recovered.storeId))
@@ -141,7 +141,7 @@ const owners = (on: On, makeGround: Effect.Effect<Ground, never, Scope.Scope>) =
   )
 
   it.effect(
-    "refuses another node, and keeps the disk for its own",
+    "rejects another node, and stays usable for its owner",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) => write(store, { hardState: term1, entries: entriesOf(1, 1) }))
       const error = yield* Effect.flip(Effect.scoped(ground.open(n2)))
@@ -152,7 +152,7 @@ const owners = (on: On, makeGround: Effect.Effect<Ground, never, Scope.Scope>) =
   )
 
   it.effect(
-    "refuses a second store until the first is closed",
+    "rejects a second store until the first is closed",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, () =>
         Effect.gen(function*() {
@@ -169,7 +169,7 @@ const failures = (on: On) => {
   const refused = { hardState: hardStateOf(2, n1), entries: [entryAt(2, { term: 2 }), entryAt(3, { term: 2 })] }
 
   it.effect(
-    "keeps nothing of a write that finds the disk full, and all of it once there is room",
+    "discards a write when the disk is full, and stores it once there is space",
     on(
       Effect.fnUntraced(function*(ground) {
         yield* use(ground, (store) =>
@@ -197,7 +197,7 @@ const failures = (on: On) => {
   )
 
   it.effect(
-    "writes nothing more after a sync has failed, though the disk seems well again",
+    "fails all writes after a failed sync, even if the disk recovers",
     on(
       Effect.fnUntraced(function*(ground) {
         yield* use(ground, (store) =>
@@ -216,7 +216,7 @@ const failures = (on: On) => {
   )
 }
 
-/** On a log of entries 1 to 3 of term 2, in term 2, with a vote for n1. */
+/** Each write is applied to entries 1 to 3 of term 2, in term 2, with a vote for n1. */
 const impossible: ReadonlyArray<readonly [name: string, write: Partial<LogWrite>, message: string]> = [
   ["a gap", { entries: [entryAt(5, { term: 2 })] }, "entry 3 is followed by entry 5"],
   ["an entry before the first", { entries: [entryAt(0)] }, "entry 0 is followed by entry 0"],
@@ -245,7 +245,7 @@ const impossibleWrites = (on: On) => {
   const before = { hardState: hardStateOf(2, n1), entries: entriesOf(1, 3, { term: 2 }) }
 
   it.effect.each(impossible)(
-    "dies of %s, and keeps nothing of it",
+    "treats %s as a defect, and stores none of it",
     ([, broken, message]) =>
       on(Effect.fnUntraced(function*(ground) {
         yield* use(ground, (store) =>
@@ -260,7 +260,7 @@ const impossibleWrites = (on: On) => {
   )
 }
 
-/** Plays one list of wishes on a store that must hold the model, and says what it must hold then. */
+/** Runs one script against a store that matches the model, and returns the resulting model. */
 const play = Effect.fnUntraced(function*(store: LogStore["Service"], before: Model, script: Script) {
   assert.deepStrictEqual(modelOf(store.recovered), before)
   let model = before
@@ -274,7 +274,7 @@ const play = Effect.fnUntraced(function*(store: LogStore["Service"], before: Mod
 
 const atRandom = (makeGround: Effect.Effect<Ground, never, Scope.Scope>, runs: number) => {
   it.effect.prop(
-    "holds after each closing what a naive log holds",
+    "matches a naive model after every restart",
     { scripts: Arbitrary.array(AnyScript, { minLength: 1, maxLength: 4 }) },
     ({ scripts }) =>
       Effect.scoped(Effect.gen(function*() {

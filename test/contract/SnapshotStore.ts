@@ -1,5 +1,5 @@
 /**
- * The contract of every `SnapshotStore`, on any disk.
+ * The contract that every `SnapshotStore` implementation must satisfy.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, type Scope, Stream } from "effect"
@@ -12,14 +12,14 @@ export const snapshotStoreContract = (name: string, makeGround: Effect.Effect<Gr
   const on: On = (run) => () => Effect.flatMap(makeGround, run)
   describe(`${name}: writes`, () => writes(on))
   describe(`${name}: readers`, () => readers(on))
-  describe(`${name}: damage`, () => damage(on))
+  describe(`${name}: corruption`, () => damage(on))
   describe(`${name}: failures`, () => failures(on))
   describe(`${name}: transfers`, () => transfers(on, makeGround))
 }
 
 const writes = (on: On) => {
   it.effect(
-    "is empty at first",
+    "starts empty",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       assert.isNull(store.latest())
@@ -28,7 +28,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "gives back what was written, now and when it is opened again",
+    "returns the written snapshot, also after a restart",
     on(Effect.fnUntraced(function*(ground) {
       const expectIt = Effect.fnUntraced(function*(store: Effect.Success<Ground["open"]>) {
         assert.deepStrictEqual(store.latest()?.snapshot, snapshotAt(7))
@@ -43,7 +43,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "keeps the newest alone",
+    "keeps only the newest snapshot",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) => Effect.forEach([3, 5, 9], (index) => writeAt(store, index)))
       assert.lengthOf(yield* ground.names, 1)
@@ -56,7 +56,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "takes the same state twice, and pieces without bytes",
+    "accepts the same state twice, and empty pieces",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       yield* writeAt(store, 4)
@@ -69,7 +69,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "takes pieces that are lent: their memory has the next one when that is asked for",
+    "accepts pieces that reuse one buffer",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       const lent = new Uint8Array(6)
@@ -86,7 +86,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "keeps a newer one that has come while it wrote",
+    "keeps a newer snapshot that arrived during a write",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       const newer = yield* writeAt(store, 9)
@@ -99,7 +99,7 @@ const writes = (on: On) => {
 
 const readers = (on: On) => {
   it.effect(
-    "gives the bytes of the file from any place, and none past its end",
+    "reads the file from any offset, and returns nothing past its end",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       const stored = yield* writeAt(store, 1)
@@ -111,7 +111,7 @@ const readers = (on: On) => {
   )
 
   it.effect(
-    "lets one be read to its end although newer ones come, and says when it is gone",
+    "keeps a replaced snapshot readable while it is being read, and then fails with gone",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       const read = yield* writeAt(store, 1)
@@ -132,7 +132,7 @@ const readers = (on: On) => {
 
 const damage = (on: On) => {
   it.effect(
-    "refuses to load one with any bit flipped, and says what to do",
+    "fails to load a snapshot with any bit flipped, with the remedy in the message",
     on(Effect.fnUntraced(function*(ground) {
       const stored = yield* use(ground, (store) => writeAt(store, 6))
       const [name = ""] = yield* ground.names
@@ -149,7 +149,7 @@ const damage = (on: On) => {
   )
 
   it.effect(
-    "sets one aside that proves to be damaged, and takes the same again",
+    "quarantines a corrupt snapshot, and accepts the same state again",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       const older = yield* writeAt(store, 5)
@@ -172,7 +172,7 @@ const damage = (on: On) => {
   )
 
   it.effect(
-    "gives no bytes in place of those that have gone from below it",
+    "fails a read of a file that has been truncated",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       const stored = yield* writeAt(store, 1)
@@ -191,7 +191,7 @@ const damage = (on: On) => {
 
 const failures = (on: On) => {
   it.effect.each(["full", "io"] as const)(
-    "keeps what it has when the disk fails as one that is %s, and goes on when it is well",
+    "keeps its snapshot when the disk fails with %s, and works again when the disk recovers",
     (reason) =>
       on(Effect.fnUntraced(function*(ground) {
         const before = yield* use(ground, (store) =>
@@ -216,7 +216,7 @@ const failures = (on: On) => {
   )
 
   it.effect(
-    "fails as its pieces fail, and keeps nothing of them",
+    "propagates a failure of the piece stream, and keeps no partial file",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       const before = yield* writeAt(store, 1)
@@ -228,7 +228,7 @@ const failures = (on: On) => {
   )
 
   it.effect(
-    "keeps nothing of a write that is interrupted",
+    "keeps no partial file after an interrupted write",
     on(Effect.fnUntraced(function*(ground) {
       const store = yield* ground.open
       const endless = Stream.concat(Stream.fromIterable(piecesOf(2)), Stream.never)

@@ -1,4 +1,6 @@
-/** The lock table as Raft's state machine: what a node relies on when it takes a snapshot and when it is sent one. */
+/**
+ * Tests the guarantees of the lock store that a node relies on when it takes or installs a snapshot.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
@@ -26,7 +28,7 @@ const tokenOf = (store: LockStore["Service"], lock: string) => {
 const tokenGranted = ({ reply }: Settled) => reply._tag === "Granted" ? reply.token : undefined
 
 describe("A lock store", () => {
-  it.effect("shows in a snapshot the moment at which it was begun", () =>
+  it.effect("snapshots the state as of the moment the snapshot began", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       applyTo(from, 1, open("ann", 1_000), acquire("a", "ann", { lock: "before" }))
@@ -40,7 +42,7 @@ describe("A lock store", () => {
       assert.deepStrictEqual(settled.map(tokenGranted), [token(2)])
     }).pipe(Effect.provide(LockStore.layer)))
 
-  it.effect("has accounts in its entries and snapshots, in formats that release 0.1.0 refuses, from the first on", () =>
+  it.effect("stores accounts in entries and snapshots, in formats that release 0.1.0 rejects, from the first account on", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       const versionOf = (store: LockStore["Service"]) => piecesOf(store.snapshot())[0]![4]
@@ -49,7 +51,7 @@ describe("A lock store", () => {
       const make = { _tag: "MakeKey", ...asked, account: "ann", may: ["see"], hash: "aa", endsAt: null } as const
       const bytes = from.encode([open("ann", 1_000), make], { wallMillis: 5, historyMax: 0 })
       assert.strictEqual(bytes[0], 5)
-      // As a follower does, which has not encoded it itself.
+      // Applies the entry like a follower, which has not encoded it.
       const payload = { _tag: "Command" as const, bytes: bytes.slice() }
       const { access } = from.apply({ index: LogIndex.make(1), term: Term.make(1), time: 1, payload })
       assert.deepStrictEqual(access, [{ request: "a/b/1", reply: { _tag: "AccessChanged", changes: 1 } }])
@@ -61,7 +63,7 @@ describe("A lock store", () => {
       assert.strictEqual(to.access().holderOf("aa")?.account.name, "ann")
     }).pipe(Effect.provide(LockStore.layer)))
 
-  it.effect("keeps its state until the restored one is installed, and when that is not complete", () =>
+  it.effect("keeps its state until a restored one is installed, and if that one is incomplete", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       applyTo(from, 1, open("ann", 1_000), acquire("a", "ann", { lock: "theirs" }))
@@ -77,7 +79,7 @@ describe("A lock store", () => {
       assert.deepStrictEqual([tokenOf(to, "ours"), tokenOf(to, "theirs")], [null, 1])
     }).pipe(Effect.provide(LockStore.layer)))
 
-  it.effect("goes on reading the snapshot that it is taking when another state is installed", () =>
+  it.effect("can finish a snapshot in progress after another state is installed", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       applyTo(to, 1, open("bob", 1_000), acquire("b", "bob", { lock: "ours" }))

@@ -1,5 +1,5 @@
 /**
- * Timers of the roles, by the test's clock: not before, and then.
+ * Tests on the test clock that the timers of each role fire exactly when they are due.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Random, Schema } from "effect"
@@ -41,7 +41,7 @@ const connectAll = Effect.gen(function*() {
   return wire
 })
 
-/** Wins the election that starts after the timeout, and stands as the leader of term 2. */
+/** Wins the election that starts after the timeout, and becomes leader of term 2. */
 const lead = Effect.gen(function*() {
   const wire = yield* connectAll
   yield* TestClock.adjust(electionMillis)
@@ -54,8 +54,8 @@ const lead = Effect.gen(function*() {
   return wire
 })
 
-describe("a follower (§5.2)", () => {
-  it.effect("is silent until its election timeout, then asks every peer whether it would be elected", () =>
+describe("A follower (§5.2)", () => {
+  it.effect("sends nothing until its election timeout, then requests a pre-vote from every peer", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* TestClock.adjust(electionMillis - 1)
@@ -64,7 +64,7 @@ describe("a follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), preVotes(2))
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("waits a whole timeout again after each heartbeat", () =>
+  it.effect("resets its election timer on each heartbeat", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       for (const _ of [1, 2, 3]) {
@@ -77,7 +77,7 @@ describe("a follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), preVotes(2))
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("is not kept waiting by a leader of an older term", () =>
+  it.effect("does not reset its election timer for a leader of an older term", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* TestClock.adjust(electionMillis - 1)
@@ -86,7 +86,7 @@ describe("a follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), preVotes(2))
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("does not wait for the timeout when the link to its leader breaks", () =>
+  it.effect("starts an election early when its leader disconnects", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* wire.receive(two, heartbeat(1))
@@ -98,7 +98,7 @@ describe("a follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), preVotes(2))
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("waits on when the link to another follower breaks", () =>
+  it.effect("does not start an election early when another follower disconnects", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* wire.receive(two, heartbeat(1))
@@ -107,22 +107,26 @@ describe("a follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), [])
     }).pipe(Effect.provide(fixed)))
 
-  it.effect.prop("asks at the very millisecond it drew", [Schema.Natural], ([seed]) =>
-    Effect.gen(function*() {
-      const drawn = yield* Random.nextIntBetween(300, 600).pipe(Random.withSeed(seed))
-      const wire = yield* Wire
-      yield* TestClock.adjust(drawn - 1)
-      assert.deepStrictEqual(requests(wire.take()), [])
-      yield* TestClock.adjust(1)
-      assert.deepStrictEqual(requests(wire.take()), preVotes(2))
-    }).pipe(
-      Effect.provide(layer({ ...timings, electionMillisMin: 300, electionMillisMax: 600 }), { local: true }),
-      Random.withSeed(seed)
-    ))
+  it.effect.prop(
+    "starts an election exactly at its randomly drawn timeout",
+    [Schema.Natural],
+    ([seed]) =>
+      Effect.gen(function*() {
+        const drawn = yield* Random.nextIntBetween(300, 600).pipe(Random.withSeed(seed))
+        const wire = yield* Wire
+        yield* TestClock.adjust(drawn - 1)
+        assert.deepStrictEqual(requests(wire.take()), [])
+        yield* TestClock.adjust(1)
+        assert.deepStrictEqual(requests(wire.take()), preVotes(2))
+      }).pipe(
+        Effect.provide(layer({ ...timings, electionMillisMin: 300, electionMillisMax: 600 }), { local: true }),
+        Random.withSeed(seed)
+      )
+  )
 })
 
-describe("a candidate (§5.2)", () => {
-  it.effect("has its own vote on disk before anyone hears of its term", () =>
+describe("A candidate (§5.2)", () => {
+  it.effect("persists its own vote before it requests votes", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* TestClock.adjust(electionMillis)
@@ -134,7 +138,7 @@ describe("a candidate (§5.2)", () => {
       for (const { stored } of sent) assert.deepStrictEqual(stored.hardState, { term: Term.make(2), votedFor: self })
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("tries again after another timeout when the vote was split", () =>
+  it.effect("campaigns again after another timeout when the vote is split", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* TestClock.adjust(electionMillis)
@@ -148,8 +152,8 @@ describe("a candidate (§5.2)", () => {
     }).pipe(Effect.provide(fixed)))
 })
 
-describe("a leader (§5.2, §6.2 of the dissertation)", () => {
-  it.effect("sends heartbeats on the interval, and not before", () =>
+describe("A leader (§5.2, dissertation §6.2)", () => {
+  it.effect("sends heartbeats at the configured interval, and not before", () =>
     Effect.gen(function*() {
       const wire = yield* lead
       for (const _ of [1, 2, 3]) {
@@ -163,7 +167,7 @@ describe("a leader (§5.2, §6.2 of the dissertation)", () => {
       }
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("steps down when no majority has answered for an election timeout", () =>
+  it.effect("steps down when no quorum has responded for an election timeout", () =>
     Effect.gen(function*() {
       yield* lead
       const node = yield* RaftNode
@@ -173,7 +177,7 @@ describe("a leader (§5.2, §6.2 of the dissertation)", () => {
       assert.strictEqual((yield* node.status).role, "Follower")
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("gives its fibers up when it steps down: no heartbeat leaves after", () =>
+  it.effect("sends no more heartbeats after it steps down", () =>
     Effect.gen(function*() {
       const wire = yield* lead
       yield* wire.receive(three, heartbeat(9))

@@ -1,6 +1,5 @@
 /**
- * A node among broken parts and peers that say what they should not: it stops and is seen to stop, or
- * goes on as if nothing had been said.
+ * Tests a node with failing components and misbehaving peers. It either stops visibly or ignores the invalid input.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber } from "effect"
@@ -20,7 +19,7 @@ const alone = layer(timings)
 
 const vote = (preVote: boolean) => RaftMessage.cases.Vote.make({ term: Term.make(2), preVote, granted: true })
 
-/** Stands as the leader of term 2. */
+/** Makes the node leader of term 2. */
 const lead = Effect.gen(function*() {
   const wire = yield* Wire
   for (const peer of peers) yield* wire.connect(peer)
@@ -34,8 +33,8 @@ const lead = Effect.gen(function*() {
   return { node, wire }
 })
 
-describe("a fiber of a role that dies", () => {
-  it.effect("ends the node: a leader that cannot speak to a follower any more does not lead on", () =>
+describe("A defect in a role's fiber", () => {
+  it.effect("stops the node, so a leader whose replicator has died does not remain leader", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const join = yield* Effect.forkChild(Effect.exit(node.join))
@@ -47,8 +46,8 @@ describe("a fiber of a role that dies", () => {
     }).pipe(Effect.provide(alone)))
 })
 
-describe("a peer that speaks of a snapshot whose bytes it never sent", () => {
-  it.effect("is not believed", () =>
+describe("An InstallSnapshot message without a preceding transfer", () => {
+  it.effect("is ignored", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const { commitIndex } = yield* node.status
@@ -63,7 +62,7 @@ describe("a peer that speaks of a snapshot whose bytes it never sent", () => {
     }).pipe(Effect.provide(alone)))
 })
 
-describe("a peer that names a request of another node", () => {
+describe("A peer that reuses another node's request id", () => {
   const request = RequestId.make("node1/boot/1")
   const open: Request = {
     _tag: "OpenSession",
@@ -77,7 +76,7 @@ describe("a peer that names a request of another node", () => {
   for (
     const [how, name] of [["as its own", request], ["under another name", RequestId.make("node3/boot/1")]] as const
   ) {
-    it.effect(`does not keep its caller from the answer, ${how}`, () =>
+    it.effect(`does not keep the original caller from getting its reply (${how})`, () =>
       Effect.gen(function*() {
         const { node, wire } = yield* lead
         const says = wire.say(three, { _tag: "Propose", request: name, command: Codec.command.encode(end) })
@@ -94,7 +93,7 @@ describe("a peer that names a request of another node", () => {
   }
 })
 
-describe("a command that a peer passes on", () => {
+describe("A forwarded command", () => {
   const request = RequestId.make("node3/boot/1")
   const session = SessionHash.make("session")
   const command = Codec.command.encode({ _tag: "OpenSession", request, session, ttlMs: 60_000, label: "" })
@@ -105,7 +104,7 @@ describe("a command that a peer passes on", () => {
     ...(term === undefined ? {} : { term: Term.make(term) })
   })
 
-  it.effect("is done once, though it comes again after its answer", () =>
+  it.effect("is executed once, even if it is sent again after its response", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       yield* wire.say(three, propose(2))
@@ -125,7 +124,7 @@ describe("a command that a peer passes on", () => {
       assert.deepStrictEqual(wire.told(), [])
     }).pipe(Effect.provide(alone)))
 
-  it.effect("is refused by the leader of another term than it was meant for, and may be sent for this one", () =>
+  it.effect("is rejected if it targets an earlier term, and accepted when it is retried for the current one", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const { lastLogIndex } = yield* node.status
@@ -141,8 +140,8 @@ describe("a command that a peer passes on", () => {
     }).pipe(Effect.provide(alone)))
 })
 
-describe("a peer that says what cannot be read", () => {
-  it.effect("changes nothing, and the node goes on", () =>
+describe("A peer message with an undecodable body", () => {
+  it.effect("is dropped, and the node keeps running", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const garbage = new Uint8Array([255, 1, 2, 3])
@@ -174,8 +173,8 @@ const entries = (term: number, from: number, count: number): RaftMessage =>
     round: 0
   })
 
-describe("a follower whose disk hangs", () => {
-  it.effect("answers heartbeats only until then", () =>
+describe("A follower whose disk hangs", () => {
+  it.effect("stops responding to heartbeats", () =>
     Effect.gen(function*() {
       const wire = yield* Wire
       yield* wire.connect(two)
@@ -190,8 +189,8 @@ describe("a follower whose disk hangs", () => {
     }).pipe(Effect.provide(alone)))
 })
 
-describe("a follower that hears of entries and of what takes their place, in one turn", () => {
-  it.effect("writes what is left, and acknowledges that alone", () =>
+describe("A follower that receives entries and conflicting replacements in one turn", () => {
+  it.effect("writes and acknowledges only the surviving entries", () =>
     Effect.gen(function*() {
       const wire = yield* Wire
       const node = yield* RaftNode

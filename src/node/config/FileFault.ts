@@ -5,13 +5,13 @@ import type { PlatformError } from "effect"
 import { constants } from "node:os"
 
 export const fileFault = ({ message, reason: { cause } }: PlatformError.PlatformError): string =>
-  cause instanceof Error ? messageOf(cause) : message
+  cause instanceof Error ? describeError(cause) : message
 
 // Node has no name for EDQUOT: its `code` is "Unknown system error -122".
 export const isQuotaExceeded = (thrown: unknown): boolean =>
   thrown instanceof Error && (thrown as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
 
-export const messageOf = (thrown: Error): string =>
+export const describeError = (thrown: Error): string =>
   isQuotaExceeded(thrown) ? "EDQUOT: disk quota exceeded" : thrown.message
 
 /**

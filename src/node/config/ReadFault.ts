@@ -5,11 +5,11 @@
 import { accessSync, constants, statSync } from "node:fs"
 import { userInfo } from "node:os"
 import { dirname } from "node:path"
-import { messageOf } from "./FileFault.ts"
+import { describeError } from "./FileFault.ts"
 
 export const readFault = (path: string, thrown: unknown): string => {
   if (!(thrown instanceof Error)) return "no error"
-  return (thrown as NodeJS.ErrnoException).code === "EACCES" ? forbidden(path, ownUid()) : messageOf(thrown)
+  return (thrown as NodeJS.ErrnoException).code === "EACCES" ? forbidden(path, ownUid()) : describeError(thrown)
 }
 
 export const forbidden = (path: string, user: number): string => {

@@ -8,7 +8,7 @@
 import { Effect, Predicate } from "effect"
 import { closeSync, openSync, rmSync, writeSync } from "node:fs"
 import { join } from "node:path"
-import { isQuotaExceeded, messageOf } from "../config/FileFault.ts"
+import { describeError, isQuotaExceeded } from "../config/FileFault.ts"
 import { LogStoreError } from "../LogStore.ts"
 
 type Reason = LogStoreError["reason"]
@@ -137,7 +137,7 @@ const isFailedWrite = (thrown: unknown): boolean =>
 const detailOf = (thrown: unknown): string => {
   if (!(thrown instanceof Error)) return String(thrown)
   const { errcode } = thrown as { errcode?: number }
-  return errcode === undefined ? messageOf(thrown) : `${thrown.message}, SQLite code ${errcode}`
+  return errcode === undefined ? describeError(thrown) : `${thrown.message}, SQLite code ${errcode}`
 }
 
 /** SQLITE_IOERR_WRITE. */
@@ -158,7 +158,7 @@ const probeDiskFull = (dataDir: string): string | null => {
     return null
   } catch (thrown) {
     const error = thrown as NodeJS.ErrnoException
-    return isQuotaExceeded(error) || error.code === "ENOSPC" ? messageOf(error) : null
+    return isQuotaExceeded(error) || error.code === "ENOSPC" ? describeError(error) : null
   }
 }
 

@@ -1,6 +1,5 @@
 /**
- * What the contract of a `LogStore` stands on: one disk, on which stores are opened one after the other, and which can
- * be made to fail.
+ * The fixture for the `LogStore` contract: one disk that can be made to fail, on which stores are opened in sequence.
  */
 import { Effect, type Scope } from "effect"
 import type { LogStore, LogStoreError, LogWrite } from "../../../src/node/LogStore.ts"
@@ -10,18 +9,18 @@ import { type Model, modelOf } from "../../node/logstore/Model.ts"
 export interface Ground {
   /** Opens a store on the disk, until the scope closes. */
   readonly open: (nodeId: NodeId) => Effect.Effect<LogStore["Service"], LogStoreError, Scope.Scope>
-  /** Lets every sync fail for this reason, or none. */
+  /** Makes every sync fail for this reason, or stops the failures. */
   readonly fail: (reason: "full" | "io" | null) => Effect.Effect<void>
 }
 
-/** Makes a test of what is done on a ground of its own. */
+/** Turns a test body into a test with its own fixture. */
 export type On = <E>(
   run: (ground: Ground) => Effect.Effect<void, E, Scope.Scope>
 ) => () => Effect.Effect<void, E, Scope.Scope>
 
 export const [n1, n2] = [NodeId.make("n1"), NodeId.make("n2")]
 
-/** Opens the store of n1, works with it and closes it. */
+/** Opens the store of n1, runs a function with it, and closes it. */
 export const use = <A, E>(
   ground: Ground,
   work: (store: LogStore["Service"]) => Effect.Effect<A, E, Scope.Scope>

@@ -1,5 +1,5 @@
 /**
- * What a store remembers beside its log: how often it was opened, and how far the stores of others have come.
+ * The `LogStore` contract for the boot count and the high-water marks of other stores.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -16,7 +16,7 @@ const recoveredOf = (ground: Ground) => use(ground, ({ recovered }) => Effect.su
 
 export const marks = (on: On): void => {
   it.effect(
-    "counts the openings that have written something",
+    "counts only the boots that wrote something",
     on(Effect.fnUntraced(function*(ground) {
       for (const boots of [1, 2, 3]) {
         for (const _ of ["this one writes nothing", "nor does this"]) {
@@ -28,7 +28,7 @@ export const marks = (on: On): void => {
   )
 
   it.effect(
-    "counts an opening by its first write that was kept",
+    "records a boot with its first successful write",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) =>
         Effect.gen(function*() {
@@ -49,7 +49,7 @@ export const marks = (on: On): void => {
   )
 
   it.effect(
-    "knows of each store what it was told last",
+    "keeps the most recently written mark of each store",
     on(Effect.fnUntraced(function*(ground) {
       assert.strictEqual((yield* recoveredOf(ground)).peers.size, 0)
       yield* use(ground, (store) =>
@@ -63,7 +63,7 @@ export const marks = (on: On): void => {
   )
 
   it.effect(
-    "remembers 64 stores, those noted last",
+    "keeps the marks of the 64 most recently updated stores",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) =>
         Effect.gen(function*() {

@@ -1,5 +1,5 @@
 /**
- * Where a log starts: after what it was told to forget, or after the snapshot that has taken its place (§7).
+ * The `LogStore` contract for the start of the log, after compaction or after a snapshot replaces the log (§7).
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
@@ -13,7 +13,7 @@ const to = (index: number) => LogIndex.make(index)
 
 export const starts = (on: On): void => {
   it.effect(
-    "starts after what it was told to forget, with what that left",
+    "starts after the compacted entry, and keeps that entry's position",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) =>
         Effect.gen(function*() {
@@ -32,7 +32,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect(
-    "may forget all of it, also what comes in the same write",
+    "can compact the whole log, including entries of the same write",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) => write(store, { hardState: term1, entries: entriesOf(1, 3), compactTo: to(3) }))
       assert.deepStrictEqual(yield* reopened(ground), {
@@ -46,7 +46,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect(
-    "does nothing if it has already forgotten these entries",
+    "ignores a compaction of entries that are already compacted",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) =>
         Effect.gen(function*() {
@@ -62,9 +62,9 @@ export const starts = (on: On): void => {
     }))
   )
 
-  // More rows than one write deletes: the remaining ones must never be read again.
+  // More rows than one write deletes. The remaining ones must never be read again.
   it.effect(
-    "never shows again what it has forgotten, however slowly it goes",
+    "never returns compacted entries, even while their rows still exist",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) => write(store, { hardState: term1, entries: entriesOf(1, 500), compactTo: to(499) }))
       const ahead = placeOf(entryAt(700))
@@ -76,7 +76,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect.each([["ahead of its end", 20], ["in its middle", 3], ["at its start", 0]] as const)(
-    "is dropped whole for a snapshot %s",
+    "drops the whole log for a snapshot %s",
     ([, index]) =>
       on(Effect.fnUntraced(function*(ground) {
         const place = placeOf(entryAt(index, { term: 2 }))
@@ -90,7 +90,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect(
-    "never goes back, which is a defect",
+    "treats moving the start backward as a defect",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) =>
         Effect.gen(function*() {
@@ -104,7 +104,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect(
-    "stays as it was when the write that moves it fails",
+    "keeps its start when the write that moves it fails",
     on(Effect.fnUntraced(function*(ground) {
       yield* use(ground, (store) =>
         Effect.gen(function*() {

@@ -1,6 +1,6 @@
 /**
- * What the contract of a `SnapshotStore` stands on: one disk, on which stores are opened one after the other, and which
- * can be made to fail.
+ * The fixture for the `SnapshotStore` contract: one disk that can be made to fail, on which stores are opened in
+ * sequence.
  */
 import { Effect, type Scope } from "effect"
 import type { SnapshotStore, SnapshotStoreError } from "../../../src/node/SnapshotStore.ts"
@@ -8,22 +8,22 @@ import type { SnapshotStore, SnapshotStoreError } from "../../../src/node/Snapsh
 export interface Ground {
   /** Opens a store on the disk, until the scope closes. */
   readonly open: Effect.Effect<SnapshotStore["Service"], SnapshotStoreError, Scope.Scope>
-  /** Lets everything that is written, synced or named fail for this reason, or nothing. */
+  /** Makes every write, sync and rename fail for this reason, or stops the failures. */
   readonly fail: (reason: "full" | "io" | null) => Effect.Effect<void>
-  /** The names of its files. */
+  /** The names of the files on the disk. */
   readonly names: Effect.Effect<ReadonlyArray<string>>
-  /** Flips a bit of the file of this name. */
+  /** Flips one bit in the named file. */
   readonly flip: (name: string, at: number) => Effect.Effect<void>
-  /** Takes all but so many bytes of the file of this name away. */
+  /** Truncates the named file to this length. */
   readonly cut: (name: string, bytes: number) => Effect.Effect<void>
 }
 
-/** Makes a test of what is done on a ground of its own. */
+/** Turns a test body into a test with its own fixture. */
 export type On = <E>(
   run: (ground: Ground) => Effect.Effect<void, E, Scope.Scope>
 ) => () => Effect.Effect<void, E, Scope.Scope>
 
-/** Opens a store, works with it and closes it. */
+/** Opens a store, runs a function with it, and closes it. */
 export const use = <A, E>(
   ground: Ground,
   work: (store: SnapshotStore["Service"]) => Effect.Effect<A, E, Scope.Scope>

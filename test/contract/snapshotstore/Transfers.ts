@@ -1,5 +1,5 @@
 /**
- * A snapshot that goes from one store to another, piece by piece, over links that break.
+ * The `SnapshotStore` contract for transferring a snapshot in chunks over unreliable connections.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, type Scope, Stream } from "effect"
@@ -9,7 +9,7 @@ import { type Ground, type On, use } from "./Ground.ts"
 
 type Store = SnapshotStore["Service"]
 
-/** Sends chunks from where the receiver is, up to a place. */
+/** Sends chunks from the receiver's current offset up to a limit. */
 const send = Effect.fnUntraced(function*(from: Store, stored: StoredSnapshot, to: Receiving, end = stored.bytes) {
   while (to.offset() < end) {
     const at = to.offset()
@@ -19,7 +19,7 @@ const send = Effect.fnUntraced(function*(from: Store, stored: StoredSnapshot, to
 
 type MakeGround = Effect.Effect<Ground, never, Scope.Scope>
 
-/** A store elsewhere with a snapshot at an index. */
+/** A separate store that has a snapshot at the given index. */
 const sender = Effect.fnUntraced(function*(makeGround: MakeGround, index: number) {
   const store = yield* (yield* makeGround).open
   return { store, stored: yield* writeAt(store, index) }
@@ -27,7 +27,7 @@ const sender = Effect.fnUntraced(function*(makeGround: MakeGround, index: number
 
 export const transfers = (on: On, makeGround: MakeGround): void => {
   it.effect(
-    "receives a snapshot, which is loaded, adopted and durable",
+    "receives, loads and durably adopts a snapshot",
     on(Effect.fnUntraced(function*(ground) {
       const { store: from, stored } = yield* sender(makeGround, 7)
       yield* use(ground, (store) =>
@@ -46,14 +46,14 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
         Effect.gen(function*() {
           assert.deepStrictEqual(store.latest(), stored)
           assert.deepStrictEqual(yield* loaded(store), piecesOf(7))
-          // It can be passed on.
+          // The adopted snapshot can be sent on to another node.
           assert.strictEqual((yield* store.read(stored, 0, 9)).length, 9)
         }))
     }))
   )
 
   it.effect(
-    "goes on where it broke off, also after a restart",
+    "resumes an interrupted transfer, also after a restart",
     on(Effect.fnUntraced(function*(ground) {
       const { store: from, stored } = yield* sender(makeGround, 7)
       yield* use(ground, (store) =>
@@ -78,7 +78,7 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
   )
 
   it.effect(
-    "takes no byte twice, and none after a gap or past the end",
+    "ignores duplicate bytes, bytes after a gap and bytes past the end",
     on(Effect.fnUntraced(function*(ground) {
       const { store: from, stored } = yield* sender(makeGround, 7)
       const whole = yield* from.read(stored, 0, stored.bytes)
@@ -98,7 +98,7 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
   )
 
   it.effect(
-    "adopts nothing that has a bit flipped, and receives it anew",
+    "rejects a snapshot with a flipped bit, and receives it again",
     on(Effect.fnUntraced(function*(ground) {
       const { store: from, stored } = yield* sender(makeGround, 7)
       const store = yield* ground.open
@@ -128,7 +128,7 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
       ["of another state", (stored: StoredSnapshot) => ({ ...stored, snapshot: snapshotAt(8) }), Infinity],
       ["with another checksum", (stored: StoredSnapshot) => ({ ...stored, checksum: "0".repeat(64) }), Infinity]
     ] as const
-  )("adopts nothing %s", ([, change, end]) =>
+  )("does not adopt a snapshot %s", ([, change, end]) =>
     on(Effect.fnUntraced(function*(ground) {
       const { store: from, stored } = yield* sender(makeGround, 7)
       const whole = yield* from.read(stored, 0, stored.bytes)
@@ -141,7 +141,7 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
     }))())
 
   it.effect(
-    "keeps what broke off of the one asked for last, and of no other",
+    "keeps only the partial file of the most recent transfer",
     on(Effect.fnUntraced(function*(ground) {
       const [one, two] = [yield* sender(makeGround, 7), yield* sender(makeGround, 8)]
       const store = yield* ground.open
@@ -154,7 +154,7 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
   )
 
   it.effect(
-    "adopts nothing when the disk fails, and keeps what it has",
+    "keeps its current snapshot when the disk fails during adoption",
     on(Effect.fnUntraced(function*(ground) {
       const { store: from, stored } = yield* sender(makeGround, 7)
       yield* use(ground, (store) =>

@@ -1,5 +1,5 @@
 /**
- * The sources of settings: a file that is wrong stops the start, a variable that is none of ours is named.
+ * Tests the sources of settings: an invalid file stops the start, and an unknown variable causes a warning.
  */
 import { NodeFileSystem } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
@@ -9,7 +9,7 @@ import { NodeConfig } from "../../../src/node/NodeConfig.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { complaintsOf, loadNode1 } from "./reading.ts"
 
-/** Reads a configuration file with this content, and its complaints with `x.json` for its path. */
+/** Reads a config file with this content, and returns its errors with the path replaced by `x.json`. */
 const readFile = Effect.fnUntraced(function*(content: string | Uint8Array) {
   const fs = yield* FileSystem.FileSystem
   const path = yield* fs.makeTempFileScoped({ suffix: ".json" })
@@ -21,8 +21,8 @@ const readFile = Effect.fnUntraced(function*(content: string | Uint8Array) {
 
 const complaintOf = (content: string | Uint8Array) => Effect.flip(readFile(content))
 
-describe("a config file", () => {
-  it.effect("holds settings by their keys, peers as a text or as an array", () =>
+describe("A config file", () => {
+  it.effect("provides settings by key, with peers as a string or an array", () =>
     Effect.gen(function*() {
       for (const peers of [["a@h:1", "b@[::1]:2"], "a@h:1, b@[::1]:2"]) {
         const { config } = yield* NodeConfig.load([
@@ -36,7 +36,7 @@ describe("a config file", () => {
       }
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
-  it.effect("is named in what is wrong with its values", () =>
+  it.effect("is named in the errors about its values", () =>
     Effect.gen(function*() {
       const source = yield* readFile(`{"nodeId": "", "peers": ["a@h:1", 7], "httpPort": {"a": 1}, "rpcPort": 1.5}`)
       const { complaints } = yield* Effect.flip(NodeConfig.load([{ ...source, place: (key) => `"${key}" in x.json` }]))
@@ -48,7 +48,7 @@ describe("a config file", () => {
       ])
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
-  it.effect("with an unknown key stops the start, and the likely key is named", () =>
+  it.effect("with an unknown key stops the start, with a suggested key", () =>
     Effect.gen(function*() {
       assert.strictEqual(
         yield* complaintOf(`{"httpport": 1, "hartbeatMillis": 2, "colour": 3, "__proto__": 4}`),
@@ -63,7 +63,7 @@ describe("a config file", () => {
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
   it.effect.each(["[]", "7", "null"])(
-    "that holds something else than an object stops the start: %s",
+    "that does not contain an object stops the start: %s",
     (content) =>
       Effect.gen(function*() {
         assert.strictEqual(
@@ -73,7 +73,7 @@ describe("a config file", () => {
       }).pipe(Effect.provide(NodeFileSystem.layer))
   )
 
-  it.effect("is read as people and other programs save it", () =>
+  it.effect("is read in the encodings and JSON dialects that editors and other programs write", () =>
     Effect.gen(function*() {
       const text = [
         "{",
@@ -108,7 +108,7 @@ describe("a config file", () => {
       }
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
-  it.effect("that cannot be read so stops the start with the cause", () =>
+  it.effect("that cannot be decoded stops the start, with the cause", () =>
     Effect.gen(function*() {
       const causes: ReadonlyArray<readonly [string | Uint8Array, string]> = [
         [" \r\n", `is empty: it must contain a JSON object, such as {"nodeId": "node1"}`],
@@ -125,7 +125,7 @@ describe("a config file", () => {
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
   it.effect.each(["{", `{"a": 1,,}`, `{"a": 1 "b": 2}`, "a: 1"])(
-    "that is not valid JSON stops the start with the position of the fault: %s",
+    "with invalid JSON stops the start, with the position of the error: %s",
     (content) =>
       Effect.gen(function*() {
         assert.match(String(yield* complaintOf(content)), /^the config file x\.json is not valid JSON: SyntaxError: .+/)
@@ -139,8 +139,8 @@ describe("a config file", () => {
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 })
 
-describe("the environment", () => {
-  it.effect("may hold a variable that looks like a setting; it is named and does no harm", () =>
+describe("The environment", () => {
+  it.effect("may contain an unknown HOLDFAST_ variable, which only causes a warning", () =>
     Effect.gen(function*() {
       const { config, warnings } = yield* loadNode1({ HOLDFAST_HTTPPORT: "1", HOLDFAST_COLOUR: "red", PATH: "/bin" })
       assert.strictEqual(config.httpPort, 8081)
@@ -150,7 +150,7 @@ describe("the environment", () => {
       ])
     }))
 
-  it.effect("may hold the links that Kubernetes makes for a Service of a name like ours", () =>
+  it.effect("may contain the variables that Kubernetes sets for a Service named holdfast", () =>
     Effect.gen(function*() {
       const linksOf = (service: string, port: number) => ({
         [`${service}_SERVICE_HOST`]: "10.96.7.7",
@@ -176,7 +176,7 @@ describe("the environment", () => {
       ])
     }))
 
-  it.effect("may hold what belongs to clients and to the children of `run`", () =>
+  it.effect("may contain the variables of clients and of the children of `run`", () =>
     Effect.gen(function*() {
       const { warnings } = yield* loadNode1({ HOLDFAST_NODES: "a:1", HOLDFAST_TOKENS: "7", HOLDFAST_LOCK: "x" })
       assert.deepStrictEqual(warnings, [])

@@ -1,6 +1,5 @@
 /**
- * What settings must be to each other: each relation with the last pair that holds and the first that does
- * not.
+ * Tests each constraint between settings at its boundary, with the last valid pair and the first invalid one.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -43,7 +42,7 @@ const pairs: ReadonlyArray<{ readonly right: Values; readonly wrong: Values; rea
   { right: { maxHoldMillisMax: 1_000 }, wrong: { maxHoldMillisMax: 999 }, words: "must be at most maxHoldMillisMax" },
   { right: { bodyBytesMax: 4_097 }, wrong: { bodyBytesMax: 4_096 }, words: "must be less than bodyBytesMax" },
   { right: { pageLengthMax: 100 }, wrong: { pageLengthMax: 99 }, words: "must be at most pageLengthMax" },
-  // The Raft port is not set; `peers` names 9081 for it.
+  // `raftPort` is unset, so it defaults to 9081 from `peers`.
   {
     right: { httpPort: 9080 },
     wrong: { httpPort: 9081 },
@@ -53,7 +52,7 @@ const pairs: ReadonlyArray<{ readonly right: Values; readonly wrong: Values; rea
   { right: { rpcPort: 8080 }, wrong: { rpcPort: 8081 }, words: "must be different from httpPort" }
 ]
 
-describe("settings that belong together", () => {
+describe("Constraints between settings", () => {
   for (const { right, words, wrong } of pairs) {
     it.effect(`${Object.keys(wrong).join()} ${words}`, () =>
       Effect.gen(function*() {
@@ -64,13 +63,13 @@ describe("settings that belong together", () => {
       }))
   }
 
-  it.effect("the clock's step follows the shortest election timeout unless it is set", () =>
+  it.effect("clockStepMillisMax defaults to electionMillisMin", () =>
     Effect.gen(function*() {
       const { config } = yield* loadNode1({ HOLDFAST_ELECTION_MILLIS_MIN: "200" })
       assert.strictEqual(config.timings.clockStepMillisMax, 200)
     }))
 
-  it.effect("a value that is wrong by itself is not judged again", () =>
+  it.effect("an invalid value is not also reported as a constraint violation", () =>
     Effect.gen(function*() {
       assert.lengthOf(yield* complaintsOf({ HOLDFAST_HEARTBEAT_MILLIS: "x" }), 1)
       assert.lengthOf(yield* complaintsOf({ HOLDFAST_PEERS: "node1@h" }), 1)

@@ -1,6 +1,6 @@
 /**
- * Which source of a setting wins, what the defaults are, and that a wrong setting is reported with its name, its
- * place, its value and what is allowed.
+ * Tests the precedence of sources, the defaults, and that an invalid setting is reported with its name, source, value
+ * and allowed values.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
@@ -15,8 +15,8 @@ import { complaintsOf, loadNode1 } from "./reading.ts"
 
 const address = (port: number) => ({ host: "127.0.0.1", port })
 
-describe("a profile", () => {
-  it.effect.each(profileNames)("makes %s one of three on this machine", (name) =>
+describe("A profile", () => {
+  it.effect.each(profileNames)("configures %s as one of three local nodes", (name) =>
     Effect.gen(function*() {
       const { config, warnings } = yield* NodeConfig.load([profile(name)])
       const number = Number(name.slice(-1))
@@ -31,7 +31,7 @@ describe("a profile", () => {
       assert.deepStrictEqual(warnings, [])
     }))
 
-  it.effect("leaves timings and limits at what the contract says", () =>
+  it.effect("keeps the documented default timings and limits", () =>
     Effect.gen(function*() {
       const { config, logging } = yield* loadNode1()
       assert.deepStrictEqual(config.timings, {
@@ -49,8 +49,8 @@ describe("a profile", () => {
     }))
 })
 
-describe("a port that browsers and fetch refuse", () => {
-  it.effect("is taken with a warning, as curl and proxies reach it", () =>
+describe("An HTTP port that browsers and fetch block", () => {
+  it.effect("is accepted with a warning, because curl and proxies can reach it", () =>
     Effect.gen(function*() {
       const { config, warnings } = yield* loadNode1({ HOLDFAST_HTTP_PORT: "10080" })
       assert.strictEqual(config.httpPort, 10_080)
@@ -58,14 +58,14 @@ describe("a port that browsers and fetch refuse", () => {
         `httpPort is "10080" (from HOLDFAST_HTTP_PORT): browsers and fetch block this port, so the dashboard ` +
         "and JavaScript clients cannot reach it. Choose another, such as 8081"
       ])
-      // The same list as Node's own: nothing is sent.
+      // Node's fetch uses the same list, and sends nothing.
       const refused = yield* Effect.promise(() => fetch("http://127.0.0.1:10080").catch(({ cause }) => String(cause)))
       assert.strictEqual(refused, "Error: bad port")
       assert.deepStrictEqual((yield* loadNode1({ HOLDFAST_RPC_PORT: "10080" })).warnings, [])
     }))
 })
 
-describe("the last word", () => {
+describe("A setting's value", () => {
   const all = [
     Source.flags({ httpPort: "1001" }),
     Source.environment({ HOLDFAST_HTTP_PORT: "1002", HOLDFAST_RPC_PORT: "2002" }),
@@ -73,7 +73,7 @@ describe("the last word", () => {
     profile("node1")
   ]
 
-  it.effect("has a flag, then the environment, then a file, then a profile, then the default", () =>
+  it.effect("comes from a flag, then the environment, then a file, then a profile, then the default", () =>
     Effect.gen(function*() {
       const { config } = yield* NodeConfig.load(all)
       assert.deepStrictEqual([config.httpPort, config.rpcPort, config.raftPort], [1001, 2002, 3003])
@@ -81,13 +81,13 @@ describe("the last word", () => {
       assert.strictEqual(config.timings.heartbeatMillis, 60)
     }))
 
-  it.effect("is wrong where it stands, though a weaker source be right", () =>
+  it.effect("is an error if it is invalid, even if a source of lower precedence has a valid one", () =>
     Effect.gen(function*() {
       const error = yield* Effect.flip(NodeConfig.load([Source.flags({ httpPort: "0" }), ...all.slice(1)]))
       assert.strictEqual(error.message, `httpPort is "0" (from --http-port), but must be a port, from 1 to 65535`)
     }))
 
-  it.effect("is absent if its variable is empty, as shells leave them", () =>
+  it.effect("is unset if its environment variable is empty", () =>
     Effect.gen(function*() {
       const { config, warnings } = yield* loadNode1({ HOLDFAST_HTTP_PORT: "", HOLDFAST_SOMETHING: "" })
       assert.strictEqual(config.httpPort, 8081)
@@ -95,10 +95,10 @@ describe("the last word", () => {
     }))
 })
 
-describe("every setting", () => {
+describe("Every setting", () => {
   const numbers = Object.values<Setting<unknown>>(settings).filter(({ allowed }) => / from \d+ to \d+$/.test(allowed))
 
-  it("has one name in three spellings", () => {
+  it("has a key, a flag and a variable with the same name", () => {
     assert.strictEqual(variableName("electionMillisMin"), "HOLDFAST_ELECTION_MILLIS_MIN")
     assert.strictEqual(flagName("electionMillisMin"), "election-millis-min")
     for (const [key, setting] of Object.entries(settings)) assert.strictEqual(setting.key, key)
@@ -106,7 +106,7 @@ describe("every setting", () => {
   })
 
   it.effect.each(numbers.map(({ key }) => key))(
-    "%s is read from its variable, and checked",
+    "%s is read from its variable and validated",
     (key) =>
       Effect.gen(function*() {
         for (const wrong of ["-1", "1.5", "1e999", "NaN", "0x10", "99999999999999999999", "ten"]) {
@@ -120,8 +120,8 @@ describe("every setting", () => {
   )
 })
 
-describe("a node that was not told", () => {
-  it.effect("who it is and who its peers are does not guess", () =>
+describe("A node with missing settings", () => {
+  it.effect("fails without a node id and peers", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(NodeConfig.load([]))
       assert.strictEqual(
@@ -134,7 +134,7 @@ describe("a node that was not told", () => {
       )
     }))
 
-  it.effect("its ports and directory takes them from its name and its peers", () =>
+  it.effect("derives its ports and data directory from its id and peers", () =>
     Effect.gen(function*() {
       const { config } = yield* NodeConfig.load([Source.flags({ nodeId: "a", peers: "a@127.0.0.1:4000" })])
       assert.deepStrictEqual(
@@ -144,8 +144,8 @@ describe("a node that was not told", () => {
     }))
 })
 
-describe("what is wrong", () => {
-  it.effect("is told all at once", () =>
+describe("Configuration errors", () => {
+  it.effect("are all reported at once", () =>
     Effect.gen(function*() {
       const complaints = yield* complaintsOf({
         HOLDFAST_NODE_ID: "-",
@@ -156,7 +156,7 @@ describe("what is wrong", () => {
       })
       assert.deepStrictEqual(complaints, [
         `nodeId is "-" (from HOLDFAST_NODE_ID), but must be 1 to 64 letters, digits, dots, dashes or underscores, ` +
-        "the first a letter or digit",
+        "starting with a letter or digit",
         `host is "a b" (from HOLDFAST_HOST), but must be a host name or an IP address`,
         `raftPort is "65536" (from HOLDFAST_RAFT_PORT), but must be a port, from 1 to 65535`,
         `logLevel is "loud" (from HOLDFAST_LOG_LEVEL), but must be one of trace, debug, info, warn, error, none`,
@@ -165,7 +165,7 @@ describe("what is wrong", () => {
       ])
     }))
 
-  it.effect("names a variable that may be meant for a missing setting", () =>
+  it.effect("include an unknown variable that may be a misspelling of a missing setting", () =>
     Effect.gen(function*() {
       const { complaints } = yield* Effect.flip(NodeConfig.load([
         Source.environment({ HOLDFAST_NODEID: "node1", HOLDFAST_PEERS: "node1@h:1" })
@@ -174,15 +174,15 @@ describe("what is wrong", () => {
       assert.match(complaints[1] ?? "", /did you mean HOLDFAST_NODE_ID\?$/)
     }))
 
-  it.effect("is cut where it would fill the screen", () =>
+  it.effect("truncate long values", () =>
     Effect.gen(function*() {
       const [complaint] = yield* complaintsOf({ HOLDFAST_HTTP_PORT: "9".repeat(10_000) })
       assert.isBelow(complaint?.length ?? Infinity, 250)
     }))
 })
 
-describe("what is worth a word", () => {
-  it.effect("is logged when the node is configured", () =>
+describe("Configuration warnings", () => {
+  it.effect("are logged when the layer is built", () =>
     Effect.gen(function*() {
       const logged: Array<unknown> = []
       const logger = Logger.make(({ logLevel, message }) => logged.push([logLevel, message]))
@@ -200,20 +200,20 @@ describe("what is worth a word", () => {
     }))
 
   it.effect.each(["127.0.0.1", "127.9.9.9", "localhost", "::1"])(
-    "is no host that only this machine reaches: %s",
+    "are not issued for the loopback host %s",
     (host) =>
       Effect.gen(function*() {
         assert.deepStrictEqual((yield* loadNode1({ HOLDFAST_HOST: host })).warnings, [])
       })
   )
 
-  it.effect("is no host of a cluster that asks for keys", () =>
+  it.effect("are not issued for a public host if the cluster has a key", () =>
     Effect.gen(function*() {
       const secure = { HOLDFAST_HOST: "0.0.0.0", HOLDFAST_CLUSTER_KEY_FILE: "cluster.pem" }
       assert.deepStrictEqual((yield* loadNode1(secure)).warnings, [])
     }))
 
-  it.effect("is an even number of nodes, and a Raft port that peers do not go to", () =>
+  it.effect("are issued for an even number of nodes, and for a raftPort that differs from peers", () =>
     Effect.gen(function*() {
       const { warnings } = yield* loadNode1({
         HOLDFAST_CLUSTER_KEY_FILE: "cluster.pem",
@@ -223,15 +223,16 @@ describe("what is worth a word", () => {
       })
       assert.deepStrictEqual(warnings, [
         "a cluster of 2 nodes tolerates no more failures than one of 1",
-        `raftPort is "9" (from HOLDFAST_RAFT_PORT), but peers connect to h:1: this works only if that address is forwarded here`
+        `raftPort is "9" (from HOLDFAST_RAFT_PORT), but peers connect to h:1: ` +
+        "this works only if that address is forwarded here"
       ])
     }))
 })
 
-describe("a host that only this machine reaches", () => {
+describe("A loopback host", () => {
   const peers = "node1@10.0.0.1:9081,node2@10.0.0.2:9081,node3@10.0.0.3:9081"
 
-  it.effect("gets a word if peers go to another address", () =>
+  it.effect("causes a warning if peers lists another address for the node", () =>
     Effect.gen(function*() {
       const { warnings } = yield* NodeConfig.load([Source.flags({ nodeId: "node1", peers })])
       assert.deepStrictEqual(warnings, [
@@ -240,15 +241,15 @@ describe("a host that only this machine reaches", () => {
       ])
     }))
 
-  it.effect("gets none if the node listens there", () =>
+  it.effect("causes no warning if the node listens on the listed address", () =>
     Effect.gen(function*() {
       const flags = { nodeId: "node1", peers, host: "10.0.0.1", clusterKeyFile: "cluster.pem" }
       assert.deepStrictEqual((yield* NodeConfig.load([Source.flags(flags)])).warnings, [])
     }))
 })
 
-describe("the node's own origins", () => {
-  it.effect("are those that are named, as browsers send them", () =>
+describe("ownOrigins", () => {
+  it.effect("accepts origins in the form that browsers send", () =>
     Effect.gen(function*() {
       const origins = "https://locks.example.com,http://localhost.example:8081"
       const { config } = yield* loadNode1({ HOLDFAST_OWN_ORIGINS: origins })
@@ -262,7 +263,7 @@ describe("the node's own origins", () => {
     "https://Locks.example.com",
     "https://locks.example.com:443",
     "ftp://locks.example.com"
-  ])("are not %s", (origin) =>
+  ])("rejects %s", (origin) =>
     Effect.gen(function*() {
       const [complaint] = yield* complaintsOf({ HOLDFAST_OWN_ORIGINS: origin })
       assert.include(complaint, "ownOrigins")

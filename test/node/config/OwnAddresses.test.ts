@@ -1,5 +1,5 @@
 /**
- * Where a node says that clients reach it.
+ * Tests which client addresses a node advertises for each kind of listen address.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { ownAddresses } from "../../../src/node/config/OwnAddresses.ts"
@@ -18,19 +18,22 @@ const told = (host: string, reached: string) =>
     ])
   })
 
-describe("a node is reached", () => {
-  it("where it listens, with brackets around an IPv6 address", () => {
+describe("A node advertises", () => {
+  it("its listen address, with brackets around an IPv6 address", () => {
     assert.deepStrictEqual(told("10.0.0.1", "a.example"), { http: "10.0.0.1:8081", rpc: "10.0.0.1:7081" })
     assert.deepStrictEqual(told("::1", "a.example"), { http: "[::1]:8081", rpc: "[::1]:7081" })
   })
 
-  it.each(["0.0.0.0", "::", "0", "::0", "0:0:0:0:0:0:0:0"])("where its peers reach it, if it listens at %s", (host) => {
+  it.each(["0.0.0.0", "::", "0", "::0", "0:0:0:0:0:0:0:0"])("its host from peers if it listens on %s", (host) => {
     assert.isTrue(isWildcard(host))
     assert.deepStrictEqual(told(host, "a.example"), { http: "a.example:8081", rpc: "a.example:7081" })
     assert.deepStrictEqual(told(host, "fd00::2"), { http: "[fd00::2]:8081", rpc: "[fd00::2]:7081" })
   })
 
-  it.each(["10.0.0.0", "::1", "1::", "127.0.0.1", "a0.example"])("at %s, which is one address", (host) => {
-    assert.isFalse(isWildcard(host))
-  })
+  it.each(["10.0.0.0", "::1", "1::", "127.0.0.1", "a0.example"])(
+    "%s unchanged, because it is not a wildcard address",
+    (host) => {
+      assert.isFalse(isWildcard(host))
+    }
+  )
 })

@@ -1,5 +1,5 @@
 /**
- * Addresses of a cluster's nodes, as people write them.
+ * Tests the parsing and validation of the `peers` setting.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
@@ -11,8 +11,8 @@ import { complaintsOf, loadNode1, type Variables } from "./reading.ts"
 
 const wrongOf = (...peers: ReadonlyArray<string>) => Result.getOrThrow(Result.flip(parsePeers(peers)))
 
-describe("peers", () => {
-  it("are names of hosts, IPv4 or IPv6 addresses, each with a port", () => {
+describe("The peers setting", () => {
+  it("accepts host names and IPv4 or IPv6 addresses, each with a port", () => {
     const peers = Result.getOrThrow(parsePeers(["a@db-1.example.com:1", " b@10.0.0.1:65535", "c@[fe80::1%eth0]:9"]))
     assert.deepStrictEqual([...peers.values()], [
       { host: "db-1.example.com", port: 1 },
@@ -41,21 +41,21 @@ describe("peers", () => {
     "a@h@h:1",
     "http://a@h:1",
     "-a@h:1"
-  ])("are nothing else: %s", (peer) => {
+  ])("rejects %s", (peer) => {
     assert.deepStrictEqual(wrongOf(peer), [`${JSON.stringify(peer)} is not node@host:port`])
   })
 
-  it("have each a name and an address of their own", () => {
+  it("rejects duplicate names and addresses", () => {
     assert.deepStrictEqual(wrongOf("a@h:1", "a@h:2", "b@h:1"), ["a is listed twice", "h:1 is listed twice"])
   })
 
-  it("are nine at most", () => {
+  it("rejects more than nine nodes", () => {
     const peers = (count: number) => Array.from({ length: count }, (_, i) => `n${i}@h:${i + 1}`)
     assert.isTrue(Result.isSuccess(parsePeers(peers(9))))
     assert.deepStrictEqual(wrongOf(...peers(10)), ["10 nodes exceed the maximum of 9"])
   })
 
-  it.effect("contain the node itself", () =>
+  it.effect("must include the node itself", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* complaintsOf({ HOLDFAST_PEERS: "b@h:1" }), [
         `peers is "b@h:1" (from HOLDFAST_PEERS), but must include this node, node1`
@@ -65,7 +65,7 @@ describe("peers", () => {
     }))
 })
 
-describe("peers of a node that joins", () => {
+describe("The peers setting of a joining node", () => {
   const join = (peers: string, variables: Variables = {}) => {
     const all = { HOLDFAST_NODE_ID: "d", HOLDFAST_PEERS: peers, ...variables }
     return NodeConfig.load([environment(all)], true)
@@ -73,7 +73,7 @@ describe("peers of a node that joins", () => {
   const complaint = (peers: string, variables?: Variables) =>
     Effect.map(Effect.flip(join(peers, variables)), ({ complaints }) => complaints.join())
 
-  it.effect("need not contain the node itself: it is where it listens", () =>
+  it.effect("may omit the node itself, whose listen address is then used", () =>
     Effect.gen(function*() {
       const { config, warnings } = yield* join("a@h:1,b@h:2,c@h:3", { HOLDFAST_RAFT_PORT: "4" })
       assert.isTrue(config.joins)
@@ -84,9 +84,9 @@ describe("peers of a node that joins", () => {
       assert.deepStrictEqual([named.config.peers.size, named.config.raftPort], [2, 4])
     }))
 
-  it.effect("name another node, and leave no doubt about this node's address", () =>
+  it.effect("must list another node and determine this node's address unambiguously", () =>
     Effect.gen(function*() {
-      assert.include(yield* complaint("d@h:4"), "must list a member of the cluster that is joined")
+      assert.include(yield* complaint("d@h:4"), "must list a member of the cluster to join")
       assert.include(yield* complaint("a@h:1"), "must include this node, d, unless raftPort is set")
       const wildcard = { HOLDFAST_HOST: "0.0.0.0", HOLDFAST_RAFT_PORT: "4" }
       assert.include(
@@ -95,7 +95,7 @@ describe("peers of a node that joins", () => {
       )
     }))
 
-  it.effect("do not matter for a node that does not join", () =>
+  it.effect("does not make a node join by itself", () =>
     Effect.gen(function*() {
       const { config } = yield* loadNode1()
       assert.isFalse(config.joins)

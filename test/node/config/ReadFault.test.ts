@@ -1,4 +1,6 @@
-/** What a service says of a key that belongs to somebody else. */
+/**
+ * Tests the advice that a service prints when a key file belongs to another user.
+ */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
@@ -7,7 +9,7 @@ import { join } from "node:path"
 import { forbidden } from "../../../src/node/config/ReadFault.ts"
 import { directory } from "../../cli/support/Directory.ts"
 
-it("The user of a unit that exists only while it runs has to be made", () => {
+it("For a systemd dynamic user, the advice creates a permanent user first", () => {
   assert.strictEqual(
     forbidden("/etc/key.pem", 61_234),
     "permission denied for user 61234. As root, run `systemctl stop holdfast`, " +
@@ -18,7 +20,7 @@ it("The user of a unit that exists only while it runs has to be made", () => {
 
 const isRoot = process.getuid?.() === 0
 
-it.effect.skipIf(!isRoot)("What a service is told to type lets it read its key", () =>
+it.effect.skipIf(!isRoot)("Running the suggested command lets the service read its key", () =>
   Effect.gen(function*() {
     const place = yield* directory
     chmodSync(place, 0o755)

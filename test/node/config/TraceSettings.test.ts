@@ -1,12 +1,12 @@
 /**
- * The variables of OpenTelemetry: what turns traces on and off, what they mean, and that a wrong one is only warned of.
+ * Tests the OpenTelemetry variables: what enables tracing, what each one means, and that invalid values only warn.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { read } from "../../../src/node/config/TraceSettings.ts"
 
 const endpoint = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://collector:4318" }
 
-/** Of variables of which none is ignored. */
+/** Reads variables that must produce no warnings. */
 const settingsOf = (variables: Readonly<Record<string, string>>) => {
   const { settings, warnings } = read(variables)
   assert.deepStrictEqual(warnings, [], JSON.stringify(variables))
@@ -14,7 +14,7 @@ const settingsOf = (variables: Readonly<Record<string, string>>) => {
 }
 
 describe("Traces", () => {
-  it("are off unless an endpoint is named, and off without a word if they are said to be", () => {
+  it("are off without an endpoint, and off without a warning when explicitly disabled", () => {
     // Variables for other programs on the same machine.
     const others = {
       OTEL_EXPORTER_OTLP_PROTOCOL: "grpc",
@@ -38,7 +38,7 @@ describe("Traces", () => {
     assert.isNotNull(settingsOf({ ...endpoint, OTEL_TRACES_EXPORTER: "console,otlp", OTEL_SDK_DISABLED: "false" }))
   })
 
-  it("go below the endpoint of all signals, by protobuf, all of them", () => {
+  it("are by default all sampled and sent as protobuf to /v1/traces under the general endpoint", () => {
     assert.deepStrictEqual(settingsOf(endpoint), {
       url: "http://collector:4318/v1/traces",
       headers: {},
@@ -53,7 +53,7 @@ describe("Traces", () => {
     })
   })
 
-  it("are told apart from other signals, in their own words before the common ones", () => {
+  it("use the trace-specific variables in preference to the general ones", () => {
     const settings = settingsOf({
       OTEL_EXPORTER_OTLP_ENDPOINT: "http://elsewhere",
       OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "https://collector/custom?x=1",
@@ -85,7 +85,7 @@ describe("Traces", () => {
     )
   })
 
-  it("are off with a warning where their endpoint takes none by HTTP, and no secret is shown", () => {
+  it("are off with a warning that reveals no secret if the endpoint is unusable over HTTP", () => {
     const wrong: ReadonlyArray<readonly [Readonly<Record<string, string>>, string]> = [
       [
         { OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4318" },
@@ -108,7 +108,7 @@ describe("Traces", () => {
     }
   })
 
-  it("go on without a value that cannot be used, as if it were not set, and say so", () => {
+  it("ignore an invalid value with a warning", () => {
     const { settings, warnings } = read({
       ...endpoint,
       OTEL_EXPORTER_OTLP_PROTOCOL: "carrier/pigeon",
@@ -134,7 +134,7 @@ describe("Traces", () => {
     ])
   })
 
-  it("wait as long as it takes with a timeout of 0", () => {
+  it("have no export timeout if the timeout is 0", () => {
     const settings = settingsOf({ ...endpoint, OTEL_EXPORTER_OTLP_TIMEOUT: "0", OTEL_BSP_SCHEDULE_DELAY: "0" })
     assert.deepStrictEqual([settings?.timeoutMillis, settings?.delayMillis], [2_147_483_647, 1])
   })

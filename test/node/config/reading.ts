@@ -1,5 +1,5 @@
 /**
- * Loads a configuration in tests: a node that needs no word but its profile, and what else is said.
+ * Loads a configuration for tests, from the profile of node1 and additional variables.
  */
 import { Effect } from "effect"
 import * as Source from "../../../src/node/config/ConfigSource.ts"
@@ -11,6 +11,6 @@ export type Variables = Readonly<Record<string, string>>
 export const loadNode1 = (variables: Variables = {}, flags: Variables = {}) =>
   NodeConfig.load([Source.flags(flags), Source.environment(variables), profile("node1")])
 
-/** What is wrong with node1 under these variables. */
+/** The configuration errors of node1 with these variables. */
 export const complaintsOf = (variables: Variables) =>
   Effect.map(Effect.flip(loadNode1(variables)), ({ complaints }) => complaints)

@@ -1,5 +1,5 @@
 /**
- * A PKI in place of the cluster key: a node is who has a certificate of the authority with a name that is listed.
+ * Tests a PKI instead of the cluster key: a peer needs a certificate from the CA with an allowed name.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
@@ -47,8 +47,8 @@ const link = Effect.fnUntraced(function*(one: Pair, other: Pair, by = authority)
   return [dialed, accepted].map((end) => Result.isSuccess(end) ? "linked" : end.failure.message)
 }, Effect.scoped)
 
-describe("Nodes with certificates of one authority", () => {
-  it.live("link with each other, and with nobody else of that authority or of another", () =>
+describe("Nodes with certificates from one CA", () => {
+  it.live("connect to each other, but not to other certificates from that CA or from another", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* link(a, b), ["linked", "linked"])
       const reasons: ReadonlyArray<readonly [Pair, string]> = [
@@ -62,12 +62,12 @@ describe("Nodes with certificates of one authority", () => {
       }
     }))
 
-  it.live("link too if they know only the intermediate authority that has signed them", () =>
+  it.live("also connect if they trust only the intermediate CA that signed them", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* link(e, e, intermediate), ["linked", "linked"])
     }))
 
-  it("have a name that is listed, in capitals or not; one with a star is listed as it is", () => {
+  it("match allowed names case-insensitively, and a wildcard certificate only literally", () => {
     const isNode = (listed: string, ...names: ReadonlyArray<string>) => {
       const key = { ...nodeWith(a), authority: { certificates: "", peerNames: [listed], operatorNames: [] } }
       return proves(key, new X509Certificate(newKey(names).certificate), true, "peer")
@@ -82,7 +82,7 @@ describe("Nodes with certificates of one authority", () => {
     assert.deepStrictEqual(cases.map(([listed, name]) => isNode(listed, name)), cases.map(([, , fits]) => fits))
   })
 
-  it("take the rest of a URI letter by letter", () => {
+  it("match the rest of a URI exactly", () => {
     const operator = (listed: string) => {
       const key = { ...nodeWith(a), authority: { certificates: "", peerNames: [], operatorNames: [listed] } }
       return proves(key, new X509Certificate(web.certificate), true, "operator")
@@ -90,7 +90,7 @@ describe("Nodes with certificates of one authority", () => {
     assert.deepStrictEqual(["SPIFFE://Test/ann", "spiffe://test/Ann"].map(operator), [true, false])
   })
 
-  it("know operators by other names, and nodes are operators too", () => {
+  it("recognize operators by separate names, and count nodes as operators", () => {
     const key = nodeWith(a)
     const judged = (shown: Pair, isAuthorized: boolean) =>
       (["peer", "operator"] as const).map((who) =>
@@ -103,7 +103,7 @@ describe("Nodes with certificates of one authority", () => {
     ])
   })
 
-  it("do not start with half a file", () => {
+  it("fail to start with a truncated file", () => {
     const { parse } = authorityFiles(files)
     const cut = parse(authority.slice(0, -100), a.certificate, a.privateKey)
     assert.include(Result.isFailure(cut) && cut.failure.message, "must contain 1 to 8 complete PEM certificates")

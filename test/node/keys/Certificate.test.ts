@@ -1,5 +1,5 @@
 /**
- * A certificate of one's own: what a node takes for one, and what it does when the files change under it.
+ * Tests an operator-supplied certificate: which files a node accepts, and what it does when they change.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
@@ -15,7 +15,7 @@ import { makeLogs } from "../transport/Logs.ts"
 const [first, second] = [newKey(["locks.example.com", "*.eu.example.com", "10.0.0.1"]), newKey([])]
 
 describe("A certificate", () => {
-  it("is for its names and addresses", () => {
+  it("is valid for its DNS names and IP addresses", () => {
     const { endsAtMillis, isFor } = Result.getOrThrow(parse(first.certificate + second.certificate, first.privateKey))
     const names = [
       "locks.example.com",
@@ -31,7 +31,7 @@ describe("A certificate", () => {
     assert.strictEqual(new Date(endsAtMillis).getUTCFullYear(), 9999)
   })
 
-  it("may be in one file with its key", () => {
+  it("may share a file with its key", () => {
     for (const both of [first.certificate + first.privateKey, first.privateKey + first.certificate]) {
       assert.isTrue(Result.getOrThrow(parse(both, both)).isFor("locks.example.com"))
     }
@@ -51,13 +51,13 @@ describe("A certificate", () => {
       "the key file contains no complete, unencrypted PEM private key"
     ],
     [first.certificate, second.privateKey, "the key does not match the certificate"]
-  ])("is nothing else: %#", (chain, key, fault) => {
+  ])("is rejected if it or its key is invalid: case %#", (chain, key, fault) => {
     assert.deepStrictEqual(parse(chain, key), Result.fail(fault))
   })
 })
 
-describe("A file of PEM", () => {
-  it.effect("may begin as editors of Windows write it", () =>
+describe("A PEM file", () => {
+  it.effect("may start with a byte order mark, as Windows editors write it", () =>
     Effect.gen(function*() {
       const [certFile, keyFile] = [join(yield* directory, "a.pem"), join(yield* directory, "a.key")]
       writeFileSync(certFile, `\uFEFF${first.certificate}`)
@@ -67,7 +67,7 @@ describe("A file of PEM", () => {
 })
 
 describe("A node whose certificate changes", () => {
-  it.effect("takes a pair that fits within ten seconds, and no other", () =>
+  it.effect("loads a matching pair within ten seconds, and ignores a mismatched one", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const [certFile, keyFile] = [join(folder, "a.pem"), join(folder, "a.key")]
@@ -83,7 +83,7 @@ describe("A node whose certificate changes", () => {
       assert.isFalse(states.get("certificate")?.isRefused)
     }).pipe(Effect.provideService(FileStates, new Map()), makeLogs().keep))
 
-  it.live("looks at once when it is asked", () =>
+  it.live("reloads immediately on request", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const [certFile, keyFile] = [join(folder, "a.pem"), join(folder, "a.key")]

@@ -1,5 +1,5 @@
 /**
- * The cluster key file: what a node takes for one, and what it does when the file changes under it.
+ * Tests the cluster key file: which files a node accepts, and what it does when the file changes.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
@@ -17,7 +17,8 @@ const [first, second] = [newKey(["locks.example.com", "10.0.0.1"]), newKey([])]
 const whole = format([first, second])
 
 /**
- * A file that a release has written is read by all later ones. Its key was made for this test and opens nothing.
+ * Every later release must read a file that an earlier one wrote. This key was generated for the test and is used
+ * nowhere else.
  */
 const pinned = `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgNKcMvFlv6rg9PW8S
@@ -37,7 +38,7 @@ gAwFdsQqmpDapzRlAiEAwtyKlkI4jpTREtOIWO7gNHplD/vR11Xt3XLy7M83E04=
 const pinnedPin = "sha256//FLML3NjvF58eU6sVZovJ2WNaE10pFC/sZqJFGE1CS8k="
 
 describe("A cluster key", () => {
-  it("has a certificate of its own, with its names and without an end", () => {
+  it("has its own certificate, with the expected names and no expiration", () => {
     const certificate = new X509Certificate(first.certificate)
     assert.isTrue(certificate.verify(certificate.publicKey))
     assert.isFalse(certificate.ca)
@@ -46,11 +47,11 @@ describe("A cluster key", () => {
     assert.match(certificate.validTo, /9999/)
   })
 
-  it("is read as it was written, the present one first", () => {
+  it("is parsed as it was written, with the current key first", () => {
     assert.deepStrictEqual(Result.getOrThrow(parse(whole)), [first, second])
   })
 
-  it("of an earlier day is read as ever", () => {
+  it("written by an earlier release is still readable", () => {
     assert.deepStrictEqual(Result.getOrThrow(parse(pinned)).map(({ pin }) => curlPin(pin)), [pinnedPin])
   })
 
@@ -65,13 +66,13 @@ describe("A cluster key", () => {
     [first.privateKey + second.certificate, "is corrupt, or was not created by `holdfast cluster-key`"],
     [first.certificate + first.privateKey, "is corrupt, or was not created by `holdfast cluster-key`"],
     [format(Array(9).fill(first)), "contains more than 8 keys"]
-  ])("is nothing else: %#", (text, fault) => {
+  ])("is rejected if it is malformed: case %#", (text, fault) => {
     assert.deepStrictEqual(parse(text), Result.fail(fault))
   })
 })
 
 describe("A node whose key file", () => {
-  it.live("changes, has the new keys; is cut short or gone, keeps the old ones and says so once", () =>
+  it.live("changes loads the new keys, and keeps the old ones with one warning if it is truncated or deleted", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "cluster.pem")
       writeFileSync(file, format([first]))
@@ -91,7 +92,7 @@ describe("A node whose key file", () => {
       ])
     }))
 
-  it.live("is not there, does not start", () =>
+  it.live("is missing fails to start", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(open(keyFile("/nowhere/cluster.pem")))
       assert.strictEqual(

@@ -1,4 +1,6 @@
-/** Whether a node starts without a cluster key goes by all that its disk has of the cluster. */
+/**
+ * Tests that the snapshot and the whole log determine whether a node may start without a cluster key.
+ */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
@@ -35,7 +37,7 @@ const founding = (hasKey: boolean) =>
 const startsOn = (access: AccessTable, entries: ReadonlyArray<Entry>) =>
   Effect.map(Effect.exit(KeyRequirement.check(access, entries)), Exit.isSuccess).pipe(Effect.provide(tlsDefaults))
 
-it.effect("A node without the cluster key starts only on the data of an open cluster", () =>
+it.effect("A node without the cluster key starts only if its data does not require authentication", () =>
   Effect.gen(function*() {
     const ofLog = (hasKey: boolean, ...commands: ReadonlyArray<AccessCommand>) =>
       startsOn(new AccessTable(), [founding(hasKey), ...commands.map(entryOf)])
@@ -44,14 +46,14 @@ it.effect("A node without the cluster key starts only on the data of an open clu
     assert.isFalse(yield* ofLog(false, require(true), close))
     assert.isTrue(yield* ofLog(true, open))
     assert.isFalse(yield* ofLog(true, open, close))
-    // The cluster was about to be closed, and was not.
+    // Authentication was about to be enabled, but that was abandoned.
     assert.isTrue(yield* ofLog(false, require(true), require(false)))
     assert.isTrue(yield* startsOn(new AccessTable(empty), []))
     assert.isFalse(yield* startsOn(new AccessTable(foundedClosed), []))
     assert.isTrue(yield* startsOn(new AccessTable(foundedClosed), [entryOf(open, 7)]))
   }))
 
-it.effect("A node with the cluster key starts on all data", () =>
+it.effect("A node with the cluster key starts on any data", () =>
   Effect.gen(function*() {
     assert.isTrue(yield* startsOn(new AccessTable(foundedClosed), [founding(true)]))
   }).pipe(Effect.provideService(ClusterKeys, Effect.succeed([]))))

@@ -1,12 +1,12 @@
 /**
- * Certificates of an authority, made by openssl for these tests. Their keys open nothing.
+ * A test CA and its certificates, generated with openssl. The keys are used nowhere else.
  */
 export interface Pair {
   readonly certificate: string
   readonly privateKey: string
 }
 
-/** It ends in a hundred years. */
+/** Expires in a hundred years. */
 export const authority = `-----BEGIN CERTIFICATE-----
 MIIBgDCCASWgAwIBAgIUV6x7hzBYgcYJ1dYNxV+rtmq/N9kwCgYIKoZIzj0EAwIw
 FDESMBAGA1UEAwwJYXV0aG9yaXR5MCAXDTI2MTIyMzE1MDMyM1oYDzIxMjYxMTI5
@@ -64,7 +64,7 @@ g9XU2zw4qHp36k6jVnTAG604CRd64e5rmFgpurNKJIL/XrM84qThv1cz
 `
 }
 
-/** Of the same authority, with the names www.test and spiffe://test/ann. */
+/** From the same CA, with the names www.test and spiffe://test/ann. */
 export const web: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBjzCCATagAwIBAgIUY4Qij64gCl7pQ6QE5BXr6Hf+0zgwCgYIKoZIzj0EAwIw
@@ -86,7 +86,7 @@ ITTE2ucqcu8y2CgLdl4F9fSqrhV4fdSgTDrIzUxbTpdavfrMPWU4cAgt
 `
 }
 
-/** A node whose certificate ended in 2021. */
+/** A node whose certificate expired in 2021. */
 export const ended: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBbTCCARSgAwIBAgIBATAKBggqhkjOPQQDAjAUMRIwEAYDVQQDDAlhdXRob3Jp
@@ -107,7 +107,7 @@ mP5ZwGBxJwyrsLxno7Rk/k+twohclQet//e2iAEk2pTzArdTvxfZ65aY
 `
 }
 
-/** A node by its name, of another authority. */
+/** Has a node's name, but comes from another CA. */
 export const foreign: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBhTCCASugAwIBAgIUcsOJzFY/6uY2XjMAQOl+EDAE3GgwCgYIKoZIzj0EAwIw
@@ -129,7 +129,7 @@ u7jTz8vwU14IZqy7huslD7Wepu4Zn9FRmlFmDGJ4Rhg8ePY7zxRYGR82
 `
 }
 
-/** Its root is nowhere. */
+/** An intermediate CA whose root is not available. */
 export const intermediate = `-----BEGIN CERTIFICATE-----
 MIIBfTCCASOgAwIBAgIUcq3N2plnpde95OKtUvKeF1sjlBMwCgYIKoZIzj0EAwIw
 DzENMAsGA1UEAwwEcm9vdDAgFw0yNjEyMjQwNzUwMDZaGA8yMTI2MTEzMDA3NTAw
@@ -143,7 +143,7 @@ Tw==
 -----END CERTIFICATE-----
 `
 
-/** Of the intermediate authority, with the names e.nodes.test and localhost. */
+/** From the intermediate CA, with the names e.nodes.test and localhost. */
 export const e: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBjjCCATOgAwIBAgIUfcwX3SS4WzW9uHcMDkQhy9HvaYgwCgYIKoZIzj0EAwIw
@@ -165,7 +165,7 @@ MF6EdfkoQF7CmS5Ltat39+rt0tyhRANCAARvuOmYjSFKH18vWO91wtz7JGfaflNL
 `
 }
 
-/** The settings of a node of this PKI, as its files are read. */
+/** The parsed key files of a node in this PKI. */
 export const files = {
   caFile: "ca",
   certFile: "cert",

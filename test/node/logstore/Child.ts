@@ -1,5 +1,5 @@
 /**
- * Starts `child.main.ts` as a process of its own and listens to what it says. It is gone when the scope closes.
+ * Runs `child.main.ts` as a child process and reads its output. The process is killed when the scope closes.
  */
 import { Effect, Queue, type Scope } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
@@ -7,16 +7,16 @@ import { createInterface } from "node:readline"
 import type { Said } from "./child.main.ts"
 
 export interface Child {
-  /** The next thing that it says; undefined when it has ended. */
+  /** The next line of output; undefined once the process has exited. */
   readonly next: Effect.Effect<Said | undefined>
-  /** What it says until it ends. */
+  /** All remaining output. */
   readonly rest: Effect.Effect<ReadonlyArray<Said>>
   readonly kill: Effect.Effect<void>
 }
 
 const script = new URL("./child.main.ts", import.meta.url).pathname
 
-/** How to run a command in other circumstances, such as a limit: a shell line in which "$@" is the command. */
+/** A shell line that wraps the command, for example to set a limit. "$@" stands for the command. */
 export const startChild = (
   dataDir: string,
   mode: "hold" | "write" | "fill",

@@ -1,5 +1,5 @@
 /**
- * What can befall a closed log: rows changed behind its back, bytes flipped, files cut or gone.
+ * Ways to corrupt a closed log: edited rows, flipped bits, and truncated or deleted files.
  */
 import { cpSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -7,7 +7,7 @@ import { DatabaseSync, type SQLInputValue } from "node:sqlite"
 
 export const logFile = (dataDir: string): string => join(dataDir, "log.sqlite")
 
-/** Changes rows as SQLite itself would, so that its own checks see nothing. */
+/** Edits rows through SQLite, so that its integrity check finds nothing. */
 export const edit = (sql: string, ...values: ReadonlyArray<SQLInputValue>) => (dataDir: string): void => {
   const database = new DatabaseSync(logFile(dataDir))
   const { changes } = database.prepare(sql).run(...values)
@@ -26,7 +26,7 @@ export const flip = (path: string, at: number, mask = 1): void => {
 export const cut = (path: string, part: number): void =>
   truncateSync(path, Math.floor(readFileSync(path).length * part))
 
-/** What a crash leaves of a directory that is in use. */
+/** Copies a directory that is in use, as a crash would leave it. */
 export const copyFiles = (from: string, to: string): void => {
   for (const name of readdirSync(from)) {
     if (name !== "LOCK") cpSync(join(from, name), join(to, name), { recursive: true })

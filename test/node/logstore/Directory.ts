@@ -1,5 +1,5 @@
 /**
- * Directories that are gone after the test, and stores opened in them.
+ * Temporary directories that are deleted after each test, and stores opened in them.
  */
 import { Context, Effect, Layer, type Scope } from "effect"
 import { SecureRandom } from "effect/crypto"

@@ -1,5 +1,5 @@
 /**
- * Entries and hard states for tests of the log store, each told from the others by its index.
+ * Entries and hard states for the tests of the log store, distinguished by their index.
  */
 import type { HardState } from "../../../src/raft/Action.ts"
 import { type Entry, LogIndex, type Position, Term } from "../../../src/raft/Entry.ts"
@@ -10,7 +10,7 @@ export interface Stamp {
   readonly time?: number
 }
 
-/** An entry whose command names its index, and whose time is ten times it. */
+/** An entry whose command contains its index, and whose time is ten times the index. */
 export const entryAt = (index: number, stamp: Stamp = {}): Entry =>
   commandOf(index, new TextEncoder().encode(`command ${index}`), stamp)
 
@@ -21,7 +21,7 @@ export const commandOf = (index: number, bytes: Uint8Array, { term = 1, time = i
   payload: { _tag: "Command", bytes }
 })
 
-/** Where an entry stands. */
+/** The position of an entry. */
 export const placeOf = ({ index, term, time }: Entry): Position => ({ index, term, time })
 
 export const noopAt = (index: number): Entry => ({ ...entryAt(index), payload: { _tag: "Noop" } })

@@ -1,5 +1,5 @@
 /**
- * A log of known content in a data directory, and what must come of opening it again.
+ * A data directory with a log of known contents, and assertions about reopening it.
  */
 import { assert } from "@effect/vitest"
 import { Arbitrary, Context, Effect, Layer, Result, Schema } from "effect"
@@ -14,7 +14,7 @@ import { emptyModel, type Model, modelOf } from "./Model.ts"
 
 export const n1 = NodeId.make("n1")
 
-/** What `fill` writes: the hard state by write 1, and entry n by write n + 1. */
+/** What `fill` writes: the hard state in write 1, and entry n in write n + 1. */
 export const filled: Model = {
   ...emptyModel,
   hardState: hardStateOf(1, n1),
@@ -27,11 +27,11 @@ const fill = Effect.fnUntraced(function*(dataDir: string) {
   const store = yield* openSqlite(dataDir, n1)
   yield* store.write({ hardState: filled.hardState, entries: [], peers: others })
   for (const entry of filled.entries) yield* store.write({ hardState: null, entries: [entry] })
-  // The store notes the last write when this turn of the event loop is over.
+  // The store updates its watermark in a microtask.
   yield* Effect.promise(() => Promise.resolve())
 })
 
-/** Directories with such a log: one that was closed, and one as a crash leaves it. */
+/** Two directories with that log: one closed cleanly, and one as a crash leaves it. */
 export class FilledDirs extends Context.Service<FilledDirs, {
   readonly closed: string
   readonly crashed: string
@@ -46,7 +46,7 @@ export class FilledDirs extends Context.Service<FilledDirs, {
   )
 }
 
-/** A copy of one of them for one test. */
+/** A private copy of one of those directories. */
 export const copyOf = Effect.fnUntraced(function*(which: "closed" | "crashed") {
   const dataDir = yield* tempDir
   copyFiles((yield* FilledDirs)[which], dataDir)
@@ -61,11 +61,11 @@ export const expectRefusal = Effect.fnUntraced(function*(dataDir: string, reason
   assert.strictEqual(first.reason, reason, first.message)
   assert.include(first.message, message)
   assert.include(first.message, dataDir)
-  // A store that was refused once is not mended by having been looked at.
+  // A failed open must not repair the store.
   assert.strictEqual((yield* Effect.flip(reopen(dataDir))).reason, reason)
 })
 
-/** Flips one bit of a file, at a place given in parts of 10,000, and opens the log. */
+/** Flips one bit of a file, at a position given in ten-thousandths of its length, and opens the log. */
 export const expectNoticedOrHarmless = Effect.fnUntraced(function*(dataDir: string, name: string, at: Place) {
   const path = join(dataDir, name)
   flip(path, Math.floor(readFileSync(path).length * at.place / 10_000), 1 << at.bit)

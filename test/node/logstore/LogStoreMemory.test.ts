@@ -1,5 +1,5 @@
 /**
- * The log store in memory keeps the contract, and its disk can be slow.
+ * Runs the log store contract in memory, and tests the in-memory disk with slow syncs.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
@@ -29,18 +29,18 @@ const memoryGround = Effect.sync((): Ground => {
 
 logStoreContract("LogStoreMemory", memoryGround, 200)
 
-describe("A disk in memory", () => {
+describe("An in-memory disk", () => {
   const n1 = NodeId.make("n1")
   const write = { hardState: hardStateOf(1, n1), entries: entriesOf(1, 2) }
 
-  it.effect("is forgotten with its store if no other store uses it", () =>
+  it.effect("is discarded with its store unless it is shared", () =>
     Effect.gen(function*() {
       yield* Effect.scoped(Effect.flatMap(open(n1), (store) => store.write(write)))
       const { recovered } = yield* open(n1)
       assert.deepStrictEqual(recovered.entries, [])
     }))
 
-  it.effect("keeps a write when its sync is over, and not before", () =>
+  it.effect("keeps a write only once its sync has completed", () =>
     Effect.gen(function*() {
       const disk = LogStoreMemory.makeDisk()
       const store = yield* open(n1, disk)
@@ -54,7 +54,7 @@ describe("A disk in memory", () => {
       assert.deepStrictEqual(disk.contents?.entries, write.entries)
     }))
 
-  it.effect("has what was begun when that has ended, with all earlier writes", () =>
+  it.effect("keeps a deferred write and all earlier ones once its sync has completed", () =>
     Effect.gen(function*() {
       const disk = LogStoreMemory.makeDisk()
       const store = yield* open(n1, disk)
@@ -69,7 +69,7 @@ describe("A disk in memory", () => {
       assert.deepStrictEqual(disk.contents?.entries, entriesOf(1, 3))
     }))
 
-  it.effect("loses a write whose node is stopped before its sync is over", () =>
+  it.effect("loses a write if the node stops before the sync completes", () =>
     Effect.gen(function*() {
       const disk = LogStoreMemory.makeDisk()
       yield* Effect.scoped(Effect.gen(function*() {

@@ -1,6 +1,6 @@
 /**
- * After a crash the log holds all that was acknowledged, or is refused: also when its end is gone, which SQLite
- * takes for a write that never finished.
+ * Tests that after a crash the log either contains every acknowledged write or is rejected. That includes a lost tail,
+ * which SQLite mistakes for a torn write.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -22,7 +22,7 @@ const note = (dataDir: string, sequence: number, storeId: string) => {
   watermark.close()
 }
 
-/** Leaves the note of one write before the last. */
+/** Sets the watermark to the second-to-last write. */
 const noteWrite6 = (dataDir: string) => {
   const [, , storeId = ""] = readFileSync(watermark(dataDir), "latin1").trimEnd().split(" ")
   note(dataDir, 6, storeId)
@@ -38,12 +38,12 @@ const lostEnds: ReadonlyArray<readonly [what: string, damage: (dataDir: string) 
 ]
 
 layer(FilledDirs.layer)("A log after a crash", (it) => {
-  it.effect("is all there", () =>
+  it.effect("contains every write", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(modelOf(yield* reopen(yield* copyOf("crashed"))), filled)
     }))
 
-  it.effect.each(lostEnds)("with a -wal file that is %s is refused", ([, damage, message]) =>
+  it.effect.each(lostEnds)("with a -wal file that is %s is rejected", ([, damage, message]) =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("crashed")
       damage(dataDir)
@@ -57,7 +57,7 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
       assert.deepStrictEqual(modelOf(yield* reopen(dataDir)), filled)
     }))
 
-  it.effect("is cut off at an incomplete write that was never acknowledged", () =>
+  it.effect("is truncated at an incomplete write that was never acknowledged", () =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("crashed")
       noteWrite6(dataDir)
@@ -72,7 +72,7 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
       ["torn", (dataDir: string) => flip(watermark(dataDir), 9)],
       ["another store's", (dataDir: string) => note(dataDir, 99, "another")]
     ] as const
-  )("is whole although its watermark is %s", ([, damage]) =>
+  )("is intact even if its watermark is %s", ([, damage]) =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("crashed")
       damage(dataDir)
@@ -80,7 +80,7 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
     }))
 
   it.effect.prop(
-    "is refused or read as it was written, whichever bit of its end has flipped",
+    "is rejected or read unchanged, whichever bit of its tail is flipped",
     anyPlace,
     (at) =>
       Effect.scoped(Effect.gen(function*() {

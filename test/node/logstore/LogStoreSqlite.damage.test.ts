@@ -1,6 +1,5 @@
 /**
- * A damaged log is noticed, with the exact place, and nothing is guessed over: neither what SQLite sees nor what it
- * does not see.
+ * Tests that corruption is detected and reported with its exact location, whether or not SQLite itself notices it.
  */
 import { layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -23,7 +22,7 @@ const forge = (index: number, entry: Entry, sequence: number) =>
 const forgeHardState = (term: number) =>
   edit("UPDATE hard_state SET term = ?, checksum = ?", term, checksumOfHardState(hardStateOf(term, n1), 1))
 
-/** Lets the log start after an entry of this term. */
+/** Makes the log start after an entry of this term. */
 const forgeStart = (index: number, term: number) => {
   const checksum = checksumOfStart(placeOf(entryAt(index, { term })), 1)
   return edit(
@@ -35,7 +34,7 @@ const forgeStart = (index: number, term: number) => {
   )
 }
 
-/** An entry whose payload is of a kind that means something else here, its checksum right. */
+/** Changes an entry's payload kind and gives it a valid checksum. */
 const forgeKind = (kind: number) => {
   const [index, term, time, , payload, sequence] = encodeEntry(entryAt(4), 5)
   const checksum = checksumOfEntry(index, term, time, kind, payload, sequence)
@@ -108,9 +107,9 @@ const expectNoticed = Effect.fnUntraced(function*([, damage, message]: Damage) {
 })
 
 layer(FilledDirs.layer)("A closed log", (it) => {
-  it.effect.each(rows)("with %s is refused", expectNoticed)
-  it.effect.each(forgeries)("with %s and right checksums is refused", expectNoticed)
-  it.effect.each(files)("that is %s is refused", expectNoticed)
+  it.effect.each(rows)("with %s is rejected", expectNoticed)
+  it.effect.each(forgeries)("with %s and valid checksums is rejected", expectNoticed)
+  it.effect.each(files)("that is %s is rejected", expectNoticed)
 
   it.effect.each(
     [
@@ -119,7 +118,7 @@ layer(FilledDirs.layer)("A closed log", (it) => {
       ["an opening entry that says more", forgeKind(0), "entry 4 has an unknown payload of kind 0"],
       ["a membership that says other things", forgeKind(1), "entry 4 has an unknown payload of kind 1"]
     ] satisfies ReadonlyArray<Damage>
-  )("with %s is left to a newer release", ([, damage, message]) =>
+  )("with %s is rejected as written by a newer release", ([, damage, message]) =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("closed")
       damage(dataDir)
@@ -127,7 +126,7 @@ layer(FilledDirs.layer)("A closed log", (it) => {
     }))
 
   it.effect.prop(
-    "is refused or read as it was written, whichever bit has flipped",
+    "is rejected or read unchanged, whichever bit is flipped",
     anyPlace,
     (at) =>
       Effect.scoped(Effect.gen(function*() {

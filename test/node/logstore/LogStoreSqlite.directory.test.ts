@@ -1,6 +1,6 @@
 /**
- * The data directory of a log: made on the first start and never by half, refused where it cannot be, and kept small;
- * and what the open file promises of each commit.
+ * Tests the data directory: it is created atomically on the first start, rejected if it is unusable, and kept small.
+ * Also tests how the open file handles commits and checkpoints.
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
@@ -23,14 +23,14 @@ const refusal = (dataDir: string) => Effect.flip(Effect.scoped(openSqlite(dataDi
 afterEach(() => vi.restoreAllMocks())
 
 describe("The first start", () => {
-  it.effect("makes the directory and its parents, for this user alone", () =>
+  it.effect("creates the directory and its parents, accessible only to this user", () =>
     Effect.gen(function*() {
       const parent = join(yield* tempDir, "a")
       yield* openSqlite(join(parent, "b"), n1)
       for (const path of [parent, join(parent, "b")]) assert.strictEqual(statSync(path).mode & 0o777, 0o700, path)
     }))
 
-  it.effect("takes an empty directory as it is, and makes files that only this user can read", () =>
+  it.effect("accepts an existing empty directory, and creates files that only this user can read", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       chmodSync(dataDir, 0o755)
@@ -40,7 +40,7 @@ describe("The first start", () => {
       assert.deepStrictEqual(modelOf(recovered), emptyModel)
     }))
 
-  it.effect("draws the store id from the secure source", () =>
+  it.effect("draws the store id from the secure random source", () =>
     Effect.gen(function*() {
       const random = Layer.succeed(
         SecureRandom.SecureRandom,
@@ -51,7 +51,7 @@ describe("The first start", () => {
       assert.strictEqual(Context.get(context, LogStore).recovered.storeId, "ab".repeat(16))
     }))
 
-  it.effect("begins again where one was cut short", () =>
+  it.effect("starts over after an interrupted first start", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       for (const suffix of ["", "-journal", "-wal"]) writeFileSync(`${logFile(dataDir)}.new${suffix}`, "half")
@@ -64,8 +64,8 @@ describe("The first start", () => {
     }))
 })
 
-describe("A directory that cannot be", () => {
-  it.effect("because a file is there is named as what is wrong", () =>
+describe("An unusable data directory", () => {
+  it.effect("is reported with the path of the file that is in its way", () =>
     Effect.gen(function*() {
       const file = join(yield* tempDir, "file")
       writeFileSync(file, "")
@@ -77,16 +77,16 @@ describe("A directory that cannot be", () => {
       }
     }))
 
-  it.effect("because its log is a directory is not writable", () =>
+  it.effect("is reported as not writable if its log is a directory", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       mkdirSync(logFile(dataDir))
       assert.strictEqual((yield* refusal(dataDir)).reason, "not-writable")
     }))
 
-  // Node's own recursive mkdir never returns from there.
+  // Node's recursive mkdir never returns for this path.
   it.effect.runIf(existsSync("/proc/self"))(
-    "because its parent takes no children is not writable",
+    "is reported as not writable if its parent cannot have children",
     () =>
       Effect.gen(function*() {
         for (const dataDir of ["/proc/holdfast", "/proc/holdfast/data"]) {
@@ -97,7 +97,7 @@ describe("A directory that cannot be", () => {
 })
 
 describe("An open log", () => {
-  it.effect("holds the directory, and not only the files that are in it", () =>
+  it.effect("locks the directory itself, not only its files", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* openSqlite(dataDir, n1)
@@ -105,7 +105,7 @@ describe("An open log", () => {
       assert.strictEqual((yield* refusal(dataDir)).reason, "in-use")
     }))
 
-  it.effect("syncs what a checkpoint needs, alone with its file", () =>
+  it.effect("uses exclusive locking and syncs around checkpoints", () =>
     Effect.gen(function*() {
       const prepare = vi.spyOn(DatabaseSync.prototype, "prepare")
       yield* openSqlite(yield* tempDir, n1)
@@ -117,7 +117,7 @@ describe("An open log", () => {
       assert.deepEqual(pragma("locking_mode"), { locking_mode: "exclusive" })
     }))
 
-  it.effect("writes one transaction for each write, with any content", () =>
+  it.effect("commits one transaction per write, whatever it contains", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       const run = vi.spyOn(StatementSync.prototype, "run")
@@ -128,7 +128,7 @@ describe("An open log", () => {
       assert.deepStrictEqual([statements[0], statements.at(-1)], ["BEGIN", "COMMIT"])
     }))
 
-  it.effect("keeps its write-ahead log short, and all that went through it", () =>
+  it.effect("keeps its write-ahead log small without losing any write", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const entries = Array.from({ length: 100 }, (_, n) => commandOf(n + 1, new Uint8Array(100_000).fill(n)))
@@ -145,7 +145,7 @@ describe("An open log", () => {
       assert.deepStrictEqual(recovered.entries, entries)
     }))
 
-  it.effect("leaves nothing but itself, its watermark and its lock when it is closed", () =>
+  it.effect("leaves only the log, the watermark and the lock file when it is closed", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* Effect.scoped(
@@ -165,7 +165,7 @@ describe("A checkpoint", () => {
   }
   const large = (index: number) => ({ hardState: term1, entries: [commandOf(index, new Uint8Array(1_100_000))] })
 
-  it.effect("that fails is the failure of the write it comes before", () =>
+  it.effect("that fails also fails the write that it precedes", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       yield* store.write(large(1))
@@ -176,7 +176,7 @@ describe("A checkpoint", () => {
       assert.strictEqual((yield* Effect.flip(store.write(large(2)))).reason, "io")
     }))
 
-  it.effect("that finds no room stops no write that finds some", () =>
+  it.effect("that finds the disk full does not fail a write that still fits", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* Effect.scoped(Effect.gen(function*() {

@@ -1,6 +1,6 @@
 /**
- * File systems as people have them: a user's quota, shared folders that cannot sync directories, and a folder that
- * several nodes make at the same moment.
+ * Tests real-world file systems: user quotas, shared folders that cannot sync directories, and a directory that several
+ * nodes create concurrently.
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Logger } from "effect"
@@ -25,13 +25,13 @@ afterEach(() => {
 const failing = (code: string, syscall: string) =>
   Object.assign(new Error(`${code}: on demand, ${syscall}`), { code, syscall })
 
-/** As Node throws it: the error has no name there. */
+/** The error as Node throws it, without a symbolic code. */
 const quotaUsedUp = () => {
   const errno = -constants.errno.EDQUOT
   return Object.assign(new Error(`Unknown system error ${errno}, write`), { errno, syscall: "write" })
 }
 
-/** SQLite says no more of a write that has failed, unless the disk is full. */
+/** Unless the disk is full, SQLite gives no details about a failed write. */
 const failCommits = (times = Infinity) => {
   const { run } = StatementSync.prototype
   let failed = 0
@@ -43,7 +43,7 @@ const failCommits = (times = Infinity) => {
 }
 
 describe("A write that fails", () => {
-  it.effect("waits for room if the quota is used up, and succeeds when there is some", () =>
+  it.effect("is reported as full if the quota is exceeded, and succeeds once there is space", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const store = yield* openSqlite(dataDir, n1)
@@ -61,7 +61,7 @@ describe("A write that fails", () => {
       yield* store.write(write)
     }))
 
-  it.effect("is tried once more if room has come meanwhile", () =>
+  it.effect("is retried once if space has been freed in the meantime", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* Effect.scoped(Effect.flatMap(openSqlite(dataDir, n1), (store) => {
@@ -71,7 +71,7 @@ describe("A write that fails", () => {
       assert.deepStrictEqual((yield* openSqlite(dataDir, n1)).recovered.entries, write.entries)
     }))
 
-  it.effect("is the fault of the disk if there is room", () =>
+  it.effect("is reported as an I/O error if there is space", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       failCommits()
@@ -81,7 +81,7 @@ describe("A write that fails", () => {
     }))
 })
 
-it.effect("A snapshot waits for room as well if the quota is used up", () =>
+it.effect("A snapshot write is also reported as full if the quota is exceeded", () =>
   Effect.gen(function*() {
     const file = yield* Effect.flatMap(SnapshotStoreFile.makeDisk(yield* tempDir), ({ open }) => open("a"))
     const handle = yield* Effect.promise(() => fs.promises.open(file.path, "r"))
@@ -93,7 +93,7 @@ it.effect("A snapshot waits for room as well if the quota is used up", () =>
 
 describe("A file that this user may only read", () => {
   it.effect.each(["LOCK", "log.sqlite", "log.sqlite-wal", "log.watermark"])(
-    "is named, with the user and what to do: %s",
+    "is reported with its path, the user and the remedy: %s",
     (name) =>
       Effect.gen(function*() {
         const dataDir = yield* tempDir
@@ -111,7 +111,8 @@ describe("A file that this user may only read", () => {
         assert.strictEqual(reason, "not-writable")
         assert.strictEqual(
           message,
-          `The data directory ${dataDir} cannot be written: the user ${username} lacks read or write permission on ${path}. ` +
+          `The data directory ${dataDir} cannot be written: the user ${username} lacks read or write ` +
+            `permission on ${path}. ` +
             `As root, run \`chown -R ${username} ${dataDir}\` and \`chmod -R u+rwX ${dataDir}\`.`
         )
       })
@@ -119,7 +120,7 @@ describe("A file that this user may only read", () => {
 })
 
 describe("A file system that cannot sync directories", () => {
-  it.effect.each(["EINVAL", "ENOTSUP"])("takes a node, which warns once: %s", (code) => {
+  it.effect.each(["EINVAL", "ENOTSUP"])("is accepted with one warning: %s", (code) => {
     const warnings: Array<string> = []
     const logger = Logger.make(({ message }) => void warnings.push(String(message)))
     return Effect.gen(function*() {
@@ -137,7 +138,7 @@ describe("A file system that cannot sync directories", () => {
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 
-  it.effect("takes snapshots, and a directory that fails otherwise does not", () =>
+  it.effect("can store snapshots, unlike a directory whose sync fails for another reason", () =>
     Effect.gen(function*() {
       const path = yield* tempDir
       const disk = yield* SnapshotStoreFile.makeDisk(path)
@@ -151,7 +152,7 @@ describe("A file system that cannot sync directories", () => {
     }))
 })
 
-it.effect("A folder that another node makes at the same moment is taken as it is", () =>
+it.effect("A directory that another node creates concurrently is accepted", () =>
   Effect.gen(function*() {
     const dataDir = join(yield* tempDir, "shared", "a")
     const { mkdirSync } = fs
@@ -163,7 +164,7 @@ it.effect("A folder that another node makes at the same moment is taken as it is
     assert.strictEqual((yield* openSqlite(dataDir, n1)).recovered.nodeId, n1)
   }))
 
-it.effect("A checkpoint empties the drive's own cache where a sync alone does not, as on macOS", () =>
+it.effect("A checkpoint flushes the drive's cache on systems where fsync does not, such as macOS", () =>
   Effect.gen(function*() {
     const prepare = vi.spyOn(DatabaseSync.prototype, "prepare")
     yield* openSqlite(yield* tempDir, n1)

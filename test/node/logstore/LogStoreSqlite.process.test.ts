@@ -1,5 +1,5 @@
 /**
- * The log store in processes of their own: killed, started twice, with a disk that is full and one that fails.
+ * Tests the log store in child processes: killed, started twice, on a full disk and on a failing disk.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -17,7 +17,7 @@ const n1 = NodeId.make("n1")
 const lastAcknowledged = (said: ReadonlyArray<Said>) =>
   said.reduce((last, line) => "acknowledged" in line ? line.acknowledged : last, 0)
 
-/** Listens until it has acknowledged an entry, kills it, and says which entry was the last in truth. */
+/** Waits until the child has acknowledged an entry, kills it, and returns the last entry that it acknowledged. */
 const killAfter = Effect.fnUntraced(function*(child: Child, index: number) {
   const heard: Array<Said> = []
   while (lastAcknowledged(heard) < index) {
@@ -30,7 +30,7 @@ const killAfter = Effect.fnUntraced(function*(child: Child, index: number) {
 })
 
 describe("A process with a log", () => {
-  it.live("leaves all that it acknowledged when it is killed, time and again", () =>
+  it.live("keeps every acknowledged write across repeated kills", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       let acknowledged = 0
@@ -39,14 +39,14 @@ describe("A process with a log", () => {
       }
       const { recovered: { entries } } = yield* openSqlite(dataDir, n1)
       assert.isAtLeast(entries.length, acknowledged)
-      // One write may have been kept without being told of.
+      // One write may be durable without having been acknowledged.
       assert.isAtMost(entries.length, acknowledged + 1)
       for (const entry of entries) {
         assert.deepStrictEqual(entry, commandOf(entry.index, new Uint8Array(300).fill(entry.index)))
       }
     }))
 
-  it.live("keeps others out for as long as it lives, and no longer", () =>
+  it.live("excludes other processes for exactly as long as it runs", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const child = yield* startChild(dataDir, "hold")
@@ -64,7 +64,7 @@ describe("A process with a log", () => {
     }))
 
   it.live.runIf(canBeNobody())(
-    "says that it may not write a file, and not that its disk has failed",
+    "reports an unwritable file as a permission error, not a disk failure",
     () =>
       Effect.gen(function*() {
         const directory = yield* tempDir
@@ -84,8 +84,8 @@ describe("A process with a log", () => {
       })
   )
 
-  // A file that grows beyond the limit is an error of the disk to SQLite, and not a full one.
-  it.live("writes nothing more when its disk has failed", () =>
+  // SQLite reports exceeding the file size limit as an I/O error, not as a full disk.
+  it.live("writes nothing more after its disk has failed", () =>
     Effect.gen(function*() {
       const dataDir = join(yield* tempDir, "data")
       const child = yield* startChild(dataDir, "fill", `trap "" XFSZ; ulimit -f 600; exec "$@"`)
@@ -93,19 +93,19 @@ describe("A process with a log", () => {
       const last = lastAcknowledged(said)
       assert.isAtLeast(last, 1)
       assert.deepStrictEqual(said.slice(last + 1), [{ failed: "io" }, { failed: "io" }])
-      // Whoever opens the log writes to it, so the limit must not apply any more.
+      // Opening the log writes to it, so the limit must no longer apply.
       const { recovered } = yield* openSqlite(dataDir, n1)
       assert.lengthOf(recovered.entries, last)
     }))
 
-  // In the shell, $4 is the data directory, on a disk of 1 MiB that no other process sees. A second process opens the
-  // log again, when the disk has grown: whoever opens it writes to it.
+  // In the shell, $4 is the data directory, on a private 1 MiB disk. A second process reopens the log after the disk
+  // has been enlarged, because opening the log writes to it.
   const onSmallDisk = `disk="\${4%/*}" && mkdir "$disk" && mount -t tmpfs -o size=1m none "$disk" && ` +
     `head -c 200000 /dev/zero > "$4.ballast" && "$@" && mount -o remount,size=4m "$disk" && ` +
     `exec "$1" "$2" "$3" "$4" hold < /dev/null`
 
   it.live.runIf(canMount())(
-    "loses nothing when its disk is full, and goes on when there is room",
+    "loses nothing when its disk is full, and continues once there is space",
     () =>
       Effect.gen(function*() {
         const dataDir = join(yield* tempDir, "disk", "data")
@@ -123,12 +123,12 @@ describe("A process with a log", () => {
 /** Root may write any file. */
 const asNobody = "exec setpriv --reuid 65534 --clear-groups"
 
-/** Whether we are root, and another user can read these files. */
+/** Whether this process is root and another user can read these files. */
 function canBeNobody(): boolean {
   return spawnSync("sh", ["-c", `${asNobody} test -r "$0"`, import.meta.filename]).status === 0
 }
 
-/** Whether this machine lets us mount a small disk that no other process sees. */
+/** Whether this machine allows mounting a small private file system. */
 function canMount(): boolean {
   return spawnSync("sh", ["-c", "unshare -Urm mount -t tmpfs none /mnt"]).status === 0
 }

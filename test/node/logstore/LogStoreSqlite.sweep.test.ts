@@ -1,5 +1,5 @@
 /**
- * What compaction leaves behind goes bit by bit: no write is long, and in the end nothing is left.
+ * Tests that compacted rows are deleted gradually: no write takes long, and eventually none is left.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -16,7 +16,7 @@ const write = (dataDir: string, wanted: Partial<LogWrite>) =>
     Effect.flatMap(openSqlite(dataDir, n1), (store) => store.write({ hardState: null, entries: [], ...wanted }))
   )
 
-/** How many rows are in the file, of the log and before it. */
+/** The number of entry rows in the file, including compacted ones. */
 const rowsIn = (dataDir: string): number => {
   const database = new DatabaseSync(logFile(dataDir))
   const [rows] = Object.values(database.prepare("SELECT count(*) FROM entry").get() ?? {})
@@ -25,7 +25,7 @@ const rowsIn = (dataDir: string): number => {
 }
 
 describe("A compacted log", () => {
-  it.effect("loses 64 old rows with each write and two more for each entry, until none is left", () =>
+  it.effect("deletes 64 old rows per write plus two per entry, until none is left", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* write(dataDir, { hardState: hardStateOf(1, null), entries: entriesOf(1, 1000) })
@@ -40,8 +40,8 @@ describe("A compacted log", () => {
       assert.deepStrictEqual((yield* reopen(dataDir)).entries.at(0)?.index, 301)
     }))
 
-  // A scan of all that is left takes 7 ms of each write, and the write without it well below 1.
-  it.live("takes no longer to write the more there is to lose", () =>
+  // Scanning all remaining rows would add 7 ms to each write; a write without the scan takes well under 1 ms.
+  it.live("does not write more slowly when more rows await deletion", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       yield* store.write({ hardState: hardStateOf(1, null), entries: entriesOf(1, 100_000) })

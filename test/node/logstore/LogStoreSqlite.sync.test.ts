@@ -1,6 +1,6 @@
 /**
- * The sync that makes a commit durable. It comes after the commit is in the write-ahead log and before the write is
- * acknowledged. If it fails, the store no longer says what the disk holds.
+ * Tests the sync that makes a commit durable. It runs after the commit is in the write-ahead log and before the write
+ * is acknowledged. After it fails, the store accepts no more writes.
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -21,7 +21,7 @@ afterEach(() => {
   syncBuiltinESMExports()
 })
 
-/** The commits and syncs of data from now on, in order; a sync with the inode of its file. */
+/** Records the commits and data syncs from now on, in order, each sync with its file's inode. */
 const watch = (fail?: { readonly code: string }) => {
   const seen: Array<"commit" | number> = []
   const { fdatasyncSync } = fs
@@ -42,7 +42,7 @@ const watch = (fail?: { readonly code: string }) => {
 
 const long = (index: number) => commandOf(index, new Uint8Array(2_000))
 
-/** The syncs in other threads from now on. Each ends when it is called. */
+/** Captures the thread pool's syncs from now on. Calling one completes it. */
 const holdSyncs = () => {
   const held: Array<(fault: Error | null) => void> = []
   vi.spyOn(fs, "fdatasync").mockImplementation((_, ended) => void held.push(ended))
@@ -51,7 +51,7 @@ const holdSyncs = () => {
 }
 
 describe("A write", () => {
-  it.effect("syncs the write-ahead log when its commit is in there, each time", () =>
+  it.effect("syncs the write-ahead log after each commit", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const store = yield* openSqlite(dataDir, n1)
@@ -63,7 +63,7 @@ describe("A write", () => {
       }
     }))
 
-  it.effect("syncs the same file after a checkpoint, when the log begins anew", () =>
+  it.effect("syncs the same file after a checkpoint restarts the write-ahead log", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const store = yield* openSqlite(dataDir, n1)
@@ -75,7 +75,7 @@ describe("A write", () => {
       assert.deepStrictEqual(seen.filter((one) => one !== "commit"), [wal, wal, wal])
     }))
 
-  it.effect("moves the log into the file at another time than other nodes that write the same", () =>
+  it.effect("checkpoints at a different point than other nodes with the same writes", () =>
     Effect.gen(function*() {
       const { get } = StatementSync.prototype
       let isMoved = false
@@ -97,7 +97,7 @@ describe("A write", () => {
       assert.strictEqual(new Set(counts).size, 3, `${counts}`)
     }))
 
-  it.effect("that is short is synced at once, however it is asked for", () =>
+  it.effect("that is small is synced immediately, even if it may be deferred", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       const seen = watch()
@@ -105,7 +105,7 @@ describe("A write", () => {
       assert.lengthOf(seen, 2)
     }))
 
-  it.effect("that is long may be synced in another thread, and those that come meanwhile share the next sync", () =>
+  it.effect("that is large may be synced on another thread, and writes that arrive meanwhile share the next sync", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       const finish = holdSyncs()
@@ -122,7 +122,7 @@ describe("A write", () => {
       finish.shift()!(null)
       yield* Effect.yieldNow
       assert.deepStrictEqual(ended(), [true, false, false])
-      // A short write has to wait for them too.
+      // A small write must also wait for them.
       const short = yield* Effect.forkChild(store.write({ hardState: term1, entries: [] }), { startImmediately: true })
       assert.lengthOf(finish, 1)
       finish.shift()!(null)
@@ -133,7 +133,7 @@ describe("A write", () => {
       yield* Fiber.join(short)
     }))
 
-  it.effect("whose sync fails in another thread takes all later ones with it", () =>
+  it.effect("whose background sync fails also fails all later writes", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       const finish = holdSyncs()
@@ -149,7 +149,7 @@ describe("A write", () => {
       assert.strictEqual((yield* Effect.flip(store.write({ hardState: term1, entries: [] }))).reason, "io")
     }))
 
-  it.effect.each(["EIO", "ENOSPC"])("whose sync fails with %s fails for good", (code) =>
+  it.effect.each(["EIO", "ENOSPC"])("whose sync fails with %s fails permanently", (code) =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       watch({ code })

@@ -1,6 +1,5 @@
 /**
- * The log store in SQLite keeps the contract, on a real disk, and reads a log back that is long, of entries short and
- * large.
+ * Runs the log store contract on SQLite on a real disk, and reads back a long log of small and large entries.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -15,10 +14,10 @@ logStoreContract("LogStoreSqlite", sqliteGround, 20)
 const repeat = (count: number, length: number) => Array.from({ length: count }, () => length)
 
 describe("A log that is read in pages", () => {
-  // Pages have up to a thousand rows or about a megabyte: short entries fill many, and a large one is more than one.
+  // A page holds up to about 1,000 rows or one megabyte. Small entries fill many pages, and a large one exceeds a page.
   const lengths = [...repeat(2_500, 3), ...repeat(3, 700_000), ...repeat(1_100, 0), 2_000_000, ...repeat(40, 300)]
 
-  it.effect("comes back whole, wherever its pages end", () =>
+  it.effect("is read back intact, wherever the page boundaries fall", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const entries = lengths.map((length, at) => commandOf(at + 1, new Uint8Array(length).fill(at)))

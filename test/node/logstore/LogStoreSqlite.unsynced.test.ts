@@ -1,8 +1,7 @@
 /**
- * What is in a directory survives a failure of the power when the directory has been synced.
- *
- * A process that is killed between a write and its sync leaves bytes that the next one reads from the operating
- * system's cache. They are acknowledged without another write, so they are synced before the log is believed.
+ * Tests the syncs that opening a log performs. A directory entry survives a power failure only once the directory is
+ * synced. A process killed between a write and its sync leaves data that the next process reads from the page cache.
+ * That data is acknowledged without another write, so it must be synced before the log is trusted.
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
@@ -22,7 +21,7 @@ afterEach(() => {
   syncBuiltinESMExports()
 })
 
-/** A data directory as a process leaves it that is killed: its last write is in the write-ahead log alone. */
+/** A data directory as a killed process leaves it, with its last write only in the write-ahead log. */
 const killed = Effect.gen(function*() {
   const [from, dataDir] = [yield* tempDir, yield* tempDir]
   const store = yield* openSqlite(from, n1)
@@ -31,7 +30,7 @@ const killed = Effect.gen(function*() {
   return dataDir
 })
 
-/** What is synced from now on, by inode, in order; `opened` stands for SQLite that opens a log. */
+/** Records the syncs from now on, by inode and in order. `opened` marks where SQLite opens the log. */
 const watchSyncs = (fail?: (inode: number) => boolean) => {
   const seen: Array<number | "opened"> = []
   const fsync = fs.fsyncSync
@@ -50,7 +49,7 @@ const watchSyncs = (fail?: (inode: number) => boolean) => {
   return seen
 }
 
-/** Which files' data is synced from now on, and how long they are then. */
+/** Records which files have their data synced from now on, with their lengths at that time. */
 const watchDataSyncs = () => {
   const seen: Array<{ readonly inode: number; readonly bytes: number }> = []
   const { fdatasyncSync } = fs
@@ -65,8 +64,8 @@ const watchDataSyncs = () => {
 
 const inodeOf = (...path: ReadonlyArray<string>): number => fs.statSync(join(...path)).ino
 
-describe("A log that is made with its directories", () => {
-  it.effect("is found from the top down when the power fails: each directory is synced that has a new one", () =>
+describe("A log that is created with its directories", () => {
+  it.effect("survives a power failure, because every directory with a new entry is synced", () =>
     Effect.gen(function*() {
       const top = yield* tempDir
       const dataDir = join(top, "a", "b")
@@ -77,7 +76,7 @@ describe("A log that is made with its directories", () => {
 })
 
 describe("A log that is opened after its process was killed", () => {
-  it.effect("is on disk with its names before anything of it is read", () =>
+  it.effect("is synced, with its directory, before any of it is read", () =>
     Effect.gen(function*() {
       const dataDir = yield* killed
       const wanted = [
@@ -93,8 +92,8 @@ describe("A log that is opened after its process was killed", () => {
       assert.includeMembers(before, wanted)
     }))
 
-  // After a sync that has failed, the next one says of bytes that are not on the disk that they are.
-  it.effect("has all of it in the file, and nothing in a write-ahead log that may not be what it shows", () =>
+  // After a failed sync, the next one reports success for data that is not on disk.
+  it.effect("is fully checkpointed, so it does not depend on a write-ahead log that may be unsynced", () =>
     Effect.gen(function*() {
       const [dataDir, copy] = [yield* killed, yield* tempDir]
       const synced = watchDataSyncs()
@@ -106,7 +105,7 @@ describe("A log that is opened after its process was killed", () => {
       assert.deepStrictEqual((yield* openSqlite(copy, n1)).recovered.entries, recovered.entries)
     }))
 
-  it.effect("is opened although the disk has no room to move it into the file", () =>
+  it.effect("opens even if the disk has no space for the checkpoint", () =>
     Effect.gen(function*() {
       const dataDir = yield* killed
       const exec = DatabaseSync.prototype.exec
@@ -118,7 +117,7 @@ describe("A log that is opened after its process was killed", () => {
     }))
 
   it.effect.each(["log.sqlite", "log.sqlite-wal", "."])(
-    "is not opened when %s cannot be synced",
+    "fails to open if %s cannot be synced",
     (name) =>
       Effect.gen(function*() {
         const dataDir = yield* killed

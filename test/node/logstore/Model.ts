@@ -1,7 +1,6 @@
 /**
- * A log as naive as can be, and random writes to it that keep Raft's rules.
- *
- * A wish says what a write should be like in terms of the log it meets, so that every list of wishes makes sense.
+ * A naive model of the log, and random writes that obey Raft's rules. Each write is described relative to the log that
+ * it meets, so every sequence of descriptions is valid.
  */
 import { Arbitrary, Schema } from "effect"
 import type { LogWrite, Recovered } from "../../../src/node/LogStore.ts"
@@ -30,17 +29,17 @@ export const nextModel = (model: Model, { compactTo, entries, hardState, reset }
 const upTo = (maximum: number) => Schema.Int.check(Schema.isBetween({ minimum: 0, maximum }))
 
 const Wish = Schema.Struct({
-  /** How far the node's term rises. */
+  /** How much the node's term increases. */
   rise: upTo(2),
   /** The candidate that gets the vote, if the vote is still free. */
   vote: Schema.NullOr(Schema.Literals(["n1", "n2"])),
-  /** How many entries are taken back, and how many come. */
+  /** How many entries are truncated, and how many are appended. */
   cut: upTo(3),
   sizes: Schema.Array(upTo(200)).check(Schema.isMaxLength(6)),
   wait: upTo(5),
-  /** How far a snapshot that takes the place of the log is from its end; null when there is none. */
+  /** The distance from the end of the log to a snapshot that replaces it; null if there is none. */
   skip: Schema.NullOr(Schema.Int.check(Schema.isBetween({ minimum: -4, maximum: 300 }))),
-  /** How many entries stay when the log is compacted; null when it is not. */
+  /** How many entries remain after compaction; null if there is no compaction. */
   retain: Schema.NullOr(upTo(9))
 })
 

@@ -1,5 +1,5 @@
 /**
- * `--rejoin`: the data of a node is set aside and not deleted, once and not at each start, and never in silence.
+ * Tests that `--rejoin` moves a node's data aside without deleting it, acts only once, and always logs a warning.
  */
 import { NodeServices } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
@@ -10,7 +10,7 @@ import { setAsideOnce } from "../../../src/node/logstore/Rejoining.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 
-/** Sets aside, and gives the warning that was logged. */
+/** Moves the data aside, and returns the logged warning. */
 const rejoin = (dataDir: string) =>
   Effect.gen(function*() {
     const said: Array<string> = []
@@ -24,7 +24,7 @@ const storeIdIn = (dataDir: string) =>
   Effect.scoped(Effect.map(openSqlite(dataDir, NodeId.make("n1")), ({ recovered }) => recovered.storeId))
 
 describe("A node that rejoins", () => {
-  it.effect("begins with an empty log and a store of its own, and what it had is kept", () =>
+  it.effect("starts with an empty log and a new store id, and its old data is kept", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const before = yield* storeIdIn(dataDir)
@@ -49,7 +49,7 @@ describe("A node that rejoins", () => {
       assert.includeMembers(readdirSync(dataDir), ["set-aside-1", "set-aside-2"])
     }))
 
-  it.effect("says that it had nothing", () =>
+  it.effect("logs that it had no data to move", () =>
     Effect.gen(function*() {
       const dataDir = join(yield* tempDir, "new")
       assert.strictEqual(
@@ -58,7 +58,7 @@ describe("A node that rejoins", () => {
       )
     }))
 
-  it.effect("says that its directory is none", () =>
+  it.effect("fails if its data directory is not a directory", () =>
     Effect.gen(function*() {
       const file = join(yield* tempDir, "file")
       writeFileSync(file, "")

@@ -1,5 +1,5 @@
 /**
- * What is set aside is moved as it is, and what comes after it is another store.
+ * Tests that data is moved aside unchanged, and that the next start creates a new store.
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
@@ -20,7 +20,7 @@ afterEach(() => {
 
 const write = { hardState: hardStateOf(1, n1), entries: entriesOf(1, 3) }
 
-/** A directory as a crash leaves it, with all that can be in one. */
+/** A data directory as a crash leaves it, with every kind of file. */
 const crashed = Effect.gen(function*() {
   const [live, dataDir] = [yield* tempDir, yield* tempDir]
   const storeId = yield* Effect.scoped(Effect.gen(function*() {
@@ -34,8 +34,8 @@ const crashed = Effect.gen(function*() {
   return { dataDir, storeId }
 })
 
-describe("What a node remembers", () => {
-  it.effect("is moved as it is, and another store begins", () =>
+describe("A node's data", () => {
+  it.effect("is moved aside unchanged, and a new store is created", () =>
     Effect.gen(function*() {
       const { dataDir, storeId } = yield* crashed
       const aside = yield* setAside(dataDir)
@@ -51,7 +51,7 @@ describe("What a node remembers", () => {
       assert.strictEqual(old.storeId, storeId)
     }))
 
-  it.effect("is in one place or the other when the power fails: each new name is synced before the old one is", () =>
+  it.effect("survives a power failure during the move, because each destination is synced before its source", () =>
     Effect.gen(function*() {
       const { dataDir } = yield* crashed
       const seen: Array<string> = []
@@ -72,7 +72,7 @@ describe("What a node remembers", () => {
       assert.deepStrictEqual(moves, [1, 2, 3, 4].flatMap(() => ["moved", "new name synced", "synced"]))
     }))
 
-  it.effect("is moved although it cannot be read, each time to a place of its own", () =>
+  it.effect("is moved even if it is unreadable, each time to a new directory", () =>
     Effect.gen(function*() {
       const { dataDir } = yield* crashed
       edit("DELETE FROM hard_state")(dataDir)
@@ -82,18 +82,18 @@ describe("What a node remembers", () => {
       assert.isTrue(existsSync(logFile(join(dataDir, "set-aside-1"))))
     }))
 
-  it.effect("is nothing where nothing was, which makes nothing", () =>
+  it.effect("is not moved if there is none, and no directory is created", () =>
     Effect.gen(function*() {
       const dataDir = join(yield* tempDir, "new")
       assert.isNull(yield* setAside(dataDir))
       assert.isNull(yield* setAside(dataDir))
       assert.deepStrictEqual(readdirSync(dataDir), ["LOCK"])
-      // A disk that is new has this, and it is no data of a node.
+      // A new file system has this directory, which is not a node's data.
       mkdirSync(join(dataDir, "lost+found"))
       assert.isNull(yield* setAside(dataDir))
     }))
 
-  it.effect("stays while a process uses it", () =>
+  it.effect("is not moved while a process is using it", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* openSqlite(dataDir, n1)
@@ -101,7 +101,7 @@ describe("What a node remembers", () => {
       assert.isTrue(existsSync(logFile(dataDir)))
     }))
 
-  it.effect("starts nowhere when a crash has left a part of it behind, and is all moved by the next attempt", () =>
+  it.effect("cannot be started after a partial move, and is moved completely by the next attempt", () =>
     Effect.gen(function*() {
       const { dataDir } = yield* crashed
       const order = inOrder(readdirSync(dataDir))

@@ -1,5 +1,5 @@
 /**
- * A data directory for each test, and a SQLite that fails when the test wants it to.
+ * A fixture with one data directory per test and a SQLite that fails on demand.
  */
 import { vi } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
@@ -26,7 +26,7 @@ const sqliteErrors = {
   io: { errcode: 1034, message: "disk I/O error" } // SQLITE_IOERR_FSYNC
 }
 
-/** Every commit fails as SQLite would report it, with nothing written. */
+/** Makes every commit fail with the error that SQLite would report, without writing anything. */
 const failCommits = (error: { readonly errcode: number; readonly message: string } | null) =>
   Effect.sync(() => {
     vi.restoreAllMocks()

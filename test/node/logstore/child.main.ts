@@ -1,8 +1,8 @@
 /**
- * A process of its own with a log, for tests that kill it or take its disk away. It tells what it does, line by line.
+ * A child process with a log, for tests that kill it or break its disk. It reports its progress line by line.
  *
- * `child.main.ts DIR hold` opens the log and keeps it; `write` writes until it is killed, and tells of each entry when
- * it is acknowledged; `fill` writes until that fails, removes `DIR.ballast` to make room, and tries once more.
+ * `child.main.ts DIR hold` opens the log and keeps it open. `write` writes until it is killed, and prints each
+ * acknowledged entry. `fill` writes until a write fails, deletes `DIR.ballast` to free space, and retries once.
  */
 import { Effect } from "effect"
 import { rmSync, writeSync } from "node:fs"
@@ -48,7 +48,7 @@ const fill = Effect.fnUntraced(function*(store: LogStore["Service"]) {
   yield* Effect.catchTag(writeNext(store, index, 50_000), "LogStoreError", sayFailed)
 })
 
-/** Waits until the process that started this one has ended. */
+/** Waits until the parent process has exited. */
 const untilAlone = Effect.callback<void>((resume) => {
   process.stdin.on("end", () => resume(Effect.void)).resume()
 })

@@ -1,4 +1,6 @@
-/** What a node counts: each thing once, also when it starts again; and values by their size. */
+/**
+ * Tests a node's histograms and counters, which count each event once even across restarts.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { RequestId } from "../../../src/lock/Identifiers.ts"
 import type { LockEvent } from "../../../src/lock/LockEvent.ts"
@@ -25,7 +27,7 @@ const renewed = {
 } as const
 
 describe("A histogram", () => {
-  it("counts a value at its bound and not below, and what is above all bounds", () => {
+  it("counts a value in the bucket of its inclusive bound, and values above all bounds in the total", () => {
     const histogram = new Histogram([1, 2, 5])
     for (const value of [0, 1, 1.5, 2, 5, 5.1, 100]) histogram.observe(value)
     assert.deepStrictEqual(histogram.cumulative(), [[1, 2], [2, 4], [5, 5]])
@@ -33,8 +35,8 @@ describe("A histogram", () => {
   })
 })
 
-describe("A node counts", () => {
-  it("grants with what they were waited for, and each end by its reason", () => {
+describe("A node's metrics", () => {
+  it("count grants with their wait times, and ends by reason", () => {
     const metrics = new NodeMetrics(0)
     const events = [event("granted", null, 2000), event("queued", null, 0), event("left", "timeout", 10)]
     metrics.applied(1, () => 0, [renewed], [
@@ -48,20 +50,20 @@ describe("A node counts", () => {
     assert.deepStrictEqual([...metrics.endedWaits], [["timeout", 1]])
   })
 
-  it("holders that are asked to return a lock, and deadlocks that are refused", () => {
+  it("count revocation notices and rejected deadlocks", () => {
     const metrics = new NodeMetrics(0)
     const refused = { request: RequestId.make("d"), reply: { _tag: "Deadlock", circle: [] } } as const
     metrics.applied(1, () => 0, [refused], [event("notice", null, 5_000)])
     assert.deepStrictEqual([metrics.notices, metrics.deadlocks, metrics.holdSeconds.count], [1, 1, 0])
   })
 
-  it("nothing again that it had in its log when it started", () => {
+  it("do not count entries that were already in the log at startup", () => {
     const metrics = new NodeMetrics(7)
     for (const index of [6, 7, 8]) metrics.applied(index, () => 0, [renewed], [event("granted", null, 0)])
     assert.deepStrictEqual([metrics.grants, metrics.sessionsRenewed, metrics.entriesApplied], [1, 1, 1])
   })
 
-  it("the time from a proposal until it is applied, of what it proposed itself", () => {
+  it("measure the time from proposal to application for the node's own entries", () => {
     const metrics = new NodeMetrics(0)
     metrics.proposed(3, 1000)
     metrics.applied(2, () => 1100, [], [])

@@ -1,6 +1,6 @@
 /**
- * What a node makes of a log and a snapshot that a crash has left at odds: an installation, or a restore from a backup,
- * that stopped between the file of the snapshot and the reset of the log.
+ * Tests startup recovery when a crash has left the log and the snapshot inconsistent: an installation or a restore
+ * stopped between writing the snapshot and resetting the log.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
@@ -20,7 +20,7 @@ import { snapshotAt } from "../snapshotstore/Snapshots.ts"
 
 const n1 = NodeId.make("n1")
 
-/** A disk with a log, and a node that starts on it beside a snapshot; what it finds, and what its disk has then. */
+/** Starts a node on a log and a snapshot. Returns the recovered state and the resulting contents of the disk. */
 const start = (log: Partial<Recovered>, snapshot: readonly [index: number, term: number]) =>
   Effect.gen(function*() {
     const disk = LogStoreMemory.makeDisk()
@@ -40,27 +40,30 @@ const place = (index: number, term: number) => ({ index, term, time: 10 * index 
 
 const position = ({ index, term, time }: Position) => ({ index, term, time })
 
-describe("A node that finds a snapshot beyond its log", () => {
+describe("A node whose snapshot is ahead of its log", () => {
   const cases: ReadonlyArray<readonly [name: string, HardState, ReadonlyArray<Entry>, HardState]> = [
     ["of its own term", hardStateOf(5, n1), entriesOf(1, 2), hardStateOf(5, n1)],
     ["of an older term", hardStateOf(7, n1), entriesOf(1, 2), hardStateOf(7, n1)],
-    // The term came with the snapshot, and is stored after it.
+    // The term arrived with the snapshot, and is stored after it.
     ["of a newer term", hardStateOf(3, n1), entriesOf(1, 2), hardStateOf(5, null)],
     ["beside a log that has never been written", hardStateOf(0, null), [], hardStateOf(5, null)]
   ]
 
-  it.effect.each(cases)("%s completes what was begun", ([, hardState, entries, wanted]) =>
-    Effect.gen(function*() {
-      const { disk, restored } = yield* start({ hardState, entries }, [10, 5])
-      assert.deepEqual<unknown>(position(restored.start), place(10, 5))
-      assert.isEmpty(restored.entries)
-      assert.deepStrictEqual(restored.hardState, wanted)
-      assert.deepEqual<unknown>(position(disk.start), place(10, 5))
-      assert.isEmpty(disk.entries)
-      assert.deepStrictEqual(disk.hardState, wanted)
-    }))
+  it.effect.each(cases)(
+    "%s completes the interrupted installation",
+    ([, hardState, entries, wanted]) =>
+      Effect.gen(function*() {
+        const { disk, restored } = yield* start({ hardState, entries }, [10, 5])
+        assert.deepEqual<unknown>(position(restored.start), place(10, 5))
+        assert.isEmpty(restored.entries)
+        assert.deepStrictEqual(restored.hardState, wanted)
+        assert.deepEqual<unknown>(position(disk.start), place(10, 5))
+        assert.isEmpty(disk.entries)
+        assert.deepStrictEqual(disk.hardState, wanted)
+      })
+  )
 
-  it.effect("that covers another entry than the one it has there drops its log", () =>
+  it.effect("drops its log if it has a different entry at the snapshot's index", () =>
     Effect.gen(function*() {
       const { disk, restored } = yield* start({ hardState: hardStateOf(3, null), entries: entriesOf(1, 12) }, [10, 2])
       assert.deepEqual<unknown>(position(restored.start), place(10, 2))
@@ -69,7 +72,7 @@ describe("A node that finds a snapshot beyond its log", () => {
 })
 
 describe("A node whose log has the last entry of its snapshot", () => {
-  it.effect("keeps what follows it, term and vote, and writes nothing", () =>
+  it.effect("keeps the later entries, term and vote, and writes nothing", () =>
     Effect.gen(function*() {
       const log = { hardState: hardStateOf(3, n1), entries: entriesOf(1, 12) }
       const { disk, restored } = yield* start(log, [10, 1])
@@ -81,7 +84,7 @@ describe("A node whose log has the last entry of its snapshot", () => {
 })
 
 describe("A node whose log starts after its snapshot", () => {
-  it.effect("does not start", () =>
+  it.effect("fails to start", () =>
     Effect.gen(function*() {
       const log = { hardState: hardStateOf(3, null), start: place(20, 3) as Position }
       const error = yield* Effect.flip(start(log, [10, 1]))

@@ -1,5 +1,5 @@
 /**
- * A data directory for each test, and a file system that fails when the test wants it to.
+ * A fixture with one data directory per test and a file system that fails on demand.
  */
 import { vi } from "@effect/vitest"
 import { Context, Effect, Layer, type Scope } from "effect"
@@ -15,7 +15,7 @@ import { flip } from "../logstore/Damage.ts"
 import { tempDir } from "../logstore/Directory.ts"
 
 export interface FileGround extends Ground {
-  /** Where the files are. */
+  /** The directory that holds the snapshot files. */
   readonly directory: string
 }
 
@@ -44,7 +44,7 @@ export const fileGround: Effect.Effect<FileGround, never, Scope.Scope> = Effect.
 
 const codes = { full: "ENOSPC", io: "EIO" }
 
-/** Every write and every sync fails as Node would report it. */
+/** Makes every write and sync fail with the error that Node would report. */
 const fail = (reason: "full" | "io" | null) =>
   Effect.promise(async () => {
     vi.restoreAllMocks()

@@ -1,5 +1,5 @@
 /**
- * The bytes of a snapshot, saved to a file, are whole, or refused with what is wrong.
+ * Tests that a snapshot file is either read intact or rejected with a description of the corruption.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
@@ -30,8 +30,8 @@ const open = Effect.fnUntraced(function*(path: string) {
 const load = (path: string) =>
   Effect.scoped(Effect.flatMap(open(path), (source) => Stream.runCollect(readPieces(source))))
 
-describe("A snapshot's file, wherever it lies", () => {
-  it.effect("tells what it is of, and gives its pieces, also when it cannot be written", () =>
+describe("A snapshot file outside a store", () => {
+  it.effect("yields its header and pieces, even if it is read-only", () =>
     Effect.gen(function*() {
       const { path, stored } = yield* save()
       chmodSync(path, 0o400)
@@ -52,7 +52,7 @@ describe("A snapshot's file, wherever it lies", () => {
       [
         "has lost its end",
         (path: string) => truncateSync(path, readFileSync(path).length - 36),
-        "where more must come"
+        "it is truncated"
       ],
       ["has more", (path: string) => writeFileSync(path, "x", { flag: "a" }), "it has trailing data after byte"],
       [
@@ -69,7 +69,7 @@ describe("A snapshot's file, wherever it lies", () => {
       ["has two pieces in each other's places", swapPieces, "its contents do not match the recorded SHA-256"],
       ["has a wrong header", (path: string) => flip(path, 20), "its header has a wrong checksum"]
     ] as const
-  )("that %s is refused", ([, damage, message]) =>
+  )("that %s is rejected", ([, damage, message]) =>
     Effect.gen(function*() {
       const { path } = yield* save()
       damage(path)
@@ -80,7 +80,7 @@ describe("A snapshot's file, wherever it lies", () => {
       assert.include(error.message, path)
     }))
 
-  it.effect("of a newer format is left to the release that knows it", () =>
+  it.effect("in a newer format is rejected as unsupported", () =>
     Effect.gen(function*() {
       const { path } = yield* save()
       const [bytes, end] = [readFileSync(path), headerOf(path) - 4]
@@ -92,7 +92,7 @@ describe("A snapshot's file, wherever it lies", () => {
       assert.include(error.message, "it has format 2, but this release supports format 1. Use that release")
     }))
 
-  it.effect("that is not there is named", () =>
+  it.effect("that does not exist is named in the error", () =>
     Effect.gen(function*() {
       const path = join(yield* tempDir, "nowhere")
       const error = yield* Effect.flip(load(path))
@@ -101,7 +101,7 @@ describe("A snapshot's file, wherever it lies", () => {
     }))
 })
 
-/** Each with its own checksum, which is right. */
+/** Swaps two pieces, each with its own valid checksum. */
 function swapPieces(path: string): void {
   const [bytes, at, length] = [readFileSync(path), headerOf(path), 8 + 262_144]
   const first = Buffer.from(bytes.subarray(at, at + length))
@@ -110,7 +110,7 @@ function swapPieces(path: string): void {
   writeFileSync(path, bytes)
 }
 
-/** Where the header ends and the first piece begins. */
+/** The offset of the first piece. */
 function headerOf(path: string): number {
   return 16 + readFileSync(path).readUInt32BE(12) + 4
 }

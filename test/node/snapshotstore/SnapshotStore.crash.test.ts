@@ -1,5 +1,5 @@
 /**
- * A node may stop at any step of writing or receiving a snapshot: it has the old one then, or the new one, and whole.
+ * Tests a crash at every step of writing or receiving a snapshot. The store then has the old or the new one, intact.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
@@ -13,22 +13,22 @@ type Store = SnapshotStore["Service"]
 const open = (disk: SnapshotStoreMemory.MemoryDisk) =>
   Effect.map(Layer.build(SnapshotStoreMemory.layer(disk)), Context.get(SnapshotStore))
 
-/** What may happen to a disk when its node stops: the process ends alone, or the machine loses its power. */
+/** The kinds of crash: only the process is killed, or the machine loses power. */
 const ends = [["the process is killed", () => {}], ["the power fails", SnapshotStoreMemory.crash]] as const
 
-/** Lets a disk do so many steps more, and then nothing. */
+/** Lets a disk perform this many more operations, and then hang. */
 const stopAfter = (disk: SnapshotStoreMemory.MemoryDisk, steps: number): void => {
   let left = steps
   disk.trouble = Effect.suspend(() => left-- > 0 ? Effect.void : Effect.fail(failure("io", "memory", "stopped")))
 }
 
-/** Lets one step of a disk fail. */
+/** Makes one disk operation fail. */
 const failOnce = (disk: SnapshotStoreMemory.MemoryDisk, step: number): void => {
   let left = step
   disk.trouble = Effect.suspend(() => left-- === 0 ? Effect.fail(failure("io", "memory", "once")) : Effect.void)
 }
 
-/** All of a snapshot in another store, from where a transfer of it broke off. */
+/** Transfers the rest of a snapshot from another store. */
 const receiveAll = Effect.fnUntraced(function*(store: Store, from: Store, stored: StoredSnapshot) {
   const receiving = yield* store.receive(stored)
   while (receiving.offset() < stored.bytes) {
@@ -38,7 +38,9 @@ const receiveAll = Effect.fnUntraced(function*(store: Store, from: Store, stored
   yield* receiving.adopt
 })
 
-/** Stops at each step of some work on a store that has snapshot 3, until the work is done before it comes to that. */
+/**
+ * Crashes a store that has snapshot 3 at each successive step of some work, until the work completes without a crash.
+ */
 const stopEverywhere = Effect.fnUntraced(function*(
   end: (disk: SnapshotStoreMemory.MemoryDisk) => void,
   work: (store: Store) => Effect.Effect<unknown, unknown>
@@ -68,8 +70,8 @@ const expectWhole = Effect.fnUntraced(function*(store: Store) {
   return index
 })
 
-describe("The latest snapshot, when a new one is being made and", () => {
-  it.effect.each(ends)("%s at any step, is the old one or the new one", ([, end]) =>
+describe("The latest snapshot", () => {
+  it.effect.each(ends)("is the old or the new one if %s at any step of a write", ([, end]) =>
     Effect.gen(function*() {
       const found = yield* stopEverywhere(end, (store) => writeAt(store, 7))
       assert.isAtLeast(found.length, 8)
@@ -78,7 +80,7 @@ describe("The latest snapshot, when a new one is being made and", () => {
     }))
 
   it.effect.each(ends)(
-    "%s at any step of receiving it, is the old one or the new one",
+    "is the old or the new one if %s at any step of a transfer",
     ([, end]) =>
       Effect.gen(function*() {
         const from = yield* open(SnapshotStoreMemory.makeDisk())
@@ -97,8 +99,8 @@ describe("The latest snapshot, when a new one is being made and", () => {
       })
   )
 
-  // It has been acted upon since: the log was reset to it, and the older one is gone.
-  it.effect("the process is killed, is there still when the power fails after a start that has found it", () =>
+  // The node has acted on the snapshot: the log was reset to it, and the older one was deleted.
+  it.effect("survives a power failure once a restart after a kill has found it", () =>
     Effect.gen(function*() {
       const indexOn = (disk: SnapshotStoreMemory.MemoryDisk) =>
         Effect.scoped(Effect.map(open(disk), (store) => store.latest()?.snapshot.index))
@@ -114,8 +116,8 @@ describe("The latest snapshot, when a new one is being made and", () => {
       assert.deepStrictEqual([...new Set(found)], [3, 7])
     }))
 
-  // Bytes that were received and never synced may be gone, or wrong: they are asked for again.
-  it.effect("the power fails, is not made of bytes that were lost", () =>
+  // Received bytes that were never synced may be lost or wrong, and are then requested again.
+  it.effect("never contains received bytes that a power failure lost", () =>
     Effect.gen(function*() {
       const [from, disk] = [yield* open(SnapshotStoreMemory.makeDisk()), SnapshotStoreMemory.makeDisk()]
       const stored = yield* writeAt(from, 7)
@@ -128,8 +130,8 @@ describe("The latest snapshot, when a new one is being made and", () => {
       assert.strictEqual(again.offset(), 0)
     }))
 
-  // What a failed sync was to write is lost, though the next one says that it is there: it is asked for again.
-  it.effect("a sync or anything else fails once while it is received, is all there when the power fails later", () =>
+  // A failed sync loses its data even though the next sync succeeds, so the data is requested again.
+  it.effect("survives a later power failure even if one operation failed during its transfer", () =>
     Effect.gen(function*() {
       const from = yield* open(SnapshotStoreMemory.makeDisk())
       const stored = yield* writeAt(from, 7, [...largePieces, ...largePieces])

@@ -1,5 +1,5 @@
 /**
- * The snapshot store in files keeps the contract, and does not go back for ever to a file that cannot be read.
+ * Runs the snapshot store contract on files, and tests short I/O, directory syncs and unreadable files.
  */
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
@@ -13,7 +13,7 @@ import { loaded, piecesOf, writeAt } from "./Snapshots.ts"
 
 snapshotStoreContract("SnapshotStoreFile", fileGround)
 
-/** What is the same for all open files. */
+/** The prototype that all file handles share. */
 const methodsOfFiles = Effect.promise(async () => {
   const handle = await open("/dev/null")
   await handle.close()
@@ -23,7 +23,7 @@ const methodsOfFiles = Effect.promise(async () => {
   }
 })
 
-/** Lets every read fail, as from a bad sector of a disk. */
+/** Makes every read fail, as on a bad sector. */
 const failReads = Effect.map(methodsOfFiles, (methods) => {
   const error = Object.assign(new Error("EIO: on demand"), { code: "EIO", syscall: "read" })
   vi.spyOn(methods, "read").mockRejectedValue(error)
@@ -40,7 +40,7 @@ const watchSyncs = Effect.map(methodsOfFiles, (methods) => {
   return seen
 })
 
-/** Lets no more than so many bytes be read or written at once, as a disk that is nearly full may. */
+/** Limits each read and write to this many bytes, as a nearly full disk may. */
 const bitByBit = (bytesMax: number) =>
   Effect.map(methodsOfFiles, (methods) => {
     const { read, write } = methods
@@ -52,8 +52,8 @@ const bitByBit = (bytesMax: number) =>
     })
   })
 
-describe("A snapshot on a disk that takes and gives a few bytes at a time", () => {
-  it.effect("is whole", () =>
+describe("A snapshot on a disk with short reads and writes", () => {
+  it.effect("is stored and read intact", () =>
     Effect.gen(function*() {
       const ground = yield* fileGround
       yield* bitByBit(7)
@@ -66,8 +66,8 @@ describe("A snapshot on a disk that takes and gives a few bytes at a time", () =
     }))
 })
 
-describe("The directory of snapshots", () => {
-  it.effect("is there when the power fails: the one above it is synced", () =>
+describe("The snapshot directory", () => {
+  it.effect("survives a power failure, because its parent is synced", () =>
     Effect.gen(function*() {
       const { directory, open } = yield* fileGround
       const seen = yield* watchSyncs
@@ -76,8 +76,8 @@ describe("The directory of snapshots", () => {
     }))
 })
 
-describe("A snapshot that was received into a bad place of a disk", () => {
-  it.effect("is thrown away and received anew", () =>
+describe("A snapshot that was received onto a bad sector", () => {
+  it.effect("is discarded and received again", () =>
     Effect.gen(function*() {
       const [elsewhere, ground] = [yield* fileGround, yield* fileGround]
       const from = yield* elsewhere.open

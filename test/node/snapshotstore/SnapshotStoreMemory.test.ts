@@ -1,5 +1,5 @@
 /**
- * The snapshot store in memory keeps the contract, and its disk can lose what was not synced.
+ * Runs the snapshot store contract in memory, and tests that the in-memory disk loses only unsynced data.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
@@ -37,14 +37,14 @@ const memoryGround = Effect.sync((): Ground => {
 
 snapshotStoreContract("SnapshotStoreMemory", memoryGround)
 
-describe("Snapshots on a disk in memory", () => {
-  it.effect("are forgotten with their store if no other store uses the disk", () =>
+describe("Snapshots on an in-memory disk", () => {
+  it.effect("are discarded with their store unless the disk is shared", () =>
     Effect.gen(function*() {
       yield* Effect.scoped(Effect.flatMap(open(), (store) => writeAt(store, 1)))
       assert.isNull((yield* open()).latest())
     }))
 
-  it.effect("survive a loss of power as soon as they are written", () =>
+  it.effect("survive a power failure as soon as they are written", () =>
     Effect.gen(function*() {
       const disk = SnapshotStoreMemory.makeDisk()
       yield* Effect.scoped(Effect.flatMap(open(disk), (store) => writeAt(store, 1)))
@@ -52,7 +52,7 @@ describe("Snapshots on a disk in memory", () => {
       assert.deepStrictEqual(yield* loaded(yield* open(disk)), piecesOf(1))
     }))
 
-  it.effect("take the place of others once there is room for a name, when they were received", () =>
+  it.effect("can be adopted after a transfer once the disk has space for the rename", () =>
     Effect.gen(function*() {
       const [from, disk] = [yield* open(), SnapshotStoreMemory.makeDisk()]
       const stored = yield* writeAt(from, 7)

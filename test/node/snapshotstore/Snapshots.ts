@@ -1,5 +1,5 @@
 /**
- * Snapshots for tests of their store, each told from the others by its index.
+ * Snapshots for the tests of the snapshot store, distinguished by their index.
  */
 import { Effect, Stream } from "effect"
 import { randomBytes } from "node:crypto"
@@ -19,7 +19,7 @@ export const snapshotAt = (index: number, term = 1): Snapshot => ({
   }
 })
 
-/** Pieces that name their snapshot. */
+/** Pieces whose contents identify their snapshot. */
 export const piecesOf = (index: number): ReadonlyArray<Uint8Array> =>
   [1, 2, 3].map((piece) => new TextEncoder().encode(`piece ${piece} of snapshot ${index}`))
 

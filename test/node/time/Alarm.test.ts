@@ -1,12 +1,12 @@
 /**
- * A timer that can be moved: not before, then, and once.
+ * Tests that the resettable timer fires exactly once, at its time and never before.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as Alarm from "../../../src/node/time/Alarm.ts"
 
-/** An alarm, and how often it has gone off. */
+/** A timer, and how many times it has fired. */
 const counted = Effect.gen(function*() {
   let rings = 0
   const alarm = yield* Alarm.make(Effect.sync(() => {
@@ -16,8 +16,8 @@ const counted = Effect.gen(function*() {
   return { ...alarm, after }
 })
 
-describe("an alarm", () => {
-  it.effect("goes off at its time, not before, and once", () =>
+describe("A timer", () => {
+  it.effect("fires once, at its time and not before", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       set(100)
@@ -26,7 +26,7 @@ describe("an alarm", () => {
       assert.strictEqual(yield* after(1000), 1)
     }))
 
-  it.effect("can be moved later, and earlier", () =>
+  it.effect("can be moved later or earlier", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       set(100)
@@ -40,7 +40,7 @@ describe("an alarm", () => {
       assert.strictEqual(yield* after(1000), 2)
     }))
 
-  it.effect("is silent when it is disarmed, and can be set again", () =>
+  it.effect("does not fire after it is canceled, and can be set again", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       set(100)
@@ -51,7 +51,7 @@ describe("an alarm", () => {
       assert.strictEqual(yield* after(1), 1)
     }))
 
-  it.effect("goes off at once for a time that is past", () =>
+  it.effect("fires immediately for a time in the past", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       assert.strictEqual(yield* after(50), 0)
@@ -59,16 +59,16 @@ describe("an alarm", () => {
       assert.strictEqual(yield* after(0), 1)
     }))
 
-  it.effect("goes off though its time lies between two that the clock can tell", () =>
+  it.effect("fires for a time between two ticks of the clock's resolution", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
-      // 3.3000000000000003, and the clock has whole microseconds.
+      // The sum is 3.3000000000000003, and the clock counts whole microseconds.
       set(1.1 + 2.2)
       assert.strictEqual(yield* after(3), 0)
       assert.strictEqual(yield* after(1), 1)
     }))
 
-  it.effect("ends with its scope", () =>
+  it.effect("stops when its scope closes", () =>
     Effect.gen(function*() {
       const { after } = yield* Effect.scoped(Effect.tap(counted, ({ set }) => Effect.sync(() => set(100))))
       assert.strictEqual(yield* after(1000), 0)

@@ -1,5 +1,5 @@
 /**
- * Pauses that end at common moments, whenever they began.
+ * Tests that coalesced pauses end at shared instants, whenever they began.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
@@ -18,7 +18,7 @@ const endsAfter = (startMillis: number, millis: number, count: number) =>
   })
 
 describe("Pauses of 250 ms", () => {
-  it.effect("end together, and none is shorter than half of that", () =>
+  it.effect("end together, and each lasts at least half the period", () =>
     Effect.gen(function*() {
       const begun = [0, 100, 130, 249]
       const all = yield* Effect.forkChild(Effect.forEach(begun, (at) => endsAfter(at, 250, 3), { concurrency: 4 }))

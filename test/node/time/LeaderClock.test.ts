@@ -1,6 +1,6 @@
 /**
- * The replicated clock as its leader keeps it: never ahead of monotonic time, never back, and a pause is
- * dropped and not caught up.
+ * Tests the leader's replicated clock: it never runs ahead of monotonic time, never goes backward, and drops long
+ * pauses.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
@@ -13,27 +13,27 @@ const stepMillisMax = 300
 const advance = (clock: LeaderClock.LeaderClock, ...readings: ReadonlyArray<number>) =>
   readings.reduce((one, reading) => LeaderClock.advance(one, reading, stepMillisMax), clock)
 
-describe("the leader's clock", () => {
-  it("starts at the largest stamp of the log and moves with monotonic time", () => {
+describe("The leader's clock", () => {
+  it("starts at the log's largest timestamp and advances with monotonic time", () => {
     const clock = advance(LeaderClock.start(5000, 70), 71, 71.25, 100)
     assert.strictEqual(LeaderClock.stamp(clock), 5030)
     assert.strictEqual(clock.droppedMicros, 0)
   })
 
-  it("drops what a step is too long, for good, and counts it", () => {
+  it("permanently drops the excess of a step that is too long, and counts it", () => {
     const clock = advance(LeaderClock.start(0, 0), 300, 10_300, 10_310)
     assert.strictEqual(LeaderClock.stamp(clock), 610)
     assert.strictEqual(clock.droppedMicros, 9_700_000)
   })
 
-  it("says when a stamp will be reached, not a moment too early", () => {
+  it("predicts when a timestamp will be reached, never too early", () => {
     const clock = advance(LeaderClock.start(0, 0), 0.4)
     const wait = LeaderClock.millisUntil(clock, 10)
     assert.isAtLeast(LeaderClock.stamp(advance(clock, 0.4 + wait)), 10)
     assert.strictEqual(LeaderClock.millisUntil(clock, 0), 0)
   })
 
-  it.prop("is never ahead of monotonic time and never falls, at any reading", [
+  it.prop("never runs ahead of monotonic time and never decreases, for any readings", [
     Schema.Array(Schema.Natural)
   ], ([micros]) => {
     let clock = LeaderClock.start(1000, 0)
@@ -49,11 +49,14 @@ describe("the leader's clock", () => {
   })
 })
 
-describe("by the stamps of such a clock", () => {
+describe("A lease timed by the leader's clock", () => {
   const ttl = 1000
   const Micros = Schema.Number.check(Schema.isInt(), Schema.isBetween({ minimum: 0, maximum: 999 }))
 
-  /** When another is granted the lock, in microseconds since the holder's lease began; a leader looks that often. */
+  /**
+   * The microseconds from the start of the holder's lease until the next grant, with the leader checking at that
+   * resolution.
+   */
   const grantedAfter = (begin: number, everyMicros: number): number => {
     const table = makeLockTable()
     let clock = LeaderClock.start(7, 0)
@@ -68,7 +71,7 @@ describe("by the stamps of such a clock", () => {
   }
 
   it.prop(
-    "a lease has run in full before another is granted, and for no millisecond more, wherever it began and ends",
+    "runs in full before the next grant, and at most one millisecond longer, whenever it starts",
     [Micros, Micros],
     ([begin, every]) => {
       const micros = grantedAfter(begin, every + 1)
@@ -77,7 +80,7 @@ describe("by the stamps of such a clock", () => {
     }
   )
 
-  it("it has when it began at the very end of a millisecond and another begins", () => {
+  it("runs in full when it starts at the very end of a millisecond", () => {
     assert.strictEqual(grantedAfter(999, 1), ttl * 1000 + 1)
     assert.strictEqual(grantedAfter(0, 1), ttl * 1000 + 1000)
   })
