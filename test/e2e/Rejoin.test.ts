@@ -66,7 +66,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       assert.match(
         stderr,
         new RegExp(
-          `^holdfast: disk replaced: ${wiped.nodeId} was a member with another data directory than the one it has now`,
+          `^holdfast: disk replaced: ${wiped.nodeId} joined the cluster with a different data directory`,
           "m"
         )
       )

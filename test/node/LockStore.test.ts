@@ -42,7 +42,7 @@ describe("A lock store", () => {
       assert.deepStrictEqual(settled.map(tokenGranted), [token(2)])
     }).pipe(Effect.provide(LockStore.layer)))
 
-  it.effect("stores accounts in entries and snapshots, in formats that release 0.1.0 rejects, from the first account on", () =>
+  it.effect("uses entry and snapshot formats that release 0.1.0 rejects once it has an account", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       const versionOf = (store: LockStore["Service"]) => piecesOf(store.snapshot())[0]![4]
