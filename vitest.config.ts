@@ -19,7 +19,7 @@ const withProcesses = [
 ]
 
 /** Tests that ask V8 how much memory something takes: what other tests leave in their process would count too. */
-const withOwnHeap = ["test/lock/Records.test.ts", "test/cli/HeapRoom.test.ts"]
+const withOwnHeap = ["test/lock/Records.test.ts", "test/cli/daemon/HeapBudget.test.ts"]
 
 /**
  * What takes longest, in the order in which it begins. Begun last, each would keep one core busy and the other idle.
@@ -39,7 +39,7 @@ const longest = [
   "cluster/Members",
   "cli/key",
   "cluster/Leases",
-  "cli/run/Guardian",
+  "cli/run/Supervisor",
   // With processes of `holdfast`.
   "cli/run/Run",
   "e2e/Dev",

@@ -1,6 +1,6 @@
 /**
- * The health check of the image: ends with 0 if the node of this container answers. `src/cli/Health.ts` is the node's
- * side, and says where they meet.
+ * The container image's health check: exits with 0 if this container's node responds. The node's side of the socket is
+ * in `src/cli/daemon/HealthSocket.ts`.
  */
 import { readlinkSync } from "node:fs"
 import { connect } from "node:net"

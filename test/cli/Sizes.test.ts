@@ -2,7 +2,7 @@
  * Lengths of files as people read them.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { size } from "../../src/cli/Sizes.ts"
+import { size } from "../../src/cli/output/Format.ts"
 
 describe("a length", () => {
   it.each([

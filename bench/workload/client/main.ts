@@ -4,7 +4,7 @@
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Queue } from "effect"
-import { proofsIn } from "../../../src/cli/Proofs.ts"
+import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
 import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
 import { Proofs } from "../../../src/client/transport/Proof.ts"

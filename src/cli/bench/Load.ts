@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import type { AcquireError } from "../../client/ClientErrors.ts"
 import type { Client } from "../../client/engine/Client.ts"
-import { Latencies } from "./Latencies.ts"
+import { Latencies } from "./LatencyHistogram.ts"
 
 export interface LoadOptions {
   readonly workers: number

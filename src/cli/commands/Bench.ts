@@ -9,12 +9,12 @@ import { statusOf } from "../../client/AdminClient.ts"
 import { engineOf } from "../../client/ClientOptions.ts"
 import { Client } from "../../client/engine/Client.ts"
 import { type Measured, run } from "../bench/Load.ts"
-import { show } from "../ClusterCommand.ts"
+import { ExitWith } from "../CommandErrors.ts"
 import { noCluster } from "../ExitCodes.ts"
-import { ExitWith } from "../ExitWith.ts"
-import { refusalOf, someAnswers } from "../Locking.ts"
-import { jsonFlag, nodesFlag, resolveNodes } from "../NodesFlag.ts"
-import { urlOf } from "../Scripting.ts"
+import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
+import { show } from "../output/Print.ts"
+import { urlOf } from "../requests/HttpRequests.ts"
+import { refusalOf, someAnswers } from "../requests/LockClient.ts"
 
 const counted = (name: string, max: number) =>
   Flag.Int(name).pipe(Flag.filter((value) => value >= 1 && value <= max, () => `a whole number from 1 to ${max}`))

@@ -3,12 +3,12 @@
  */
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
-import { show } from "../ClusterCommand.ts"
+import { ExitWith } from "../CommandErrors.ts"
 import { lost } from "../ExitCodes.ts"
-import { ExitWith } from "../ExitWith.ts"
-import { nameArgument } from "../LockFlags.ts"
-import { jsonFlag, nodesFlag } from "../NodesFlag.ts"
-import { askHttp, parseToken, tokenWords } from "../Scripting.ts"
+import { nameArgument } from "../flags/LockFlags.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { show } from "../output/Print.ts"
+import { askHttp, parseToken, tokenWords } from "../requests/HttpRequests.ts"
 
 const flags = {
   nodes: nodesFlag,

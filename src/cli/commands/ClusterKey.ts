@@ -1,18 +1,22 @@
 /**
  * `holdfast cluster-key`: makes and changes the secret that the nodes of a cluster share.
  */
-import { Console, Effect, FileSystem, Option, Stream } from "effect"
+import { Console, Effect, FileSystem, Option, Schedule, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { Buffer } from "node:buffer"
+import type { AccountView } from "../../api/Access.ts"
+import { Proofs } from "../../client/transport/Proof.ts"
 import { type ClusterKey, curlPin, format, parse } from "../../net/ClusterKey.ts"
 import { fileFault } from "../../node/config/FileFault.ts"
-import { show as print } from "../ClusterCommand.ts"
+import { writeWhole } from "../AtomicFile.ts"
+import { ExitWith, WrongCall } from "../CommandErrors.ts"
+import { failed, noCluster } from "../ExitCodes.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { newKey } from "../NewKey.ts"
-import { jsonFlag, nodesFlag } from "../NodesFlag.ts"
-import { checkAllHave, checkNoneNames } from "../OldKeys.ts"
-import { word } from "../ShellVariables.ts"
-import { writeWhole } from "../WholeFile.ts"
-import { WrongCall } from "../WrongCall.ts"
+import { show as print } from "../output/Print.ts"
+import { word } from "../output/ShellOutput.ts"
+import { askAccess, askEach, firstOf } from "../requests/AccessRequests.ts"
+import { proofsIn } from "../requests/CliCredentials.ts"
 
 const hosts = Flag.String("host").pipe(
   Flag.withDescription("A name or an address of the nodes, for the certificate; may be given more than once"),
@@ -137,3 +141,65 @@ export const clusterKey = Command.make("cluster-key").pipe(
   Command.withDescription("The key that the nodes of a cluster share and encrypt with"),
   Command.withSubcommands([make, show, rotate, dropOld])
 )
+
+/**
+ * Who still needs an old cluster key: nodes that lack the new one, and the programs whose access keys name the old one.
+ */
+/** Fails if the cluster has such keys, or if it cannot be asked. The key file itself proves who asks. */
+const checkNoneNames = Effect.fnUntraced(function*(
+  old: ReadonlyArray<ClusterKey>,
+  file: string,
+  nodes: Option.Option<string>
+) {
+  const { accounts } = yield* askAccess(nodes, (client) => client.access.accounts()).pipe(
+    Effect.provideService(Proofs, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file })),
+    Effect.mapError(({ message }) =>
+      new ExitWith({
+        code: noCluster,
+        message: `the cluster cannot say whether access keys still name the old key: ${message}. ` +
+          "Let --nodes name its nodes, or drop the old key without asking with --yes"
+      })
+    )
+  )
+  const names = accounts.flatMap((account) => namesIn(account, old))
+  if (names.length === 0) return
+  return yield* new ExitWith({
+    code: failed,
+    message: `these access keys name the old cluster key, and open nothing without it: ${firstOf(names)}. ` +
+      "Make new ones with holdfast key new and revoke these, or drop the old key all the same with --yes"
+  })
+})
+
+/** Fails if a member lacks the new key: without the old one it would be cut off from the others. */
+const checkAllHave = Effect.fnUntraced(function*(
+  { pin }: ClusterKey,
+  file: string,
+  nodes: Option.Option<string>
+) {
+  const lacking = Effect.map(
+    askEach(nodes, (client) => client.access.strangers()),
+    (all) => all.filter(({ answer }) => answer?.pins?.includes(pin) !== true)
+  )
+  // Nodes look at their files every ten seconds, and this one may have been copied just now.
+  const left = yield* lacking.pipe(
+    Effect.repeat({
+      until: (all) => all.every(({ answer }) => answer === null),
+      schedule: Schedule.spaced("1 second"),
+      times: looksMax
+    }),
+    Effect.provideService(Proofs, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file }))
+  )
+  if (left.length === 0) return
+  const names = left.map(({ answer, nodeId }) => answer === null ? `${nodeId}, which does not answer` : nodeId)
+  return yield* new ExitWith({
+    code: failed,
+    message: `these nodes do not have the new key, and would be cut off without the old one: ${names.join("; ")}. ` +
+      `Copy ${word(file)} to them first, or drop the old key all the same with --yes`
+  })
+})
+
+const looksMax = 12
+
+const namesIn = ({ account, keys }: AccountView, old: ReadonlyArray<ClusterKey>): ReadonlyArray<string> =>
+  keys.filter(({ pin: named }) => named !== null && old.some(({ pin }) => pin.startsWith(named)))
+    .map(({ id }) => `${account} ${id}`)

@@ -3,11 +3,11 @@
  */
 import { Effect, FileSystem } from "effect"
 import { Command, Flag } from "effect/cli"
+import { plan } from "../dev/ClusterPlan.ts"
 import * as Cluster from "../dev/DevCluster.ts"
-import { plan } from "../dev/Plan.ts"
 import { clusterKeyFileIn } from "../dev/Secrets.ts"
-import * as Logging from "../Logging.ts"
-import * as StopSignal from "../StopSignal.ts"
+import * as Logging from "../output/LogOutput.ts"
+import * as StopSignal from "../process/StopSignal.ts"
 
 const isPort = Flag.filter((port: number) => port >= 1 && port <= 65_535, () => "a port, from 1 to 65535")
 

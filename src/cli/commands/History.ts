@@ -4,13 +4,14 @@
 import { DateTime, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import type { Hold } from "../../api/LockInsight.ts"
-import { ask, show } from "../ClusterCommand.ts"
-import { duration } from "../Durations.ts"
-import { nameArgument } from "../LockFlags.ts"
-import { jsonFlag, nodesFlag } from "../NodesFlag.ts"
-import { type Color, styleFor } from "../Style.ts"
-import { accountColumn, table, whoOf } from "../Table.ts"
-import { localTimeOf, type Period, period } from "../Times.ts"
+import { nameArgument } from "../flags/LockFlags.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { duration } from "../output/Format.ts"
+import { localTimeOf, type Period, period } from "../output/LocalTime.ts"
+import { show } from "../output/Print.ts"
+import { type Color, styleFor } from "../output/Style.ts"
+import { accountColumn, table, whoOf } from "../output/Table.ts"
+import { ask } from "../requests/AdminRequests.ts"
 
 const flags = {
   nodes: nodesFlag,

@@ -7,12 +7,12 @@ import { Effect, Layer, Logger } from "effect"
 import { CliConfig, CliOutput, Command } from "effect/cli"
 import { Proofs } from "../../client/transport/Proof.ts"
 import { version } from "../../node/Version.ts"
-import { withCommandApart } from "../CommandWords.ts"
-import { orHowToFindOne } from "../NodesFlag.ts"
-import { presenter } from "../Presenter.ts"
-import { proofsIn } from "../Proofs.ts"
-import { clearedOnFailure } from "../ShellVariables.ts"
-import { builtIns, type Flags, flagsFor, joined, partsOf } from "../Words.ts"
+import { orHowToFindOne } from "../flags/NodesFlag.ts"
+import { builtIns, type Flags, flagsFor, joined, partsOf } from "../flags/Tokenizer.ts"
+import { presenter } from "../output/Help.ts"
+import { clearedOnFailure } from "../output/ShellOutput.ts"
+import { proofsIn } from "../requests/CliCredentials.ts"
+import { withCommandApart } from "../run/RunArgs.ts"
 
 /** By name, in the order of the help. */
 const commands = {

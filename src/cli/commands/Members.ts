@@ -4,12 +4,13 @@
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import type { Members } from "../../api/Cluster.ts"
-import { ask, show } from "../ClusterCommand.ts"
-import { addressArgument, newNodeArgument, nodeArgument } from "../NodeArgument.ts"
-import { jsonFlag, nodesFlag } from "../NodesFlag.ts"
-import { styleFor } from "../Style.ts"
-import { type Row, table } from "../Table.ts"
-import { WrongCall } from "../WrongCall.ts"
+import { WrongCall } from "../CommandErrors.ts"
+import { addressArgument, newNodeArgument, nodeArgument } from "../flags/MemberArguments.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { show } from "../output/Print.ts"
+import { styleFor } from "../output/Style.ts"
+import { type Row, table } from "../output/Table.ts"
+import { ask } from "../requests/AdminRequests.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 

@@ -4,10 +4,10 @@
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
-import { show } from "../ClusterCommand.ts"
-import { nameArgument } from "../LockFlags.ts"
-import { jsonFlag, nodesFlag } from "../NodesFlag.ts"
-import { askHttp, givenSession, givenToken, sessionFlag, tokenFlag } from "../Scripting.ts"
+import { nameArgument } from "../flags/LockFlags.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { show } from "../output/Print.ts"
+import { askHttp, givenSession, givenToken, sessionFlag, tokenFlag } from "../requests/HttpRequests.ts"
 
 const flags = {
   nodes: nodesFlag,

@@ -4,10 +4,10 @@
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { meet, renewSession } from "../../older/client/HttpSessions.ts"
-import { show } from "../ClusterCommand.ts"
-import { duration } from "../Durations.ts"
-import { jsonFlag, nodesFlag } from "../NodesFlag.ts"
-import { askHttp, givenSession, sessionFlag } from "../Scripting.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { duration } from "../output/Format.ts"
+import { show } from "../output/Print.ts"
+import { askHttp, givenSession, sessionFlag } from "../requests/HttpRequests.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag, session: sessionFlag }
 

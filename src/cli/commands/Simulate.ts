@@ -2,12 +2,11 @@
  * `holdfast simulate`: simulates a cluster with clients and faults in this process, many times faster than real
  *   time. One seed decides everything. It needs no cluster, opens no port and writes no file.
  */
-import { Console, Effect, Option } from "effect"
+import { Console, Effect, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import { show, type Shown } from "../../sim/Show.ts"
-import { RuleBroken } from "../RuleBroken.ts"
-import { styleFor } from "../Style.ts"
-import { WrongCall } from "../WrongCall.ts"
+import { WrongCall } from "../CommandErrors.ts"
+import { styleFor } from "../output/Style.ts"
 
 const flags = {
   seed: Flag.Int("seed").pipe(
@@ -53,3 +52,8 @@ const tell = ({ broken, lines }: Shown, again: string, millis: number): Effect.E
 }
 
 const wrong = (message: string) => Effect.fail(new WrongCall({ message }))
+
+/**
+ * A simulated cluster has broken a rule. That is a bug in Holdfast, and the message says how to repeat it.
+ */
+class RuleBroken extends Schema.TaggedError<RuleBroken>()("RuleBroken", { message: Schema.String }) {}

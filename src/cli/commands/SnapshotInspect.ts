@@ -4,12 +4,11 @@
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import { type BackupFacts, inspect as inspectBackup } from "../../node/backup/Inspect.ts"
-import { show } from "../ClusterCommand.ts"
-import { duration } from "../Durations.ts"
-import { jsonFlag } from "../NodesFlag.ts"
-import { size } from "../Sizes.ts"
-import { styleFor } from "../Style.ts"
-import { table } from "../Table.ts"
+import { jsonFlag } from "../flags/NodesFlag.ts"
+import { duration, size } from "../output/Format.ts"
+import { show } from "../output/Print.ts"
+import { styleFor } from "../output/Style.ts"
+import { table } from "../output/Table.ts"
 
 const flags = {
   json: jsonFlag,

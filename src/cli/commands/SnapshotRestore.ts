@@ -11,11 +11,11 @@ import * as Backup from "../../node/backup/Backup.ts"
 import { type Options, restore as restoreBackup, type Restored } from "../../node/backup/Restore.ts"
 import { parseAddress } from "../../node/config/Peers.ts"
 import { isLoopback } from "../../node/config/Warnings.ts"
-import { show } from "../ClusterCommand.ts"
-import { duration } from "../Durations.ts"
-import { addressFlag, nodeFlag } from "../NodeArgument.ts"
-import { jsonFlag } from "../NodesFlag.ts"
-import { word } from "../ShellVariables.ts"
+import { addressFlag, nodeFlag } from "../flags/MemberArguments.ts"
+import { jsonFlag } from "../flags/NodesFlag.ts"
+import { duration } from "../output/Format.ts"
+import { show } from "../output/Print.ts"
+import { word } from "../output/ShellOutput.ts"
 
 const flags = {
   json: jsonFlag,

@@ -4,10 +4,11 @@
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import { verify } from "../../node/backup/Backup.ts"
-import { ask, show, warn } from "../ClusterCommand.ts"
-import { jsonFlag, nodesFlag } from "../NodesFlag.ts"
-import { size } from "../Sizes.ts"
-import { writeWhole } from "../WholeFile.ts"
+import { writeWhole } from "../AtomicFile.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { size } from "../output/Format.ts"
+import { show, warn } from "../output/Print.ts"
+import { ask } from "../requests/AdminRequests.ts"
 
 const flags = {
   nodes: nodesFlag,

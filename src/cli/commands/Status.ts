@@ -9,12 +9,12 @@ import { earlierReleases, type Status } from "../../api/Cluster.ts"
 import { type Standing, standingOf } from "../../client/AdminClient.ts"
 import { type NoAnswer, noneAnswers } from "../../client/ClientErrors.ts"
 import { nodesBehind } from "../../client/transport/Names.ts"
-import { show } from "../ClusterCommand.ts"
-import { duration } from "../Durations.ts"
-import { jsonFlag, nodesFlag, resolveNodes } from "../NodesFlag.ts"
-import { type Color, styleFor } from "../Style.ts"
-import { type Row, table } from "../Table.ts"
-import { watched, watchFlag } from "../WatchFlag.ts"
+import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
+import { watched, watchFlag } from "../flags/WatchFlag.ts"
+import { duration } from "../output/Format.ts"
+import { show } from "../output/Print.ts"
+import { type Color, styleFor } from "../output/Style.ts"
+import { type Row, table } from "../output/Table.ts"
 
 export const status = Command.make(
   "status",

@@ -4,9 +4,10 @@
  */
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
-import { ask, show } from "../ClusterCommand.ts"
-import { nodeArgument } from "../NodeArgument.ts"
-import { jsonFlag, nodesFlag } from "../NodesFlag.ts"
+import { nodeArgument } from "../flags/MemberArguments.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { show } from "../output/Print.ts"
+import { ask } from "../requests/AdminRequests.ts"
 
 const flags = {
   nodes: nodesFlag,

@@ -5,11 +5,11 @@
 import { doors, openDoors } from "../../node/config/Doors.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
 import { version } from "../../node/Version.ts"
-import { fallback } from "../NodesFlag.ts"
-import { quoted } from "../ShellVariables.ts"
-import type { Style } from "../Style.ts"
-import { type Row, table } from "../Table.ts"
-import type { PlannedNode } from "./Plan.ts"
+import { fallback } from "../flags/NodesFlag.ts"
+import { quoted } from "../output/ShellOutput.ts"
+import type { Style } from "../output/Style.ts"
+import { type Row, table } from "../output/Table.ts"
+import type { PlannedNode } from "./ClusterPlan.ts"
 
 export interface ShownNode {
   readonly node: PlannedNode

@@ -3,25 +3,26 @@
  * one ends. It restarts none by itself, because ending a node may be the user's experiment.
  */
 import { Console, Effect, Schedule } from "effect"
+import { createServer } from "node:net"
 import { statusOf } from "../../client/AdminClient.ts"
+import { makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { Proofs } from "../../client/transport/Proof.ts"
+import { formatAddress } from "../../node/config/Peers.ts"
+import * as DataDirectory from "../../node/logstore/DataDirectory.ts"
 import type { DevControl } from "../../server/DevNode.ts"
-import * as Logging from "../Logging.ts"
-import { proofsIn } from "../Proofs.ts"
-import { plain, styleFor } from "../Style.ts"
+import * as Logging from "../output/LogOutput.ts"
+import { plain, styleFor } from "../output/Style.ts"
+import { proofsIn } from "../requests/CliCredentials.ts"
 import { banner } from "./Banner.ts"
-import * as Control from "./Control.ts"
-import * as DevDirectory from "./DevDirectory.ts"
+import { type NamedPort, type Plan, type PlannedNode, portsOf } from "./ClusterPlan.ts"
+import * as Control from "./ControlServer.ts"
 import { environmentOf } from "./DevEnvironment.ts"
 import { DevFailed } from "./DevFailed.ts"
 import * as DevJson from "./DevJson.ts"
-import { whyOpen } from "./Door.ts"
 import * as NodeProcess from "./NodeProcess.ts"
-import { type Plan, type PlannedNode, portsOf } from "./Plan.ts"
-import * as Ports from "./Ports.ts"
 import * as RunningNodes from "./RunningNodes.ts"
 import * as Secrets from "./Secrets.ts"
-import * as StartLog from "./StartLog.ts"
+import * as StartLog from "./StartupLog.ts"
 
 export interface Security {
   /** Whether the nodes have a cluster key. */
@@ -39,9 +40,9 @@ const proofsOf = ({ config: { clusterKeyFile } }: PlannedNode) =>
   proofsIn(clusterKeyFile === null ? {} : { HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile })
 
 const runAll = Effect.fnUntraced(function*(dataDir: string, plan: Plan, security: Security) {
-  yield* DevDirectory.hold(dataDir)
+  yield* hold(dataDir)
   if (security.hasKey) yield* Secrets.makeClusterKey(dataDir)
-  yield* Ports.requireFree(plan[0].config.host, plan.flatMap(portsOf))
+  yield* requireFree(plan[0].config.host, plan.flatMap(portsOf))
   const devJson = yield* DevJson.make(dataDir, plan)
   yield* Effect.logInfo(`Starts ${plan.length === 1 ? "1 node" : `${plan.length} nodes`}`)
   const { begin, control } = yield* Control.open()
@@ -120,3 +121,64 @@ const stopAll = Effect.fnUntraced(function*(plan: Plan, running: RunningNodes.Ru
   yield* running.stopAll
   yield* Effect.ignore(devJson.setPids(plan.map(({ config: { nodeId } }) => [nodeId, null])))
 })
+
+/**
+ * The data directory of a cluster on this machine, with the directories of the nodes and `dev.json` inside. It is
+ * made if it is missing, and only one `holdfast dev` can use it at a time.
+ */
+/** Makes the directory and locks it until the scope closes, as a node locks its own. */
+const hold = (path: string) =>
+  DataDirectory.acquire(path).pipe(
+    Effect.catchIf(
+      ({ reason }) => reason === "in-use",
+      () =>
+        new DevFailed({
+          message: `another holdfast dev holds ${path}; stop it (its pid is in ${path}/dev.json), ` +
+            "or choose another with --data-dir"
+        })
+    )
+  )
+
+/**
+ * Whether a cluster on this machine with a cluster key asks everybody for one. If it ran before it had the key, it is
+ * open until somebody closes it, and `--secure` does so: all of its nodes are at hand.
+ */
+/** Null if the cluster is closed, or is closed here; otherwise why it is not. */
+const whyOpen = Effect.fnUntraced(
+  function*({ config: { host, httpPort } }: PlannedNode, closes: boolean) {
+    const { access } = yield* makeApiClient(`https://${formatAddress({ host, port: httpPort })}`)
+    if ((yield* access.strangers()).closed) return null
+    if (!closes) return "it ran before it had a key, or was opened. To close it, start it with --secure"
+    // A node that has just started may not be linked to all others yet.
+    yield* Effect.retry(access.close(), { schedule: Schedule.spaced("250 millis"), times: 20 })
+    return null
+  },
+  Effect.catch((error) => Effect.succeed("detail" in error ? error.detail : error.message))
+)
+
+/**
+ * Checks whether ports are free by listening on each for a moment, so that a cluster is not started by half.
+ */
+const requireFree = Effect.fnUntraced(function*(host: string, ports: ReadonlyArray<NamedPort>) {
+  const faults = yield* Effect.forEach(
+    ports,
+    ({ name, port }) =>
+      Effect.map(listenFault(host, port), (fault) => fault === null ? [] : [`${port} (${name}, ${fault})`])
+  )
+  const found = faults.flat()
+  if (found.length === 0) return
+  const flags = [...new Set(ports.map(({ flag }) => flag))].join(", ")
+  return yield* new DevFailed({
+    message: `nothing was started: cannot listen on ${host} at ${found.join(", ")}; ${flags} choose other ports`
+  })
+})
+
+/** Why this process cannot listen there; null if it can. */
+const listenFault = (host: string, port: number): Effect.Effect<string | null> =>
+  Effect.callback((resume) => {
+    const server = createServer()
+    server.once("error", (error: NodeJS.ErrnoException) =>
+      resume(Effect.succeed(error.code === "EADDRINUSE" ? "in use" : error.message)))
+    server.listen({ host, port, exclusive: true }, () =>
+      server.close(() => resume(Effect.succeed(null))))
+  })

@@ -6,8 +6,8 @@ import { Effect, FileSystem, Path, Semaphore } from "effect"
 import { openDoors } from "../../node/config/Doors.ts"
 import { fileFault } from "../../node/config/FileFault.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
+import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
-import type { PlannedNode } from "./Plan.ts"
 
 export interface DevJson {
   /** Records the process ids of nodes; null for a node that has ended. */

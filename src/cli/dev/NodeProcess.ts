@@ -7,8 +7,8 @@
  */
 import { Deferred, Effect, Fiber, type PlatformError, Stream } from "effect"
 import { ChildProcess } from "effect/process"
-import { isListensLine } from "../ListensLine.ts"
-import type { PlannedNode } from "./Plan.ts"
+import { isListensLine } from "../daemon/ReadyLine.ts"
+import type { PlannedNode } from "./ClusterPlan.ts"
 
 export interface NodeProcess {
   readonly node: PlannedNode

@@ -4,10 +4,10 @@
  */
 import { Deferred, Effect, type Scope } from "effect"
 import { statusOf } from "../../client/AdminClient.ts"
-import type { Action, Controlled, State } from "./Control.ts"
+import type { PlannedNode } from "./ClusterPlan.ts"
+import type { Action, Controlled, State } from "./ControlServer.ts"
 import type { DevJson } from "./DevJson.ts"
 import type { NodeProcess } from "./NodeProcess.ts"
-import type { PlannedNode } from "./Plan.ts"
 
 interface Entry {
   readonly node: PlannedNode

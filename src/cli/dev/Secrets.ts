@@ -9,10 +9,10 @@ import { idOf } from "../../access/AccessState.ts"
 import { makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { format } from "../../net/ClusterKey.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
+import { writeWhole } from "../AtomicFile.ts"
 import { newKey } from "../NewKey.ts"
-import { writeWhole } from "../WholeFile.ts"
+import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
-import type { PlannedNode } from "./Plan.ts"
 
 export const clusterKeyFileIn = (dataDir: string): string => `${dataDir}/cluster.pem`
 

@@ -5,12 +5,12 @@
  * The command never starts after the lock is lost or a signal has asked to end.
  */
 import { Effect, Stream } from "effect"
+import { ExitWith } from "../CommandErrors.ts"
 import * as codes from "../ExitCodes.ts"
-import { ExitWith } from "../ExitWith.ts"
-import { ignored } from "../Ignored.ts"
+import { ignored } from "../process/IgnoredSignals.ts"
 import type { Deadline } from "./Deadline.ts"
-import * as Guardian from "./Guardian.ts"
 import { codeOf, type Signals } from "./Signals.ts"
+import * as Guardian from "./Supervisor.ts"
 
 /** The held lock, and for how long it is held. */
 export interface Lease {

@@ -5,7 +5,7 @@
  */
 import { Deferred, Effect, Option } from "effect"
 import { constants } from "node:os"
-import { ignored } from "../Ignored.ts"
+import { ignored } from "../process/IgnoredSignals.ts"
 
 /** They end a process that does not catch them. */
 const ending = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const

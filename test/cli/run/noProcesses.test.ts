@@ -8,7 +8,7 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { directory } from "../support/Directory.ts"
 
-const main = join(import.meta.dirname, "../support/guarded.main.ts")
+const main = join(import.meta.dirname, "../support/supervised.main.ts")
 
 const inSandbox = (script: string, ...args: ReadonlyArray<string>) =>
   spawnSync("unshare", ["--map-root-user", "--mount", "sh", "-c", script, "sh", ...args], { encoding: "utf8" })

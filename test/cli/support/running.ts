@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { TestConsole } from "effect/testing"
 import { stripVTControlCharacters } from "node:util"
 import { run } from "../../../src/cli/commands/Holdfast.ts"
-import { ending } from "../../../src/cli/Ending.ts"
+import { ending } from "../../../src/cli/process/Teardown.ts"
 
 export interface Ran {
   readonly code: number

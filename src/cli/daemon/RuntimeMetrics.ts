@@ -1,0 +1,71 @@
+/**
+ * Metrics of the process in which a node runs: memory, CPU, and the delay of its event loop.
+ */
+import { Effect, Layer, type Scope } from "effect"
+import { monitorEventLoopDelay } from "node:perf_hooks"
+import { getHeapStatistics } from "node:v8"
+import { RuntimeProbe } from "../../server/metrics/RuntimeProbe.ts"
+
+const makeProbe = Effect.gen(function*() {
+  const readLag = yield* watch()
+  const startedAtSeconds = Date.now() / 1000 - process.uptime()
+  return () => {
+    const { external, heapTotal, heapUsed, rss } = process.memoryUsage()
+    const { system, user } = process.cpuUsage()
+    return {
+      startedAtSeconds,
+      cpuSeconds: (system + user) / 1e6,
+      residentBytes: rss,
+      heapUsedBytes: heapUsed,
+      heapTotalBytes: heapTotal,
+      heapLimitBytes: getHeapStatistics().heap_size_limit,
+      externalBytes: external,
+      lagSeconds: readLag()
+    }
+  }
+})
+
+export const layer = Layer.effect(RuntimeProbe, makeProbe)
+
+/**
+ * How late the event loop of this process was in the last one to two minutes. Reading it changes nothing: two
+ * Prometheus servers see the same peaks, and a server that asks every minute misses none.
+ */
+export interface Lag {
+  readonly p50: number
+  readonly p99: number
+  readonly max: number
+}
+
+/** The measured delays between two turns of a timer, in nanoseconds. */
+export type Delays = Pick<ReturnType<typeof monitorEventLoopDelay>, "percentile" | "max" | "reset">
+
+/** A finer one would wake an idle process more often than all of its other work. */
+const resolutionMillis = 50
+
+const monitor = (): Delays => {
+  const delays = monitorEventLoopDelay({ resolution: resolutionMillis })
+  delays.enable()
+  return delays
+}
+
+const windowMillis = 60_000
+
+/** Every minute one of two histograms is reset, in turns. The one that has measured for longer is read. */
+export const watch = (start: () => Delays = monitor): Effect.Effect<() => Lag, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    let [longer, shorter] = [start(), start()]
+    const turn = Effect.sync(() => {
+      longer.reset()
+      ;[longer, shorter] = [shorter, longer]
+    })
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(windowMillis), turn)))
+    return () => ({
+      p50: secondsOf(longer.percentile(50)),
+      p99: secondsOf(longer.percentile(99)),
+      max: secondsOf(longer.max)
+    })
+  })
+
+/** If nothing is late, the measured value is the timer's own resolution. */
+const secondsOf = (nanos: number): number => Math.max(0, nanos / 1e9 - resolutionMillis / 1000)

@@ -1,0 +1,125 @@
+/**
+ * The nodes of a cluster on this machine, and the arguments of each. Before the first one starts, all of them go
+ * through the same checks as any node.
+ */
+import { Array, Effect } from "effect"
+import { environment, preset } from "../../node/config/ConfigSource.ts"
+import { type DoorPorts, doors, openDoors } from "../../node/config/Doors.ts"
+import { formatAddress, isWildcard } from "../../node/config/Peers.ts"
+import { flagName } from "../../node/config/Setting.ts"
+import { WrongSettings } from "../../node/config/WrongSettings.ts"
+import { type Loaded, NodeConfig } from "../../node/NodeConfig.ts"
+import type { Color } from "../output/Style.ts"
+import { clusterKeyFileIn } from "./Secrets.ts"
+
+export interface DevOptions extends Partial<DoorPorts> {
+  readonly nodes: number
+  readonly httpPort: number
+  readonly raftPort: number
+  readonly rpcPort: number
+  readonly dataDir: string
+  /** With the cluster key that lies in the data directory. */
+  readonly secure?: boolean
+}
+
+export interface PlannedNode extends Loaded {
+  /** The arguments with which `holdfast` starts it. */
+  readonly args: ReadonlyArray<string>
+  readonly color: Color
+}
+
+export type Plan = Array.NonEmptyReadonlyArray<PlannedNode>
+
+type Variables = Readonly<Record<string, string | undefined>>
+
+export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: Variables) {
+  const nodes = yield* Effect.forEach(
+    valuesOf({ ...options, ...doorsOf(options, variables) }, hostOf(variables)),
+    (values, position) =>
+      NodeConfig.load([preset("holdfast dev", values), environment(variables)]).pipe(
+        Effect.map((loaded): PlannedNode => ({
+          ...loaded,
+          args: argsOf(values),
+          color: colors[position % colors.length] ?? "white"
+        }))
+      )
+  )
+  const [clash] = clashes(nodes)
+  if (clash !== undefined) return yield* WrongSettings.about(clash)
+  return nodes satisfies Plan
+})
+
+/** The colours that log levels do not use. */
+const colors: ReadonlyArray<Color> = ["cyan", "magenta", "white"]
+
+/** The settings in which the nodes differ. All others come from the environment or are the defaults. */
+const valuesOf = (options: DevOptions, host: string) => {
+  const { dataDir, httpPort, nodes, raftPort, rpcPort, secure = false } = options
+  const positions = Array.range(0, nodes - 1)
+  const nodeId = (position: number) => `node${position + 1}`
+  const peers = positions.map((position) => `${nodeId(position)}@${formatAddress({ host, port: raftPort + position })}`)
+  return Array.map(positions, (position) => ({
+    nodeId: nodeId(position),
+    httpPort: httpPort + position,
+    raftPort: raftPort + position,
+    rpcPort: rpcPort + position,
+    ...Object.fromEntries(doors.flatMap(({ setting }) => {
+      const port = options[setting] ?? null
+      return port === null ? [] : [[setting, port + position]]
+    })),
+    dataDir: `${dataDir}/${nodeId(position)}`,
+    peers: peers.join(","),
+    ...(secure ? { clusterKeyFile: clusterKeyFileIn(dataDir) } : {})
+  }))
+}
+
+/** The address at which the nodes reach each other: the host on which they listen, unless that means every address. */
+const hostOf = (variables: Variables): string => {
+  const host = environment(variables).values["host"]
+  return typeof host === "string" && !isWildcard(host) ? host : "127.0.0.1"
+}
+
+/** A variable means the first node, as the flag does: the nodes cannot share a port. */
+const doorsOf = (options: DevOptions, variables: Variables): Partial<DoorPorts> => {
+  const { values } = environment(variables)
+  return Object.fromEntries(doors.flatMap(({ setting }) => {
+    const port = options[setting] ?? Number(values[setting])
+    return Number.isInteger(port) ? [[setting, port]] : []
+  }))
+}
+
+const argsOf = (values: Readonly<Record<string, unknown>>): ReadonlyArray<string> => [
+  "start",
+  ...Object.entries(values).map(([key, value]) => `--${flagName(key)}=${String(value)}`)
+]
+
+export interface NamedPort {
+  readonly port: number
+  readonly name: string
+  /** The flag of `dev` that changes the port. */
+  readonly flag: string
+}
+
+export const portsOf = ({ config }: PlannedNode): ReadonlyArray<NamedPort> => {
+  const { httpPort, nodeId, raftPort, rpcPort } = config
+  return [
+    { port: httpPort, name: `HTTP of ${nodeId}`, flag: "--http-port" },
+    { port: raftPort, name: `Raft of ${nodeId}`, flag: "--raft-port" },
+    { port: rpcPort, name: `RPC of ${nodeId}`, flag: "--rpc-port" },
+    ...openDoors(config).map(({ name, port, setting }) => ({
+      port,
+      name: `${name} of ${nodeId}`,
+      flag: `--${flagName(setting)}`
+    }))
+  ]
+}
+
+const clashes = (nodes: ReadonlyArray<PlannedNode>): ReadonlyArray<string> => {
+  const ports = nodes.flatMap(portsOf)
+  return ports.flatMap(({ flag, name, port }, position) => {
+    const earlier = ports.slice(0, position).find((other) => other.port === port)
+    return earlier === undefined
+      ? []
+      : [`port ${port} would be both ${earlier.name} and ${name}; ports count up from ${earlier.flag} and ${flag}`]
+  })
+}

@@ -1,0 +1,18 @@
+/**
+ * Durations as flags take them: `15s`, `1h30m` or `15 seconds`, and 0. Any other number needs a unit, because it
+ * would be unclear what it counts.
+ */
+import { Option } from "effect"
+import { Flag } from "effect/cli"
+import { spanMillis } from "../../client/Spans.ts"
+
+/** In milliseconds. */
+export const parseSpan = (text: string): Option.Option<number> => {
+  if (text === "0") return Option.some(0)
+  return /^\d/.test(text) ? Option.map(spanMillis(text), Math.round) : Option.none()
+}
+
+const words = () => "a length of time such as 15s, 500ms or 1h30m"
+
+export const spanFlag = (name: string) =>
+  Flag.String(name).pipe(Flag.filterMap(parseSpan, words), Flag.withMetavar("time"))

@@ -1,0 +1,46 @@
+/**
+ * Durations for people, in at most two units: `3d 4h`, `5m 12s`, `250ms`.
+ */
+import type { AccountLimits } from "../../access/AccessState.ts"
+
+export const duration = (millis: number): string => {
+  if (millis < 1000) return `${millis}ms`
+  const parts = units.map(({ millisEach, name, wrap }) => ({ count: Math.floor(millis / millisEach) % wrap, name }))
+  const first = parts.findIndex(({ count }) => count > 0)
+  return parts.slice(first, first + 2).filter(({ count }) => count > 0).map(({ count, name }) => `${count}${name}`)
+    .join(" ")
+}
+
+const units = [
+  { name: "d", millisEach: 86_400_000, wrap: Infinity },
+  { name: "h", millisEach: 3_600_000, wrap: 24 },
+  { name: "m", millisEach: 60_000, wrap: 60 },
+  { name: "s", millisEach: 1000, wrap: 60 }
+]
+
+/**
+ * File sizes for people, in the sizeUnits of `ls -h`: `812 B`, `1.2 MiB`.
+ */
+export const size = (bytes: number): string => {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), sizeUnits.length - 1)
+  return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${sizeUnits[power]}`
+}
+
+const sizeUnits = ["B", "KiB", "MiB", "GiB", "TiB"]
+
+/**
+ * How long a grant still lasts, as the tables of the command line show it.
+ */
+interface Lasting {
+  readonly expiresInMs: number
+  readonly expires?: "never"
+  /** Its client has done its work. */
+  readonly kept?: true
+}
+
+export const lasting = ({ expires, expiresInMs, kept }: Lasting): string =>
+  expires ?? `${duration(expiresInMs)}${kept ? ", kept" : ""}`
+
+/** The limits of an account, behind its rights: `, sessions 5, rate 100`, or nothing. */
+export const limitWords = (limits: AccountLimits = {}): string =>
+  Object.entries(limits).map(([name, max]) => `, ${name} ${max === 0 ? "any" : max}`).join("")

@@ -1,0 +1,54 @@
+/**
+ * Points in time for people, in the reader's time zone: printed and parsed.
+ */
+import { DateTime, Effect } from "effect"
+import { WrongCall } from "../CommandErrors.ts"
+
+/** `2026-01-31 14:03:20`, in local time. */
+export const localTime = (millis: number): string => {
+  const { day, hour, minute, month, second, year } = DateTime.toParts(local(millis))
+  return `${year}-${two(month)}-${two(day)} ${two(hour)}:${two(minute)}:${two(second)}`
+}
+
+/** The same for a time as JSON has it. */
+export const localTimeOf = (iso: string): string => localTime(Date.parse(iso))
+
+/** From its first to its last millisecond, with the text as it was typed. */
+export interface Period {
+  readonly from: number
+  readonly to: number
+  readonly text: string
+}
+
+/**
+ * The period that a typed time stands for, in local time unless it names a zone: a minute, a second if there is one,
+ * or a whole day for a date alone.
+ */
+export const period = (text: string, now: DateTime.Utc): Effect.Effect<Period, WrongCall> => {
+  const { day, month, year } = DateTime.toParts(local(now.epochMilliseconds))
+  const today = `${year}-${two(month)}-${two(day)}T`
+  const given = timeOfDay.test(text) ? `${today}${text.replace(/^(?=\d:)/, "0")}` : text.replace(" ", "T")
+  const isDay = /^\d{4}-\d{2}-\d{2}$/.test(given)
+  const from = Date.parse(isDay ? `${given}T00:00` : given)
+  const end = isDay ? Date.parse(`${given}T23:59`) + minute - 1 : from + lengthOf(given) - 1
+  return Number.isNaN(from)
+    ? Effect.fail(new WrongCall({ message: `--at must be ${words}, and ${JSON.stringify(text)} is none` }))
+    : Effect.succeed({ from, to: end, text })
+}
+
+const minute = 60_000
+
+/** Decided by the smallest unit that is given. A zone may follow. */
+const lengthOf = (given: string): number => {
+  const [, second, fraction] = /T\d{2}:\d{2}(:\d{2})?(\.\d+)?/.exec(given) ?? []
+  if (fraction !== undefined) return 1
+  return second === undefined ? minute : 1_000
+}
+
+const words = "a time such as 14:03 or 14:03:20, or a date and time such as 2026-01-31T14:03"
+
+const timeOfDay = /^\d{1,2}:\d{2}(:\d{2})?$/
+
+const two = (value: number): string => String(value).padStart(2, "0")
+
+const local = (millis: number) => DateTime.makeZonedUnsafe(millis, { timeZone: DateTime.zoneMakeLocal() })

@@ -1,0 +1,67 @@
+/**
+ * Logs go to stderr, so that stdout has only the result of a command. A terminal gets a short line for people,
+ * anything else a JSON object for programs.
+ */
+import { Cause, Effect, Formatter, Layer, Logger, References, Stdio } from "effect"
+import type { Logging } from "../../node/NodeConfig.ts"
+import { type Style, styleFor } from "./Style.ts"
+import { harmless } from "./TerminalEscape.ts"
+
+/** Resolves `auto` to pretty or JSON. */
+export const resolveFormat = Effect.fnUntraced(function*({ format }: Logging) {
+  const { stderrIsTerminal } = yield* Stdio.Stdio
+  if (format !== "auto") return format
+  return (yield* stderrIsTerminal) ? "pretty" as const : "json" as const
+})
+
+export const layer = (logging: Logging): Layer.Layer<never, never, Stdio.Stdio> =>
+  Layer.unwrap(Effect.map(resolveFormat(logging), (format) => {
+    const logger = format === "pretty" ? prettyLogger(styleFor(process.stderr)) : Logger.formatJson
+    return Layer.merge(
+      Logger.layer([Logger.withConsoleError(logger)]),
+      Layer.succeed(References.MinimumLogLevel, minimumLevels[logging.level])
+    )
+  }))
+
+const minimumLevels = {
+  trace: "Trace",
+  debug: "Debug",
+  info: "Info",
+  warn: "Warn",
+  error: "Error",
+  none: "None"
+} as const
+
+/**
+ * Logs each event as one short line for people: time, level, message, and details. Text of others, such as the name
+ * of a lock or a peer's message, cannot move the cursor or fake a line.
+ */
+export const prettyLogger = (style: Style): Logger.Logger<unknown, string> =>
+  Logger.make(({ cause, date, fiber, logLevel, message }) => {
+    const words = (Array.isArray(message) ? message : [message]).map(textOf)
+    const facts = Object.entries(fiber.getRef(References.CurrentLogAnnotations))
+      // A terminal shows only one node, or `dev` has put the node's name in front.
+      .filter(([name]) => name !== "node")
+      .map(([name, value]) => style("dim", `${harmless(name)}=${textOf(value)}`))
+    const level = style(colors[logLevel] ?? "red", logLevel.toUpperCase().padEnd(5))
+    const line = [style("dim", timeOf(date)), level, ...words, ...facts].join(" ")
+    return cause.reasons.length === 0 ? line : `${line}\n${indented(Cause.pretty(cause))}`
+  })
+
+const colors: { readonly [Level in string]?: "blue" | "gray" | "green" | "yellow" } = {
+  Trace: "gray",
+  Debug: "blue",
+  Info: "green",
+  Warn: "yellow"
+}
+
+const pad = (value: number, width: number) => String(value).padStart(width, "0")
+
+const timeOf = (date: Date): string =>
+  `${pad(date.getHours(), 2)}:${pad(date.getMinutes(), 2)}:${pad(date.getSeconds(), 2)}.${
+    pad(date.getMilliseconds(), 3)
+  }`
+
+const textOf = (value: unknown): string => harmless(typeof value === "string" ? value : Formatter.formatJson(value))
+
+const indented = (text: string): string => text.split("\n").map((line) => `    ${harmless(line)}`).join("\n")

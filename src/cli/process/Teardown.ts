@@ -1,0 +1,68 @@
+/**
+ * How a command ends: with one line on stderr if something went wrong, and with an exit code for scripts. Only a bug
+ * shows a stack trace.
+ */
+import { Cause, Exit, Option, Predicate, Runtime } from "effect"
+import { CliError } from "effect/cli"
+import { ExitWith } from "../CommandErrors.ts"
+import { bug, failed, noCluster, notAllowed, usage } from "../ExitCodes.ts"
+import * as Output from "../output/Stdout.ts"
+import { keepIgnoring } from "./IgnoredSignals.ts"
+
+interface Ending {
+  readonly message: string | null
+  readonly code: number
+  readonly signal?: string
+}
+
+/** What to print, if it was not printed before, and the exit code. */
+export const ending = <A, E>(exit: Exit.Exit<A, E>): Ending => {
+  if (Exit.isSuccess(exit)) return { message: null, code: 0 }
+  const error = Option.getOrNull(Cause.findErrorOption(exit.cause))
+  if (error === null) return { message: `this is a bug: ${Cause.pretty(exit.cause)}`, code: bug }
+  // The presenter has answered a wrong call already. Help that was asked for is no error.
+  if (CliError.isCliError(error)) {
+    const isAskedFor = error._tag === "ShowHelp" && error.errors.length === 0
+    return { message: null, code: isAskedFor ? 0 : usage }
+  }
+  if (error instanceof ExitWith) {
+    const { code, message, signal } = error
+    return { message: message === "" ? null : message, code, ...(signal === undefined ? {} : { signal }) }
+  }
+  return { message: error instanceof Error ? error.message : String(error), code: codeOf(error) }
+}
+
+const codeOf = (error: unknown): number =>
+  Predicate.hasProperty(error, "_tag") ? codes[String(error._tag)] ?? failed : failed
+
+/** Exit codes by the tags of errors, where a script should react in a special way. */
+const codes: Readonly<Record<string, number>> = {
+  WrongCall: usage,
+  InvalidRequest: usage,
+  NoNodeAnswers: noCluster,
+  NoLeader: noCluster,
+  Unavailable: noCluster,
+  Unauthenticated: notAllowed,
+  Forbidden: notAllowed
+}
+
+const teardown: Runtime.Teardown = (exit, onExit) => {
+  const { code, message, signal } = ending(exit)
+  const say = (text: string) => process.stderr.write(`holdfast: ${text}\n`)
+  if (message !== null) say(message)
+  // The stop may be cut short if the output is closed.
+  process.exitCode = code
+  Output.whenWritten((fault) => {
+    if (signal !== undefined) process.kill(process.pid, signal)
+    if (fault === null || code !== 0) return onExit(code)
+    say(`cannot write the output: ${fault.message}`)
+    Output.whenWritten(() => onExit(failed))
+  })
+}
+
+/** Runs a command as the main program. Commands that run for long handle signals themselves. */
+export const runMain = Runtime.makeRunMain(({ fiber, teardown: end }) => {
+  keepIgnoring()
+  Output.keepFaults()
+  fiber.addObserver((exit) => end(exit, process.exit))
+})({ disableErrorReporting: true, teardown })

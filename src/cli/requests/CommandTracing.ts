@@ -1,0 +1,36 @@
+/**
+ * Traces a command if its environment names a collector in the variables of OpenTelemetry. Its spans are children of
+ * the span in `TRACEPARENT`. Without these variables none of this code is loaded.
+ */
+import { Effect, Option, Tracer } from "effect"
+import { hostname } from "node:os"
+import type { Sampler } from "../../node/tracing/Tracing.ts"
+import { warn } from "../output/Print.ts"
+
+export const traced = Effect.fnUntraced(function*<A, E, R>(use: Effect.Effect<A, E, R>) {
+  if (!Object.keys(process.env).some((name) => name.startsWith("OTEL_"))) return yield* use
+  const TraceSettings = yield* Effect.promise(() => import("../../node/config/TraceSettings.ts"))
+  const { settings, warnings } = TraceSettings.read(process.env)
+  for (const warning of warnings) yield* warn(warning)
+  if (settings === null) return yield* use
+  const Otlp = yield* Effect.promise(() => import("../../node/tracing/Otlp.ts"))
+  const { parentOf } = yield* Effect.promise(() => import("../../node/tracing/Tracing.ts"))
+  const parent = parentOf(process.env["TRACEPARENT"])
+  const isSampled = Otlp.samplerOf(settings)
+  const tracer = yield* Otlp.makeTracer(settings, `${hostname()}/${process.pid}`)
+  // Spans are recorded if their parent is. The node gets the same decision, so it begins no trace of its own.
+  const under = parent === null
+    ? use
+    : Effect.withParentSpan(use, Tracer.externalSpan({ ...parent, sampled: isSampled(parent) }))
+  return yield* Effect.provideService(under, Tracer.Tracer, sampling(tracer, isSampled))
+}, Effect.scoped)
+
+/** Records a trace that begins here only if the sampler selects it. */
+const sampling = (tracer: Tracer.Tracer, isSampled: Sampler): Tracer.Tracer => ({
+  ...tracer,
+  span: (options) => {
+    const span = tracer.span(options)
+    const isKept = Option.isSome(options.parent) || isSampled(span, true)
+    return isKept ? span : tracer.span({ ...options, sampled: false })
+  }
+})

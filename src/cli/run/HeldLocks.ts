@@ -1,0 +1,234 @@
+/**
+ * The locks of `holdfast run`. They are acquired one after the other, in the same order for all callers, and held
+ * together. The lease ends with the first of them.
+ */
+import { Effect, Option, Schema, Stream } from "effect"
+import type { Holder } from "../../api/Holder.ts"
+import type { LockLost } from "../../client/ClientErrors.ts"
+import { Client } from "../../client/engine/Client.ts"
+import { heldWords } from "../../client/HeldWords.ts"
+import { acquireHeld, type Lock, lockOf } from "../../client/Lock.ts"
+import { inOneOrder, requestOf, shortened, type WorkOptions } from "../../client/LockOptions.ts"
+import type { Notice } from "../../client/Notice.ts"
+import { ExitWith } from "../CommandErrors.ts"
+import * as codes from "../ExitCodes.ts"
+import { duration } from "../output/Format.ts"
+import { warn } from "../output/Print.ts"
+import { harmless } from "../output/TerminalEscape.ts"
+import { ask } from "../requests/AdminRequests.ts"
+import { overloadOf, refusalOf } from "../requests/LockClient.ts"
+import * as Deadline from "./Deadline.ts"
+import * as BeatFile from "./ProgressFile.ts"
+import type { Lease } from "./RunningCommand.ts"
+
+export interface Asked {
+  readonly nodes: Option.Option<string>
+  /** At least one. */
+  readonly names: ReadonlyArray<string>
+  /** The limit for all of them together. */
+  readonly wait: Option.Option<number>
+  readonly ttlMillis: number
+  readonly progressMillis: number | undefined
+  readonly options: WorkOptions
+  readonly quiet: boolean
+}
+
+interface Held extends Lock {
+  /** Lets the lock stay taken for the rest of `atLeast`, or releases it. Returns whether it stays taken. */
+  readonly finish: Effect.Effect<boolean>
+}
+
+/** The lease, and what to do when the command has ended. `finish` returns the names of the locks that stay taken. */
+interface Hold extends Lease {
+  readonly finish: Effect.Effect<ReadonlyArray<string>>
+}
+
+/** Waits for all locks. They are released with the scope, unless they were finished before. */
+export const hold = Effect.fnUntraced(
+  function*(asked: Asked) {
+    const { names, wait } = asked
+    const left = yield* shortened({ wait: Option.getOrUndefined(wait) })
+    const kept = [...inherited(process.env)]
+    const held = new Map<string, Held>()
+    for (const name of inOneOrder(names)) {
+      const next = acquire({ ...asked, options: { ...asked.options, holding: [...kept] } }, name, yield* left)
+      const lock = yield* Effect.raceFirst(next, anyLost([...held.values()]))
+      held.set(name, lock)
+      kept.push({ name, token: yield* Effect.mapError(lock.token, lostAs) })
+    }
+    const locks = names.map((name) => held.get(name)!)
+    const finish = Effect.filter(locks, (lock) => lock.finish, { concurrency: "unbounded" })
+    return {
+      ...yield* leaseOf(locks, kept, asked),
+      finish: Effect.map(finish, (kept) => kept.map(({ name }) => name))
+    } satisfies Hold as Hold
+  },
+  (effect, { quiet }) =>
+    Effect.mapError(effect, (error) => quiet && error instanceof ExitWith ? withoutWords(error) : error)
+)
+
+const acquire = (asked: Asked, name: string, wait: WorkOptions["wait"]) =>
+  Effect.gen(function*() {
+    // Each session has a single holder here, so it needs no owner.
+    const options = { ...asked.options, ttl: asked.ttlMillis, progress: asked.progressMillis, owner: "", wait }
+    const acquired = options.takeBack === 0
+      ? preempt(name, { ...options, takeBack: undefined })
+      : acquireToFinish(name, options)
+    // If the wait is shorter, the user soon sees why there is no lock.
+    const isLong = !asked.quiet && Option.getOrElse(asked.wait, () => Infinity) > silentMillis
+    const waiting = isLong ? Effect.andThen(sayThatItWaits(asked.nodes, name), Effect.never) : Effect.never
+    return yield* Effect.mapError(Effect.raceFirst(acquired, waiting), refusalOf(name))
+  })
+
+/** `--take-back 0`: force-releases the grants that block the lock, then queues. To a node, 0 would mean "not set". */
+const preempt = (name: string, options: WorkOptions) =>
+  Effect.catchTag(
+    acquireToFinish(name, { ...options, wait: 0 }),
+    "LockHeld",
+    Effect.fnUntraced(function*({ holders }) {
+      const client = yield* Client
+      for (const { token } of blockersOf(holders, options)) {
+        // The holder may have released the lock meanwhile.
+        yield* Effect.catchTag(client.free(name, { token, withinMs: 0, scope: "lock" }), "NotHolder", () => Effect.void)
+      }
+      return yield* acquireToFinish(name, options)
+    })
+  )
+
+/** The fewest holders whose permits the acquire needs, oldest first. */
+const blockersOf = (
+  holders: ReadonlyArray<Holder>,
+  { mode = "exclusive", permits = 1, take = 1 }: WorkOptions
+): ReadonlyArray<Holder> => {
+  if (holders.some((holder) => holder.mode !== mode)) return holders
+  if (mode === "shared") return []
+  let needed = holders.reduce((sum, holder) => sum + (holder.take ?? 1), take - permits)
+  return holders.filter((holder) => {
+    const isBlocking = needed > 0
+    needed -= holder.take ?? 1
+    return isBlocking
+  })
+}
+
+const acquireToFinish = Effect.fnUntraced(function*(name: string, options: WorkOptions) {
+  const client = yield* Client
+  const { ttlMillis } = client
+  const held = yield* acquireHeld(
+    client,
+    yield* requestOf(name, options, { ttlMillis, waits: true, keeping: () => [], isForWork: true })
+  )
+  const finish = Effect.map(client.finish(held), () => held.isKept)
+  return Object.assign(lockOf(client, held), { finish }) satisfies Held as Held
+})
+
+/** Fails with the first lock that is lost. */
+const anyLost = (locks: ReadonlyArray<Lock>): Effect.Effect<never, ExitWith> =>
+  locks.length === 0
+    ? Effect.never
+    : Effect.mapError(
+      Effect.raceAllFirst(locks.map(({ lost }) => lost)),
+      lostAs
+    )
+
+const lostAs = ({ message }: LockLost) => new ExitWith({ code: codes.lost, message })
+
+const silentMillis = 1_000
+
+/**
+ * A job that runs on several hosts expects that another one has the lock, so that is not reported. All other errors
+ * are.
+ */
+const withoutWords = (error: ExitWith): ExitWith =>
+  error.code === codes.notInTime ? new ExitWith({ code: codes.notInTime, message: "" }) : error
+
+/** Prints one line, so that a terminal or a log shows why nothing happens. */
+const sayThatItWaits = Effect.fnUntraced(function*(nodes: Option.Option<string>, name: string) {
+  yield* Effect.sleep(silentMillis)
+  const explained = yield* ask(nodes, ({ explainLock }) => explainLock(name)).pipe(
+    Effect.timeout("2 seconds"),
+    // The lock may have been released meanwhile.
+    Effect.filterOrFail(({ holders, lockDelayLeftMs }) => holders.length > 0 || lockDelayLeftMs > 0),
+    Effect.option
+  )
+  const problem = (yield* Client).problem()
+  // Then this command is not among the waiters.
+  if (problem?._tag === "Overloaded") {
+    return yield* warn(`waiting for ${harmless(JSON.stringify(name))}: ${overloadOf(problem)}`)
+  }
+  const words = Option.match(explained, {
+    onNone: () => `waiting for ${JSON.stringify(name)}`,
+    // This command is one of the waiters.
+    onSome: (lock) => `waiting: ${heldWords(name, { ...lock, queueLength: Math.max(0, lock.queueLength - 1) })}`
+  })
+  yield* warn(harmless(words))
+})
+
+/** The client relies on nine tenths of the TTL. The guardian gets a new deadline at each of these steps. */
+const leaseOf = Effect.fnUntraced(function*(
+  locks: ReadonlyArray<Lock>,
+  kept: Kept,
+  { progressMillis, quiet, ttlMillis }: Asked
+) {
+  const notices = () => locks.flatMap(({ notice }) => notice.aborted ? [notice.reason as Notice] : [])
+  const deadline = Effect.suspend(() => {
+    const from = Deadline.now()
+    const lefts = Effect.forEach(locks, ({ leftMillis }) => leftMillis)
+    // A command that was asked to end is not asked again shortly before the deadline.
+    const leaseMillis = notices().length > 0 ? 0 : ttlMillis
+    return Effect.map(lefts, (all) => Deadline.deadlineAt(from, Math.min(...all), leaseMillis))
+  })
+  const beats = progressMillis === undefined
+    ? null
+    : yield* BeatFile.make(progressMillis, Effect.forEach(locks, ({ beat }) => beat, { discard: true }))
+  const tokens = yield* Effect.mapError(Effect.forEach(locks, ({ token }) => token), lostAs)
+  return {
+    env: {
+      HOLDFAST_LOCK: locks[0]!.name,
+      HOLDFAST_TOKEN: String(tokens[0]),
+      HOLDFAST_TOKENS: tokens.join(" "),
+      [variable]: JSON.stringify(kept),
+      ...(beats === null ? undefined : { HOLDFAST_BEAT: beats.path })
+    },
+    deadline,
+    renewals: Stream.tick(Math.max(ttlMillis / 20, 50)).pipe(Stream.mapEffect(() => deadline)),
+    lost: Effect.ignore(anyLost(locks)),
+    noticed: Effect.raceAllFirst(locks.map((lock) => noticed(lock, quiet))),
+    why: Effect.gen(function*() {
+      if (notices().some(({ endsInMs }) => endsInMs === 0)) return "taken"
+      if (notices().length > 0) return "freed"
+      return beats !== null && (yield* beats.isSilent) ? "silent" : "lost"
+    })
+  } satisfies Lease as Lease
+})
+
+/** Reports who takes the lock back. Succeeds if there is time to end in. */
+const noticed = ({ name, notice }: Lock, quiet: boolean): Effect.Effect<void> =>
+  Effect.callback<Notice>((resume) => {
+    const tell = () => resume(Effect.succeed(notice.reason))
+    if (notice.aborted) return tell()
+    notice.addEventListener("abort", tell, { once: true })
+    return Effect.sync(() => notice.removeEventListener("abort", tell))
+  }).pipe(Effect.flatMap(({ by, endsInMs, reason }) => {
+    const who = by === "" ? "somebody" : by
+    const lock = JSON.stringify(name)
+    const words = endsInMs === 0
+      ? `${who} has taken ${lock} back`
+      : `${who} wants ${lock} back within ${duration(endsInMs)}`
+    const said = quiet ? Effect.void : warn(harmless(reason === null ? words : `${words}: ${reason}`))
+    return endsInMs === 0 ? Effect.andThen(said, Effect.never) : said
+  }))
+
+/**
+ * The locks that outer `holdfast run` commands keep while an inner one waits. They are passed on as JSON in a
+ * variable, so that the cluster can find deadlocks. Set the variable to an empty text for a command that the outer
+ * one does not wait for.
+ */
+const variable = "HOLDFAST_HOLDING"
+
+const Kept = Schema.Array(Schema.Struct({ name: Schema.String, token: Schema.Natural }))
+type Kept = typeof Kept.Type
+
+const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Kept))
+
+/** None if the variable has any other content. */
+const inherited = (env: NodeJS.ProcessEnv): Kept => Option.getOrElse(decode(env[variable]), () => [])

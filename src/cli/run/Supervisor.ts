@@ -1,0 +1,132 @@
+/**
+ * The command line's side of the guardian, a separate process (`bin/supervisor.js`) that runs the command. It kills the
+ * command with its whole process group at the latest deadline that it got, or when this side of the pipe closes.
+ *
+ * So even if this process dies or hangs, the command does not outlive the deadline.
+ */
+import { Data, Deferred, Effect, Schema } from "effect"
+import { type ChildProcess, spawn } from "node:child_process"
+import { Duplex } from "node:stream"
+import { fileURLToPath } from "node:url"
+import type { Deadline } from "./Deadline.ts"
+
+/** How the command ended. */
+export type Outcome = Data.TaggedEnum<{
+  /** `cause` says why it was killed or asked to end early; null if it was not. */
+  Ended: { readonly code: number | null; readonly signal: NodeJS.Signals | null; readonly cause: string | null }
+  CannotRun: { readonly errno: string }
+  /** The guardian has ended without a message. This process has killed the command, as far as that was possible. */
+  GuardianLost: {}
+}>
+export const Outcome = Data.taggedEnum<Outcome>()
+
+export interface Command {
+  readonly command: string
+  readonly args: ReadonlyArray<string>
+  readonly env: Readonly<Record<string, string | undefined>>
+  /** The signals that stay ignored in the command. */
+  readonly ignored?: ReadonlyArray<NodeJS.Signals>
+}
+
+export interface Guardian {
+  readonly setDeadline: (deadline: Deadline) => void
+  readonly start: (command: Command) => void
+  /** Sends a signal to the command's whole group. */
+  readonly signal: (signal: NodeJS.Signals) => void
+  /** The lock is lost: kills the whole group at once. */
+  readonly kill: () => void
+  readonly outcome: Effect.Effect<Outcome>
+  /** The process id of the guardian itself. */
+  readonly pid: number
+}
+
+const path = fileURLToPath(new URL("../../../bin/supervisor.js", import.meta.url))
+
+/**
+ * Starts the guardian, and succeeds when it is ready to start the command. It ends with the scope, together with the
+ * command. The command inherits these file descriptors beside the standard ones.
+ */
+export const make = Effect.fnUntraced(function*(descriptors: ReadonlyArray<number> = []) {
+  const ready = yield* Deferred.make<void>()
+  const outcome = yield* Deferred.make<Outcome>()
+  const { pipe, process: guardian } = yield* Effect.acquireRelease(
+    Effect.sync(() => launch(descriptors)),
+    ({ pipe }) => Effect.andThen(Effect.sync(() => pipe.end()), Deferred.await(outcome))
+  )
+  let group = 0
+  const settle = (how: Outcome) => Deferred.doneUnsafe(outcome, Effect.succeed(how))
+  listen(pipe, (news) => {
+    if (news.ready === true) Deferred.doneUnsafe(ready, Effect.void)
+    if (news.started !== undefined) group = news.started
+    if (news.ended !== undefined) settle(Outcome.Ended(news.ended))
+    if (news.cannot !== undefined) settle(Outcome.CannotRun({ errno: news.cannot }))
+  })
+  guardian.once("close", () => {
+    if (settle(Outcome.GuardianLost())) killGroup(group)
+  })
+  const tell = (order: object) => void pipe.write(`${JSON.stringify(order)}\n`)
+  yield* Effect.raceFirst(Deferred.await(ready), Deferred.await(outcome))
+  return {
+    setDeadline: (deadline) => tell({ deadline }),
+    start: (command) => tell({ start: { ...command, descriptors } }),
+    signal: (signal) => tell({ signal }),
+    kill: () => tell({ kill: true }),
+    outcome: Deferred.await(outcome),
+    pid: guardian.pid ?? 0
+  } satisfies Guardian as Guardian
+})
+
+interface Launched {
+  readonly process: ChildProcess
+  readonly pipe: Duplex
+}
+
+/**
+ * The guardian has a session of its own, so that signals of the terminal or to this process group do not reach it. It
+ * does not get this process's environment, because NODE_OPTIONS is not meant for it.
+ */
+const launch = (descriptors: ReadonlyArray<number>): Launched => {
+  let own = 3
+  while (descriptors.includes(own)) own++
+  const stdio: Array<"inherit" | "ignore" | "pipe" | number> = ["inherit", "inherit", "inherit"]
+  for (let fd = 3; fd <= Math.max(own, ...descriptors); fd++) stdio.push(descriptors.includes(fd) ? fd : "ignore")
+  stdio[own] = "pipe"
+  const guardian = spawn(process.execPath, [path, String(own)], { detached: true, env: {}, stdio })
+  // If the process cannot be started, `close` reports its end.
+  guardian.on("error", () => {})
+  const pipe = (guardian.stdio as ReadonlyArray<unknown>)[own]
+  if (!(pipe instanceof Duplex)) throw new Error("the guardian has no pipe")
+  // If the guardian has gone, its end is reported elsewhere.
+  pipe.on("error", () => {})
+  return { process: guardian, pipe }
+}
+
+const News = Schema.Struct({
+  ready: Schema.optionalKey(Schema.Literal(true)),
+  started: Schema.optionalKey(Schema.Int),
+  cannot: Schema.optionalKey(Schema.String),
+  ended: Schema.optionalKey(Schema.Struct({
+    code: Schema.NullOr(Schema.Int),
+    signal: Schema.NullOr(Schema.String.pipe(Schema.refine((name): name is NodeJS.Signals => name.startsWith("SIG")))),
+    cause: Schema.NullOr(Schema.String)
+  }))
+})
+const decodeNews = Schema.decodeUnknownSync(Schema.fromJsonString(News))
+
+const listen = (pipe: Duplex, hear: (news: typeof News.Type) => void) => {
+  let unread = ""
+  pipe.setEncoding("utf8").on("data", (text: string) => {
+    const lines = (unread + text).split("\n")
+    unread = lines.pop() ?? ""
+    for (const line of lines) hear(decodeNews(line))
+  })
+}
+
+const killGroup = (group: number): void => {
+  if (group === 0) return
+  try {
+    process.kill(-group, "SIGKILL")
+  } catch {
+    // The guardian has ended.
+  }
+}

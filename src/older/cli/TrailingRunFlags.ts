@@ -1,0 +1,26 @@
+/**
+ * Release 0.1.0 accepted the flags of `holdfast run` anywhere on the command line, even behind the command. Such calls
+ * keep that meaning, with a deprecation warning, unless a flag meant for the command could weaken mutual exclusion.
+ */
+import { type Flags, isFlag, namedBy, type Part, partsOf } from "../../cli/flags/Tokenizer.ts"
+
+/** Splits the command into the words that 0.1.0 took and those that it left. It took nothing if the call failed. */
+export const readBefore = (command: ReadonlyArray<string>, flags: Flags) => {
+  const end = command.indexOf("--")
+  const parts = partsOf(end === -1 ? command : command.slice(0, end), flags)
+  const given = parts.filter(([word]) => isFlag(word))
+  const left = [...parts.filter(([word]) => !isFlag(word)), command.slice(end === -1 ? command.length : end + 1)]
+  const taken = [...given.flat(), ...(end === -1 ? [] : ["--"])]
+  return { left: left.flat(), taken: given.every((part) => wasAccepted(part, flags)) ? taken : [] }
+}
+
+const wasAccepted = ([word, value]: Part, flags: Flags): boolean => {
+  const named = namedBy(word).map((flag) => flags.get(flag)?.type._tag)
+  const hasValue = word.includes("=") || (value !== undefined && !isFlag(value))
+  return named.every((type, index) => type === "Boolean" || (type && hasValue && index === named.length - 1))
+}
+
+const weakening: ReadonlySet<string> = new Set(["--shared", "--permits", "--resize", "--take-back"])
+
+/** Whether the flag lets the command run beside another holder of the lock. */
+export const weakensExclusion = (word: string): boolean => namedBy(word).some((flag) => weakening.has(flag))

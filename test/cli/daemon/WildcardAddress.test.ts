@@ -1,0 +1,20 @@
+/** Where a node listens that is to listen everywhere. */
+import { assert, it } from "@effect/vitest"
+import type { NetworkInterfaceInfo } from "node:os"
+import { hostHere } from "../../../src/cli/daemon/WildcardAddress.ts"
+
+const at = (address: string, family: "IPv4" | "IPv6") => ({ address, family }) as NetworkInterfaceInfo
+
+const withBoth = () => ({ lo: [at("127.0.0.1", "IPv4"), at("::1", "IPv6")] })
+
+const withoutIpv6 = () => ({ lo: [at("127.0.0.1", "IPv4")], eth0: [at("10.0.0.1", "IPv4")] })
+
+it.each([
+  ["::", withBoth, "::"],
+  ["::", withoutIpv6, "0.0.0.0"],
+  ["0:0::0", withoutIpv6, "0.0.0.0"],
+  ["0.0.0.0", withBoth, "0.0.0.0"],
+  ["fd00::1", withoutIpv6, "fd00::1"]
+])("A node for %s listens at every address that the machine has", (host, interfaces, expected) => {
+  assert.strictEqual(hostHere(host, interfaces), expected)
+})

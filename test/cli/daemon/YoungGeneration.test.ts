@@ -1,0 +1,54 @@
+/** How large the part of a node's heap becomes in which V8 puts what is new. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { execFile } from "node:child_process"
+import { promisify } from "node:util"
+import * as YoungSpace from "../../../src/cli/daemon/YoungGeneration.ts"
+
+const module = new URL("../../../src/cli/daemon/YoungGeneration.ts", import.meta.url).href
+
+/** Keeps a hundred megabytes of what is new, and says how large the space for it has become. */
+const program = `
+  import { Effect } from "effect"
+  import { getHeapSpaceStatistics } from "node:v8"
+  import * as YoungSpace from "${module}"
+  await Effect.runPromise(Effect.scoped(Effect.gen(function*() {
+    if (process.argv[1] === "limited") yield* YoungSpace.limit()
+    const kept = []
+    for (let turn = 0; turn < 150; turn++) {
+      for (let count = 0; count < 10_000; count++) kept.push({ turn, count: [count] })
+      yield* Effect.sleep(0)
+    }
+    console.log(getHeapSpaceStatistics().find((space) => space.space_name === "new_space").space_size / 2 ** 20)
+  })))
+`
+
+const mebibytes = (how: string) =>
+  Effect.promise(() => promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program, how])).pipe(
+    Effect.map(({ stdout }) => Number(stdout))
+  )
+
+describe("The space for what is new", () => {
+  it.live("grows to 32 MiB and not further, as it would by itself", () =>
+    Effect.gen(function*() {
+      assert.strictEqual(yield* mebibytes("limited"), 32)
+      assert.isAbove(yield* mebibytes("free"), 32)
+    }))
+
+  it.effect("may grow again when V8 has made it smaller", () =>
+    Effect.gen(function*() {
+      const factors: Array<number> = []
+      let collected = () => {}
+      let size = 1
+      yield* YoungSpace.limit({
+        bytes: () => size * 2 ** 20,
+        growBy: (factor) => void factors.push(factor),
+        onCollected: (listener) => {
+          collected = listener
+          return () => {}
+        }
+      })
+      for (size of [16, 32, 32, 2, 4, 32]) collected()
+      assert.deepStrictEqual(factors, [1, 2, 1])
+    }))
+})

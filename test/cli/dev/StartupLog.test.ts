@@ -1,0 +1,51 @@
+/**
+ * What a terminal shows of the log of nodes that start: of a good start only what somebody has to look at.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Cause, Effect, Logger } from "effect"
+import { TestConsole } from "effect/testing"
+import * as StartLog from "../../../src/cli/dev/StartupLog.ts"
+import { prettyLogger } from "../../../src/cli/output/LogOutput.ts"
+import { colored } from "../../../src/cli/output/Style.ts"
+
+/** A node logs an election, and a failure that has a second line. */
+const start = Effect.fnUntraced(function*(log: StartLog.StartLog) {
+  const written: Array<string> = []
+  const logger = Logger.map(prettyLogger(colored), (text) => written.push(...text.split("\n")))
+  yield* Effect.logInfo("stands for election").pipe(
+    Effect.andThen(Effect.logError("ends", Cause.fail("disk full"))),
+    Effect.andThen(Effect.logInfo("stops")),
+    Effect.provide(Logger.layer([logger]))
+  )
+  const onLine = log.lines("node1 | ")
+  for (const line of written) yield* onLine(line)
+})
+
+/** What is shown of that start, and of a line after it. */
+const shown = (isQuiet: boolean, then: (log: StartLog.StartLog) => Effect.Effect<void>) =>
+  Effect.gen(function*() {
+    const log = StartLog.make(isQuiet)
+    yield* start(log)
+    yield* then(log)
+    yield* log.lines("node2 | ")("12:00:00.000 INFO  serves")
+    const lines = (yield* TestConsole.errorLines).map(String)
+    return lines.map((line) => /stands|ends|disk full|stops|serves/.exec(line)?.[0])
+  }).pipe(Effect.provide(TestConsole.layer, { local: true }))
+
+describe("the log of nodes that start", () => {
+  it.effect("is told in a terminal only as far as it needs somebody, if all goes well", () =>
+    Effect.gen(function*() {
+      assert.deepStrictEqual(yield* shown(true, ({ forget }) => forget), ["ends", "disk full", "serves"])
+    }))
+
+  it.effect("is told whole when the start goes wrong", () =>
+    Effect.gen(function*() {
+      assert.deepStrictEqual(yield* shown(true, ({ show }) => show), ["ends", "disk full", "stands", "stops", "serves"])
+    }))
+
+  it.effect("is told line by line to a program, and to somebody who asks for more", () =>
+    Effect.gen(function*() {
+      const all = ["stands", "ends", "disk full", "stops", "serves"]
+      assert.deepStrictEqual(yield* shown(false, ({ forget }) => forget), all)
+    }))
+})

@@ -1,0 +1,40 @@
+/**
+ * Help in a terminal: each line ends before its edge, between two words, and nothing is lost.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { stripVTControlCharacters } from "node:util"
+import { fitted } from "../../../src/cli/output/Help.ts"
+import { holdfast } from "../support/running.ts"
+
+describe("Help", () => {
+  it("goes on below the beginning of its own column", () => {
+    assert.deepStrictEqual(fitted("FLAGS\n  --ttl time    How long the lock stays taken", 40).split("\n"), [
+      "FLAGS",
+      "  --ttl time    How long the lock stays",
+      "                taken"
+    ])
+  })
+
+  it("measures what is seen, and no colours", () => {
+    const green = "  \u001b[32m--ttl\u001b[0m    How long the \u001b[2m(optional)\u001b[0m lock"
+    assert.deepStrictEqual(fitted(green, 36).split("\n"), [green.slice(0, -5), `${" ".repeat(11)}lock`])
+    assert.strictEqual(fitted(green, 41), green)
+  })
+
+  it("is left as it is where commands stand, which people copy, and where there is no room", () => {
+    const example = `  holdfast run nightly --at-least 1h -- ./${"job".repeat(20)}.sh --all`
+    assert.strictEqual(fitted(example, 60), example)
+    assert.strictEqual(fitted("  --long-name    says something", 30), "  --long-name    says something")
+  })
+
+  it.effect("of all settings fits into 80 columns, word for word", () =>
+    Effect.gen(function*() {
+      const { stdout } = yield* holdfast("start", "--help")
+      const shown = fitted(stdout, 80)
+      const wordsOf = (text: string) => stripVTControlCharacters(text).split(/\s+/)
+      assert.deepStrictEqual(wordsOf(shown), wordsOf(stdout))
+      assert.isAbove(stdout.split("\n").filter((line) => line.length > 80).length, 10)
+      assert.deepStrictEqual(shown.split("\n").filter((line) => line.length > 80), [])
+    }))
+})

@@ -1,0 +1,23 @@
+/**
+ * How a command finds its access key: in the file as a shell has written it.
+ */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import * as AccessKey from "../../../src/access/AccessKey.ts"
+import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
+import { directory } from "../support/Directory.ts"
+
+const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
+
+it.effect("An access key is read from a file as any shell writes it", () =>
+  Effect.gen(function*() {
+    const file = join(yield* directory, "worker.key")
+    const bySomePowerShells = Buffer.from(`\ufeff${key}\r\n`, "utf16le")
+    for (const content of [`${key}\n`, `\ufeff${key}\r\n`, bySomePowerShells]) {
+      writeFileSync(file, content)
+      const [proof] = yield* proofsIn({ HOLDFAST_KEY_FILE: file })
+      assert.strictEqual(proof?.key, key)
+    }
+  }))

@@ -1,0 +1,159 @@
+/**
+ * Which words of `holdfast run` belong to its command: with `--` and without, and what release 0.1.0 made of them.
+ */
+import * as NodeServices from "@effect/platform-node/NodeServices"
+import { assert, describe, it, layer } from "@effect/vitest"
+import { Arbitrary, Effect, Layer, Schema } from "effect"
+import { CliConfig, CliOutput, Command } from "effect/cli"
+import { TestConsole } from "effect/testing"
+import { run } from "../../../src/cli/commands/Run.ts"
+import { builtIns, flagsFor } from "../../../src/cli/flags/Tokenizer.ts"
+import { withCommandApart } from "../../../src/cli/run/RunArgs.ts"
+
+const flags = flagsFor(Command.make("holdfast").pipe(Command.withSubcommands([run])), ["run"])
+const split = (call: string) => withCommandApart(["run", ...call.split(" ")], flags)
+
+let given: unknown = null
+const noting = Command.withHandler(run, (all) => Effect.sync(() => void (given = all)))
+const parse = Command.runWith(Command.make("holdfast").pipe(Command.withSubcommands([noting])), { version: "0" })
+
+/** What `run` gets from the parser, or null if it does not run. */
+const givenBy = (words: ReadonlyArray<string>) =>
+  Effect.suspend(() => {
+    given = null
+    return Effect.map(Effect.ignore(parse(words)), () => given)
+  })
+
+const silent = CliOutput.layerPresenter({ present: () => Effect.void })
+const parser = Layer.mergeAll(NodeServices.layer, CliConfig.layer({ builtIns }), silent)
+
+const word = Schema.Literals([
+  "db",
+  "./job",
+  "yes",
+  "-5",
+  "--=",
+  "-q",
+  "-la",
+  "-l",
+  "--shared",
+  "--label",
+  "--lock=a",
+  "--"
+])
+const anyWords = Arbitrary.array(Arbitrary.schema(word), { maxLength: 6 })
+
+layer(parser)("The command of `run`", (it) => {
+  it.effect.prop(
+    "is that of release 0.1.0, which took flags from all words, or the call is refused",
+    [anyWords],
+    ([words]) =>
+      Effect.gen(function*() {
+        const before = yield* givenBy(["run", ...words])
+        const apart = yield* Effect.option(withCommandApart(["run", ...words], flags))
+        if (before !== null && apart._tag === "Some") assert.deepStrictEqual(yield* givenBy(apart.value), before)
+      }),
+    { arbitrary: { runs: 1_000 } }
+  )
+})
+
+describe("The command of `run`", () => {
+  it.effect.each(
+    [
+      ["db ./job a", "db -- ./job a"],
+      ["db ls -la", "db -- ls -la"],
+      ["db ls -l", "db -- ls -l"],
+      ["db head -5 a", "db -- head -5 a"],
+      ["db rsync -av --quiet a b", "db -- rsync -av --quiet a b"],
+      ["db make --version", "db -- make --version"],
+      ["db grep -e a -- b", "db -- grep -e a -- b"],
+      ["--wait 0 db --ttl 15s ./job a", "--wait=0 db --ttl=15s -- ./job a"],
+      ["--label -x- db ./job", "--label=-x- db -- ./job"],
+      ["-l a -ql b ./job a", "-l=a -ql=b -- ./job a"],
+      ["--lock=a ./job a", "--lock=a -- ./job a"],
+      ["db --quiet yes ./job", "db --quiet=yes -- ./job"],
+      ["db --no-quiet ./job", "db --no-quiet -- ./job"]
+    ] as const
+  )("begins with the first word after the lock: %s", ([call, words]) =>
+    Effect.gen(function*() {
+      assert.strictEqual((yield* split(call)).join(" "), `run ${words}`)
+    }))
+
+  it.effect.each([
+    "db -- ./job --shared -- a",
+    "-- db ./job --shared",
+    "-q -- db ./job -q",
+    "db",
+    "--help",
+    "db --wait"
+  ])(
+    "stays as it is where the caller has set it apart, or where there is none: %s",
+    (call) =>
+      Effect.gen(function*() {
+        assert.strictEqual((yield* split(call)).join(" "), `run ${call}`)
+      })
+  )
+
+  it.effect.each(
+    [
+      ["db", "./job a --shared", "--shared", "--shared db -- ./job a"],
+      ["db", "./job --ttl 1m --permits=2", "--ttl 1m --permits=2", "--ttl 1m --permits=2 db -- ./job"],
+      ["db", "./job --take-back 0", "--take-back 0", "--take-back 0 db -- ./job"],
+      ["db", "./job --resize", "--resize", "--resize db -- ./job"],
+      ["db", "ls -l /tmp", "-l /tmp", "-l /tmp --lock db -- ls"]
+    ] as const
+  )(
+    "is a usage error if a flag behind it would weaken mutual exclusion: %s %s",
+    ([own, command, taken, earlier]) =>
+      Effect.gen(function*() {
+        const [question = "", ...lines] = (yield* Effect.flip(split(`${own} ${command}`))).message.split("\n")
+        assert.isTrue(question.startsWith(`is ${taken} meant for holdfast or for `), question)
+        assert.deepStrictEqual(lines, [`  holdfast run ${earlier}`, `  holdfast run ${own} -- ${command}`])
+        yield* Effect.forEach([earlier, `${own} -- ${command}`], split)
+        assert.deepStrictEqual(yield* TestConsole.errorLines, [])
+      })
+  )
+
+  it.effect.each(
+    [
+      ["--wait 0 db", "./job --label me a -q", "--label me -q", "--label me -q --wait 0 db -- ./job a"],
+      ["-l a", "./job -l b", "-l b", "-l b -l a -- ./job"],
+      ["db", "./job --no-shared --ttl=1m", "--no-shared --ttl=1m", "--no-shared --ttl=1m db -- ./job"],
+      ["db", "npm test -- --grep a", "--", "db -- npm test --grep a"],
+      ["db", "./job -q -- -q", "-q --", "-q db -- ./job -q"]
+    ] as const
+  )(
+    "keeps its meaning of release 0.1.0, with a warning, if other flags stand behind it: %s %s",
+    ([own, command, taken, earlier]) =>
+      Effect.gen(function*() {
+        const parsed = (call: string) => Effect.flatMap(split(call), givenBy).pipe(Effect.provide(parser))
+        const given = yield* parsed(`${own} ${command}`)
+        assert.deepStrictEqual(given, yield* Effect.provide(givenBy(`run ${own} ${command}`.split(" ")), parser))
+        assert.isNotNull(given)
+        yield* Effect.forEach([earlier, `${own} -- ${command}`], split)
+        const [warning = "", ...lines] = (yield* TestConsole.errorLines).join("\n").split("\n")
+        assert.isTrue(warning.startsWith(`holdfast: warning: ${taken} goes to holdfast, not to `), warning)
+        assert.deepStrictEqual(lines, [`  holdfast run ${earlier}`, `  holdfast run ${own} -- ${command}`])
+      })
+  )
+
+  it.effect.each([
+    ["db --wiat 0 -- ./job", "db --wiat -- 0 -- ./job"],
+    ["db --wiat 0 ./job --shared", "db --wiat -- 0 ./job --shared"],
+    ["-x 0 db ./job -q", "-x 0 -- db ./job -q"]
+  ])(
+    "is not asked for where a flag before it is misspelt, which the parser says: %s",
+    ([call = "", words]) =>
+      Effect.gen(function*() {
+        assert.strictEqual((yield* split(call)).join(" "), `run ${words}`)
+      })
+  )
+
+  it.effect("is shown so that it can be copied", () =>
+    Effect.gen(function*() {
+      const { message } = yield* Effect.flip(
+        withCommandApart(["run", "my db", "./job", "it's\u001b[2J", "--shared"], flags)
+      )
+      assert.include(message, String.raw`holdfast run --shared 'my db' -- ./job 'it'\''s\u001b[2J'`)
+    }))
+})
