@@ -154,6 +154,6 @@ export const failureOf = (name: string, error: unknown) => {
 /**
  * HTTP that goes straight to a node, as client RPC does. `fetch` may use a proxy instead, if HTTP_PROXY is set.
  */
-export const directHttp: Layer.Layer<HttpClient.HttpClient> = NodeHttpClient.layerNodeHttpNoAgent.pipe(
+const directHttp: Layer.Layer<HttpClient.HttpClient> = NodeHttpClient.layerNodeHttpNoAgent.pipe(
   Layer.provide(Layer.sync(NodeHttpClient.HttpAgent, () => ({ http: new Agent(), https: new SecureAgent() })))
 )

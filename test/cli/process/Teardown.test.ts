@@ -49,6 +49,6 @@ describe("a command that", () => {
   it("meets a bug shows where", () => {
     const { code, message } = ending(Exit.failCause(Cause.die(new Error("broken invariant: x"))))
     assert.strictEqual(code, 70)
-    assert.match(message ?? "", /^this is a bug: Error: broken invariant: x\n +at .*Ending\.test\.ts/)
+    assert.match(message ?? "", /^this is a bug: Error: broken invariant: x\n +at .*Teardown\.test\.ts/)
   })
 })
