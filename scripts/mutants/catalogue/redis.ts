@@ -29,7 +29,7 @@ export const redisMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a client whose next command has come keeps its place in the queue",
-    file: "server/redis/ClusterGround.ts",
+    file: "server/redis/ClusterBackend.ts",
     from: "Effect.sync(() => forget(\"withdraw\"))",
     to: "Effect.sync(() => forget())",
     ...drive

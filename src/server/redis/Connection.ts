@@ -6,7 +6,7 @@ import { Cause, Deferred, Effect, FiberSet } from "effect"
 import type { Socket } from "node:net"
 import { type Messages, RedisError, type Reply } from "./Reply.ts"
 import { type Command, CommandReader, encode, NoResp, type Protocol } from "./Resp.ts"
-import type { Step, Talk } from "./Talk.ts"
+import type { Step, Talk } from "./CommandDispatcher.ts"
 
 /** Answers that the client has not read. Those of lock commands are short. */
 const unreadBytesMax = 1024 * 1024

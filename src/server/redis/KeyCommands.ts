@@ -2,7 +2,7 @@
  * The commands that work with locks, as functions of the keys. Scripts call the same ones.
  */
 import type { Keyspace } from "./Keyspace.ts"
-import { wrongArity } from "./Refusals.ts"
+import { wrongArity } from "./Errors.ts"
 import { ok, RedisError, type Reply, Status } from "./Reply.ts"
 
 export interface KeyCommand {

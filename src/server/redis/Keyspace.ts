@@ -2,7 +2,7 @@
  * The keys of one database, as a command sees them. A key is the name of a lock, and what it holds is the value on the
  * lock.
  */
-import type { Entry, Picture } from "./Picture.ts"
+import type { Entry, Picture } from "./TransactionView.ts"
 import { RedisError } from "./Reply.ts"
 
 /** `GET` of this and the name of a lock gives the fencing token of its holder. */

@@ -9,7 +9,7 @@ import { isOpenTo, recordedFor } from "../cluster/SessionIds.ts"
 import { bytesIn } from "../cluster/ValueBytes.ts"
 import { Locks } from "../Locks.ts"
 import type { Client } from "./Client.ts"
-import type { Held, Seen } from "./Picture.ts"
+import type { Held, Seen } from "./TransactionView.ts"
 
 /** The hashes of this port's sessions begin so. No id that a client sends over HTTP or RPC has such a hash. */
 export const hashPrefix = "redis/"

@@ -2,10 +2,10 @@
  * What a command asks of the locks, as a program that can run again. A command that asks for no lock is answered when
  * it comes.
  */
-import { answers, type Asked } from "./Answers.ts"
+import { answers, type Asked } from "./ServerCommands.ts"
 import { keyCommands, noCache } from "./KeyCommands.ts"
 import { Keyspace } from "./Keyspace.ts"
-import { isArity, NotOffered, wrongArity } from "./Refusals.ts"
+import { isArity, NotOffered, wrongArity } from "./Errors.ts"
 import { RedisError } from "./Reply.ts"
 import { runScript } from "./Scripts.ts"
 import type { Program } from "./Transaction.ts"

@@ -15,12 +15,12 @@ import { Guard } from "../access/Guard.ts"
 import { countRefusal, Traffic } from "../metrics/Traffic.ts"
 import * as Port from "../Port.ts"
 import type { Client } from "./Client.ts"
-import * as ClusterGround from "./ClusterGround.ts"
+import * as ClusterGround from "./ClusterBackend.ts"
 import { Connection } from "./Connection.ts"
-import { notOfferedIn } from "./Refusals.ts"
+import { notOfferedIn } from "./Errors.ts"
 import { RedisError } from "./Reply.ts"
 import { scriptBytesMax, Scripts } from "./Scripts.ts"
-import { Talk } from "./Talk.ts"
+import { Talk } from "./CommandDispatcher.ts"
 
 export interface Options {
   readonly host: string

@@ -7,7 +7,7 @@ import { hash } from "node:crypto"
 import { keyCommands } from "./KeyCommands.ts"
 import type { Keyspace } from "./Keyspace.ts"
 import { Script } from "./lua/Script.ts"
-import { isArity, NotOffered, wrongArity } from "./Refusals.ts"
+import { isArity, NotOffered, wrongArity } from "./Errors.ts"
 import { ok, RedisError, type Reply } from "./Reply.ts"
 
 const scriptsMax = 500

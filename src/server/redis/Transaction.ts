@@ -5,7 +5,7 @@
  * The first picture has all locks free. So a lock is taken without a look at it before.
  */
 import { Effect } from "effect"
-import { type Held, Picture, type Seen, type SeenLocks, type Wish } from "./Picture.ts"
+import { type Held, Picture, type Seen, type SeenLocks, type Wish } from "./TransactionView.ts"
 import { RedisError, type Reply } from "./Reply.ts"
 
 /** What a command does: a function of the locks that it asks for. It throws a `RedisError` if it does nothing. */

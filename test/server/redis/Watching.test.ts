@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Reply } from "../../../src/server/redis/Reply.ts"
 import { Scripts } from "../../../src/server/redis/Scripts.ts"
-import { Talk } from "../../../src/server/redis/Talk.ts"
+import { Talk } from "../../../src/server/redis/CommandDispatcher.ts"
 import { anyClient } from "./support/AnyClient.ts"
 import { MemoryGround } from "./support/MemoryGround.ts"
 

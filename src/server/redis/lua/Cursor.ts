@@ -1,7 +1,7 @@
 /**
  * The place in a script up to which the parser has read.
  */
-import { type Token, tokensOf } from "./Tokens.ts"
+import { type Token, tokensOf } from "./Lexer.ts"
 import { ScriptError } from "./Values.ts"
 
 const blockEnds = new Set(["end", "else", "elseif", "until"])

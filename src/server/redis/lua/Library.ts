@@ -2,7 +2,7 @@
  * The functions that scripts can call: those of Lua that lock scripts use, and `redis`.
  */
 import { hash } from "node:crypto"
-import { costOf, type Run } from "./Code.ts"
+import { costOf, type Run } from "./Expressions.ts"
 import {
   type Callable,
   isTrue,

@@ -1,9 +1,9 @@
 /**
  * Reads the text of a script as Lua 5.1 and makes it into code. There is no tree between the two.
  */
-import * as Code from "./Code.ts"
+import * as Code from "./Expressions.ts"
 import { Cursor } from "./Cursor.ts"
-import * as Flow from "./Flow.ts"
+import * as Flow from "./Statements.ts"
 
 /** The names of the variables that a part of the script sees, the latest one first. */
 interface Scope {

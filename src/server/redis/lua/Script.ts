@@ -3,7 +3,7 @@
  * can keep others waiting.
  */
 import { Pairs, RedisError, type Reply, Status } from "../Reply.ts"
-import type { Block, Run } from "./Code.ts"
+import type { Block, Run } from "./Expressions.ts"
 import { libraryOf } from "./Library.ts"
 import { parse } from "./Parser.ts"
 import { ScriptError, Table, textOf, type Value } from "./Values.ts"

@@ -2,7 +2,7 @@
  * Locks in the memory of a test, for the steps of the Redis port. What happens between two steps is up to the test.
  */
 import { Effect } from "effect"
-import type { Held, Seen } from "../../../../src/server/redis/Picture.ts"
+import type { Held, Seen } from "../../../../src/server/redis/TransactionView.ts"
 import type { RedisError } from "../../../../src/server/redis/Reply.ts"
 import type { Ground } from "../../../../src/server/redis/Transaction.ts"
 

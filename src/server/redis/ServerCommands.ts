@@ -3,10 +3,10 @@
  */
 import { type Client, isPlainWord } from "./Client.ts"
 import { type KeyCommand, keyCommands } from "./KeyCommands.ts"
-import { NotOffered } from "./Refusals.ts"
+import { NotOffered } from "./Errors.ts"
 import { ok, Pairs, RedisError, type Reply, Status } from "./Reply.ts"
 import { databaseIn, type Scripts, timeOf } from "./Scripts.ts"
-import * as Standing from "./Standing.ts"
+import * as Standing from "./Topology.ts"
 
 type Words = ReadonlyArray<string>
 

@@ -24,7 +24,7 @@ import { type Client, labelOf } from "./Client.ts"
 import { hashPrefix, makeLook } from "./Looking.ts"
 import { RedisError } from "./Reply.ts"
 import type { Attempt, Ground } from "./Transaction.ts"
-import { makeVotes } from "./Votes.ts"
+import { makeVotes } from "./RedlockDetector.ts"
 
 const hashBytes = 16
 

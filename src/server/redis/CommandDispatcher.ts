@@ -2,13 +2,13 @@
  * What the commands of one client of the Redis port do: its login, its transaction, and all others by their plans.
  */
 import { Effect } from "effect"
-import type { Asked } from "./Answers.ts"
+import type { Asked } from "./ServerCommands.ts"
 import { Keyspace, tokenPrefix } from "./Keyspace.ts"
-import type { Picture } from "./Picture.ts"
+import type { Picture } from "./TransactionView.ts"
 import { keysIn, type Plan, planOf } from "./Plan.ts"
 import { type Messages, ok, RedisError, type Reply, Status } from "./Reply.ts"
 import type { Command, Protocol } from "./Resp.ts"
-import * as Standing from "./Standing.ts"
+import * as Standing from "./Topology.ts"
 import { type Ground, locksMax, tooManyLocks, transact } from "./Transaction.ts"
 
 /** Steps that use the same key run one after the other, all others side by side. */

@@ -4,7 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { Locks } from "../../../src/server/Locks.ts"
-import { makeVotes } from "../../../src/server/redis/Votes.ts"
+import { makeVotes } from "../../../src/server/redis/RedlockDetector.ts"
 
 const value = "2f1c5a90d1e44f6b9c1a"
 

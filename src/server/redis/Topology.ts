@@ -5,7 +5,7 @@
 import { hash } from "node:crypto"
 import { version } from "../../node/Version.ts"
 import type { Client } from "./Client.ts"
-import { NotOffered, wrongArity } from "./Refusals.ts"
+import { NotOffered, wrongArity } from "./Errors.ts"
 import { Messages, ok, Pairs, type Reply } from "./Reply.ts"
 
 /** The release of Redis that has all commands of this port. */

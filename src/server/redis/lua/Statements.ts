@@ -10,7 +10,7 @@ import {
   listOf,
   type Statement,
   type Variable
-} from "./Code.ts"
+} from "./Expressions.ts"
 import { isTrue, numberIn, ScriptError, type Value } from "./Values.ts"
 
 export const local = (count: number, values: ReadonlyArray<Expression>): Statement => {
