@@ -18,8 +18,8 @@ import * as EtcdKeys from "../../src/older/server/etcd/LegacyClaims.ts"
 import * as SessionIds from "../../src/server/cluster/SessionIds.ts"
 import { textFor } from "../../src/server/cluster/ValueBytes.ts"
 import * as EtcdLeases from "../../src/server/etcd/Leases.ts"
-import { Keyspace } from "../../src/server/redis/Keyspace.ts"
-import { hashPrefix } from "../../src/server/redis/Looking.ts"
+import { sessionPrefix } from "../../src/server/redis/ClusterBackend.ts"
+import { Keyspace, TransactionView } from "../../src/server/redis/TransactionView.ts"
 import { RpcCodec } from "./RpcCodec.ts"
 import { snapshotCodec } from "./SnapshotCodec.ts"
 
@@ -84,15 +84,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
-const redisLockName = (database: string, key: string): string => {
-  let lockName = ""
-  const lookUp = (name: string): null => {
-    lockName = name
-    return null
-  }
-  new Keyspace({ get: lookUp, tokenOf: lookUp } as never, Number(database)).value(key)
-  return lockName
-}
+const redisLockName = (database: string, key: string): string =>
+  new Keyspace(new TransactionView(new Map()), Number(database)).lockBehind(key)
 
 /** An empty account stands for a client without an access key. */
 export const derivations: Readonly<Record<string, (...input: Array<string>) => string>> = {
@@ -102,7 +95,7 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
   "id of a cluster bootstrapped with a key": (random) => FoundedClosed.mint(random, true),
   "lock value": (bytes) => textFor(Buffer.from(bytes, "hex")),
   "redis lock name": redisLockName,
-  "redis session prefix": () => hashPrefix,
+  "redis session prefix": () => sessionPrefix,
   "etcd session": (lease, account) => EtcdLeases.sessionOf(BigInt(lease), account || null),
   "etcd owner": (session) => EtcdLeases.ownerOf(session as never),
   "etcd owner is recognized": (owner) => String(EtcdKeys.isPlainOwner(owner)),

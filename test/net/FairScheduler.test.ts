@@ -11,8 +11,6 @@ import * as Packed from "../../src/api/rpc/Packed.ts"
 import { framed, keepAliveFrame } from "../../src/api/rpc/Wire.ts"
 import * as Turns from "../../src/net/Turns.ts"
 import { makeTraffic } from "../../src/server/metrics/Traffic.ts"
-import { Connection } from "../../src/server/redis/Connection.ts"
-import { ok } from "../../src/server/redis/Reply.ts"
 import type { StartBatch } from "../../src/server/rpc/Conversations.ts"
 import { batchSchema } from "../../src/server/rpc/OperationCheck.ts"
 import { RpcConnection } from "../../src/server/rpc/RpcConnection.ts"
@@ -86,24 +84,6 @@ describe("a client that pipelines 10,000 requests", () => {
       yield* rpcConnection(pace, calls).serveRequests(Stream.make(new Uint8Array(1)), handle)
       assert.strictEqual(pace.total, 10_000)
       assert.isAtMost(pace.most, 256)
-    }))
-
-  it.effect("starts at most 32 per turn on the Redis port", () =>
-    Effect.gen(function*() {
-      const pace = new Pace()
-      const reply = Effect.succeed(ok)
-      const connection = new Connection({
-        socket: socketOf(new Pace()),
-        talk: { take: () => (pace.begin(), { keys: [], reply }) } as never,
-        protocol: () => 2,
-        commandBytesMax: 1_000,
-        turn: pace.turn,
-        noteCommand: () => {},
-        noteRefusal: () => {}
-      })
-      yield* Effect.ignore(connection.serve([Buffer.from("PING\r\n".repeat(10_000))], Effect.fail("ended")))
-      assert.strictEqual(pace.total, 10_000)
-      assert.isAtMost(pace.most, 32)
     }))
 })
 

@@ -1,5 +1,5 @@
 /**
- * Bugs in the port for clients of Redis. The first one had two holders of a cron job in the earliest attempt at it.
+ * Bugs in the Redis port that the simulation must find.
  */
 import type { Mutant } from "../Mutant.ts"
 
@@ -7,31 +7,24 @@ const drive = { drive: "node", needsRedis: true } as const
 
 export const redisMutants: ReadonlyArray<Mutant> = [
   {
-    name: "whoever asks for a lock with the value that is on it is told that he has it",
+    name: "SET NX succeeds if the lock is held with the same value",
     file: "server/redis/KeyCommands.ts",
-    from: "condition === \"NX\" && !keys.has(key)",
-    to: "condition === \"NX\" && (!keys.has(key) || keys.value(key) === value)",
+    from: "condition.name === \"NX\" && !view.has(name)",
+    to: "condition.name === \"NX\" && (!view.has(name) || view.value(name) === value)",
     ...drive
   },
   {
-    name: "a command takes a lock on the word of another one that has changed meanwhile",
-    file: "server/redis/Transaction.ts",
-    from: "    if (tokens.size > 0) yield* verify(ground, run, seen)\n",
-    to: "",
-    ...drive
-  },
-  {
-    name: "a client that is refused one of two locks keeps the other",
-    file: "server/redis/Transaction.ts",
-    from: "    Effect.onError(() => undo),\n",
-    to: "",
-    ...drive
-  },
-  {
-    name: "a client whose next command has come keeps its place in the queue",
+    name: "a transaction is not conditional on the locks that it only read",
     file: "server/redis/ClusterBackend.ts",
-    from: "Effect.sync(() => forget(\"withdraw\"))",
-    to: "Effect.sync(() => forget())",
+    from: "{ _tag: \"Transact\", expect, changes }",
+    to: "{ _tag: \"Transact\", expect: [], changes }",
+    ...drive
+  },
+  {
+    name: "a waiter is told \"not acquired\" while it is still in the queue",
+    file: "server/redis/ClusterBackend.ts",
+    from: "if (waiter.pollUnsafe() !== undefined) return yield* Fiber.join(waiter)",
+    to: "return waiter.pollUnsafe() === undefined ? null : yield* Fiber.join(waiter)",
     ...drive
   }
 ]

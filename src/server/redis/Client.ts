@@ -1,35 +1,44 @@
 /**
- * What a connection of the Redis port knows of its client.
+ * The state of one client connection.
  */
-import type { Caller } from "../access/Caller.ts"
+import type { Address } from "../../node/Transport.ts"
+import { type Caller, nobody } from "../access/Caller.ts"
+import { RedisError } from "./Reply.ts"
 import type { Protocol } from "./Resp.ts"
 
 export interface Client {
-  /** The number of the connection. */
   readonly id: number
-  /** Where it has reached this node. */
-  readonly host: string
-  readonly port: number
+  /** The address at which the client reached this node. */
+  readonly local: Address
   caller: Caller
   protocol: Protocol
   database: number
-  /** What the program calls itself, and its library. Empty if it does not say. */
+  /** From `CLIENT SETNAME` and `CLIENT SETINFO`; empty if not set. */
   name: string
   library: string
   version: string
-  /** How many commands are not answered yet. */
-  underWay: number
-  /** Called when the next command comes: its answer may be urgent, and stands behind those before. */
-  readonly waits: Set<() => void>
 }
 
-/** What people see as the holder of a lock. */
+export const makeClient = (id: number, local: Address, caller: Caller = nobody): Client => ({
+  id,
+  local,
+  caller,
+  protocol: 2,
+  database: 0,
+  name: "",
+  library: "",
+  version: ""
+})
+
+/** The label of the client's locks, such as `ioredis 5.11.1 at 10.0.0.7`. */
 export const labelOf = ({ caller, library, name, version }: Client, bytesMax: number): string => {
   const program = [name, `${library} ${version}`.trim()].filter((part) => part !== "").join(", ")
-  const label = `${program === "" ? "a Redis client" : program} at ${caller.from}`
-  // All of it is ASCII, so a character is a byte.
-  return label.slice(0, bytesMax)
+  // The label is ASCII, so each character is one byte.
+  return `${program === "" ? "a Redis client" : program} at ${caller.from}`.slice(0, bytesMax)
 }
 
-/** Names come as bytes, and are shown to people: like Redis, this takes only letters and signs. */
-export const isPlainWord = (text: string): boolean => /^[!-~]*$/.test(text)
+/** Like Redis, this allows only visible ASCII characters. */
+export const checkName = (name: string): string => {
+  if (/^[!-~]*$/.test(name)) return name
+  throw new RedisError("ERR Client names cannot contain spaces, newlines or special characters.")
+}

@@ -1,200 +1,387 @@
 /**
- * The locks of the cluster for a client of the Redis port. Each grant has a session of its own, whose hash only the
- * cluster knows. So this keeps nothing: every node can extend and release what another one has granted.
+ * Reads and changes the cluster's locks for a Redis client. Each grant has its own session, whose hash exists only in
+ * the replicated state, so any node can extend or release what another node has granted. The hash never leaves the
+ * node, because it would let a client act as the holder.
+ *
+ * A grant is never withdrawn: the client can learn of it through another connection. It lasts until it is released or
+ * expires, as in Redis.
  */
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Base64Url } from "effect/encoding"
 import { Limits } from "../../api/Limits.ts"
-import {
-  type LockHeld,
-  type ModeConflict,
-  type NotHolder,
-  SessionExpired,
-  type WaitTimeout
-} from "../../api/Problems.ts"
-import { SessionHash } from "../../lock/Identifiers.ts"
+import { OutcomeUnknown } from "../../api/Problems.ts"
+import type { Problem } from "../../api/rpc/Conversation.ts"
+import { LockName, SessionHash } from "../../lock/Identifiers.ts"
+import type { Expectation, LockChange } from "../../lock/LockCommand.ts"
+import type { LockReply } from "../../lock/LockReply.ts"
+import type { HolderInside } from "../../lock/LockView.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import { commitInSteps, readInSteps } from "../../older/server/RedisWithoutTransact.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import { answered } from "../cluster/Changing.ts"
-import type { Forget, SessionOperation } from "../cluster/Performing.ts"
-import { textFor } from "../cluster/ValueBytes.ts"
+import type { SessionOperation } from "../cluster/Performing.ts"
+import { isOpenTo, recordedFor } from "../cluster/SessionIds.ts"
+import { bytesIn, textFor } from "../cluster/ValueBytes.ts"
 import { Locks } from "../Locks.ts"
+import { portMessage } from "../Rejections.ts"
+import { restoreMessage } from "../RestorePeriod.ts"
 import * as OperationCheck from "../rpc/OperationCheck.ts"
 import { type Client, labelOf } from "./Client.ts"
-import { hashPrefix, makeLook } from "./Looking.ts"
-import { RedisError } from "./Reply.ts"
-import type { Attempt, Ground } from "./Transaction.ts"
-import { makeVotes } from "./RedlockDetector.ts"
+import { Rejection } from "./Errors.ts"
+import { makeRedlockDetector } from "./RedlockDetector.ts"
+import { type Backend, singleChange, type Tokens } from "./Transaction.ts"
+import type { Change, KeyState, KeyStates, Plan, Release, Take, Update } from "./TransactionView.ts"
 
-const hashBytes = 16
+/** Marks the sessions of this port. The hash of a session id from HTTP or RPC never starts with it. */
+export const sessionPrefix = "redis/"
 
-/** Clients try again and again. In this time many of them get the lock by its queue. */
+export const isRedisSession = (hash: string): boolean => hash.startsWith(sessionPrefix)
+
+/** Redis clients poll. During this time, many of them get the lock through its queue instead. */
 const waitMillis = 50
 
-export const make = Effect.gen(function*() {
-  const locks = yield* Locks
-  const limits = yield* Limits
-  const check = OperationCheck.makeForChosen(limits)
-  const random = yield* SecureRandom.SecureRandom
-  const { look, lookHere } = yield* makeLook
-  const votes = yield* makeVotes
-  const newSession = Effect.map(random.randomBytes(hashBytes), (bytes) => hashPrefix + Base64Url.encode(bytes))
-  const lifetime = (ttlMs: number | null): number => Math.max(limits.ttlMillisMin, ttlMs ?? Infinity)
-  /** The limits and their words are those of all clients. */
-  const within = <A>(name: string, { ttlMs = null, value = "" }: Asked, effect: Effect.Effect<A, RedisError>) => {
-    if (ttlMs !== null && ttlMs > limits.ttlMillisMax) return Effect.fail(tooLong(limits.ttlMillisMax))
-    const wrong = check({ lock: name, value, ttlMs: ttlMs === null ? undefined : lifetime(ttlMs) })
-    return wrong === null ? effect : Effect.fail(new RedisError(`ERR ${wrong.detail}`))
-  }
+/** Called when a client releases another client's lock without comparing the value. */
+export type OnForeignRelease = (client: Client, release: Release) => void
 
-  return (client: Client): Ground => ({
-    read: (name, wasTaken) => within(name, {}, asClient(client, look(client, name, wasTaken))),
-    readHere: (name) => within(name, {}, asClient(client, lookHere(client, name))),
-    take: ({ name, ttlMs, value }, mayWait) => {
-      const mint = { ttlMs: lifetime(ttlMs), label: labelOf(client, limits.labelBytesMax) }
-      const text = textFor(Buffer.from(value, "latin1"))
-      const wish = { _tag: "Acquire", lock: name, owner: "", value: text, waitMs: 0, mint } as const
-      const { answer, undo } = take(locks, client, wish, newSession, mayWait)
-      const told = Effect.tap(answer, (token) =>
-        token === null
-          ? asClient(client, votes.refused(name, wish.value))
-          : Effect.sync(() => votes.granted(wish.value)))
-      return { answer: within(name, { ttlMs, value: wish.value }, told), undo }
-    },
-    extend: ({ held, name, ttlMs }) => {
-      const asked = lifetime(ttlMs)
-      const renewal: SessionOperation = { _tag: "RenewSession", ttlMs: asked }
-      const renewed = perform<"SessionRenewed", SessionExpired>(locks, renewal, held.session!)
-      const isDone = renewed.pipe(
-        // The TTL that counts is shorter if the lock is taken back.
-        Effect.flatMap(({ expires, ttlMs }) =>
-          expires === "never" || ttlMs >= asked ? Effect.succeed(true) : Effect.fail(endsSooner)
-        ),
-        // A lock that is taken back still has its holder, who is told so.
-        Effect.catchIf((error) => error._tag === "SessionExpired" && error.detail === gone, () => Effect.succeed(false))
-      )
-      return within(name, { ttlMs }, asClient(client, isDone))
-    },
-    release: ({ held, name }) => {
-      const release: SessionOperation = { _tag: "Release", lock: name, token: held.token }
-      const released = perform<"Released", NotHolder>(locks, release, held.session!)
-      // Nobody can use its session any more, and the TTL may be long. One without an end goes with its lock.
-      const ended = Effect.sync(() => held.expiresInMs === null ? undefined : endSession(locks, client, held.session!))
-      const isDone = released.pipe(
-        Effect.tap(ended),
-        // Of several that release it at once, only one has done so. A leader of an earlier release does not say which.
-        Effect.map(({ ended }) => ended !== false),
-        Effect.catchTag("NotHolder", () => Effect.succeed(false))
-      )
-      return asClient(client, isDone)
-    }
-  })
+export const make = (onForeignRelease: OnForeignRelease = () => {}) =>
+  Effect.map(
+    makeDependencies(onForeignRelease),
+    (dependencies) => (client: Client): Backend => new ClusterBackend(dependencies, client)
+  )
+
+const makeDependencies = Effect.fnUntraced(function*(onForeignRelease: OnForeignRelease) {
+  const limits = yield* Limits
+  const random = yield* SecureRandom.SecureRandom
+  return {
+    limits,
+    onForeignRelease,
+    locks: yield* Locks,
+    node: yield* RaftNode,
+    check: OperationCheck.makeForChosen(limits),
+    redlock: yield* makeRedlockDetector,
+    newSession: Effect.map(random.randomBytes(16), (bytes) => SessionHash.make(sessionPrefix + Base64Url.encode(bytes)))
+  }
 })
 
-const tooLong = (millisMax: number) =>
-  new RedisError(
-    `ERR A lock with a time lasts ${millisMax / 1000} s at most: the setting ttlMillisMax. Without a time it lasts ` +
-      "until it is released."
-  )
+type Dependencies = Effect.Success<ReturnType<typeof makeDependencies>>
 
-const gone = new SessionExpired({}).detail
+type Failure = Problem | Rejection
 
-const endsSooner = new SessionExpired({ detail: "The lock is taken back, so it lasts no longer than before." })
+const noTokens: Tokens = new Map()
 
-interface Asked {
-  readonly ttlMs?: number | null
-  readonly value?: string
-}
+class ClusterBackend implements Backend {
+  readonly #deps: Dependencies
+  readonly #client: Client
 
-type Acquiring = Extract<SessionOperation, { readonly _tag: "Acquire" }>
+  constructor(dependencies: Dependencies, client: Client) {
+    this.#deps = dependencies
+    this.#client = client
+  }
 
-/**
- * If this node falls, nobody hears of a lock that comes to a client while it waits. So such a lock has an end, until
- * the client can be told.
- */
-const unheardMillisMax = 30_000
+  read(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Rejection> {
+    return this.#asClient(names.map((name) => ({ name })), () => this.#read(names))
+  }
 
-/**
- * Asks at once, and is then told by the log if somebody else has the lock. If the client has nothing else to hear, it
- * may as well wait a moment in the queue, until its next command comes.
- */
-const take = (
-  locks: Locks["Service"],
-  client: Client,
-  wish: Acquiring,
-  newSession: Effect.Effect<string>,
-  mayWait: boolean
-): Attempt => {
-  let forget: Forget = () => {}
-  const attempt = (waitMs: number) =>
-    Effect.flatMap(newSession, (session) => {
-      const asked = waitMs > 0 ? withEnd(wish) : wish
-      const granted = perform<"Granted", Refused>(locks, { ...asked, waitMs }, session, (begun) => forget = begun)
-      return asked === wish
-        ? granted
-        : Effect.tap(granted, () => perform<"SessionRenewed", SessionExpired>(locks, endless, session))
-    }).pipe(
-      Effect.map(({ token }): number | null => token),
+  readLocal(name: string): Effect.Effect<KeyState, Rejection> {
+    return this.#asClient([{ name }], () => this.#readHolder(name, "stale"))
+  }
+
+  commit(plan: Plan, onSubmitted?: () => void): Effect.Effect<Tokens | null, Rejection> {
+    const change = singleChange(plan)
+    // Single changes use the commands of earlier releases, so ordinary locking does not prevent a downgrade.
+    const committed = () => change === undefined ? this.#transact(plan) : this.#apply(change, onSubmitted)
+    return this.#asClient(
+      plan.changes,
+      () => Effect.tap(committed(), (tokens) => tokens === null ? this.#checkRestore(plan) : this.#audit(plan))
+    )
+  }
+
+  wait(take: Take, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Rejection> {
+    return this.#asClient([], () => Effect.flatMap(this.#deps.newSession, (hash) => this.#wait(take, hash, until)))
+  }
+
+  #read(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Failure> {
+    return this.#deps.locks.keys(names, "linearizable").pipe(
+      Effect.flatMap(({ keys }) =>
+        Effect.forEach(keys, ({ busy, holder, lastToken }, at): Effect.Effect<KeyState, Failure> => {
+          if (holder !== null) return Effect.succeed(this.#held(holder, holder.deadline ?? Infinity))
+          return busy ? this.#readLockDelay(names[at]!) : Effect.succeed({ _tag: "Free", lastToken })
+        })
+      ),
+      Effect.map((states): KeyStates => new Map(states.map((state, at) => [names[at]!, state]))),
+      Effect.catchIf(isTooOld, () => readInSteps(names, (name) => this.#readFromOlderLeader(name)))
+    )
+  }
+
+  #readHolder(name: string, consistency: "stale" | "linearizable"): Effect.Effect<KeyState, Failure> {
+    return Effect.map(
+      this.#deps.locks.holders(name, consistency),
+      ([holder]) => holder === undefined ? free : this.#held(holder, undefined)
+    )
+  }
+
+  #readFromOlderLeader(name: string): Effect.Effect<KeyState, Failure> {
+    return Effect.flatMap(
+      this.#readHolder(name, "linearizable"),
+      (state) => state._tag === "Free" ? this.#readLockDelay(name) : Effect.succeed(state)
+    )
+  }
+
+  /** A lock without a holder that cannot be acquired appears as a key, so that `GET` and `SET NX` agree. */
+  #readLockDelay(name: string): Effect.Effect<KeyState, Failure> {
+    return Effect.map(
+      this.#deps.locks.get(name, "linearizable"),
+      ({ lockDelayLeftMs: ttlMs }): KeyState =>
+        ttlMs === 0 || this.#deps.node.heldBackMillis() > 0
+          ? free
+          : { _tag: "Held", grant: null, value: "holdfast:0", ttlMs }
+    )
+  }
+
+  #held(holder: HolderInside, deadline: number | undefined): KeyState {
+    const { account, expires, expiresInMs, label, session, token, value = "" } = holder
+    const isRedis = isRedisSession(session)
+    const isOwn = isRedis && isOpenTo(account, recordedFor(this.#deps.node, this.#client.caller)?.account)
+    return {
+      _tag: "Held",
+      grant: { token, session, deadline, label, isOwn },
+      value: isRedis ? bytesIn(value).toString("latin1") : `holdfast:${token}`,
+      ttlMs: expires === "never" ? null : expiresInMs
+    }
+  }
+
+  #apply(change: Change, onSubmitted?: () => void): Effect.Effect<Tokens | null, Failure> {
+    switch (change._tag) {
+      case "Take":
+        return Effect.flatMap(this.#deps.newSession, (session) => this.#take(change, session, onSubmitted))
+      case "Update":
+        return this.#extend(change, onSubmitted)
+      case "Release":
+        return this.#release(change, onSubmitted)
+    }
+  }
+
+  #take(take: Take, session: string, onSubmitted?: () => void): Effect.Effect<Tokens | null, Failure> {
+    const { redlock } = this.#deps
+    const value = storedValue(take.value)
+    return Effect.tap(
+      this.#acquire(take, session, { waitMs: 0, mint: this.#mint(take) }, onSubmitted),
+      (tokens) => tokens === null ? redlock.denied(take.name, value) : Effect.sync(() => redlock.granted(value))
+    )
+  }
+
+  #acquire(
+    { name, value }: Take,
+    session: string,
+    options: { readonly waitMs: number; readonly mint?: { readonly ttlMs: number; readonly label: string } },
+    onSubmitted?: () => void
+  ): Effect.Effect<Tokens | null, Failure> {
+    const acquire = { _tag: "Acquire", lock: name, owner: "", value: storedValue(value), ...options } as const
+    return this.#perform<"Granted">(acquire, session, onSubmitted).pipe(
+      Effect.map(({ token }): Tokens | null => new Map([[name, token]])),
       Effect.catchTag(["LockHeld", "ModeConflict", "SessionExpired", "WaitTimeout"], () => Effect.succeed(null))
     )
-  const wait = Effect.suspend(() =>
-    Effect.raceFirst(
-      attempt(waitMillis),
-      Effect.tap(nextCommand(client), () => Effect.sync(() => forget("withdraw")))
+  }
+
+  /**
+   * A second acquire in the same session that does not wait ends the wait atomically: it returns the grant if there is
+   * one, and otherwise removes the waiter. If it finds no session, the first acquire has the outcome.
+   */
+  #wait(take: Take, session: string, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Failure> {
+    return Effect.gen({ self: this }, function*() {
+      // The lock is known to be held, so that is the reply if the account may not wait.
+      const acquire = this.#acquire(take, session, { waitMs: waitMillis, mint: this.#mint(take) }).pipe(
+        Effect.catchTag("Overloaded", () => Effect.succeed(null))
+      )
+      const waiter = yield* Effect.forkChild(acquire, { startImmediately: true })
+      yield* Effect.raceFirst(Fiber.await(waiter), until)
+      if (waiter.pollUnsafe() !== undefined) return yield* Fiber.join(waiter)
+      const second = yield* Effect.exit(this.#acquire(take, session, { waitMs: 0 }))
+      const outcome = yield* Effect.catchIf(Fiber.join(waiter), isSuperseded, () => second)
+      if (outcome === null) this.#endSession(session)
+      return outcome
+    })
+  }
+
+  #extend({ grant, name, ttlMs = null }: Update, onSubmitted?: () => void): Effect.Effect<Tokens | null, Failure> {
+    const requested = this.#sessionTtl(ttlMs)
+    const renewal = this.#perform<"SessionRenewed">(
+      { _tag: "RenewSession", ttlMs: requested },
+      grant.session,
+      onSubmitted
     )
-  )
-  const answer = Effect.flatMap(
-    attempt(0),
-    (token) => token === null && mayWait && client.underWay <= 1 ? wait : Effect.succeed(token)
-  )
-  return { answer: asClient(client, answer), undo: () => forget("withdraw") }
+    return Effect.flatMap(Effect.catchTag(renewal, "SessionExpired", () => Effect.succeed(null)), (renewed) =>
+      // A session outlives its grant for a moment after a release, so a successful renewal alone proves nothing.
+      Effect.flatMap(this.#readHolder(name, "linearizable"), (state) => {
+        if (state._tag !== "Held" || state.grant?.token !== grant.token) return Effect.succeed(null)
+        const isExtended = renewed !== null && (renewed.expires === "never" || renewed.ttlMs >= requested)
+        if (isExtended) return Effect.succeed(noTokens)
+        return state.grant.session === grant.session ? Effect.fail(beingRevoked) : Effect.succeed(null)
+      }))
+  }
+
+  #release({ grant: { session, token }, name }: Release, onSubmitted?: () => void) {
+    return this.#perform<"Released">({ _tag: "Release", lock: name, token }, session, onSubmitted).pipe(
+      Effect.map(({ ended }): Tokens | null => {
+        // Of concurrent releases, only one ends the grant. Leaders of earlier releases do not report which.
+        if (ended === false) return null
+        this.#endSession(session)
+        return noTokens
+      }),
+      Effect.catchTag("NotHolder", () => Effect.succeed(null))
+    )
+  }
+
+  #transact(plan: Plan): Effect.Effect<Tokens | null, Failure> {
+    const taken = plan.changes.filter(({ _tag }) => _tag === "Take")
+    const expect = plan.conditions.map(({ grant, includesDeadline, name }): Expectation => ({
+      lock: LockName.make(name),
+      ...grant !== null && { session: SessionHash.make(grant.session) },
+      ...includesDeadline && grant?.deadline !== undefined && { deadline: grant.deadline }
+    }))
+    return Effect.forEach(plan.changes, (change) => this.#lockChange(change)).pipe(
+      Effect.flatMap((changes) => this.#perform<"Transacted" | "Conflict">({ _tag: "Transact", expect, changes }, "")),
+      Effect.map((reply): Tokens | null =>
+        reply._tag === "Conflict" ? null : new Map(taken.map(({ name }, at) => [name, reply.tokens[at]!]))
+      ),
+      Effect.catchTag("SessionExpired", () => Effect.fail(beingRevoked)),
+      Effect.catchIf(
+        (error) => isTooOld(error) && plan.changes.every((one) => one._tag !== "Update" || one.value === undefined),
+        () => commitInSteps(plan, { read: (names) => this.#read(names), apply: (change) => this.#apply(change) })
+      )
+    )
+  }
+
+  #lockChange(change: Change): Effect.Effect<LockChange> {
+    const lock = LockName.make(change.name)
+    return Effect.map(this.#deps.newSession, (newSession): LockChange => {
+      if (change._tag === "Take") {
+        return { _tag: "Take", lock, session: newSession, value: storedValue(change.value), ...this.#mint(change) }
+      }
+      const session = SessionHash.make(change.grant.session)
+      if (change._tag === "Release") return { _tag: "Release", lock, session }
+      const { ttlMs, value } = change
+      return {
+        _tag: "Update",
+        lock,
+        session,
+        ...ttlMs !== undefined && { ttlMs: this.#sessionTtl(ttlMs) },
+        // With a new session, a release or renewal that was decided on the old value fails.
+        ...value !== undefined && { value: storedValue(value), newSession }
+      }
+    })
+  }
+
+  #mint({ ttlMs }: Take) {
+    return { ttlMs: this.#sessionTtl(ttlMs), label: labelOf(this.#client, this.#deps.limits.labelBytesMax) }
+  }
+
+  #sessionTtl(ttlMs: number | null): number {
+    return Math.max(this.#deps.limits.ttlMillisMin, ttlMs ?? Infinity)
+  }
+
+  #checkRestore({ changes }: Plan): Effect.Effect<void, Rejection> {
+    const left = this.#deps.node.heldBackMillis()
+    return left > 0 && changes.some(({ _tag }) => _tag === "Take")
+      ? Effect.fail(new Rejection("REJECTED", "restore", restoreMessage(left)))
+      : Effect.void
+  }
+
+  #audit({ changes }: Plan): Effect.Effect<void> {
+    for (const change of changes) {
+      if (change._tag !== "Release" || !change.isUnconditional) continue
+      const isForeign = change.grant.label !== labelOf(this.#client, this.#deps.limits.labelBytesMax)
+      if (isForeign) this.#deps.onForeignRelease(this.#client, change)
+    }
+    return Effect.void
+  }
+
+  #perform<Tag extends LockReply["_tag"]>(operation: SessionOperation, session: string, onSubmitted?: () => void) {
+    return answered<Tag, Problem>((settle, parent, caller) => {
+      const inSession = {
+        session: SessionHash.make(session),
+        seqDone: undefined,
+        keepsGrant: true,
+        parent,
+        caller
+      } as const
+      let isSettled = false
+      const forget = this.#deps.locks.perform(operation, inSession, (answer) => {
+        isSettled = true
+        settle(answer)
+      })
+      if (!isSettled) onSubmitted?.()
+      return () => forget()
+    })
+  }
+
+  /** Does not wait for the reply: at worst, the empty session stays until its TTL has passed. */
+  #endSession(hash: string): void {
+    const inSession = { session: SessionHash.make(hash), seqDone: undefined, caller: this.#client.caller }
+    this.#deps.locks.perform({ _tag: "EndSession" }, inSession, () => {})
+  }
+
+  /** Checks the limits that apply to all clients, and then runs the request with the client's permissions. */
+  #asClient<A>(
+    used: ReadonlyArray<Used>,
+    request: () => Effect.Effect<A, Failure>
+  ): Effect.Effect<A, Rejection> {
+    return Effect.suspend(() => {
+      const invalid = used.map((one) => checkLimits(this.#deps, one)).find((rejection) => rejection !== null)
+      if (invalid !== undefined) return Effect.fail(invalid)
+      return Effect.mapError(Effect.provideService(request(), CurrentCaller, this.#client.caller), toRejection)
+    })
+  }
 }
 
-const endless: SessionOperation = { _tag: "RenewSession", ttlMs: Infinity }
+const free: KeyState = { _tag: "Free", lastToken: 0 }
 
-const withEnd = (wish: Acquiring): Acquiring =>
-  wish.mint?.ttlMs === Infinity ? { ...wish, mint: { ...wish.mint, ttlMs: unheardMillisMax } } : wish
+const storedValue = (bytes: string): string => textFor(Buffer.from(bytes, "latin1"))
 
-const nextCommand = ({ waits }: Client): Effect.Effect<null> =>
-  Effect.callback((resume) => {
-    const end = () => resume(Effect.succeed(null))
-    waits.add(end)
-    return Effect.sync(() => void waits.delete(end))
-  })
+const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && error._tag === "NodeTooOld"
 
-type Refused = LockHeld | ModeConflict | SessionExpired | WaitTimeout
+/** A superseded acquire fails with `OutcomeUnknown` too, but with its own detail. */
+const isSuperseded = (error: Failure): boolean =>
+  error instanceof OutcomeUnknown && error.detail !== new OutcomeUnknown({}).detail
 
-const perform = <Tag extends "Granted" | "Released" | "SessionRenewed", Refusal extends Refused | NotHolder>(
-  locks: Locks["Service"],
-  operation: SessionOperation,
-  session: string,
-  onBegin: (forget: Forget) => void = () => {}
-) =>
-  answered<Tag, Refusal>((settle, parent, caller) => {
-    const forget = locks.perform(operation, { ...inSession(session), parent, caller }, settle)
-    onBegin(forget)
-    return () => forget()
-  })
-
-const inSession = (session: string) => ({ session: SessionHash.make(session), seqDone: undefined })
-
-/** Nobody waits for it. */
-const endSession = (locks: Locks["Service"], { caller }: Client, session: string): void =>
-  void locks.perform({ _tag: "EndSession" }, { ...inSession(session), caller }, () => {})
-
-interface Refusal {
-  readonly _tag: string
-  readonly detail: string
+interface Used {
+  readonly name: string
+  readonly value?: string | undefined
+  readonly ttlMs?: number | null | undefined
 }
 
-const asClient = <A, E extends Refusal>(client: Client, effect: Effect.Effect<A, E>): Effect.Effect<A, RedisError> =>
-  Effect.suspend(() => Effect.provideService(effect, CurrentCaller, client.caller)).pipe(
-    Effect.mapError(({ _tag, detail }) => new RedisError(`${kinds[_tag] ?? "ERR"} ${detail}`))
-  )
+const checkLimits = ({ check, limits }: Dependencies, { name, ttlMs, value }: Used): Rejection | null => {
+  if ((ttlMs ?? 0) > limits.ttlMillisMax) {
+    const sentence = `Holdfast allows a TTL of at most ${limits.ttlMillisMax / 1000} s (the setting ttlMillisMax). ` +
+      "A lock without a TTL lasts until it is released."
+    return new Rejection("REJECTED", "ttl", sentence)
+  }
+  const field = check({ lock: name, value: value === undefined ? undefined : storedValue(value) })?.field
+  if (field === undefined) return null
+  const sentence = field === "name"
+    ? `Holdfast allows lock names of 1 to ${limits.nameBytesMax} bytes (the setting nameBytesMax), without NUL and ` +
+      "other than \".\" and \"..\"."
+    : `Holdfast allows values of at most ${limits.valueBytesMax} bytes (the setting valueBytesMax). Binary values ` +
+      "are stored as base64."
+  return new Rejection("REJECTED", field, sentence)
+}
 
-const kinds: Readonly<Record<string, string>> = {
+const beingRevoked = new Rejection(
+  "ERR",
+  "revoked",
+  "Holdfast is revoking this lock (holdfast free), so it cannot be extended any further."
+)
+
+const codes = {
   Unauthenticated: "NOAUTH",
   Forbidden: "NOPERM",
-  // Clients of a cluster try again with this one.
-  NoLeader: "CLUSTERDOWN"
-}
+  // Cluster clients retry after this code.
+  NoLeader: "CLUSTERDOWN",
+  OutcomeUnknown: "UNCERTAIN"
+} as const
+
+export const toRejection = (error: Rejection | { readonly _tag: string; readonly detail: string }): Rejection =>
+  error instanceof Rejection
+    ? error
+    : new Rejection(codes[error._tag as keyof typeof codes] ?? "REJECTED", error._tag, portMessage(error))

@@ -1,228 +1,358 @@
 /**
- * What the commands of one client of the Redis port do: its login, its transaction, and all others by their plans.
+ * Executes the commands of one connection, and keeps the state that spans commands: authentication, the open
+ * transaction, watched keys and subscriptions.
  */
 import { Effect } from "effect"
-import type { Asked } from "./ServerCommands.ts"
-import { Keyspace, tokenPrefix } from "./Keyspace.ts"
-import type { Picture } from "./TransactionView.ts"
-import { keysIn, type Plan, planOf } from "./Plan.ts"
-import { type Messages, ok, RedisError, type Reply, Status } from "./Reply.ts"
-import type { Command, Protocol } from "./Resp.ts"
-import * as Standing from "./Topology.ts"
-import { type Ground, locksMax, tooManyLocks, transact } from "./Transaction.ts"
+import { checkName } from "./Client.ts"
+import type { Budget, Pacer } from "./CpuBudget.ts"
+import {
+  checkArity,
+  orErrorReply,
+  overLimit,
+  parseInteger,
+  Rejection,
+  syntaxError,
+  UnknownCommand,
+  unsupported
+} from "./Errors.ts"
+import type { Flush } from "./Flush.ts"
+import { keyCommands, keysOf, unconditionalWrite } from "./KeyCommands.ts"
+import type { Turn } from "./Pipeline.ts"
+import { nullArray, ok, type Pushes, RedisError, type Reply, Status } from "./Reply.ts"
+import { type Command, oversized, type Protocol, type Words } from "./Resp.ts"
+import { runScript } from "./Scripts.ts"
+import {
+  checkFlushMode,
+  connectionCommands,
+  findServerCommand,
+  scriptCommands,
+  type ServerContext
+} from "./ServerCommands.ts"
+import { Subscriptions } from "./Subscriptions.ts"
+import * as Topology from "./Topology.ts"
+import { type Backend, type Program, transact } from "./Transaction.ts"
+import { Keyspace, locksMax, tooManyLocks, TransactionView } from "./TransactionView.ts"
 
-/** Steps that use the same key run one after the other, all others side by side. */
-export interface Step {
-  readonly keys: ReadonlyArray<string>
-  readonly reply: Effect.Effect<Reply | Messages, RedisError>
-  /** The commands behind it depend on it. */
-  readonly isFirst?: true
-  /** The connection ends with the reply. */
-  readonly isLast?: true
+export interface DispatcherContext extends ServerContext {
+  readonly backend: Backend
+  readonly pacer: Pacer
+  /** Null unless the node runs under `holdfast dev`. */
+  readonly flush: Flush | null
+  /** Sets the client's caller to the owner of this access key. */
+  readonly authenticate: (key: string) => Effect.Effect<void, Rejection>
+  readonly needsAuthentication: () => boolean
+  readonly onRejection: (command: string, rejection: Rejection) => void
 }
 
-export interface TalkOptions extends Asked {
-  readonly ground: Ground
-  /** Makes the client the owner of this access key, or says why not. */
-  readonly authenticate: (key: string) => Effect.Effect<void, RedisError>
-  /** Whether the cluster refuses the client everything. */
-  readonly isStranger: () => boolean
+type Response = Effect.Effect<Reply | Pushes, RedisError>
+
+/** A validated command. Compiling it has side effects, such as those of `SELECT`, so that happens only once. */
+type Compile = (budget: Budget) => Program
+
+interface OpenTransaction {
+  readonly commands: Array<Compile>
+  bytes: number
+  /** A command could not be queued, so `EXEC` will fail. */
+  isAborted: boolean
 }
 
-interface Watched {
-  readonly database: number
-  readonly key: string
-  /** Null if nobody held the lock. */
-  readonly token: string | null
-}
+const queuedCommandsMax = 1_000
+const queuedBytesMax = 1024 * 1024
 
-/** Browsers send these words to any port, if a page asks them to. */
-const wordsOfHttp = new Set(["POST", "HOST:"])
+/** An estimate of the memory that a command takes. */
+export const sizeOf = (words: Words): number => words.reduce((bytes, word) => bytes + word.length + 24, 0)
 
-const beforeLogin = new Set(["AUTH", "HELLO", "QUIT", "RESET"])
+const beforeAuthentication = new Set(["AUTH", "HELLO", "QUIT", "RESET"])
+const inTransaction = new Set(["DISCARD", "EXEC", "MULTI", "QUIT", "RESET", "WATCH"])
+const whileSubscribed = new Set(["PSUBSCRIBE", "PUNSUBSCRIBE", "QUIT", "RESET", "SUBSCRIBE", "UNSUBSCRIBE"])
 
-const queuedMax = 1_000
+export class CommandDispatcher {
+  readonly subscriptions = new Subscriptions()
+  readonly #context: DispatcherContext
+  /** The version of each watched lock when it was first watched. */
+  #watched = new Map<string, string>()
+  #transaction: OpenTransaction | null = null
 
-export class Talk {
-  readonly #options: TalkOptions
-  /** Each lock once, as it was when it was first watched. */
-  #watched: ReadonlyArray<Watched> = []
-  /** The commands of an open transaction; null if there is none. */
-  #queue: Array<Plan> | null = null
-  #isSpoilt = false
-
-  constructor(options: TalkOptions) {
-    this.#options = options
+  constructor(context: DispatcherContext) {
+    this.#context = context
   }
 
-  /** Null if the connection has to end without a word. */
-  take(command: Command): Step | null {
-    const { client } = this.#options
-    for (const end of client.waits) end()
-    const step = this.#step(command)
-    if (step === null) return null
-    client.underWay += 1
-    return { ...step, reply: Effect.ensuring(step.reply, Effect.sync(() => client.underWay -= 1)) }
+  get queuedBytes(): number {
+    return this.#transaction?.bytes ?? 0
   }
 
-  #step(command: Command): Step | null {
-    if (command === null) return refused(tooLong)
-    const name = (command[0] ?? "").toUpperCase()
-    if (wordsOfHttp.has(name)) return null
-    try {
-      if (!beforeLogin.has(name) && this.#options.isStranger()) throw loginNeeded
-      return this.#stepOf(name, command)
-    } catch (error) {
-      if (!(error instanceof RedisError)) throw error
-      if (this.#queue !== null) this.#isSpoilt = true
-      return refused(error)
+  /** Every error becomes the reply. */
+  execute(command: Command, turn: Turn): Effect.Effect<Reply | Pushes> {
+    const name = command === oversized ? "other" : command[0]!.toUpperCase()
+    const response = Effect.suspend((): Response => {
+      try {
+        if (command === oversized) throw commandTooLong
+        return this.#dispatch(name, command, turn)
+      } catch (error) {
+        if (!(error instanceof RedisError)) throw error
+        return Effect.fail(this.#abortTransaction(name, error))
+      }
+    })
+    return response.pipe(Effect.catch((error) => {
+      if (error instanceof Rejection) this.#context.onRejection(name, error)
+      return Effect.succeed(error)
+    }))
+  }
+
+  /** An error before execution makes the open transaction fail, as in Redis. */
+  #abortTransaction(name: string, error: RedisError): RedisError {
+    if (name !== "EXEC") {
+      if (this.#transaction !== null) this.#transaction.isAborted = true
+      return error
     }
+    this.#endTransaction()
+    return error instanceof Rejection
+      ? error
+      : new RedisError(`EXECABORT Transaction discarded because of: ${error.message}`)
   }
 
-  #stepOf(name: string, command: ReadonlyArray<string>): Step {
-    const [, ...args] = command
+  #dispatch(name: string, words: Words, turn: Turn): Response {
+    const { client, needsAuthentication } = this.#context
+    if (!beforeAuthentication.has(name) && needsAuthentication()) throw authenticationRequired
+    const arity = connectionCommands.get(name)
+    if (arity !== undefined) checkArity(name, arity, words.length)
+    if (this.subscriptions.count > 0 && client.protocol === 2 && !whileSubscribed.has(name)) {
+      return name === "PING" ? Effect.succeed(["pong", words[1] ?? ""]) : Effect.fail(onlyPubSub)
+    }
+    if (arity !== undefined) {
+      if (this.#transaction !== null && !inTransaction.has(name)) throw unsupported(`${name} in a transaction`)
+      return Effect.flatMap(turn.awaitEarlier(), () => attempt(() => this.#control(name, words.slice(1), turn)))
+    }
+    const compile = this.#validate(name, words)
+    if (this.#transaction !== null) return Effect.succeed(enqueue(this.#transaction, compile, sizeOf(words)))
+    if (name === "UNWATCH") this.#watched = new Map()
+    return this.#transact(compiledOnce(compile), turn)
+  }
+
+  #control(name: string, args: Words, turn: Turn): Response {
     switch (name) {
       case "AUTH":
-        return { keys: [], isFirst: true, reply: Effect.as(this.#options.authenticate(args.at(-1) ?? ""), ok) }
+        // The key identifies the account, so a user name is ignored.
+        return args.length > 2 ? Effect.fail(syntaxError) : Effect.as(this.#context.authenticate(args.at(-1)!), ok)
       case "HELLO":
-        return { keys: [], isFirst: true, reply: this.#hello(args) }
-      case "QUIT":
-        return { ...said(ok), isLast: true }
+        return this.#hello(args)
       case "RESET":
-        this.#endTransaction()
-        return this.#reset()
+        return Effect.succeed(this.#reset())
       case "MULTI":
-        if (this.#queue !== null) throw new RedisError("ERR MULTI calls can not be nested")
-        this.#queue = []
-        return said(ok)
+        if (this.#transaction !== null) throw new RedisError("ERR MULTI calls can not be nested")
+        this.#transaction = { commands: [], bytes: 0, isAborted: false }
+        return Effect.succeed(ok)
       case "DISCARD":
-        if (this.#queue === null) throw new RedisError("ERR DISCARD without MULTI")
+        if (this.#transaction === null) throw new RedisError("ERR DISCARD without MULTI")
         this.#endTransaction()
-        return said(ok)
+        return Effect.succeed(ok)
       case "EXEC":
-        return this.#exec()
+        return this.#exec(turn)
       case "WATCH":
-        return this.#watch(args)
-      case "UNWATCH":
-        this.#watched = []
-        return said(ok)
-      case "PSUBSCRIBE":
+        return this.#watch(args, turn)
       case "SUBSCRIBE":
-        return said(Standing.subscribe(name, args))
+      case "PSUBSCRIBE":
+        return Effect.succeed(this.subscriptions.subscribe(name, args))
+      case "UNSUBSCRIBE":
+      case "PUNSUBSCRIBE":
+        return Effect.succeed(this.subscriptions.unsubscribe(name, args))
+      case "FLUSHALL":
+      case "FLUSHDB": {
+        const { client, flush } = this.#context
+        if (flush === null) throw new UnknownCommand(name)
+        checkFlushMode(args)
+        return Effect.as(flush(client, name === "FLUSHDB" ? client.database : null), ok)
+      }
+      // `QUIT`: the connection closes after this reply.
       default:
-        return this.#plan(planOf(this.#options, command))
+        return Effect.succeed(ok)
     }
   }
 
-  /** The next user of the connection begins anew, without a key. */
-  #reset(): Step {
-    const { client } = this.#options
-    Object.assign(client, { caller: { ...client.caller, key: null }, protocol: 2, database: 0, name: "" })
-    return said(new Status("RESET"))
+  /** Makes the checks that Redis makes before it queues a command. */
+  #validate(name: string, words: Words): Compile {
+    const { client } = this.#context
+    const args = words.slice(1)
+    const keyCommand = keyCommands.get(name)
+    if (keyCommand !== undefined) {
+      checkArity(name, keyCommand.arity, words.length)
+      this.#redirect(args[0])
+      if (keyCommand.isUnconditional?.(args) && !this.#isWatching(keysOf(keyCommand, args))) {
+        throw unconditionalWrite(name)
+      }
+      return () => {
+        const { database } = client
+        return (view) => keyCommand.run(new Keyspace(view, database), args)
+      }
+    }
+    if (scriptCommands.has(name)) {
+      checkArity(name, -3, words.length)
+      this.#redirect(args[1] === "0" ? undefined : args[2])
+      return (budget) => this.#compileScript(name, args, budget)
+    }
+    const command = findServerCommand(words)
+    checkArity(name, command.arity, words.length)
+    return (budget) => {
+      const reply = command.run(this.#context, command.args, budget)
+      return () => reply
+    }
   }
 
-  #plan(plan: Plan): Step {
-    if (this.#queue === null) return this.#stepFor(plan)
-    if (this.#queue.length === queuedMax) throw new RedisError(`ERR A transaction has ${queuedMax} commands at most.`)
-    this.#queue.push(plan)
-    return said(new Status("QUEUED"))
+  #redirect(key: string | undefined): void {
+    const { client, failover } = this.#context
+    const target = failover.redirectFor(client.caller.from, client.local)
+    if (target !== null && key !== undefined) throw Topology.moved(key, target)
   }
 
-  #stepFor({ keys, program }: Plan): Step {
-    return { keys, reply: transact(this.#options.ground, program) }
+  #isWatching(keys: Words): boolean {
+    const keyspace = new Keyspace(new TransactionView(new Map()), this.#context.client.database)
+    return this.#transaction !== null && keys.every((key) => this.#watched.has(keyspace.lock(key)))
   }
 
-  #hello(args: ReadonlyArray<string>): Effect.Effect<Reply, RedisError> {
-    const { client } = this.#options
-    const asked = helloOf(args, client.protocol)
-    if (asked instanceof RedisError) return Effect.fail(asked)
-    const login = asked.key === null ? Effect.void : this.#options.authenticate(asked.key)
-    return Effect.flatMap(login, () => {
-      if (this.#options.isStranger()) return Effect.fail(loginNeeded)
-      client.name = asked.name ?? client.name
-      client.protocol = asked.protocol
-      return Effect.succeed(Standing.hello(client))
+  #compileScript(name: string, [source = "", count, ...rest]: Words, budget: Budget): Program {
+    const { client: { database }, nowMillis, onRejection, scripts } = this.#context
+    const bySha = name.startsWith("EVALSHA")
+    // Redis checks the length of a SHA-1 first.
+    if (bySha && source.length !== 40) scripts.get(source)
+    const keyCount = parseInteger(count)
+    if (keyCount < 0 || keyCount > rest.length) throw new RedisError("ERR Number of keys is out of range")
+    let isReported = false
+    const call = {
+      script: scripts.get(bySha ? source : scripts.load(source, budget)),
+      keys: rest.slice(0, keyCount),
+      args: rest.slice(keyCount),
+      isReadOnly: name.endsWith("_RO"),
+      nowMillis: nowMillis(),
+      onHandled: (rejection: Rejection) => {
+        if (!isReported) onRejection(name, rejection)
+        isReported = true
+      }
+    }
+    return (view) => runScript(new Keyspace(view, database), call)
+  }
+
+  #transact(program: Program, turn: Turn): Effect.Effect<Reply, Rejection> {
+    const { backend, pacer } = this.#context
+    return transact({ backend, pacer, turn, program })
+  }
+
+  #watch(keys: Words, turn: Turn): Response {
+    if (this.#transaction !== null) throw new RedisError("ERR WATCH inside MULTI is not allowed")
+    this.#redirect(keys[0])
+    const keyspace = new Keyspace(new TransactionView(new Map()), this.#context.client.database)
+    const names = [...new Set(keys.map((key) => keyspace.lockBehind(key)))].filter((name) => !this.#watched.has(name))
+    if (this.#watched.size + names.length > locksMax) throw tooManyLocks
+    return Effect.map(this.#transact((view) => names.map((name) => view.version(name)), turn), (versions) => {
+      names.forEach((name, at) => this.#watched.set(name, (versions as Words)[at]!))
+      return ok
     })
+  }
+
+  #exec(turn: Turn): Response {
+    const [transaction, watched] = [this.#transaction, [...this.#watched]]
+    if (transaction === null) throw new RedisError("ERR EXEC without MULTI")
+    this.#endTransaction()
+    if (transaction.isAborted) throw new RedisError("EXECABORT Transaction discarded because of previous errors.")
+    const programs = transaction.commands.map(compiledOnce)
+    const program: Program = (view) =>
+      watched.filter(([name, version]) => view.version(name) !== version).length > 0
+        ? nullArray
+        : programs.map((queued) => orErrorReply(() => queued(view)))
+    // An execution that is not committed may have compiled `SELECT` or `CLIENT SETNAME` already.
+    const { client } = this.#context
+    const before = { ...client }
+    return Effect.onExit(this.#transact(program, turn), (exit) =>
+      Effect.sync(() => {
+        if (exit._tag === "Failure" || exit.value === nullArray) Object.assign(client, before)
+      }))
   }
 
   #endTransaction(): void {
-    this.#queue = null
-    this.#isSpoilt = false
-    this.#watched = []
+    this.#transaction = null
+    this.#watched = new Map()
   }
 
-  #watch(named: ReadonlyArray<string>): Step {
-    if (this.#queue !== null) throw new RedisError("ERR WATCH inside MULTI is not allowed")
-    const { client: { database }, ground } = this.#options
-    const isKnown = (key: string) => this.#watched.some((one) => one.database === database && one.key === key)
-    const keys = [...new Set(named)].filter((key) => !isKnown(key))
-    if (this.#watched.length + keys.length > locksMax) throw tooManyLocks()
-    const look = (picture: Picture) => keys.map((key) => tokenOf(picture, { database, key }))
-    const reply = Effect.map(transact(ground, look), (tokens) => {
-      const known = tokens as ReadonlyArray<string | null>
-      this.#watched = [...this.#watched, ...keys.map((key, at) => ({ database, key, token: known[at] ?? null }))]
-      return ok
+  #hello(args: Words): Response {
+    const { authenticate, client, failover, needsAuthentication } = this.#context
+    const { key, name = client.name, protocol = client.protocol } = parseHello(args)
+    return Effect.flatMap(key === undefined ? Effect.void : authenticate(key), () => {
+      if (needsAuthentication()) return Effect.fail(authenticationRequired)
+      Object.assign(client, { name, protocol })
+      return Effect.succeed(Topology.hello(client, failover.layout(client.local)))
     })
-    return { keys: keysIn(database, keys), isFirst: true, reply }
   }
 
-  /** All commands see the locks at the same moment, if the watched ones still have the tokens that they had. */
-  #exec(): Step {
-    const [queue, watched, isSpoilt] = [this.#queue, this.#watched, this.#isSpoilt]
-    if (queue === null) throw new RedisError("ERR EXEC without MULTI")
+  #reset(): Reply {
+    const { client } = this.#context
     this.#endTransaction()
-    if (isSpoilt) return refused(new RedisError("EXECABORT Transaction discarded because of previous errors."))
-    return this.#stepFor({
-      keys: [...watched.flatMap(({ database, key }) => keysIn(database, [key])), ...queue.flatMap(({ keys }) => keys)],
-      program: (picture) =>
-        watched.some((one) => tokenOf(picture, one) !== one.token)
-          ? null
-          : queue.map(({ program }) => orError(() => program(picture)))
-    })
+    this.subscriptions.clear()
+    Object.assign(client, { caller: { ...client.caller, key: null }, protocol: 2, database: 0, name: "" })
+    return new Status("RESET")
   }
 }
 
-const tooLong = new RedisError("ERR The command is too long. Holdfast keeps locks and is no cache.")
-
-const loginNeeded = new RedisError("NOAUTH Authentication required: the password is an access key of Holdfast.")
-
-const refused = (error: RedisError): Step => ({ keys: [], reply: Effect.fail(error) })
-
-const said = (reply: Reply | Messages): Step => ({ keys: [], reply: Effect.succeed(reply) })
-
-const tokenOf = (picture: Picture, { database, key }: Pick<Watched, "database" | "key">): string | null =>
-  new Keyspace(picture, database).value(tokenPrefix + key)
-
-const orError = (run: () => Reply): Reply => {
+const attempt = (respond: () => Response): Response => {
   try {
-    return run()
+    return respond()
   } catch (error) {
-    if (error instanceof RedisError) return error
+    if (error instanceof RedisError) return Effect.fail(error)
     throw error
   }
 }
 
-interface Hello {
-  readonly protocol: Protocol
-  readonly key: string | null
-  readonly name: string | null
+/** Compiles in the first execution, so that the work counts against the command's budget. */
+const compiledOnce = (compile: Compile): Program => {
+  let program: Program | undefined
+  return (view) => {
+    try {
+      program ??= compile(view.budget)
+    } catch (error) {
+      program = () => {
+        throw error
+      }
+    }
+    return program(view)
+  }
 }
 
-const helloOf = ([version, ...args]: ReadonlyArray<string>, present: Protocol): Hello | RedisError => {
-  if (version !== undefined && version !== "2" && version !== "3") {
-    return new RedisError("NOPROTO unsupported protocol version")
+const enqueue = (transaction: OpenTransaction, command: Compile, bytes: number): Reply => {
+  if (transaction.isAborted) return queued
+  if (transaction.commands.length === queuedCommandsMax || transaction.bytes + bytes > queuedBytesMax) {
+    throw overLimit(`${queuedCommandsMax} commands and ${queuedBytesMax} bytes in a transaction`)
   }
-  let hello: Hello = { protocol: version === undefined ? present : version === "3" ? 3 : 2, key: null, name: null }
+  transaction.commands.push(command)
+  transaction.bytes += bytes
+  return queued
+}
+
+const queued = new Status("QUEUED")
+
+const parseHello = ([version, ...args]: Words) => {
+  const hello: { protocol?: Protocol; key?: string; name?: string } = {}
+  if (version === undefined) return hello
+  const protocol = parseInteger(version)
+  if (protocol !== 2 && protocol !== 3) throw new RedisError("NOPROTO unsupported protocol version")
+  hello.protocol = protocol
   const words = args.values()
   for (const word of words) {
     const option = word.toUpperCase()
-    // The name of the user does not count: the key says who it is.
     if (option === "AUTH") words.next()
     const value = words.next().value
-    if (value === undefined || (option !== "AUTH" && option !== "SETNAME")) {
-      return new RedisError("ERR Syntax error in HELLO")
-    }
-    hello = option === "AUTH" ? { ...hello, key: value } : { ...hello, name: value }
+    if (value === undefined || (option !== "AUTH" && option !== "SETNAME")) throw syntaxError
+    if (option === "AUTH") hello.key = value
+    else hello.name = checkName(value)
   }
   return hello
 }
+
+const commandTooLong = new Rejection("REJECTED", "limit", "The command is too long: Holdfast stores locks, not data.")
+
+const authenticationRequired = new Rejection(
+  "NOAUTH",
+  "Unauthenticated",
+  "Authentication required: the password is a Holdfast access key."
+)
+
+const onlyPubSub = new RedisError(
+  "ERR only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
+)

@@ -1,131 +1,173 @@
 /**
- * One connection of the Redis port. It answers commands in their order, and closes if its client does not follow the
- * protocol, or does not read.
+ * One connection of the Redis port: reads commands, starts them in order, and writes their replies in order.
+ *
+ * A command that has started is never interrupted by the client. After `QUIT`, the end of the input or a protocol
+ * error, all earlier commands complete before the connection closes.
  */
 import { Cause, Deferred, Effect, FiberSet } from "effect"
 import type { Socket } from "node:net"
-import { type Messages, RedisError, type Reply } from "./Reply.ts"
-import { type Command, CommandReader, encode, NoResp, type Protocol } from "./Resp.ts"
-import type { Step, Talk } from "./CommandDispatcher.ts"
+import type { ClientMemory, MemoryUser } from "./ClientMemory.ts"
+import { type CommandDispatcher, sizeOf } from "./CommandDispatcher.ts"
+import type { Pacer } from "./CpuBudget.ts"
+import { overLimit, Rejection } from "./Errors.ts"
+import { Pipeline } from "./Pipeline.ts"
+import { type Pushes, RedisError, type Reply } from "./Reply.ts"
+import { type Command, CommandParser, encode, oversized, type Protocol, ProtocolError } from "./Resp.ts"
 
-/** Answers that the client has not read. Those of lock commands are short. */
-const unreadBytesMax = 1024 * 1024
+const unreadBytesMax = 4 * 1024 * 1024
 
-/** Commands under way. If there are more, the next ones are read later. */
-const underWayMax = 1_000
+/** The cost of parsing, dispatching and answering a small command. */
+const commandSteps = 200
 
-/** How many commands of one client begin before all others have their turn. */
-const inOneTurn = 32
-
-interface Answer {
-  /** Null until it is known. */
-  text: string | null
-  readonly done: Deferred.Deferred<void>
-}
+/** A web page can make a browser send these words to any port. */
+const httpWords = new Set(["POST", "HOST:"])
 
 export interface ConnectionOptions {
-  readonly socket: Socket
-  readonly talk: Talk
+  readonly socket: Pick<Socket, "destroy" | "writable" | "writableLength" | "write">
+  readonly dispatcher: Pick<CommandDispatcher, "execute" | "queuedBytes">
   readonly protocol: () => Protocol
   readonly commandBytesMax: number
-  /** Waits until all others have had their turn. */
-  readonly turn: Effect.Effect<void>
-  /** Called for each command, and for each one that is refused. */
-  readonly noteCommand: () => void
-  readonly noteRefusal: (error: RedisError) => void
+  readonly pacer: Pacer
+  readonly memory: ClientMemory
+  readonly onCommand: () => void
+  /** Called with the reason when the node closes the connection. */
+  readonly onRejection: (rejection: Rejection) => void
 }
 
-export class Connection {
+type Chunks = ReadonlyArray<Uint8Array>
+
+type Run = (effect: Effect.Effect<void>) => unknown
+
+export class Connection implements MemoryUser {
   readonly #options: ConnectionOptions
-  /** In the order of their commands. */
-  readonly #answers: Array<Answer> = []
-  /** The latest command that uses a key. */
-  readonly #latest = new Map<string, Deferred.Deferred<void>>()
+  readonly #parser: CommandParser
+  readonly #pipeline = new Pipeline()
+  /** In the order of their commands. The text is null until the command has completed. */
+  readonly #replies: Array<{ text: string | null }> = []
+  readonly #stopped = Deferred.makeUnsafe<void>()
+  /** The size of the replies that wait behind an incomplete command. */
+  #heldBackBytes = 0
+  #isEvicted = false
 
   constructor(options: ConnectionOptions) {
     this.#options = options
+    this.#parser = new CommandParser(options.commandBytesMax)
   }
 
-  /** Reads until the connection ends. What is still under way then is interrupted. */
-  readonly serve = Effect.fnUntraced(function*(
-    this: Connection,
-    first: ReadonlyArray<Uint8Array>,
-    pull: Effect.Effect<ReadonlyArray<Uint8Array>, unknown>
-  ) {
+  /** Returns when all replies have been written. `pull` fails at the end of the input. */
+  readonly serve = Effect.fnUntraced(function*(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, unknown>) {
     const run = yield* FiberSet.makeRuntime()
-    const reader = new CommandReader(this.#options.commandBytesMax)
-    let chunks = first
-    let begun = 0
-    while (true) {
-      for (const chunk of chunks) {
-        const commands = this.#commandsIn(reader, chunk)
-        if (commands === null) return
-        for (const command of commands) {
-          const step = this.#options.talk.take(command)
-          if (step === null) return
-          const answer = this.#begin(step, run)
-          if (step.isFirst || step.isLast) yield* Deferred.await(answer.done)
-          if (step.isLast) return
-          if (this.#answers.length > underWayMax) yield* Deferred.await(this.#answers[0]!.done)
-          if (++begun % inOneTurn === 0) yield* this.#options.turn
-        }
-      }
-      chunks = yield* pull
-    }
+    yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
+    yield* Effect.raceFirst(Effect.ignore(this.#read(first, pull, run)), Deferred.await(this.#stopped))
+    yield* this.#pipeline.drained
   }, Effect.scoped)
 
-  /** Null if nobody knows where the next command begins. */
-  #commandsIn(reader: CommandReader, chunk: Uint8Array): ReadonlyArray<Command> | null {
+  /** Stops reading. The commands in flight complete. */
+  stop(): void {
+    Deferred.doneUnsafe(this.#stopped, Effect.void)
+  }
+
+  /** Sends a message behind the replies that are pending. */
+  push(reply: Reply | Pushes): void {
+    const slot = { text: null }
+    this.#replies.push(slot)
+    this.#write(slot, reply)
+  }
+
+  bytes(): number {
+    if (this.#isEvicted) return 0
+    const { dispatcher, socket } = this.#options
+    return this.#parser.bufferedBytes + this.#pipeline.bytes + dispatcher.queuedBytes + this.#heldBackBytes +
+      socket.writableLength
+  }
+
+  evict(): void {
+    this.#close(evicted)
+  }
+
+  #close(reason: Rejection): void {
+    if (this.#isEvicted) return
+    this.#isEvicted = true
+    this.#options.onRejection(reason)
+    this.#options.socket.destroy()
+    this.stop()
+  }
+
+  readonly #read = Effect.fnUntraced(
+    function*(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, unknown>, run: Run) {
+      const { memory, pacer } = this.#options
+      for (let chunks = first;; chunks = yield* pull) {
+        for (const chunk of chunks) this.#parser.push(chunk)
+        memory.update(this)
+        for (let command = this.#next(); command !== null; command = this.#next()) {
+          const name = command === endOfInput || command === oversized ? "" : command[0]!.toUpperCase()
+          if (command === endOfInput || httpWords.has(name) || this.#isEvicted) return
+          yield* this.#pipeline.ready
+          yield* pacer.admit
+          this.#start(command, run)
+          if (name === "QUIT") return
+        }
+        memory.update(this)
+      }
+    }
+  )
+
+  /** Null if more input is needed. */
+  #next(): Command | typeof endOfInput | null {
     try {
-      return reader.push(chunk)
+      return this.#parser.next()
     } catch (error) {
-      if (!(error instanceof NoResp)) throw error
-      this.#options.socket.write(encode(new RedisError(`ERR Protocol error: ${error.message}`), 2), "latin1")
-      return null
+      if (!(error instanceof ProtocolError)) throw error
+      const rejection = new Rejection("ERR", "protocol", `Protocol error: ${error.message}`)
+      this.#options.onRejection(rejection)
+      this.push(rejection)
+      return endOfInput
     }
   }
 
-  #begin(step: Step, run: (effect: Effect.Effect<void>) => unknown): Answer {
-    const answer: Answer = { text: null, done: Deferred.makeUnsafe<void>() }
-    const before = step.keys.flatMap((key) => this.#latest.get(key) ?? [])
-    for (const key of step.keys) this.#latest.set(key, answer.done)
-    this.#answers.push(answer)
-    this.#options.noteCommand()
-    const reply = before.length === 0
-      ? step.reply
-      : Effect.andThen(Effect.forEach(before, Deferred.await, { discard: true }), step.reply)
-    run(Effect.map(this.#orError(reply), (known) => {
-      answer.text = encode(known, this.#options.protocol())
-      for (const key of step.keys) if (this.#latest.get(key) === answer.done) this.#latest.delete(key)
-      Deferred.doneUnsafe(answer.done, Effect.void)
-      this.#write()
+  #start(command: Command, run: Run): void {
+    const { dispatcher, onCommand, pacer } = this.#options
+    const bytes = command === oversized ? 0 : sizeOf(command)
+    const slot = { text: null }
+    this.#replies.push(slot)
+    pacer.charge(commandSteps + bytes / 8)
+    onCommand()
+    const turn = this.#pipeline.start(bytes)
+    run(Effect.map(Effect.catchCause(dispatcher.execute(command, turn), logDefect), (reply) => {
+      this.#write(slot, reply)
+      // A sentinel client looks for another master only after it has lost its connection.
+      if (reply instanceof Rejection && reply.reason === "NoLeader") this.stop()
+      turn.complete()
     }))
-    return answer
   }
 
-  #orError(reply: Step["reply"]): Effect.Effect<Reply | Messages> {
-    return reply.pipe(
-      Effect.catch((error) => {
-        this.#options.noteRefusal(error)
-        return Effect.succeed(error)
-      }),
-      Effect.catchCause((cause) =>
-        Cause.hasInterruptsOnly(cause)
-          ? Effect.failCause(cause as Cause.Cause<never>)
-          : Effect.as(Effect.logError("A command of a Redis client has failed", cause), broken)
-      )
-    )
-  }
-
-  /** Writes all answers that are known, up to the first one that is not. */
-  #write(): void {
-    const { socket } = this.#options
-    const known = this.#answers.findIndex((answer) => answer.text === null)
-    const text = this.#answers.splice(0, known < 0 ? this.#answers.length : known).map((answer) => answer.text).join("")
-    if (text === "" || !socket.writable) return
-    socket.write(text, "latin1")
-    if (socket.writableLength > unreadBytesMax) socket.destroy()
+  /** Writes all replies up to the first incomplete command. */
+  #write(slot: { text: string | null }, reply: Reply | Pushes): void {
+    const { memory, protocol, socket } = this.#options
+    slot.text = encode(reply, protocol())
+    this.#heldBackBytes += slot.text.length
+    const incomplete = this.#replies.findIndex(({ text }) => text === null)
+    const ready = this.#replies.splice(0, incomplete < 0 ? Infinity : incomplete).map(({ text }) => text).join("")
+    this.#heldBackBytes -= ready.length
+    if (ready !== "" && socket.writable) socket.write(ready, "latin1")
+    if (socket.writableLength + this.#heldBackBytes > unreadBytesMax) this.#close(notReading)
+    else memory.update(this)
   }
 }
 
-const broken = new RedisError("ERR The node could not answer this. Its log says why.")
+const endOfInput = Symbol("end of input")
+
+const logDefect = (cause: Cause.Cause<never>): Effect.Effect<Reply> =>
+  Cause.hasInterruptsOnly(cause)
+    ? Effect.failCause(cause)
+    : Effect.as(Effect.logError("A command of a Redis client has failed", cause), internalError)
+
+const internalError = new RedisError("UNCERTAIN Internal error in Holdfast: see the node's log.")
+
+const notReading = overLimit(`${unreadBytesMax} bytes of unread replies on one connection`)
+
+const evicted = new Rejection(
+  "ERR",
+  "memory",
+  "The Redis connections of this node exceeded their memory limit, and this one used the most."
+)

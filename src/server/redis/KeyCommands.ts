@@ -1,210 +1,255 @@
 /**
- * The commands that work with locks, as functions of the keys. Scripts call the same ones.
+ * The commands that read and change locks. Scripts call the same implementations. Arguments are validated as Redis
+ * validates them, before any key is used.
  */
-import type { Keyspace } from "./Keyspace.ts"
-import { wrongArity } from "./Errors.ts"
+import { parseInteger, printable, Rejection, syntaxError, unsupported, wrongArity } from "./Errors.ts"
 import { ok, RedisError, type Reply, Status } from "./Reply.ts"
+import type { Words } from "./Resp.ts"
+import type { Keyspace } from "./TransactionView.ts"
 
 export interface KeyCommand {
-  /** How many words the command has, with its name. If it is negative, there may be more. */
+  /** As in `COMMAND INFO`: the number of words including the name, or its negative for a minimum. */
   readonly arity: number
-  /**
-   * The places of the first and the last key among the words, the last counted from the end if it is negative. With a
-   * step of 2 each key has a value behind it.
-   */
+  /** The positions of the first and last key among the words, and the step between keys. -1 is the last word. */
   readonly keys: readonly [first: number, last: number, step?: number]
   readonly isReadOnly?: true
-  /** Without a condition it would be for a cache. Scripts make the condition themselves. */
-  readonly onlyInScripts?: true
-  readonly run: (keys: Keyspace, args: ReadonlyArray<string>, isInScript: boolean) => Reply
+  /** Whether the command overwrites keys without a condition, as a cache client does. */
+  readonly isUnconditional?: (args: Words) => boolean
+  readonly run: (keys: Keyspace, args: Words) => Reply
 }
 
-const wholeNumber = (text: string | undefined): number => {
-  const number = Number(text)
-  if (text === undefined || !/^-?\d+$/.test(text) || !Number.isSafeInteger(number)) {
-    throw new RedisError("ERR value is not an integer or out of range")
+export const keysOf = ({ keys: [first, last, step = 1] }: KeyCommand, args: Words): Words =>
+  args.slice(first - 1, last < 0 ? undefined : last).filter((_, at) => at % step === 0)
+
+/** Such a write is accepted only in a script, or in a transaction that watches its keys. */
+export const unconditionalWrite = (command: string): Rejection =>
+  new Rejection(
+    "ERR",
+    "unsupported",
+    `${command === "SET" ? "SET without NX, XX or IFEQ" : command} needs a script or WATCH: Holdfast stores locks, ` +
+      "not data. To acquire a lock: SET NAME VALUE NX PX 30000"
+  )
+
+const invalidExpireTime = new RedisError("ERR invalid expire time")
+
+/** Redis adds the time to the current Unix time, and the sum must fit in 64 bits. */
+const parseMillis = (text: string | undefined, unitMs: number): number => {
+  const millis = parseInteger(text) * unitMs
+  if (millis >= 2 ** 63 - 2 ** 41 || millis < -(2 ** 63)) throw invalidExpireTime
+  return millis
+}
+
+const parseTtl = (text: string | undefined, unitMs: number): number => {
+  const millis = parseMillis(text, unitMs)
+  if (millis <= 0) throw invalidExpireTime
+  return millis
+}
+
+/** Options of the same group exclude each other. Repeating one option is allowed, and the last argument counts. */
+type OptionGroups = Readonly<Record<string, readonly [group: "condition" | "expiry" | "get", hasArgument?: true]>>
+
+type Options = Partial<Record<"condition" | "expiry" | "get", { readonly name: string; readonly argument?: string }>>
+
+const expiryOptions: OptionGroups = { EX: ["expiry", true], PX: ["expiry", true] }
+const getExOptions: OptionGroups = { ...expiryOptions, PERSIST: ["expiry"] }
+const setOptions: OptionGroups = {
+  ...expiryOptions,
+  KEEPTTL: ["expiry"],
+  NX: ["condition"],
+  XX: ["condition"],
+  IFEQ: ["condition", true],
+  GET: ["get"]
+}
+
+const checkSupported = (option: string): void => {
+  if (option === "EXAT" || option === "PXAT") {
+    throw unsupported(`${option}, which depends on synchronized clocks`, "Use EX or PX.")
   }
-  return number
+  if (option === "IFNE" || option === "IFDEQ" || option === "IFDNE") throw unsupported(option, "Use IFEQ.")
 }
 
-const lifetime = (text: string | undefined, unitMs: number): number => {
-  const time = wholeNumber(text) * unitMs
-  if (time <= 0) throw new RedisError("ERR invalid expire time")
-  return time
-}
-
-const syntax = () => new RedisError("ERR syntax error")
-
-const aboutClocks = (option: string) =>
-  new RedisError(`ERR ${option} depends on two clocks that agree. Give the time from now on, in place of a moment.`)
-
-interface SetOptions {
-  condition: "NX" | "XX" | "IFEQ" | null
-  match: string
-  returnsOld: boolean
-  /** `kept` is the time that is left. */
-  ttlMs: number | "kept" | null
-}
-
-const setOptions = (words: ReadonlyArray<string>): SetOptions => {
-  const options: SetOptions = { condition: null, match: "", returnsOld: false, ttlMs: null }
+const parseOptions = (groups: OptionGroups, words: Words): Options => {
+  const options: Options = {}
   const rest = words.values()
   for (const word of rest) {
-    const option = word.toUpperCase()
-    if (option === "PXAT" || option === "EXAT") throw aboutClocks(option)
-    if (option === "GET") options.returnsOld = true
-    else if ((option === "NX" || option === "XX" || option === "IFEQ") && options.condition === null) {
-      options.condition = option
-      if (option === "IFEQ") options.match = rest.next().value ?? ""
-    } else if ((option === "PX" || option === "EX") && options.ttlMs === null) {
-      options.ttlMs = lifetime(rest.next().value, option === "PX" ? 1 : 1_000)
-    } else if (option === "KEEPTTL" && options.ttlMs === null) options.ttlMs = "kept"
-    else throw syntax()
+    const name = word.toUpperCase()
+    checkSupported(name)
+    const [group, hasArgument] = Object.hasOwn(groups, name) ? groups[name]! : []
+    // Redis documents these options as exclusive, but accepts them in this order.
+    if (options.condition?.name === "IFEQ" && (name === "NX" || name === "XX")) throw unsupported(`IFEQ with ${name}`)
+    if (group === undefined || (options[group]?.name ?? name) !== name) throw syntaxError
+    const argument = hasArgument ? rest.next().value : ""
+    if (argument === undefined) throw syntaxError
+    options[group] = { name, argument }
   }
   return options
 }
 
-const set: KeyCommand["run"] = (keys, [key = "", value = "", ...words], isInScript) => {
-  const { condition, match, returnsOld, ttlMs } = setOptions(words)
-  if (condition === null && !isInScript) {
-    throw noCache("SET without NX, XX or IFEQ", " To take a lock: SET NAME VALUE NX PX 30000")
-  }
-  const isMet = condition === null || (condition === "NX" && !keys.has(key)) || (condition === "XX" && keys.has(key)) ||
-    (condition === "IFEQ" && keys.value(key) === match)
-  const old = returnsOld ? keys.value(key) : null
-  if (isMet) keys.set(key, value, ttlMs === "kept" ? keys.get(key)?.expiresInMs ?? null : ttlMs)
-  return returnsOld ? old : isMet ? ok : null
+const ttlOf = ({ argument, name }: NonNullable<Options["expiry"]>): number =>
+  parseTtl(argument, name === "EX" ? 1_000 : 1)
+
+const set: KeyCommand["run"] = (keys, [key = "", value = "", ...words]) => {
+  const { condition, expiry, get } = parseOptions(setOptions, words)
+  const ttlMs = expiry === undefined ? null : expiry.name === "KEEPTTL" ? undefined : ttlOf(expiry)
+  const [{ view }, name] = [keys, keys.lock(key)]
+  const previous = get === undefined ? null : view.value(name)
+  const isMet = condition === undefined || (condition.name === "NX" && !view.has(name)) ||
+    (condition.name === "XX" && view.value(name) !== null) ||
+    (condition.name === "IFEQ" && view.value(name) === condition.argument)
+  if (isMet) view.set(name, value, ttlMs)
+  if (get !== undefined) return previous
+  return isMet ? ok : null
 }
 
-export const noCache = (what: string, instead = "") =>
-  new RedisError(`ERR ${what} is not offered: Holdfast keeps locks and is no cache.${instead}`)
+const hasCondition = (args: Words): boolean => args.slice(2).some((word) => /^(NX|XX|IF[A-Z]{2,3})$/i.test(word))
 
-const setFor = (unitMs: number): KeyCommand => ({
+const setWithTtl = (unitMs: number): KeyCommand => ({
   arity: 4,
   keys: [1, 1],
-  onlyInScripts: true,
+  isUnconditional: () => true,
   run: (keys, [key = "", time, value = ""]) => {
-    keys.set(key, value, lifetime(time, unitMs))
+    const ttlMs = parseTtl(time, unitMs)
+    keys.view.set(keys.lock(key), value, ttlMs)
     return ok
   }
 })
 
-const delif = (keys: Keyspace, key: string, isMet: (value: string | null) => boolean): Reply =>
-  isMet(keys.value(key)) ? Number(keys.delete(key)) : 0
+/** Returns false, and sets nothing, if `onlyIfFree` is set and one of the keys exists. */
+const setAll = (command: string, keys: Keyspace, args: Words, onlyIfFree: boolean): boolean => {
+  if (args.length % 2 !== 0) throw wrongArity(command)
+  const names = args.filter((_, at) => at % 2 === 0).map((key) => keys.lock(key))
+  if (onlyIfFree && names.some((name) => keys.view.has(name))) return false
+  names.forEach((name, at) => keys.view.set(name, args[2 * at + 1]!, null))
+  return true
+}
 
 const remove: KeyCommand = {
   arity: -2,
   keys: [1, -1],
-  run: (keys, names) => names.filter((key) => keys.delete(key)).length
+  run: (keys, args) => args.filter((key) => keys.view.delete(keys.lock(key))).length
 }
 
-/** Takes all of them, or none. */
-const setAllNew: KeyCommand["run"] = (keys, words) => {
-  const names = words.filter((_, at) => at % 2 === 0)
-  if (words.length % 2 !== 0) throw wrongArity("MSETNX")
-  if (names.some((key) => keys.has(key))) return 0
-  names.forEach((key, at) => keys.set(key, words[2 * at + 1] ?? "", null))
-  return 1
+const removeIfEqual = (keys: Keyspace, key: string, expected: string | undefined): Reply => {
+  const name = keys.lock(key)
+  return Number(keys.view.value(name) === expected && keys.view.delete(name))
 }
 
-/** How an expiry may depend on the present one, where no end is later than any. */
-const expiryConditions: Readonly<Record<string, (now: number, next: number) => boolean>> = {
-  NX: (now) => now === Infinity,
-  XX: (now) => now < Infinity,
-  GT: (now, next) => next > now,
-  LT: (now, next) => next < now
+const delEx: KeyCommand["run"] = (keys, args) => {
+  const [key = "", condition, expected] = args
+  if (condition === undefined) return remove.run(keys, args)
+  if (args.length !== 3) throw wrongArity("DELEX")
+  checkSupported(condition.toUpperCase())
+  if (condition.toUpperCase() === "IFEQ") return removeIfEqual(keys, key, expected)
+  // Redis looks at the key before it looks at the condition.
+  if (keys.view.has(keys.lock(key))) throw syntaxError
+  return 0
 }
 
-const expireIn = (unitMs: number): KeyCommand => ({
+/** A lock that never expires has the TTL Infinity. */
+const expireConditions: ReadonlyMap<string, (current: number, next: number) => boolean> = new Map([
+  ["NX", (current: number) => current === Infinity],
+  ["XX", (current: number) => current < Infinity],
+  ["GT", (current: number, next: number) => next > current],
+  ["LT", (current: number, next: number) => next < current]
+])
+
+const expire = (unitMs: number): KeyCommand => ({
   arity: -3,
   keys: [1, 1],
-  run: (keys, [key = "", time, ...conditions]) => {
-    const ttlMs = wholeNumber(time) * unitMs
-    const entry = keys.get(key)
-    if (entry === null) return 0
-    for (const condition of conditions) {
-      const holds = expiryConditions[condition.toUpperCase()]
-      if (holds === undefined) throw syntax()
-      if (!holds(entry.expiresInMs ?? Infinity, ttlMs)) return 0
+  run: (keys, [key = "", time, ...words]) => {
+    const flags = new Set(words.map((word) => word.toUpperCase()))
+    const unknown = [...flags].find((flag) => !expireConditions.has(flag))
+    if (unknown !== undefined) throw new RedisError(`ERR Unsupported option ${printable(unknown)}`)
+    if ((flags.has("NX") && flags.size > 1) || (flags.has("GT") && flags.has("LT"))) {
+      throw new RedisError("ERR NX and XX, GT or LT options at the same time are not compatible")
     }
-    if (ttlMs > 0) keys.set(key, entry.value, ttlMs)
-    else keys.delete(key)
+    const ttlMs = parseMillis(time, unitMs)
+    const [{ view }, name] = [keys, keys.lock(key)]
+    if (!view.has(name) || ![...flags].every((flag) => expireConditions.get(flag)!(view.ttl(name)!, ttlMs))) return 0
+    if (ttlMs > 0) view.setTtl(name, ttlMs)
+    else view.delete(name)
     return 1
   }
 })
 
-const timeLeftIn = (unitMs: number): KeyCommand => ({
+const getEx: KeyCommand["run"] = (keys, [key = "", ...words]) => {
+  const { expiry } = parseOptions(getExOptions, words)
+  const name = keys.lock(key)
+  const value = keys.view.value(name)
+  if (value !== null && expiry !== undefined) keys.view.setTtl(name, expiry.name === "PERSIST" ? null : ttlOf(expiry))
+  return value
+}
+
+const getRange: KeyCommand["run"] = (keys, [key = "", from, to]) => {
+  const [start, end] = [parseInteger(from), parseInteger(to)]
+  const value = keys.value(key) ?? ""
+  if (start < 0 && end < 0 && start > end) return ""
+  const position = (index: number) => Math.max(0, index < 0 ? value.length + index : index)
+  return value.slice(position(start), position(end) + 1)
+}
+
+const readsOne = (read: (keys: Keyspace, key: string) => Reply): KeyCommand => ({
   arity: 2,
   keys: [1, 1],
   isReadOnly: true,
-  run: (keys, [key = ""]) => {
-    const entry = keys.get(key)
-    if (entry === null) return -2
-    return entry.expiresInMs === null ? -1 : Math.round(entry.expiresInMs / unitMs)
-  }
+  run: (keys, [key = ""]) => read(keys, key)
 })
 
-export const keyCommands: Readonly<Record<string, KeyCommand>> = {
-  GET: { arity: 2, keys: [1, 1], isReadOnly: true, run: (keys, [key = ""]) => keys.value(key) },
-  MGET: { arity: -2, keys: [1, -1], isReadOnly: true, run: (keys, names) => names.map((key) => keys.value(key)) },
+const timeToLive = (unitMs: number): KeyCommand =>
+  readsOne((keys, key) => {
+    const ttlMs = keys.view.ttl(keys.lock(key))
+    if (ttlMs === null) return -2
+    return ttlMs === Infinity ? -1 : Math.round(ttlMs / unitMs)
+  })
+
+const getDel: KeyCommand["run"] = (keys, [key = ""]) => {
+  const name = keys.lock(key)
+  const value = keys.view.value(name)
+  keys.view.delete(name)
+  return value
+}
+
+const persist: KeyCommand["run"] = (keys, [key = ""]) => {
+  const name = keys.lock(key)
+  if ((keys.view.ttl(name) ?? Infinity) === Infinity) return 0
+  keys.view.setTtl(name, null)
+  return 1
+}
+
+export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map(Object.entries<KeyCommand>({
+  GET: readsOne((keys, key) => keys.value(key)),
+  GETRANGE: { arity: 4, keys: [1, 1], isReadOnly: true, run: getRange },
+  MGET: { arity: -2, keys: [1, -1], isReadOnly: true, run: (keys, args) => args.map((key) => keys.value(key)) },
   EXISTS: {
     arity: -2,
     keys: [1, -1],
     isReadOnly: true,
-    run: (keys, names) => names.filter((key) => keys.has(key)).length
+    run: (keys, args) => args.filter((key) => keys.has(key)).length
   },
-  TTL: timeLeftIn(1_000),
-  PTTL: timeLeftIn(1),
-  TYPE: {
-    arity: 2,
-    keys: [1, 1],
-    isReadOnly: true,
-    run: (keys, [key = ""]) => new Status(keys.has(key) ? "string" : "none")
-  },
-  SET: { arity: -3, keys: [1, 1], run: set },
-  SETNX: {
-    arity: 3,
-    keys: [1, 1],
-    run: (keys, [key = "", value = ""]) => {
-      if (keys.has(key)) return 0
-      keys.set(key, value, null)
-      return 1
+  TTL: timeToLive(1_000),
+  PTTL: timeToLive(1),
+  TYPE: readsOne((keys, key) => new Status(keys.has(key) ? "string" : "none")),
+  SET: { arity: -3, keys: [1, 1], isUnconditional: (args) => !hasCondition(args), run: set },
+  SETNX: { arity: 3, keys: [1, 1], run: (keys, args) => Number(setAll("SETNX", keys, args, true)) },
+  MSETNX: { arity: -3, keys: [1, -1, 2], run: (keys, args) => Number(setAll("MSETNX", keys, args, true)) },
+  MSET: {
+    arity: -3,
+    keys: [1, -1, 2],
+    isUnconditional: () => true,
+    run: (keys, args) => {
+      setAll("MSET", keys, args, false)
+      return ok
     }
   },
-  MSETNX: { arity: -3, keys: [1, -1, 2], run: setAllNew },
-  SETEX: setFor(1_000),
-  PSETEX: setFor(1),
+  SETEX: setWithTtl(1_000),
+  PSETEX: setWithTtl(1),
   DEL: remove,
   UNLINK: remove,
-  GETDEL: {
-    arity: 2,
-    keys: [1, 1],
-    run: (keys, [key = ""]) => {
-      const value = keys.value(key)
-      keys.delete(key)
-      return value
-    }
-  },
-  DELIFEQ: { arity: 3, keys: [1, 1], run: (keys, [key = "", match]) => delif(keys, key, (value) => value === match) },
-  DELEX: {
-    arity: -2,
-    keys: [1, 1],
-    run: (keys, [key = "", condition, match]) => {
-      if (condition === undefined) return delif(keys, key, () => true)
-      if (condition.toUpperCase() !== "IFEQ" || match === undefined) throw syntax()
-      return delif(keys, key, (value) => value === match)
-    }
-  },
-  EXPIRE: expireIn(1_000),
-  PEXPIRE: expireIn(1),
-  PERSIST: {
-    arity: 2,
-    keys: [1, 1],
-    run: (keys, [key = ""]) => {
-      const entry = keys.get(key)
-      if (entry === null || entry.expiresInMs === null) return 0
-      keys.set(key, entry.value, null)
-      return 1
-    }
-  }
-}
+  GETDEL: { arity: 2, keys: [1, 1], run: getDel },
+  DELIFEQ: { arity: 3, keys: [1, 1], run: (keys, [key = "", expected]) => removeIfEqual(keys, key, expected) },
+  DELEX: { arity: -2, keys: [1, 1], run: delEx },
+  EXPIRE: expire(1_000),
+  PEXPIRE: expire(1),
+  GETEX: { arity: -2, keys: [1, 1], run: getEx },
+  PERSIST: { arity: 2, keys: [1, 1], run: persist }
+}))

@@ -1,6 +1,5 @@
 /**
- * The port for lock clients of Redis, encrypted or not. It takes a bounded number of connections, and answers the
- * commands of each in their order.
+ * The port for Redis lock clients, with or without TLS. It assembles what all connections share, and serves each one.
  */
 import { Clock, Effect, Layer, Result } from "effect"
 import { createServer, type Socket } from "node:net"
@@ -8,19 +7,25 @@ import * as AccessKey from "../../access/AccessKey.ts"
 import { Limits } from "../../api/Limits.ts"
 import { end, type Places } from "../../net/Places.ts"
 import { plainHost, provenBy } from "../../net/Proven.ts"
+import { readSocket } from "../../net/SocketReader.ts"
 import * as Turns from "../../net/Turns.ts"
-import { makeInlet } from "../../node/transport/Inlet.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
 import { callerOf, makeCallerOf } from "../access/Caller.ts"
 import { Guard } from "../access/Guard.ts"
-import { countRefusal, Traffic } from "../metrics/Traffic.ts"
+import { DevControl } from "../dev/DevControl.ts"
+import { Traffic } from "../metrics/Traffic.ts"
 import * as Port from "../Port.ts"
-import type { Client } from "./Client.ts"
-import * as ClusterGround from "./ClusterBackend.ts"
+import { makeRejectionLog } from "../Rejections.ts"
+import { type Client, makeClient } from "./Client.ts"
+import { ClientMemory } from "./ClientMemory.ts"
+import * as ClusterBackend from "./ClusterBackend.ts"
+import { CommandDispatcher } from "./CommandDispatcher.ts"
 import { Connection } from "./Connection.ts"
-import { notOfferedIn } from "./Errors.ts"
-import { RedisError } from "./Reply.ts"
-import { scriptBytesMax, Scripts } from "./Scripts.ts"
-import { Talk } from "./CommandDispatcher.ts"
+import { Pacer } from "./CpuBudget.ts"
+import { Rejection, UnknownCommand } from "./Errors.ts"
+import { Failover } from "./Failover.ts"
+import { makeFlush } from "./Flush.ts"
+import { scriptBytesMax, ScriptCache } from "./Scripts.ts"
 
 export interface Options {
   readonly host: string
@@ -29,99 +34,117 @@ export interface Options {
   readonly connectionsMax?: number | undefined
 }
 
+const clientBytesMax = 32 * 1024 * 1024
+
 export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
     const places = yield* Port.makePlaces({ connectionsMax: options.connectionsMax })
-    const server = createServer()
-    yield* places.serve(server, yield* makeWelcome(places))
+    const shared = yield* makeShared
+    // A client that closes its sending side still gets its replies.
+    const server = createServer({ allowHalfOpen: true })
+    let count = 0
+    yield* Effect.forkScoped(shared.failover.monitor, { startImmediately: true })
+    yield* places.serve(server, (socket) => serve(shared, places, socket, count += 1))
     yield* Port.listen(server, "Redis", options)
   }))
 
-/** Serves one client until its connection ends. */
-const makeWelcome = Effect.fnUntraced(function*(places: Places) {
+const makeShared = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const traffic = yield* Traffic
-  const { valueBytesMax } = yield* Limits
   const guard = yield* Guard
-  const makeGround = yield* ClusterGround.make
-  const authenticate = yield* makeAuthenticate
-  const scripts = new Scripts()
-  const turn = Turns.turn(yield* Turns.make)
-  let count = 0
+  return {
+    traffic,
+    guard,
+    nowMillis: () => clock.currentTimeMillisUnsafe(),
+    commandBytesMax: scriptBytesMax + (yield* Limits).valueBytesMax,
+    scripts: new ScriptCache(),
+    failover: new Failover(yield* RaftNode),
+    pacer: new Pacer(yield* Turns.make),
+    memory: new ClientMemory(clientBytesMax),
+    flush: (yield* DevControl) === null ? null : yield* makeFlush,
+    authenticateClient: yield* makeAuthenticate,
+    logRejection: yield* makeRejectionLog("Redis", traffic.redisRefusals),
+    makeBackend: yield* ClusterBackend.make(({ caller }, { grant: { label, token }, name }) =>
+      guard.tell(caller, { does: "Release", to: { lock: name, token, holder: label }, outcome: "done" })
+    )
+  }
+})
 
-  return Effect.fnUntraced(function*(socket: Socket) {
-    const pull = makeInlet(socket)
-    const client = makeClient(count += 1, socket)
+type Shared = Effect.Success<typeof makeShared>
+
+const serve = Effect.fnUntraced(
+  function*(shared: Shared, places: Places, socket: Socket, id: number) {
+    const { failover, guard, traffic } = shared
+    const pull = yield* readSocket(socket)
+    const local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 }
+    const client = makeClient(id, local, callerOf(provenBy(socket), null))
     yield* guard.meet(client.caller)
     const first = yield* places.silent.during(socket, pull)
-    const judge = () => {
-      const isOne = guard.refusalOf(client.caller, "whoAmI") !== null
-      places.setStranger(socket, isOne)
-      return isOne
-    }
-    const talk = new Talk({
-      client,
-      scripts,
-      ground: makeGround(client),
-      nowMillis: () => clock.currentTimeMillisUnsafe(),
-      authenticate: (key) => authenticate(client, socket, key),
-      isStranger: judge
-    })
-    const connection = new Connection({
-      socket,
-      talk,
-      protocol: () => client.protocol,
-      turn,
-      commandBytesMax: scriptBytesMax + valueBytesMax,
-      noteCommand: () => traffic.redisCommands += 1,
-      noteRefusal: (error) => {
-        const command = notOfferedIn(error)
-        if (command !== undefined) countRefusal(traffic.redisRefusals, command)
-      }
+    const { connection, dispatcher: { subscriptions } } = makeConnection(shared, places, socket, client)
+    const unlisten = failover.listen({
+      local,
+      publish: (channel, message) => connection.push(subscriptions.messagesFor(channel, message)),
+      onQuorumLost: () => subscriptions.count === 0 ? connection.stop() : undefined
     })
     traffic.redisConnections += 1
-    socket.once("close", () => traffic.redisConnections -= 1)
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        traffic.redisConnections -= 1
+        unlisten()
+      })
+    )
     yield* connection.serve(first, pull)
-  }, (served, socket) => Effect.ensuring(Effect.ignore(served), Effect.sync(() => end(socket))))
-})
+  },
+  Effect.scoped,
+  (served, _, __, socket) => Effect.ensuring(Effect.ignore(served), Effect.sync(() => end(socket)))
+)
 
-const makeClient = (id: number, socket: Socket): Client => ({
-  id,
-  host: plainHost(socket.localAddress),
-  port: socket.localPort ?? 0,
-  caller: callerOf(provenBy(socket), null),
-  protocol: 2,
-  database: 0,
-  name: "",
-  library: "",
-  version: "",
-  underWay: 0,
-  waits: new Set()
-})
+const makeConnection = (shared: Shared, places: Places, socket: Socket, client: Client) => {
+  const onRejection = (command: string, rejection: Rejection) =>
+    shared.logRejection({
+      request: rejection instanceof UnknownCommand ? rejection.command : command,
+      reason: rejection.reason,
+      message: rejection.text,
+      from: client.caller.from
+    })
+  const dispatcher = new CommandDispatcher({
+    ...shared,
+    client,
+    onRejection,
+    backend: shared.makeBackend(client),
+    authenticate: (key) => shared.authenticateClient(client, socket, key),
+    needsAuthentication: () => {
+      const isDenied = shared.guard.refusalOf(client.caller, "whoAmI") !== null
+      places.setStranger(socket, isDenied)
+      return isDenied
+    }
+  })
+  const connection = new Connection({
+    ...shared,
+    socket,
+    dispatcher,
+    protocol: () => client.protocol,
+    onCommand: () => shared.traffic.redisCommands += 1,
+    onRejection: (rejection) => onRejection("other", rejection)
+  })
+  return { connection, dispatcher }
+}
 
-/** The rules are those of HTTP: a key counts if nobody can have read it on its way. */
+/** As over HTTP, a key is accepted only over TLS or from the same machine. */
 const makeAuthenticate = Effect.gen(function*() {
   const guard = yield* Guard
   const callerOf = yield* makeCallerOf
-  return Effect.fnUntraced(function*(client: Client, socket: Socket, text: string) {
-    const key = Result.getOrUndefined(AccessKey.parse(text))
-    if (key === undefined) {
-      // An open cluster asks for no password. Programs that say one to a Redis without a password go on as well.
-      const caller = callerOf(provenBy(socket), null)
-      if (guard.refusalOf(caller, "whoAmI") !== null) return yield* Effect.fail(noKey)
-      client.caller = caller
-      return undefined
+  return Effect.fnUntraced(function*(client: Client, socket: Socket, password: string) {
+    const key = Result.getOrUndefined(AccessKey.parse(password))
+    const caller = callerOf(provenBy(socket), key === undefined ? null : AccessKey.hashOf(key))
+    if (key !== undefined) {
+      yield* Effect.mapError(guard.meet(caller), ({ _tag, detail }) => new Rejection("CLUSTERDOWN", _tag, detail))
     }
-    const caller = callerOf(provenBy(socket), AccessKey.hashOf(key))
-    yield* Effect.mapError(guard.meet(caller), ({ detail }) => new RedisError(`CLUSTERDOWN ${detail}`))
-    const refusal = guard.refusalOf(caller, "whoAmI")
-    if (refusal !== null) return yield* Effect.fail(new RedisError(`WRONGPASS ${refusal.detail}`))
-    client.caller = caller
-    return undefined
+    // While authentication is optional, any other password is accepted, so that programs can keep their old one.
+    const denied = guard.refusalOf(caller, "whoAmI")
+    if (denied === null) return void (client.caller = caller)
+    return yield* Effect.fail(new Rejection("WRONGPASS", denied._tag, key === undefined ? notAKey : denied.detail))
   })
 })
 
-const noKey = new RedisError(
-  "WRONGPASS This is no access key of Holdfast, which is the password here. An operator makes one with: holdfast key " +
-    "new NAME --may 'acquire:*'"
-)
+const notAKey = "The password must be a Holdfast access key. To create one: holdfast key new NAME --may 'acquire:*'"

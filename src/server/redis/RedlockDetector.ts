@@ -1,37 +1,38 @@
 /**
- * Notices Redlock when it is given several nodes of this cluster. It wants a majority of independent servers, and here
- * one lock gives it one vote. That is safe, but such a program never gets a lock, and its own error does not say why.
+ * Detects a Redlock client that is configured with several nodes of this cluster. Redlock needs a majority of
+ * independent servers, but only one node can grant it the lock. That is safe, but the program never gets a lock, and
+ * its own error does not say why.
  */
 import { Effect } from "effect"
-import { makeComplaints } from "../../node/transport/Complaints.ts"
 import { Locks } from "../Locks.ts"
+import { uniqueValueLengthMin } from "./Transaction.ts"
 
-/** Redlock makes a new random value for each lock. Short ones may be the same by chance. */
-const randomLengthMin = 16
+const rememberedValuesMax = 1_000
 
-const grantsMax = 1_000
-
-export const makeVotes = Effect.gen(function*() {
+export const makeRedlockDetector = Effect.gen(function*() {
   const locks = yield* Locks
-  const complaints = makeComplaints()
-  /** The latest values that this node has put on locks: who asks again here is no Redlock. */
-  const own = new Set<string>()
-  const warning = Effect.logWarning(
-    "Redlock asks several nodes of this cluster, where each lock gives it only one vote. Give it the address of one"
-  )
+  /** A client that retries at the node that granted its value is not Redlock collecting votes. */
+  const grantedHere = new Set<string>()
+  let hasWarned = false
+  const warn = Effect.suspend(() => {
+    if (hasWarned) return Effect.void
+    hasWarned = true
+    return Effect.logWarning(
+      "Redlock is using several nodes of this cluster, so it gets only one vote for each lock: give it one address"
+    )
+  })
   return {
     granted: (value: string): void => {
-      own.add(value)
-      const [oldest] = own
-      if (own.size > grantsMax && oldest !== undefined) own.delete(oldest)
+      grantedHere.add(value)
+      if (grantedHere.size > rememberedValuesMax) grantedHere.delete(grantedHere.values().next().value!)
     },
-    /** The lock was refused to who asked with this value. */
-    refused: (name: string, value: string): Effect.Effect<void> =>
-      value.length < randomLengthMin || own.has(value)
+    /** An acquire with this value has failed because the lock is held. */
+    denied: (name: string, value: string): Effect.Effect<void> =>
+      hasWarned || value.length < uniqueValueLengthMin || grantedHere.has(value)
         ? Effect.void
-        : Effect.ignore(Effect.flatMap(locks.get(name, "stale"), ({ holders }) =>
-          holders.some((holder) => holder.value === value)
-            ? complaints.about("votes", "", warning)
-            : Effect.void))
+        : locks.get(name, "stale").pipe(
+          Effect.flatMap(({ holders }) => holders.some((holder) => holder.value === value) ? warn : Effect.void),
+          Effect.ignore
+        )
   }
 })

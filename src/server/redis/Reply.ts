@@ -1,8 +1,8 @@
 /**
- * The answers of the Redis port, as values: a number, a text of bytes, null, a list, and these.
+ * Replies of the Redis port as values. Throughout this folder, a string holds bytes: one character below 256 for each.
  */
 
-/** A short word of the server, such as `OK`. */
+/** A simple string, such as `OK`. */
 export class Status {
   readonly text: string
 
@@ -11,24 +11,36 @@ export class Status {
   }
 }
 
-/** Names with their values. Clients of RESP2 get them as a list. */
-export class Pairs {
-  readonly pairs: ReadonlyArray<readonly [Reply, Reply]>
+/** A map. RESP2 encodes it as a flat array. */
+export class MapReply {
+  readonly entries: ReadonlyArray<readonly [Reply, Reply]>
 
-  constructor(pairs: ReadonlyArray<readonly [Reply, Reply]>) {
-    this.pairs = pairs
+  constructor(entries: ReadonlyArray<readonly [Reply, Reply]>) {
+    this.entries = entries
   }
 }
 
-/** A refusal. The message begins with its kind, in capital letters, as clients expect it. */
-export class RedisError extends Error {}
+/**
+ * An error reply. The first word of the message is its code. It does not extend `Error`, because a client can cause
+ * thousands of these in one command and nothing reads their stack traces.
+ */
+export class RedisError {
+  readonly message: string
 
-export type Reply = number | string | null | Status | Pairs | RedisError | ReadonlyArray<Reply>
+  constructor(message: string) {
+    this.message = message
+  }
+}
+
+/** RESP2 distinguishes a missing array, such as the reply to an aborted `EXEC`, from a missing string. */
+export const nullArray = Symbol("null array")
+
+export type Reply = number | string | null | typeof nullArray | Status | MapReply | RedisError | ReadonlyArray<Reply>
 
 export const ok = new Status("OK")
 
-/** Some commands are answered by several messages, one after the other. No other answer has these inside. */
-export class Messages {
+/** Pub/sub messages, sent one after another. They never appear inside another reply. */
+export class Pushes {
   readonly messages: ReadonlyArray<ReadonlyArray<Reply>>
 
   constructor(messages: ReadonlyArray<ReadonlyArray<Reply>>) {

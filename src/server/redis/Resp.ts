@@ -1,127 +1,168 @@
 /**
- * The protocol of Redis, RESP: reads commands from the bytes of a client, and writes answers in version 2 or 3.
+ * The Redis serialization protocol: parses commands, and encodes replies as RESP2 or RESP3.
  */
 import { Buffer } from "node:buffer"
-import { Messages, Pairs, RedisError, type Reply, Status } from "./Reply.ts"
+import { printable } from "./Errors.ts"
+import { MapReply, nullArray, Pushes, RedisError, type Reply, Status } from "./Reply.ts"
 
-/** The words of a command, as bytes. Null if the command was too long; then it was read to its end and forgotten. */
-export type Command = ReadonlyArray<string> | null
+/** A command's name and arguments. */
+export type Words = ReadonlyArray<string>
 
-/** What came is no RESP, so nobody knows where the next command begins. */
-export class NoResp extends Error {}
+/** A command over the size limit. Its bytes were discarded as they arrived. */
+export const oversized = Symbol("oversized")
 
-/** More words than any lock command has. */
+export type Command = Words | typeof oversized
+
+/** The input is not RESP, so the start of the next command is unknown. */
+export class ProtocolError extends Error {}
+
 const wordsMax = 1_024
 
-/** A line without a length in front of it. People type such commands by hand, and health checks send them. */
+/** Also limits inline commands, which people type and health checks send. */
 const lineBytesMax = 1_024
 
-/** As in Redis. A longer one is no command. */
-const textBytesMax = 512 * 1024 * 1024
+/** The limit of Redis. */
+const bulkBytesMax = 512 * 1024 * 1024
 
-export class CommandReader {
-  readonly #bytesMax: number
-  #chunks: Array<Buffer> = []
-  #size = 0
-  /** How many bytes have to be there before it is worth looking. */
-  #needed = 1
+/** Parses one command at a time, so that the commands before a protocol error are still executed. */
+export class CommandParser {
+  readonly #commandBytesMax: number
+  #buffer: Buffer = Buffer.alloc(0)
+  #offset = 0
   #words: Array<string> = []
   #wordsLeft = 0
-  #bytesLeft: number
-  /** The length of the word that comes next, with its end of line; null if that is to be read. */
-  #length: number | null = null
+  /** The declared size of the current command so far. */
+  #commandBytes = 0
+  /** The missing bytes of the current word, including its CRLF; null while a header line is expected. */
+  #bulkLeft: number | null = null
+  #isOversized = false
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
-    this.#bytesLeft = bytesMax
+  constructor(commandBytesMax: number) {
+    this.#commandBytesMax = commandBytesMax
   }
 
-  /** The commands that are complete with these bytes. Throws a `NoResp`. */
-  push(chunk: Uint8Array): ReadonlyArray<Command> {
-    this.#chunks.push(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength))
-    this.#size += chunk.length
-    const commands: Array<Command> = []
-    while (this.#size >= this.#needed) {
-      const bytes = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks)
-      const used = this.#length === null
-        ? this.#readLine(bytes, commands)
-        : this.#readWord(bytes, this.#length, commands)
-      this.#keep(bytes.subarray(used))
-      if (used === 0) break
+  /** The memory held for unparsed input and for an incomplete command. */
+  get bufferedBytes(): number {
+    return this.#buffer.length + (this.#isOversized ? 0 : this.#commandBytes)
+  }
+
+  push(chunk: Uint8Array): void {
+    const rest = this.#buffer.subarray(this.#offset)
+    this.#buffer = rest.length === 0
+      ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
+      : Buffer.concat([rest, chunk])
+    this.#offset = 0
+  }
+
+  /** Returns null if more input is needed. Throws a `ProtocolError`. */
+  next(): Command | null {
+    while (true) {
+      if (this.#bulkLeft !== null) {
+        if (!this.#readBulk(this.#bulkLeft)) return this.#compact()
+        if (this.#wordsLeft === 0) return this.#finishCommand()
+        continue
+      }
+      const line = this.#readLine()
+      if (line === null) return this.#compact()
+      if (this.#wordsLeft > 0) this.#startBulk(line)
+      else if (line.startsWith("*")) this.#wordsLeft = /^\*-\d+$/.test(line) ? 0 : lengthIn(line, wordsMax)
+      else if (/[^ \t]/.test(line)) return splitInline(line)
     }
-    return commands
   }
 
-  #keep(rest: Buffer): void {
-    this.#chunks = rest.length === 0 ? [] : [rest]
-    this.#size = rest.length
+  /** Copies the incomplete rest, so that it does not keep a large chunk alive. */
+  #compact(): null {
+    if (this.#offset > 0) this.#buffer = Buffer.from(this.#buffer.subarray(this.#offset))
+    this.#offset = 0
+    return null
   }
 
-  /** Returns how many bytes it has used. */
-  #readLine(bytes: Buffer, commands: Array<Command>): number {
-    const end = bytes.indexOf("\n")
-    if (end < 0 && bytes.length <= lineBytesMax) return 0
-    if (end < 0 || end > lineBytesMax) throw new NoResp("a line is too long")
-    const line = bytes.toString("latin1", 0, end).trimEnd()
-    const kind = line[0]
-    if (this.#wordsLeft > 0) {
-      if (kind !== "$") throw new NoResp(`expected '$', got '${kind ?? ""}'`)
-      this.#length = lengthIn(line, textBytesMax) + 2
-      this.#bytesLeft -= this.#length
-      // What is too long is dropped as it comes.
-      this.#needed = this.#bytesLeft < 0 ? 1 : this.#length
-    } else if (kind === "*") this.#wordsLeft = lengthIn(line, wordsMax)
-    else if (line !== "") commands.push(line.split(/\s+/))
-    return end + 1
+  #readLine(): string | null {
+    const [buffer, start] = [this.#buffer, this.#offset]
+    const end = buffer.indexOf(lineFeed, start)
+    if ((end < 0 ? buffer.length : end) - start > lineBytesMax) throw new ProtocolError("line too long")
+    if (end < 0) return null
+    this.#offset = end + 1
+    return buffer.toString("latin1", start, end > start && buffer[end - 1] === carriageReturn ? end - 1 : end)
   }
 
-  #readWord(bytes: Buffer, length: number, commands: Array<Command>): number {
-    const isTooLong = this.#bytesLeft < 0
-    if (isTooLong && bytes.length < length) {
-      this.#length = length - bytes.length
-      return bytes.length
-    }
-    if (isTooLong) this.#words = []
-    else this.#words.push(bytes.toString("latin1", 0, length - 2))
-    this.#wordsLeft -= 1
-    this.#length = null
-    this.#needed = 1
-    if (this.#wordsLeft > 0) return length
-    commands.push(isTooLong ? null : this.#words)
+  #startBulk(line: string): void {
+    if (!line.startsWith("$")) throw new ProtocolError(`expected '$', got '${printable(line.slice(0, 1))}'`)
+    this.#bulkLeft = lengthIn(line, bulkBytesMax) + 2
+    this.#commandBytes += this.#bulkLeft
+    if (this.#commandBytes <= this.#commandBytesMax) return
+    this.#isOversized = true
     this.#words = []
-    this.#bytesLeft = this.#bytesMax
-    return length
+  }
+
+  #readBulk(length: number): boolean {
+    const available = this.#buffer.length - this.#offset
+    if (available < length) {
+      if (this.#isOversized) {
+        this.#bulkLeft = length - available
+        this.#offset += available
+      }
+      return false
+    }
+    if (!this.#isOversized) this.#words.push(this.#buffer.toString("latin1", this.#offset, this.#offset + length - 2))
+    this.#offset += length
+    this.#bulkLeft = null
+    this.#wordsLeft -= 1
+    return true
+  }
+
+  #finishCommand(): Command {
+    const command = this.#isOversized ? oversized : this.#words
+    this.#words = []
+    this.#commandBytes = 0
+    this.#isOversized = false
+    return command
   }
 }
 
+const lineFeed = 0x0a
+const carriageReturn = 0x0d
+
 const lengthIn = (line: string, max: number): number => {
   const length = Number(line.slice(1))
-  if (!/^.\d+$/.test(line) || length > max) throw new NoResp("invalid length")
+  if (!/^.\d+$/.test(line) || length > max) throw new ProtocolError("invalid length")
   return length
+}
+
+/** Redis also decodes escapes inside quotes. They are rejected here, so that no word is silently misread. */
+const splitInline = (line: string): Words => {
+  const word = /[ \t]*(?:"([^"\\]*)"|'([^'\\]*)'|([^ \t"']+))(?:[ \t]+|$)/y
+  const words: Array<string> = []
+  while (word.lastIndex < line.length) {
+    const match = word.exec(line)
+    if (match === null) throw new ProtocolError("unbalanced quotes or an escape in an inline command")
+    words.push(match[1] ?? match[2] ?? match[3]!)
+  }
+  return words
 }
 
 export type Protocol = 2 | 3
 
-/** The answer as bytes, each of them one character. */
-export const encode = (reply: Reply | Messages, protocol: Protocol): string => {
+export const encode = (reply: Reply | Pushes, protocol: Protocol): string => {
   if (reply === null) return protocol === 3 ? "_\r\n" : "$-1\r\n"
-  if (typeof reply === "number") return `:${reply}\r\n`
+  if (reply === nullArray) return protocol === 3 ? "_\r\n" : "*-1\r\n"
+  if (typeof reply === "number") return `:${Number.isSafeInteger(reply) ? reply : BigInt(reply)}\r\n`
   if (typeof reply === "string") return `$${reply.length}\r\n${reply}\r\n`
   if (reply instanceof Status) return `+${oneLine(reply.text)}\r\n`
   if (reply instanceof RedisError) return `-${oneLine(reply.message)}\r\n`
-  if (reply instanceof Pairs) {
-    const { pairs } = reply
-    const head = protocol === 3 ? `%${pairs.length}` : `*${2 * pairs.length}`
-    return `${head}\r\n${pairs.flat().map((one) => encode(one, protocol)).join("")}`
+  if (reply instanceof MapReply) {
+    const { entries } = reply
+    return aggregate(protocol === 3 ? `%${entries.length}` : `*${2 * entries.length}`, entries.flat(), protocol)
   }
-  if (reply instanceof Messages) {
-    return reply.messages.map((one) => list(protocol === 3 ? ">" : "*", one, protocol)).join("")
+  if (reply instanceof Pushes) {
+    const kind = protocol === 3 ? ">" : "*"
+    return reply.messages.map((message) => aggregate(`${kind}${message.length}`, message, protocol)).join("")
   }
-  return list("*", reply, protocol)
+  return aggregate(`*${reply.length}`, reply, protocol)
 }
 
-const list = (kind: string, replies: ReadonlyArray<Reply>, protocol: Protocol): string =>
-  `${kind}${replies.length}\r\n${replies.map((one) => encode(one, protocol)).join("")}`
+const aggregate = (header: string, items: ReadonlyArray<Reply>, protocol: Protocol): string =>
+  `${header}\r\n${items.map((item) => encode(item, protocol)).join("")}`
 
-/** A message may quote what a client has sent. */
-const oneLine = (text: string): string => Buffer.from(text.replaceAll(/[\r\n]+/g, " ")).toString("latin1")
+/** Scripts choose these strings, and a line break would end the reply early. */
+const oneLine = (text: string): string => text.replaceAll(/[\r\n]/g, " ")

@@ -1,78 +1,128 @@
 /**
- * The scripts that clients have sent to this node, by their SHA-1. Clients send a script again if the node does not
- * know it, so the oldest ones are forgotten when there are too many.
+ * The node's script cache, and the commands that a script can call.
  */
 import { Buffer } from "node:buffer"
 import { hash } from "node:crypto"
+import type { Budget } from "./CpuBudget.ts"
+import { checkArity, orErrorReply, overLimit, parseInteger, type Rejection, UnknownCommand } from "./Errors.ts"
 import { keyCommands } from "./KeyCommands.ts"
-import type { Keyspace } from "./Keyspace.ts"
 import { Script } from "./lua/Script.ts"
-import { isArity, NotOffered, wrongArity } from "./Errors.ts"
 import { ok, RedisError, type Reply } from "./Reply.ts"
+import type { Words } from "./Resp.ts"
+import type { Keyspace } from "./TransactionView.ts"
 
-const scriptsMax = 500
-
-/** A lock script has some hundred bytes. */
+/** A lock script has a few hundred bytes. */
 export const scriptBytesMax = 16_384
 
-export interface ScriptCall {
-  readonly script: Script
-  readonly keys: ReadonlyArray<string>
-  readonly args: ReadonlyArray<string>
-  /** By the clock of this node. */
-  readonly nowMillis: number
-}
+const cachedScriptsMax = 500
 
-export class Scripts {
-  readonly #known = new Map<string, Script>()
+/** Compiled, a script takes up to 100 times the size of its source. */
+const cachedBytesMax = 256 * 1024
 
-  /** Returns the name of the script. */
-  load(source: string): string {
+const compileStepsPerByte = 4
+
+/** Evicts the least recently used scripts. Clients send a script again when they get `NOSCRIPT`. */
+export class ScriptCache {
+  readonly #scripts = new Map<string, { readonly script: Script; readonly bytes: number }>()
+  #bytes = 0
+
+  /** Returns the script's SHA-1. */
+  load(source: string, budget: Budget): string {
+    if (source.length > scriptBytesMax) throw overLimit(`${scriptBytesMax} bytes in a script`)
     const sha = hash("sha1", Buffer.from(source, "latin1"), "hex")
-    if (this.#known.has(sha)) return sha
-    if (source.length > scriptBytesMax) throw new RedisError(`ERR A script may have ${scriptBytesMax} bytes at most.`)
-    this.#known.set(sha, new Script(source))
-    const [oldest] = this.#known.keys()
-    if (this.#known.size > scriptsMax && oldest !== undefined) this.#known.delete(oldest)
+    if (this.#scripts.has(sha)) return sha
+    budget.spend(compileStepsPerByte * source.length)
+    this.#scripts.set(sha, { script: new Script(source), bytes: source.length })
+    this.#bytes += source.length
+    for (const [oldest, { bytes }] of this.#scripts) {
+      if (this.#scripts.size <= cachedScriptsMax && this.#bytes <= cachedBytesMax) break
+      this.#scripts.delete(oldest)
+      this.#bytes -= bytes
+    }
     return sha
   }
 
   has(sha: string): boolean {
-    return this.#known.has(sha.toLowerCase())
+    return this.#scripts.has(sha.toLowerCase())
   }
 
-  get(sha: string): Script {
-    const script = this.#known.get(sha.toLowerCase())
-    if (script === undefined) throw new RedisError("NOSCRIPT No matching script. Please use EVAL.")
-    return script
+  get(name: string): Script {
+    const sha = name.toLowerCase()
+    const entry = this.#scripts.get(sha)
+    if (entry === undefined) throw new RedisError("NOSCRIPT No matching script. Please use EVAL.")
+    this.#scripts.delete(sha)
+    this.#scripts.set(sha, entry)
+    return entry.script
+  }
+
+  flush(): void {
+    this.#scripts.clear()
+    this.#bytes = 0
   }
 }
 
-export const runScript = (space: Keyspace, { args, keys, nowMillis, script }: ScriptCall): Reply =>
-  script.run({ args, keys, call: (command) => callIn(space, command, nowMillis) })
+export interface ScriptCall {
+  readonly script: Script
+  readonly keys: Words
+  readonly args: Words
+  readonly isReadOnly: boolean
+  /** The result of `TIME`, which must be the same in every execution. */
+  readonly nowMillis: number
+  /** Called if the script has handled a rejection, which the client then never sees. */
+  readonly onHandled: (rejection: Rejection) => void
+}
 
-const callIn = (space: Keyspace, [word = "", ...args]: ReadonlyArray<string>, nowMillis: number): Reply => {
-  const name = word.toUpperCase()
-  const command = Object.hasOwn(keyCommands, name) ? keyCommands[name] : undefined
-  if (command !== undefined) {
-    if (!isArity(command.arity, args.length + 1)) throw wrongArity(word)
-    return command.run(space, args, true)
+/**
+ * As in Redis, a script that raises an error keeps its earlier writes. A script can catch the error for an unknown
+ * command, because libraries probe for optional commands that way; if it does not, the rejection discards its writes.
+ */
+export const runScript = (keyspace: Keyspace, invocation: ScriptCall): Reply => {
+  const { args, keys, onHandled, script } = invocation
+  let unknown: UnknownCommand | undefined
+  const call = (words: Words): Reply => {
+    const name = words[0]!.toUpperCase()
+    const arity = keyCommands.get(name)?.arity ?? otherArities.get(name)
+    if (arity === undefined) return unknown = new UnknownCommand(words[0]!)
+    return orErrorReply(() => {
+      checkArity(name, arity, words.length)
+      return callCommand(keyspace, name, words.slice(1), invocation)
+    })
   }
-  if (name === "SELECT") {
-    space.select(databaseIn(args[0]))
+  const reply = orErrorReply(() => {
+    try {
+      return script.run({ args, keys, call, budget: keyspace.view.budget })
+    } catch (error) {
+      throw error instanceof RedisError && error.message === unknown?.message ? unknown : error
+    }
+  })
+  if (unknown !== undefined) onHandled(unknown)
+  return reply
+}
+
+const callCommand = (keyspace: Keyspace, name: string, args: Words, invocation: ScriptCall): Reply => {
+  const command = keyCommands.get(name)
+  if (name === "TIME") return timeReply(invocation.nowMillis)
+  if (command === undefined) {
+    keyspace.database = parseDatabase(args[0])
     return ok
   }
-  if (name === "TIME") return timeOf(nowMillis)
-  throw new NotOffered(word)
+  if (invocation.isReadOnly && !command.isReadOnly) {
+    throw new RedisError("ERR Write commands are not allowed from read-only scripts.")
+  }
+  return command.run(keyspace, args)
 }
 
-/** Redis has sixteen of them by default. */
-export const databaseIn = (text: string | undefined): number => {
-  if (text === undefined || !/^\d{1,5}$/.test(text)) throw new RedisError("ERR DB index is out of range")
-  return Number(text)
+const otherArities: ReadonlyMap<string, number> = new Map([["SELECT", 2], ["TIME", 1]])
+
+const databaseMax = 99_999
+
+export const parseDatabase = (text: string | undefined): number => {
+  const database = parseInteger(text)
+  if (database < 0 || database > databaseMax) throw new RedisError("ERR DB index is out of range")
+  return database
 }
 
-export const timeOf = (millis: number): Reply => [
+export const timeReply = (millis: number): Reply => [
   String(Math.floor(millis / 1_000)),
   String((millis % 1_000) * 1_000)
 ]

@@ -1,134 +1,165 @@
 /**
- * The answers to commands that ask for no lock: about the connection, and about this node.
+ * The commands that use no lock and can be queued in a transaction: those about the connection, the script cache and
+ * the node. A subcommand is listed under its full name, such as `CLIENT SETNAME`.
  */
-import { type Client, isPlainWord } from "./Client.ts"
+import { checkName, type Client } from "./Client.ts"
+import type { Budget } from "./CpuBudget.ts"
+import { syntaxError, UnknownCommand, wrongArity } from "./Errors.ts"
+import { defaultMasterName, type Failover, type Layout } from "./Failover.ts"
 import { type KeyCommand, keyCommands } from "./KeyCommands.ts"
-import { NotOffered } from "./Errors.ts"
-import { ok, Pairs, RedisError, type Reply, Status } from "./Reply.ts"
-import { databaseIn, type Scripts, timeOf } from "./Scripts.ts"
-import * as Standing from "./Topology.ts"
+import { MapReply, ok, RedisError, type Reply, Status } from "./Reply.ts"
+import type { Words } from "./Resp.ts"
+import { parseDatabase, type ScriptCache, timeReply } from "./Scripts.ts"
+import * as Topology from "./Topology.ts"
 
-type Words = ReadonlyArray<string>
-
-export interface Asked {
+export interface ServerContext {
   readonly client: Client
-  readonly scripts: Scripts
+  readonly scripts: ScriptCache
+  readonly failover: Failover
   readonly nowMillis: () => number
 }
 
-type Answer = (asked: Asked, args: Words) => Reply
+/** `arity` is as in `KeyCommand`. `args` are the words after the command's name and subcommand. */
+type ServerCommand = readonly [arity: number, run: (context: ServerContext, args: Words, budget: Budget) => Reply]
 
-const client: Answer = ({ client }, [part = "", first = "", second = ""]) => {
-  switch (part.toUpperCase()) {
-    case "ID":
-      return client.id
-    case "GETNAME":
-      return client.name === "" ? null : client.name
-    case "SETNAME":
-      client.name = plain(first)
-      return ok
-    case "SETINFO":
-      if (first.toUpperCase() === "LIB-NAME") client.library = plain(second)
-      if (first.toUpperCase() === "LIB-VER") client.version = plain(second)
-      return ok
-    // A client would rely on what these promise, or read the answer.
-    case "INFO":
-    case "KILL":
-    case "LIST":
-    case "PAUSE":
-    case "REPLY":
-    case "TRACKING":
-    case "UNBLOCK":
-      throw new NotOffered(`CLIENT ${part}`)
-    // Some clients do not connect if any other one fails, and none of them changes what a lock is.
-    default:
-      return ok
+const fromLayout = (reply: (layout: Layout) => Reply): ServerCommand[1] => ({ client, failover }) =>
+  reply(failover.layout(client.local))
+
+const forClusterClient = (reply: (layout: Layout) => Reply): ServerCommand[1] => ({ client, failover }) => {
+  failover.noteClusterClient(client.caller.from)
+  return reply(failover.layout(client.local))
+}
+
+const forMasterName =
+  (reply: (layout: Layout, name: string) => Reply): ServerCommand[1] => ({ client, failover }, [name = ""]) => {
+    failover.noteMasterName(name)
+    return reply(failover.layout(client.local), name)
   }
+
+const acknowledge = (): Reply => ok
+
+const setInfo: ServerCommand[1] = ({ client }, [attribute = "", value = ""]) => {
+  if (attribute.toUpperCase() === "LIB-NAME") client.library = checkName(value)
+  else if (attribute.toUpperCase() === "LIB-VER") client.version = checkName(value)
+  else throw new RedisError("ERR Unrecognized option")
+  return ok
 }
 
-const plain = (text: string): string => {
-  if (!isPlainWord(text)) throw new RedisError("ERR Names cannot contain spaces, newlines or special characters.")
-  return text
+/** Checks the optional `SYNC` or `ASYNC` of a flush command. */
+export const checkFlushMode = (args: Words): void => {
+  if (args.length > 1 || !/^A?SYNC$/i.test(args[0] ?? "SYNC")) throw syntaxError
 }
 
-const script: Answer = ({ scripts }, [part = "", ...args]) => {
-  switch (part.toUpperCase()) {
-    case "LOAD":
-      return scripts.load(args[0] ?? "")
-    case "EXISTS":
-      return args.map((sha) => Number(scripts.has(sha)))
-    // Others may have loaded some of them.
-    case "FLUSH":
-      return ok
-    default:
-      throw new NotOffered(`SCRIPT ${part}`)
-  }
-}
-
-const config: Answer = (_, [part = ""]) => {
-  if (part.toUpperCase() !== "GET") throw new NotOffered(`CONFIG ${part}`)
-  return new Pairs([])
-}
-
-const command: Answer = (_, [part, ...names]) => {
-  switch (part?.toUpperCase()) {
-    case undefined:
-      return [...rows.values()]
-    case "COUNT":
-      return rows.size
-    case "DOCS":
-      return new Pairs([])
-    case "INFO":
-      return names.map((name) => rows.get(name.toLowerCase()) ?? null)
-    default:
-      throw new NotOffered(`COMMAND ${part}`)
-  }
-}
-
-export const answers: Readonly<Record<string, Answer>> = {
-  ASKING: () => ok,
-  CLIENT: client,
-  CLUSTER: ({ client }, [part = ""]) => Standing.cluster(client, part.toUpperCase()),
-  COMMAND: command,
-  CONFIG: config,
-  ECHO: (_, [text = ""]) => text,
-  INFO: () => Standing.info,
-  PING: (_, [text]) => text ?? new Status("PONG"),
-  READONLY: () => ok,
-  READWRITE: () => ok,
-  ROLE: () => ["master", 0, []],
-  SCRIPT: script,
-  SELECT: ({ client }, [database]) => {
-    client.database = databaseIn(database)
+const serverCommands: ReadonlyMap<string, ServerCommand> = new Map(Object.entries<ServerCommand>({
+  ASKING: [1, acknowledge],
+  READONLY: [1, acknowledge],
+  READWRITE: [1, acknowledge],
+  ECHO: [2, (_, [text = ""]) => text],
+  PING: [-1, (_, [text, extra]) => extra === undefined ? text ?? new Status("PONG") : wrongArity("PING")],
+  TIME: [1, ({ nowMillis }) => timeReply(nowMillis())],
+  SELECT: [2, ({ client }, [database]) => {
+    client.database = parseDatabase(database)
     return ok
-  },
-  SENTINEL: ({ client }, [part = "", name]) => Standing.sentinel(client, part.toUpperCase(), name),
-  TIME: ({ nowMillis }) => timeOf(nowMillis())
+  }],
+  // Outside a transaction, the dispatcher also forgets the watched keys.
+  UNWATCH: [1, acknowledge],
+
+  "CLIENT ID": [2, ({ client }) => client.id],
+  "CLIENT GETNAME": [2, ({ client }) => client.name === "" ? null : client.name],
+  "CLIENT SETNAME": [3, ({ client }, [name = ""]) => {
+    client.name = checkName(name)
+    return ok
+  }],
+  "CLIENT SETINFO": [4, setInfo],
+  // Clients send these when they connect. None of them affects locks.
+  "CLIENT CAPA": [-3, acknowledge],
+  "CLIENT MAINT_NOTIFICATIONS": [-3, acknowledge],
+  "CLIENT NO-EVICT": [3, acknowledge],
+  "CLIENT NO-TOUCH": [3, acknowledge],
+  "CLIENT UNPAUSE": [2, acknowledge],
+
+  "SCRIPT LOAD": [3, ({ scripts }, [source = ""], budget) => scripts.load(source, budget)],
+  "SCRIPT EXISTS": [-3, ({ scripts }, args) => args.map((sha) => Number(scripts.has(sha)))],
+  "SCRIPT FLUSH": [-2, ({ scripts }, args) => {
+    checkFlushMode(args)
+    scripts.flush()
+    return ok
+  }],
+
+  "CONFIG GET": [-3, () => new MapReply([])],
+  COMMAND: [1, () => [...commandTable.values()]],
+  "COMMAND COUNT": [2, () => commandTable.size],
+  "COMMAND DOCS": [-2, () => new MapReply([])],
+  "COMMAND INFO": [
+    -2,
+    (_, args) =>
+      args.length === 0 ? [...commandTable.values()] : args.map((name) => commandTable.get(name.toUpperCase()) ?? null)
+  ],
+
+  INFO: [-1, fromLayout(Topology.info)],
+  ROLE: [1, fromLayout(Topology.role)],
+  "CLUSTER INFO": [2, fromLayout(Topology.clusterInfo)],
+  "CLUSTER MYID": [2, fromLayout(({ self }) => self.id)],
+  "CLUSTER KEYSLOT": [3, (_, [key = ""]) => Topology.slotOf(key)],
+  "CLUSTER NODES": [2, forClusterClient(Topology.clusterNodes)],
+  "CLUSTER SHARDS": [2, forClusterClient(Topology.clusterShards)],
+  "CLUSTER SLOTS": [2, forClusterClient(Topology.clusterSlots)],
+  "SENTINEL CKQUORUM": [3, fromLayout(Topology.sentinelCheckQuorum)],
+  "SENTINEL GET-MASTER-ADDR-BY-NAME": [3, forMasterName(Topology.sentinelMasterAddress)],
+  "SENTINEL MASTER": [3, forMasterName(Topology.sentinelMaster)],
+  "SENTINEL MASTERS": [2, fromLayout((layout) => [Topology.sentinelMaster(layout, defaultMasterName)])],
+  "SENTINEL MYID": [2, fromLayout(({ self }) => self.id)],
+  "SENTINEL REPLICAS": [3, fromLayout(Topology.sentinelReplicas)],
+  "SENTINEL SLAVES": [3, fromLayout(Topology.sentinelReplicas)],
+  "SENTINEL SENTINELS": [3, fromLayout(Topology.sentinelSentinels)]
+}))
+
+const containers: ReadonlySet<string> = new Set(
+  [...serverCommands.keys()].filter((name) => name.includes(" ")).map((name) => name.split(" ")[0]!)
+)
+
+/** Throws if there is no such command. */
+export const findServerCommand = (words: Words) => {
+  const name = words[0]!.toUpperCase()
+  const nameLength = containers.has(name) && words.length > 1 ? 2 : 1
+  const fullName = words.slice(0, nameLength).join(" ")
+  const found = words[0]!.includes(" ") ? undefined : serverCommands.get(fullName.toUpperCase())
+  if (found !== undefined) return { arity: found[0], run: found[1], args: words.slice(nameLength) }
+  throw containers.has(name) && nameLength === 1 ? wrongArity(name) : new UnknownCommand(fullName)
 }
 
-/** As `COMMAND` lists them. Clients of a cluster send only commands whose keys they find here. */
-const rowOf = (name: string, arity: number, flags: Words, [first, last, step = 1]: KeyCommand["keys"]): Reply => [
-  name.toLowerCase(),
-  arity,
-  flags.map((flag) => new Status(flag)),
-  first,
-  last,
-  first > 0 ? step : 0,
-  [],
-  [],
-  [],
-  []
-]
+export const scriptCommands: ReadonlySet<string> = new Set(["EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO"])
 
-const withoutKeys = [...Object.keys(answers), "AUTH", "DISCARD", "EXEC", "HELLO", "MULTI", "QUIT", "RESET", "UNWATCH"]
+/** The arities of the commands that the dispatcher implements. */
+export const connectionCommands: ReadonlyMap<string, number> = new Map(Object.entries({
+  AUTH: -2,
+  DISCARD: 1,
+  EXEC: 1,
+  FLUSHALL: -1,
+  FLUSHDB: -1,
+  HELLO: -1,
+  MULTI: 1,
+  PSUBSCRIBE: -2,
+  PUNSUBSCRIBE: -1,
+  QUIT: -1,
+  RESET: 1,
+  SUBSCRIBE: -2,
+  UNSUBSCRIBE: -1,
+  WATCH: -2
+}))
 
-const rows: ReadonlyMap<string, Reply> = new Map([
-  ...Object.entries(keyCommands).map(([name, { arity, isReadOnly, keys }]) =>
-    [name.toLowerCase(), rowOf(name, arity, [isReadOnly ? "readonly" : "write", "fast"], keys)] as const
+const row = (name: string, arity: number, flags: Words, [first, last, step = 1]: KeyCommand["keys"] = [0, 0, 0]) =>
+  [name, [name.toLowerCase(), arity, flags.map((flag) => new Status(flag)), first, last, step, [], [], [], []]] as const
+
+/** The reply to `COMMAND`. Cluster clients send only commands whose key positions they find here. */
+const commandTable: ReadonlyMap<string, Reply> = new Map<string, Reply>([
+  ...[...containers].map((name) => row(name, -2, ["fast"])),
+  ...[...serverCommands].filter(([name]) => !name.includes(" ")).map(([name, [arity]]) => row(name, arity, ["fast"])),
+  ...[...connectionCommands].map(([name, arity]) =>
+    row(name, arity, ["noscript", "fast"], name === "WATCH" ? [1, -1] : undefined)
   ),
-  ...["EVAL", "EVALSHA"].map((name) =>
-    [name.toLowerCase(), rowOf(name, -3, ["noscript", "movablekeys"], [0, 0])] as const
-  ),
-  ["watch", rowOf("WATCH", -2, ["noscript", "fast"], [1, -1])],
-  ...withoutKeys.map((name) => [name.toLowerCase(), rowOf(name, -1, ["fast"], [0, 0])] as const)
+  ...[...scriptCommands].map((name) => row(name, -3, ["noscript", "movablekeys"])),
+  ...[...keyCommands].map(([name, { arity, isReadOnly, keys }]) =>
+    row(name, arity, [isReadOnly ? "readonly" : "write", "fast"], keys)
+  )
 ])

@@ -1,126 +1,141 @@
 /**
- * What a node says of itself to clients that ask for a server, a sentinel or a cluster: it is the master of all keys.
- * So is every node. A client that knows several of them goes on with another one when its own has gone.
+ * The replies by which standalone, sentinel and cluster clients discover nodes. `Failover.ts` decides their content.
  */
-import { hash } from "node:crypto"
+import type { Address } from "../../node/Transport.ts"
 import { version } from "../../node/Version.ts"
 import type { Client } from "./Client.ts"
-import { NotOffered, wrongArity } from "./Errors.ts"
-import { Messages, ok, Pairs, type Reply } from "./Reply.ts"
+import type { Layout, Member } from "./Failover.ts"
+import { MapReply, nullArray, RedisError, type Reply, Status } from "./Reply.ts"
 
-/** The release of Redis that has all commands of this port. */
+/** Clients choose commands by this number. */
 const redisVersion = "7.2.0"
 
-export const hello = ({ id, protocol }: Client): Reply =>
-  new Pairs([
-    ["server", "redis"],
-    ["version", redisVersion],
-    ["proto", protocol],
-    ["id", id],
-    ["mode", "standalone"],
-    ["role", "master"],
-    ["modules", []]
-  ])
+const slotCount = 16_384
 
-export const info = [
-  "# Server",
-  `redis_version:${redisVersion}`,
-  "redis_mode:standalone",
-  `holdfast_version:${version}`,
-  "# Persistence",
-  "loading:0",
-  "# Replication",
-  "role:master",
-  "connected_slaves:0",
-  "# Cluster",
-  "cluster_enabled:1",
-  ""
-].join("\r\n")
+const lines = (...parts: ReadonlyArray<string>): string => `${parts.join("\r\n")}\r\n`
 
-const slotMax = 16_383
+const fields = (record: Readonly<Record<string, Reply>>): Reply => new MapReply(Object.entries(record))
 
-type Place = Pick<Client, "host" | "port">
+export const hello = ({ id, protocol }: Client, { hasQuorum }: Layout): Reply =>
+  fields({
+    server: "redis",
+    version: redisVersion,
+    proto: protocol,
+    id,
+    mode: "standalone",
+    role: hasQuorum ? "master" : "replica",
+    modules: []
+  })
 
-const idOf = ({ host, port }: Place): string => hash("sha1", `${host}:${port}`, "hex")
+export const info = ({ hasQuorum, master, self }: Layout): Reply => {
+  const { host, port } = master ?? self
+  const replica = ["role:slave", `master_host:${host}`, `master_port:${port}`, "master_link_status:down"]
+  return lines(
+    "# Server",
+    `redis_version:${redisVersion}`,
+    "redis_mode:standalone",
+    "arch_bits:64",
+    `holdfast_version:${version}`,
+    "# Persistence",
+    "loading:0",
+    "# Replication",
+    ...hasQuorum ? ["role:master"] : replica,
+    "connected_slaves:0",
+    "# Cluster",
+    "cluster_enabled:1"
+  )
+}
 
-export const cluster = (here: Place, part: string): Reply => {
-  const { host, port } = here
-  switch (part) {
-    case "SLOTS":
-      return [[0, slotMax, [host, port, idOf(here)]]]
-    case "SHARDS":
-      return [new Pairs([["slots", [0, slotMax]], ["nodes", [shardNode(here)]]])]
-    case "NODES":
-      return `${idOf(here)} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-${slotMax}\n`
-    case "INFO":
-      return [
-        "cluster_state:ok",
-        `cluster_slots_assigned:${slotMax + 1}`,
-        "cluster_known_nodes:1",
-        "cluster_size:1",
-        ""
-      ]
-        .join("\r\n")
-    case "MYID":
-      return idOf(here)
-    default:
-      throw new NotOffered(`CLUSTER ${part}`)
+export const role = ({ hasQuorum, master, self }: Layout): Reply =>
+  hasQuorum ? ["master", 0, []] : ["slave", (master ?? self).host, (master ?? self).port, "connect", -1]
+
+/** Without a quorum, this node cannot tell which peers are down, so it lists all of them. */
+const replicasOf = ({ hasQuorum, master, peers, self }: Layout): ReadonlyArray<Member> =>
+  hasQuorum ? peers.filter(({ isReachable }) => isReachable) : [...peers.filter((peer) => peer !== master), self]
+
+export const clusterSlots = (layout: Layout): Reply =>
+  layout.master === null
+    ? []
+    : [[0, slotCount - 1, ...[layout.master, ...replicasOf(layout)].map(({ host, id, port }) => [host, port, id])]]
+
+export const clusterShards = (layout: Layout): Reply => {
+  if (layout.master === null) return []
+  const nodes = [layout.master, ...replicasOf(layout)].map(({ host, id, port }, at) =>
+    fields({
+      id,
+      port,
+      ip: host,
+      endpoint: host,
+      role: at === 0 ? "master" : "replica",
+      "replication-offset": 0,
+      health: "online"
+    })
+  )
+  return [fields({ slots: [0, slotCount - 1], nodes })]
+}
+
+export const clusterNodes = (layout: Layout): Reply => {
+  const { master, self } = layout
+  return [...master === null ? [] : [master], ...replicasOf(layout)].map((member) => {
+    const address = `${member.id} ${member.host}:${member.port}@${member.port} ${member === self ? "myself," : ""}`
+    return member === master
+      ? `${address}master - 0 0 1 connected 0-${slotCount - 1}\n`
+      : `${address}slave ${master?.id ?? "-"} 0 0 1 connected\n`
+  }).join("")
+}
+
+export const clusterInfo = ({ hasQuorum, peers }: Layout): Reply =>
+  lines(
+    `cluster_state:${hasQuorum ? "ok" : "fail"}`,
+    `cluster_slots_assigned:${slotCount}`,
+    `cluster_known_nodes:${peers.length + 1}`,
+    "cluster_size:1"
+  )
+
+export const moved = (key: string, { host, port }: Address): RedisError =>
+  new RedisError(`MOVED ${slotOf(key)} ${host}:${port}`)
+
+/** The CRC-16 of the key or of its hash tag, as the Redis Cluster specification defines it. */
+export const slotOf = (key: string): number => {
+  let crc = 0
+  for (const byte of /^[^{]*\{([^}]+)\}/.exec(key)?.[1] ?? key) {
+    crc ^= byte.charCodeAt(0) << 8
+    for (let bit = 0; bit < 8; bit++) crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff
   }
+  return crc % slotCount
 }
 
-const shardNode = (here: Place): Reply =>
-  new Pairs([
-    ["id", idOf(here)],
-    ["port", here.port],
-    ["ip", here.host],
-    ["endpoint", here.host],
-    ["role", "master"],
-    ["replication-offset", 0],
-    ["health", "online"]
-  ])
+const instance = ({ host, id, port }: Member, name: string, flags: string) => ({
+  name,
+  ip: host,
+  port: String(port),
+  runid: id,
+  flags
+})
 
-/** Most clients name the master that they look for. The others are told this name, which is the usual one. */
-const masterName = "mymaster"
+export const sentinelMasterAddress = ({ master }: Layout): Reply =>
+  master === null ? nullArray : [master.host, String(master.port)]
 
-export const sentinel = (here: Place, part: string, name = masterName): Reply => {
-  switch (part) {
-    case "GET-MASTER-ADDR-BY-NAME":
-      return [here.host, String(here.port)]
-    case "MASTER":
-      return masterState(here, name)
-    case "MASTERS":
-      return [masterState(here, name)]
-    case "SENTINELS":
-    case "SLAVES":
-    case "REPLICAS":
-      return []
-    case "MYID":
-      return idOf(here)
-    case "CKQUORUM":
-      return ok
-    default:
-      throw new NotOffered(`SENTINEL ${part}`)
-  }
-}
+export const sentinelMaster = ({ master, peers, self }: Layout, name: string): Reply =>
+  fields({
+    ...instance(master ?? self, name, master === null ? "s_down,o_down,master" : "master"),
+    "config-epoch": "1",
+    "num-slaves": String(peers.length),
+    "num-other-sentinels": String(peers.length),
+    quorum: "1"
+  })
 
-const masterState = (here: Place, name: string): Reply =>
-  new Pairs([
-    ["name", name],
-    ["ip", here.host],
-    ["port", String(here.port)],
-    ["runid", idOf(here)],
-    ["flags", "master"],
-    ["num-slaves", "0"],
-    ["num-other-sentinels", "0"],
-    ["quorum", "1"]
-  ])
+export const sentinelReplicas = (layout: Layout): Reply =>
+  replicasOf(layout).map((member) =>
+    fields({
+      ...instance(member, `${member.host}:${member.port}`, member === layout.self ? "s_down,slave" : "slave"),
+      "master-link-status": member === layout.self ? "err" : "ok"
+    })
+  )
 
-/** As sentinels call what they tell: `+switch-master`, or a pattern such as `[-+]sdown`. */
-const isNewsOfSentinel = (channel: string): boolean => /^\[?[-+]|^switch-master$/.test(channel)
+/** Clients replace their list of sentinels with this one, so unreachable peers stay in it. */
+export const sentinelSentinels = ({ peers }: Layout): Reply =>
+  peers.map((peer) => fields(instance(peer, peer.id, "sentinel")))
 
-/** Each node stays the master, so who listens for another one hears nothing. There are no other news. */
-export const subscribe = (command: string, channels: ReadonlyArray<string>): Messages => {
-  if (channels.length === 0) throw wrongArity(command)
-  if (!channels.every(isNewsOfSentinel)) throw new NotOffered(command)
-  return new Messages(channels.map((channel, at) => [command.toLowerCase(), channel, at + 1]))
-}
+export const sentinelCheckQuorum = ({ hasQuorum }: Layout): Reply =>
+  hasQuorum ? new Status("OK") : new RedisError("NOQUORUM This node cannot reach a quorum of its cluster.")

@@ -1,183 +1,190 @@
 /**
- * Runs a command on the locks, as if it were one step. First it runs on a picture of them. Then its wishes are carried
- * out, each on the condition that the lock is still as the command has seen it. If one is not, everything begins anew.
+ * Executes a command, script or transaction atomically, by optimistic concurrency control: run it on a view of the
+ * locks, commit its changes on the condition that everything it read is unchanged, and start again after a conflict.
  *
- * The first picture has all locks free. So a lock is taken without a look at it before.
+ * A reply therefore comes from one state: that of one linearizable read, or that in which the commit took effect.
+ * A commit validates its own reads, so the first attempt may use a guess: that the lock is free, or this node's copy.
  */
 import { Effect } from "effect"
-import { type Held, Picture, type Seen, type SeenLocks, type Wish } from "./TransactionView.ts"
-import { RedisError, type Reply } from "./Reply.ts"
+import { isDeepStrictEqual } from "node:util"
+import type { Pacer } from "./CpuBudget.ts"
+import { orErrorReply, Rejection } from "./Errors.ts"
+import type { Turn } from "./Pipeline.ts"
+import type { Reply } from "./Reply.ts"
+import {
+  type Change,
+  type KeyState,
+  type KeyStates,
+  locksMax,
+  type Plan,
+  type Take,
+  tooManyLocks,
+  TransactionView
+} from "./TransactionView.ts"
 
-/** What a command does: a function of the locks that it asks for. It throws a `RedisError` if it does nothing. */
-export type Program = (picture: Picture) => Reply
+/** A command as a function of the locks. It may be run several times, and may throw a `Rejection`. */
+export type Program = (view: TransactionView) => Reply
 
-type WishOf<Tag> = Extract<Wish, { readonly _tag: Tag }>
+/** The tokens of the acquired locks, by name. */
+export type Tokens = ReadonlyMap<string, number>
 
-export interface Attempt {
-  /** The token of the lock. Null if somebody else has it. */
-  readonly answer: Effect.Effect<number | null, RedisError>
-  /** Gives the lock back if the attempt has got it, or gets it yet. */
-  readonly undo: () => void
+/** The cluster's locks, as one client may use them. */
+export interface Backend {
+  /** A linearizable read of all these locks in one state. */
+  readonly read: (names: ReadonlyArray<string>) => Effect.Effect<KeyStates, Rejection>
+  /** This node's copy, which may be stale. */
+  readonly readLocal: (name: string) => Effect.Effect<KeyState, Rejection>
+  /** Returns null after a conflict, which has changed nothing. `onSubmitted` is called only for a single change. */
+  readonly commit: (plan: Plan, onSubmitted?: () => void) => Effect.Effect<Tokens | null, Rejection>
+  /** Waits briefly in the lock's queue, but not beyond `until`. The waiter has left the queue when this returns. */
+  readonly wait: (take: Take, until: Effect.Effect<void>) => Effect.Effect<Tokens | null, Rejection>
 }
 
-/** The locks of the cluster, for one client. Each change says whether it was made. */
-export interface Ground {
-  /** `wasTaken` if the command has just failed to take it. */
-  readonly read: (name: string, wasTaken: boolean) => Effect.Effect<Seen, RedisError>
-  /** What this node knows, which may be outdated. */
-  readonly readHere: (name: string) => Effect.Effect<Seen, RedisError>
-  /** It may wait a moment for the lock, if nothing else waits for that. */
-  readonly take: (wish: WishOf<"Take">, mayWait: boolean) => Attempt
-  readonly extend: (wish: WishOf<"Extend">) => Effect.Effect<boolean, RedisError>
-  readonly release: (wish: WishOf<"Release">) => Effect.Effect<boolean, RedisError>
-}
+/** The plan's only change, if the plan depends on nothing but the grant that it changes. */
+export const singleChange = ({ changes: [change], conditions }: Plan): Change | undefined =>
+  conditions.length === 1 && !conditions[0]!.includesDeadline &&
+    (change?._tag !== "Update" || change.value === undefined)
+    ? change
+    : undefined
 
-const roundsMax = 10
-
-/** More locks than anybody takes at once. */
-export const locksMax = 100
-
-export const tooManyLocks = () => new RedisError(`ERR A command may use ${locksMax} locks at most.`)
-
-export const transact = Effect.fnUntraced(function*(ground: Ground, program: Program) {
-  const released = new Map<string, Held>()
-  let seen: SeenLocks = new Map()
-  let rounds = 0
-  while (rounds < roundsMax) {
-    const run = runOn(program, seen)
-    const unread = unreadBy(run, seen)
-    if (unread.length > 0) {
-      if (seen.size + unread.length > locksMax) return yield* Effect.fail(tooManyLocks())
-      const left = rounds === 0 && seen.size === 0 ? yield* leave(ground, program, unread) : null
-      if (left !== null) return left.reply
-      seen = new Map([...seen, ...(yield* readAll(ground, unread, seen))])
-      continue
-    }
-    if (run.error !== null) return yield* Effect.fail(run.error)
-    const outcome = yield* carryOut(ground, run, seen, released)
-    if (!(outcome instanceof Changed)) {
-      return run.picture.needsTokens ? runOn(program, seen, outcome).reply : run.reply
-    }
-    // What this command has released itself is still as it was, for the command.
-    seen = new Map([...outcome.now, ...released])
-    rounds += 1
-  }
-  return yield* refuse("Others change these locks all the time. Nothing was done: try again.")
-})
-
-/**
- * A command that only gives back what it has looked at needs no word of the leader. Its value stays on a grant, and a
- * release ends no other grant. Null if the command does something else, or nothing has ended by it.
- */
-const leave = Effect.fnUntraced(function*(ground: Ground, program: Program, [name, ...others]: ReadonlyArray<string>) {
-  if (name === undefined || others.length > 0) return null
-  const seen = yield* ground.readHere(name)
-  if (typeof seen === "string") return null
-  let asksTime = false
-  const held: Held = {
-    ...seen,
-    // Another node may have extended the lock.
-    get expiresInMs() {
-      asksTime = true
-      return seen.expiresInMs
-    }
-  }
-  const { picture, reply, wishes: [wish] } = runOn(program, new Map([[name, held]]))
-  if (wish?._tag !== "Release" || asksTime || picture.asked.size > 1) return null
-  return (yield* ground.release(wish)) ? { reply } : null
-})
-
-const readAll = (ground: Ground, names: ReadonlyArray<string>, seen: SeenLocks) =>
-  Effect.forEach(
-    names,
-    (name) => Effect.map(ground.read(name, seen.get(name) === "taken"), (found) => [name, found] as const),
-    { concurrency: "unbounded" }
-  )
-
-const refuse = (detail: string) => Effect.fail(new RedisError(`ERR ${detail}`))
-
-interface Run {
-  readonly picture: Picture
-  readonly wishes: ReadonlyArray<Wish>
+interface Execution {
+  readonly known: KeyStates
+  readonly view: TransactionView
+  readonly plan: Plan
   readonly reply: Reply
-  readonly error: RedisError | null
+  /** It counts only if the view is complete, because a wrong guess may have caused it. */
+  readonly rejection: Rejection | null
 }
 
-const runOn = (program: Program, seen: SeenLocks, tokens?: ReadonlyMap<string, number>): Run => {
-  const picture = new Picture(seen, tokens)
-  try {
-    const reply = program(picture)
-    return { picture, wishes: picture.wishes, reply, error: null }
-  } catch (error) {
-    if (!(error instanceof RedisError)) throw error
-    return { picture, wishes: [], reply: null, error }
+interface Context {
+  readonly backend: Backend
+  readonly pacer: Pacer
+  readonly turn: Turn
+  readonly program: Program
+}
+
+const conflictsMax = 32
+
+export const transact = Effect.fnUntraced(function*(context: Context) {
+  const { backend, turn } = context
+  let run = yield* execute(context, nothingKnown)
+  if (run.view.names.length > 0) {
+    const guess = yield* firstGuess(context, run)
+    const tokens = guess && (yield* commitGuess(context, guess))
+    if (guess && tokens) return yield* replyAfter(context, guess.run, tokens)
+    if (guess?.change._tag === "Take") run = guess.ifUnavailable!
+    // Blocks later commands, unless they have started already.
+    turn.reclaim()
+    if (!run.view.isComplete) yield* turn.awaitEarlier()
   }
-}
-
-/**
- * The locks that have to be looked at before anything else. Whether an unknown one is free shows when it is taken, but
- * of one that is taken the command has asked more.
- */
-const unreadBy = ({ picture, wishes }: Run, seen: SeenLocks): ReadonlyArray<string> => {
-  const tried = new Set(wishes.flatMap(({ _tag, name }) => _tag === "Take" && !seen.has(name) ? [name] : []))
-  return [...picture.unread].filter((name) => !tried.has(name))
-}
-
-/** Some lock was not as the run took it to be. All wishes were undone, except for releases. */
-class Changed {
-  readonly now: SeenLocks
-
-  constructor(now: SeenLocks = new Map()) {
-    this.now = now
+  for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
+    if (conflicts > 0 || !run.view.isComplete) run = yield* executeOnSnapshot(context, run.view.names)
+    if (run.rejection !== null) return yield* Effect.fail(run.rejection)
+    if (run.plan.changes.length === 0) return run.reply
+    if (!turn.reclaim()) return yield* Effect.fail(outOfOrder)
+    const tokens = yield* backend.commit(run.plan)
+    if (tokens !== null) return yield* replyAfter(context, run, tokens)
   }
-}
-
-/** Returns the tokens of the locks that it has taken. Releases come last, because nobody can undo them. */
-const carryOut = (ground: Ground, run: Run, seen: SeenLocks, released: Map<string, Held>) => {
-  const tokens = new Map<string, number>()
-  const attempts: Array<Attempt> = []
-  const undo = Effect.sync(() => attempts.forEach((attempt) => attempt.undo()))
-  return Effect.gen(function*() {
-    for (const wish of run.wishes) {
-      if (wish._tag !== "Take") continue
-      // A client that hangs up may have got the lock already.
-      const attempt = ground.take(wish, run.picture.asked.size === 1)
-      attempts.push(attempt)
-      const token = yield* attempt.answer
-      if (token === null) {
-        attempts.pop()
-        return yield* Effect.fail(new Changed(new Map([[wish.name, "taken"]])))
-      }
-      tokens.set(wish.name, token)
-    }
-    if (tokens.size > 0) yield* verify(ground, run, seen)
-    for (const wish of run.wishes) {
-      if (wish._tag === "Extend" && !(yield* ground.extend(wish))) return yield* Effect.fail(new Changed())
-    }
-    for (const wish of run.wishes) {
-      if (wish._tag !== "Release" || released.has(wish.name)) continue
-      if (!(yield* ground.release(wish))) return yield* Effect.fail(new Changed())
-      released.set(wish.name, wish.held)
-    }
-    return tokens
-  }).pipe(
-    Effect.onError(() => undo),
-    Effect.catchIf((error) => error instanceof Changed, (changed) => Effect.succeed(changed))
-  )
-}
-
-/**
- * Looks again at the locks that the command has only read. Two commands that each take one lock if the other is free
- * would both succeed otherwise.
- */
-const verify = Effect.fnUntraced(function*(ground: Ground, { picture, wishes }: Run, seen: SeenLocks) {
-  const changed = new Set(wishes.map(({ name }) => name))
-  for (const name of picture.asked) {
-    if (changed.has(name)) continue
-    const now = yield* ground.read(name, false)
-    if (!isSame(seen.get(name), now)) return yield* Effect.fail(new Changed())
-  }
+  return yield* Effect.fail(contended)
 })
 
-const isSame = (before: Seen | undefined, now: Seen): boolean =>
-  typeof before === "object" && typeof now === "object" ? before.token === now.token : before === now
+const nothingKnown: KeyStates = new Map()
+
+const noChanges: Plan = { conditions: [], changes: [] }
+
+const execute = ({ pacer, program }: Context, known: KeyStates, tokens?: Tokens): Effect.Effect<Execution> =>
+  Effect.map(pacer.admit, () => {
+    const view = new TransactionView(known, tokens)
+    try {
+      const reply = orErrorReply(() => program(view))
+      view.budget.spendOn(reply)
+      return { known, view, plan: view.plan(), reply, rejection: null }
+    } catch (error) {
+      if (!(error instanceof Rejection)) throw error
+      return { known, view, plan: noChanges, reply: null, rejection: error }
+    } finally {
+      pacer.charge(view.budget.spent)
+    }
+  })
+
+/** A script can choose further locks by what it reads. Then all of them are read again, to get one state. */
+const executeOnSnapshot = Effect.fnUntraced(function*(context: Context, first: ReadonlyArray<string>) {
+  const names = new Set(first)
+  while (names.size <= locksMax) {
+    const run = yield* execute(context, yield* context.backend.read([...names]))
+    if (run.view.isComplete) return run
+    for (const name of run.view.names) names.add(name)
+  }
+  return yield* Effect.fail(tooManyLocks)
+})
+
+interface Guess {
+  readonly run: Execution
+  readonly change: Change
+  /** A conflict will not lead to another change, which would then come after those of later commands. */
+  readonly canHandOver: boolean
+  /** For an acquire: the execution for the case that it fails. */
+  readonly ifUnavailable?: Execution
+}
+
+/** Lock libraries draw a random value for each grant. A shorter value may be used for the next grant too. */
+export const uniqueValueLengthMin = 16
+
+/** Finds the single change of a command on one lock, if possible without asking the leader. */
+const firstGuess = Effect.fnUntraced(function*(context: Context, blind: Execution) {
+  const { backend, turn } = context
+  const [name = "", other] = blind.view.names
+  if (other !== undefined || blind.view.needsRead) return null
+  yield* turn.awaitEarlier(name)
+  const take = singleChange(blind.plan)
+  if (take !== undefined) {
+    const ifUnavailable = yield* execute(context, new Map([[name, { _tag: "Unavailable" }]]))
+    return { run: blind, change: take, canHandOver: ifUnavailable.view.isComplete, ifUnavailable } as Guess
+  }
+  const local = yield* backend.readLocal(name)
+  if (local._tag !== "Held") return null
+  let run = yield* execute(context, new Map([[name, local]]))
+  if (singleChange(run.plan) === undefined) return null
+  let canHandOver = run.view.hasReadValue(name) && local.value.length >= uniqueValueLengthMin
+  if (!canHandOver && !turn.isAlone()) {
+    run = yield* execute(context, yield* backend.read([name]))
+    canHandOver = true
+  }
+  const change = singleChange(run.plan)
+  return change?.name === name ? { run, change, canHandOver } as Guess : null
+})
+
+const commitGuess = Effect.fnUntraced(function*({ backend, turn }: Context, { canHandOver, change, run }: Guess) {
+  if (!canHandOver) yield* turn.awaitEarlier()
+  const tokens = yield* backend.commit(run.plan, canHandOver ? () => turn.handOver(change.name) : undefined)
+  // If this node failed during the wait, no client would know of the grant, so that grant must expire.
+  const mayWait = tokens === null && change._tag === "Take" && change.ttlMs !== null && turn.isAlone() && turn.reclaim()
+  return mayWait ? yield* backend.wait(change, turn.awaitSuccessor) : tokens
+})
+
+/** Tokens are known only after the commit, so a command that reads them is executed once more. */
+const replyAfter = (context: Context, run: Execution, tokens: Tokens): Effect.Effect<Reply, Rejection> =>
+  run.view.needsTokens
+    ? Effect.flatMap(
+      execute(context, run.known, tokens),
+      ({ plan, reply }) => isDeepStrictEqual(plan, run.plan) ? Effect.succeed(reply) : Effect.fail(dependsOnToken)
+    )
+    : Effect.succeed(run.reply)
+
+const contended = new Rejection(
+  "TRYAGAIN",
+  "conflict",
+  `Other clients changed these locks during each of Holdfast's ${conflictsMax} attempts. Nothing was done.`
+)
+
+const outOfOrder = new Rejection(
+  "TRYAGAIN",
+  "conflict",
+  "The lock changed hands while Holdfast was executing later commands of this pipeline. Nothing was done."
+)
+
+const dependsOnToken = new Rejection(
+  "UNCERTAIN",
+  "unsupported",
+  "This script's writes depend on the token of a lock that it acquires. Holdfast applied them with 0 as the token."
+)

@@ -1,113 +1,287 @@
 /**
- * The locks as one run of a command sees them, and what the run wishes to change. Commands run on a picture and not on
- * the locks, so that they can run again when a lock is not as it was taken to be.
+ * The locks as one execution of a command sees them. The view records what the command reads and buffers what it
+ * writes, so the command has no effect until it is committed and can be executed again after a conflict.
  *
- * An unknown lock counts as free, and is named in `unread`.
+ * A lock whose state is unknown appears free. The caller then reads it and executes the command again.
  */
-import { RedisError } from "./Reply.ts"
+import { Buffer, isUtf8 } from "node:buffer"
+import { Budget } from "./CpuBudget.ts"
+import { overLimit, Rejection, unsupported } from "./Errors.ts"
 
-/** A grant of a lock. */
 export interface Held {
-  readonly token: number
-  /** As the client of this port has given it; or a text for other clients, which no client gives. */
+  readonly _tag: "Held"
+  /** Null during a lock-delay, when the lock has no holder but cannot be acquired. */
+  readonly grant: Grant | null
   readonly value: string
-  /** Null if it has no end. */
-  readonly expiresInMs: number | null
-  /** The hash of its session. Null if clients of this port may not end this grant. */
-  readonly session: string | null
+  /** Null if the lock never expires. */
+  readonly ttlMs: number | null
 }
 
-/** `taken` is known to be held, and no more. */
-export type Seen = Held | "free" | "taken"
+export interface Grant {
+  readonly token: number
+  /** The session's hash. It changes with the value, so it identifies both the grant and its value. */
+  readonly session: string
+  /** On the replicated clock; undefined if the leader does not report it. */
+  readonly deadline: number | undefined
+  readonly label: string
+  /** Whether a Redis client of the caller's account holds it. */
+  readonly isOwn: boolean
+}
 
-export type SeenLocks = ReadonlyMap<string, Seen>
+/** `Unavailable` is all that a failed acquire reveals. `lastToken` is that of the lock's latest past grant. */
+export type KeyState = Held | { readonly _tag: "Free"; readonly lastToken: number } | { readonly _tag: "Unavailable" }
 
-export type Wish =
-  | { readonly _tag: "Take"; readonly name: string; readonly value: string; readonly ttlMs: number | null }
-  | { readonly _tag: "Extend"; readonly name: string; readonly held: Held; readonly ttlMs: number | null }
-  | { readonly _tag: "Release"; readonly name: string; readonly held: Held }
+export type KeyStates = ReadonlyMap<string, KeyState>
 
-/** What a key holds at a moment of the run. */
-export type Entry = Pick<Held, "value" | "expiresInMs">
+export interface Take {
+  readonly _tag: "Take"
+  readonly name: string
+  readonly value: string
+  readonly ttlMs: number | null
+}
 
-export class Picture {
-  /** The locks that were asked for. */
-  readonly asked = new Set<string>()
-  /** Those of them about which more has to be known. */
-  readonly unread = new Set<string>()
-  /** Whether the run has asked for the token of a lock that it wishes to take. */
+export interface Update {
+  readonly _tag: "Update"
+  readonly name: string
+  readonly grant: Grant
+  /** Each of these is undefined if it does not change. */
+  readonly value: string | undefined
+  readonly ttlMs: number | null | undefined
+}
+
+export interface Release {
+  readonly _tag: "Release"
+  readonly name: string
+  readonly grant: Grant
+  /** The command did not look at the value, so the lock may be another client's. */
+  readonly isUnconditional: boolean
+}
+
+export type Change = Take | Update | Release
+
+/** A fact that the command has read. The changes take effect only if all conditions still hold. */
+export interface Condition {
+  readonly name: string
+  readonly grant: Grant | null
+  readonly includesDeadline: boolean
+}
+
+export interface Plan {
+  readonly conditions: ReadonlyArray<Condition>
+  readonly changes: ReadonlyArray<Change>
+}
+
+/** What a command has done with one lock. */
+interface Access {
+  hasReadValue: boolean
+  hasReadTtl: boolean
+  wasDeleted: boolean
+  /** Null after a delete. An undefined TTL keeps the deadline. */
+  write?: { readonly value: string; readonly ttlMs: number | null | undefined } | null
+}
+
+export const locksMax = 100
+
+export const tooManyLocks = overLimit(`${locksMax} locks in one command, script or transaction`)
+
+export class TransactionView {
+  readonly budget = new Budget()
+  /** The command needs more than a successful acquire would prove about a lock whose state is unknown. */
+  needsRead = false
+  /** The command has read the token of a lock that it acquires. */
   needsTokens = false
-  readonly #seen: SeenLocks
+  readonly #known: KeyStates
   readonly #tokens: ReadonlyMap<string, number>
-  readonly #changed = new Map<string, Entry | null>()
+  readonly #accesses = new Map<string, Access>()
 
-  /** `tokens` are those of locks that an earlier run wished to take, and that it got. */
-  constructor(seen: SeenLocks, tokens: ReadonlyMap<string, number> = new Map()) {
-    this.#seen = seen
+  /** `tokens` are those that the commit of an earlier execution returned. */
+  constructor(known: KeyStates, tokens: ReadonlyMap<string, number> = new Map()) {
+    this.#known = known
     this.#tokens = tokens
   }
 
+  /** The locks that the command has used. */
+  get names(): ReadonlyArray<string> {
+    return [...this.#accesses.keys()]
+  }
+
+  /** Whether the command has seen only known state. */
+  get isComplete(): boolean {
+    return !this.needsRead && this.names.every((name) => this.#known.has(name))
+  }
+
+  hasReadValue(name: string): boolean {
+    return this.#access(name).hasReadValue
+  }
+
   has(name: string): boolean {
-    const changed = this.#changed.get(name)
-    if (changed !== undefined) return changed !== null
-    return this.#see(name) !== "free"
+    const { write } = this.#access(name)
+    return write === undefined ? (this.#known.get(name)?._tag ?? "Free") !== "Free" : write !== null
   }
 
-  get(name: string): Entry | null {
-    const changed = this.#changed.get(name)
-    if (changed !== undefined) return changed
-    const seen = this.#see(name)
-    if (seen === "taken") this.unread.add(name)
-    return typeof seen === "string" ? null : seen
+  value(name: string): string | null {
+    const access = this.#access(name)
+    access.hasReadValue = true
+    return access.write === undefined ? this.#held(name)?.value ?? null : access.write?.value ?? null
   }
 
-  /** The fencing token of its holder; null if nobody holds it. */
-  tokenOf(name: string): number | null {
-    if (this.get(name) === null) return null
-    const seen = this.#seen.get(name)
-    if (typeof seen === "object") return seen.token
+  /** Infinity if the lock never expires, and null if it is free. */
+  ttl(name: string): number | null {
+    if (!this.has(name)) return null
+    const access = this.#access(name)
+    if (access.write?.ttlMs !== undefined) return access.write.ttlMs ?? Infinity
+    access.hasReadTtl = true
+    return this.#held(name)?.ttlMs ?? Infinity
+  }
+
+  token(name: string): number | null {
+    if (!this.has(name)) return null
+    const held = this.#held(name)
+    if (held !== undefined) return held.grant?.token ?? null
     this.needsTokens = true
     return this.#tokens.get(name) ?? 0
   }
 
-  set(name: string, entry: Entry): void {
-    this.get(name)
-    this.#changed.set(name, entry)
+  /** Differs after any change of the lock, for `WATCH`. */
+  version(name: string): string {
+    Object.assign(this.#access(name), { hasReadValue: true, hasReadTtl: true })
+    const state = this.#known.get(name)
+    if (state?._tag === "Held") return `${state.grant?.session} ${state.grant?.deadline}`
+    if (state?._tag === "Free") return `${state.lastToken}`
+    this.needsRead = true
+    return ""
+  }
+
+  /** A null TTL never expires, and an undefined one keeps the deadline. */
+  set(name: string, value: string, ttlMs: number | null | undefined): void {
+    const access = this.#access(name)
+    const kept = this.has(name) ? access.write?.ttlMs : null
+    this.#held(name)
+    access.write = { value, ttlMs: ttlMs === undefined ? kept : ttlMs }
+  }
+
+  /** The lock must exist. */
+  setTtl(name: string, ttlMs: number | null): void {
+    const access = this.#access(name)
+    access.write = { value: access.write?.value ?? this.#held(name)?.value ?? "", ttlMs }
   }
 
   delete(name: string): boolean {
-    const isThere = this.get(name) !== null
-    if (isThere) this.#changed.set(name, null)
-    return isThere
+    if (!this.has(name)) return false
+    this.#held(name)
+    Object.assign(this.#access(name), { write: null, wasDeleted: true })
+    return true
   }
 
-  get wishes(): ReadonlyArray<Wish> {
-    return [...this.#changed].flatMap(([name, entry]) => wishOf(name, this.#seen.get(name) ?? "free", entry) ?? [])
+  /** Throws a `Rejection` if a write is not allowed. */
+  plan(): Plan {
+    const conditions: Array<Condition> = []
+    const changes: Array<Change> = []
+    for (const [name, access] of this.#accesses) {
+      const state = this.#known.get(name)
+      const held = state?._tag === "Held" ? state : undefined
+      const grant = held?.grant ?? null
+      conditions.push({ name, grant, includesDeadline: grant !== null && access.hasReadTtl })
+      const change = access.write === undefined ? null : changeOf(name, held, access, access.write)
+      if (change !== null) changes.push(change)
+    }
+    return { conditions, changes }
   }
 
-  #see(name: string): Seen {
-    this.asked.add(name)
-    const seen = this.#seen.get(name)
-    if (seen === undefined) this.unread.add(name)
-    return seen ?? "free"
+  #access(name: string): Access {
+    let access = this.#accesses.get(name)
+    if (access === undefined) {
+      if (this.#accesses.size === locksMax) throw tooManyLocks
+      this.#accesses.set(name, access = { hasReadValue: false, hasReadTtl: false, wasDeleted: false })
+    }
+    return access
+  }
+
+  /** Call this wherever the command depends on more than the lock's existence. */
+  #held(name: string): Held | undefined {
+    const state = this.#known.get(name)
+    if (state?._tag === "Unavailable") this.needsRead = true
+    return state?._tag === "Held" ? state : undefined
   }
 }
 
-const wishOf = (name: string, seen: Seen, entry: Entry | null): Wish | null => {
-  if (typeof seen === "string") {
-    return entry === null ? null : { _tag: "Take", name, value: entry.value, ttlMs: entry.expiresInMs }
-  }
-  if (seen.session === null) throw new RedisError(notTheirs(name))
-  if (entry === null) return { _tag: "Release", name, held: seen }
-  if (entry.value !== seen.value) throw new RedisError(anotherValue(name))
-  return { _tag: "Extend", name, held: seen, ttlMs: entry.expiresInMs }
+const changeOf = (
+  name: string,
+  held: Held | undefined,
+  { hasReadValue, wasDeleted }: Access,
+  write: Exclude<Access["write"], undefined>
+): Change | null => {
+  if (held === undefined) return write && { _tag: "Take", name, value: write.value, ttlMs: write.ttlMs ?? null }
+  const { grant } = held
+  if (grant?.isOwn !== true) throw notOwn(name)
+  if (write === null) return { _tag: "Release", name, grant, isUnconditional: !hasReadValue }
+  const value = write.value === held.value ? undefined : write.value
+  // These overwrites make another client the holder, which would then share its predecessor's fencing token.
+  if (value !== undefined && (wasDeleted || !hasReadValue)) throw overwrite(name)
+  return value === undefined && write.ttlMs === undefined
+    ? null
+    : { _tag: "Update", name, grant, value, ttlMs: write.ttlMs }
 }
 
-const notTheirs = (name: string) =>
-  `ERR ${
-    JSON.stringify(name)
-  } is held by a client of another kind or another account, so only its holder releases or ` +
-  `extends it. To take it back: holdfast free ${JSON.stringify(name)}`
+const notOwn = (name: string): Rejection => {
+  const quoted = JSON.stringify(name)
+  const sentence = `${quoted} is held by a client of another kind or another account, and Holdfast lets only its ` +
+    `holder change it. To force-release it: holdfast free ${quoted}`
+  return new Rejection("ERR", "not-holder", sentence)
+}
 
-const anotherValue = (name: string) =>
-  `ERR ${JSON.stringify(name)} is held, and its value stays until it is released. Holdfast keeps locks and is no cache.`
+const overwrite = (name: string): Rejection =>
+  unsupported(
+    `replacing the holder of ${JSON.stringify(name)} in one step`,
+    "Release the lock and acquire it in two commands, or change its value with SET XX."
+  )
+
+/** `GET` of this marker followed by a key returns that lock's fencing token. */
+const tokenMarker = "holdfast:token:"
+
+/** The prefix of the lock names of a database. It is part of the stored data and must not change. */
+export const databasePrefix = (database: number): string => database === 0 ? "" : `db${database}:`
+
+/** The keys of one database. It maps them to lock names and to token keys. */
+export class Keyspace {
+  readonly view: TransactionView
+  /** A script's `SELECT` changes this until the script ends. */
+  database: number
+
+  constructor(view: TransactionView, database: number) {
+    this.view = view
+    this.database = database
+  }
+
+  value(key: string): string | null {
+    if (!key.includes(tokenMarker)) return this.view.value(this.lock(key))
+    return this.view.token(this.lockBehind(key))?.toString() ?? null
+  }
+
+  has(key: string): boolean {
+    return key.includes(tokenMarker) ? this.value(key) !== null : this.view.has(this.lock(key))
+  }
+
+  /** The lock of a key or token key. The marker may follow a prefix that a client library adds to all keys. */
+  lockBehind(key: string): string {
+    return this.lock(key.replace(tokenMarker, ""))
+  }
+
+  lock(key: string): string {
+    this.view.budget.spend(4 + key.length / 8)
+    if (key.includes(tokenMarker)) throw unsupported(`this command on ${tokenMarker}NAME`, "Read it with GET.")
+    return databasePrefix(this.database) + decodeKey(key)
+  }
+}
+
+const decodeKey = (key: string): string => {
+  if (!/[\x80-\xff]/.test(key)) return key
+  const bytes = Buffer.from(key, "latin1")
+  if (isUtf8(bytes)) return bytes.toString()
+  const hint = key.startsWith(javaSerializationMagic)
+    ? "This key is a serialized Java object: use StringRedisSerializer for keys."
+    : "Check the client's key serializer."
+  throw new Rejection("REJECTED", "name", `Holdfast requires lock names in UTF-8. ${hint}`)
+}
+
+const javaSerializationMagic = "\xac\xed"

@@ -1,209 +1,210 @@
 /**
- * The locks of Redis clients in a real lock table, whose time only the test moves.
+ * The life of a Redis client's lock in the lock table: TTLs, the short wait, revocation and sessions.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Layer } from "effect"
-import { SecureRandom } from "effect/crypto"
+import { Effect, Layer, Queue } from "effect"
 import { TestClock } from "effect/testing"
-import { defaults, Limits } from "../../../src/api/Limits.ts"
-import type { HolderInside } from "../../../src/lock/LockView.ts"
-import { nobody } from "../../../src/server/access/Caller.ts"
+import { Forbidden } from "../../../src/api/LaterProblems.ts"
+import { RaftNode } from "../../../src/node/RaftNode.ts"
+import type { Outcome } from "../../../src/node/requests/Requests.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
-import type { Client } from "../../../src/server/redis/Client.ts"
-import * as ClusterGround from "../../../src/server/redis/ClusterBackend.ts"
-import { planOf } from "../../../src/server/redis/Plan.ts"
-import type { RedisError, Reply } from "../../../src/server/redis/Reply.ts"
-import { Scripts } from "../../../src/server/redis/Scripts.ts"
-import { transact } from "../../../src/server/redis/Transaction.ts"
-import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { anyClient } from "./support/AnyClient.ts"
+import { makeFlush } from "../../../src/server/redis/Flush.ts"
+import * as FakeGuard from "../access/FakeGuard.ts"
+import { cluster, connect, release } from "./support/MemoryPort.ts"
 
-const ground = LocksCluster.layer.pipe(
-  Layer.provideMerge(MemoryNode.layer),
-  Layer.provideMerge(SecureRandom.layerWebCrypto),
-  Layer.provideMerge(Layer.succeed(Limits, defaults))
-)
+const acquire = "SET a v NX PX 5000"
 
-/** All look before one of them releases, and their releases come into the log before the session ends. */
-const together = Layer.effect(
-  Locks,
-  Effect.map(Locks, (locks) => ({
-    ...locks,
-    holders: (...asked) => Effect.tap(locks.holders(...asked), Effect.yieldNow),
-    perform: (operation, ...others) => operation._tag === "EndSession" ? () => {} : locks.perform(operation, ...others)
-  } satisfies Locks["Service"]))
-)
-
-const makeClient = (id: number): Client => anyClient({ id, caller: { ...nobody, from: `10.0.0.${id}` } })
-
-/** Two clients with connections to nodes that share nothing but the cluster. */
-const clients = Effect.gen(function*() {
-  const makeGround = yield* ClusterGround.make
-  return [1, 2].map((id) => {
-    const client = makeClient(id)
-    const asked = { client, scripts: new Scripts(), nowMillis: () => 0 }
-    const run = (...command: ReadonlyArray<string>): Effect.Effect<Reply, RedisError> =>
-      Effect.suspend(() => transact(makeGround(client), planOf(asked, command).program))
-    return { client, run }
-  }) as [One, One]
+/** One client holds the lock, and the other waits in its queue. */
+const holderAndWaiter = Effect.gen(function*() {
+  const [holder, waiter] = [yield* connect(), yield* connect()]
+  yield* holder.ask(acquire)
+  yield* waiter.send("SET a w NX PX 5000")
+  assert.strictEqual(yield* queueLength, 1)
+  return { holder, waiter }
 })
 
-interface One {
-  readonly client: Client
-  readonly run: (...command: ReadonlyArray<string>) => Effect.Effect<Reply, RedisError>
-}
+const queueLength = Effect.flatMap(Locks, (locks) => Effect.map(locks.get("a", "stale"), (lock) => lock.queueLength))
 
-const take = ["SET", "a", "v", "NX", "PX", "5000"]
-const ok = { text: "OK" }
+const sessions = Effect.flatMap(Locks, (locks) => locks.sessions({ limit: 9, consistency: "stale" }))
 
-/** One client takes the lock for a while, and the other waits for it, without an end. */
-const oneWaits = Effect.fnUntraced(function*(one: One, other: One) {
-  yield* one.run(...take)
-  const waiting = yield* Effect.forkChild(other.run("SETNX", "a", "w"))
-  yield* TestClock.adjust(1)
-  return waiting
-})
-
-describe("A lock of a Redis client", () => {
-  it.effect("is given back by one of those who do that at once", () =>
+describe("A Redis lock", () => {
+  it.effect("expires exactly after its TTL, which another connection can change", () =>
     Effect.gen(function*() {
-      const [one, other] = yield* clients
-      yield* one.run(...take)
-      const deleted = yield* Effect.all([one.run("DEL", "a"), other.run("DEL", "a")], { concurrency: 2 })
-      assert.deepStrictEqual(deleted.toSorted(), [0, 1])
-    }).pipe(Effect.provide(Layer.provideMerge(together, ground))))
-
-  it.effect("lasts as long as it was asked for, and not longer", () =>
-    Effect.gen(function*() {
-      const [one, other] = yield* clients
-      assert.deepInclude(yield* one.run(...take), ok)
+      const [one, other] = [yield* connect(), yield* connect()]
+      yield* one.ask(acquire)
       yield* TestClock.adjust(3_000)
-      assert.strictEqual(yield* other.run("PTTL", "a"), 2_000)
-      assert.strictEqual(yield* other.run("PEXPIRE", "a", "1500"), 1)
+      assert.deepStrictEqual(yield* other.pipeline("PTTL a", "PEXPIRE a 1500"), [2_000, 1])
       yield* TestClock.adjust(1_500)
-      assert.strictEqual(yield* one.run("EXISTS", "a"), 1)
+      assert.strictEqual(yield* one.ask("EXISTS a"), 1)
       yield* TestClock.adjust(1)
-      assert.strictEqual(yield* one.run("EXISTS", "a"), 0)
-    }).pipe(Effect.provide(ground)))
+      assert.strictEqual(yield* one.ask("EXISTS a"), 0)
+    }).pipe(Effect.provide(cluster)))
 
-  it.effect("is not taken a second time with the same value", () =>
+  it.effect("is not granted again for the same value", () =>
     Effect.gen(function*() {
-      const [one, other] = yield* clients
-      assert.deepInclude(yield* one.run(...take), ok)
-      for (const client of [one, other]) {
-        const again = yield* Effect.forkChild(client.run(...take))
-        yield* TestClock.adjust(51)
-        assert.strictEqual(yield* Fiber.join(again), null)
+      const { pipeline } = yield* connect()
+      assert.deepStrictEqual(yield* pipeline(acquire, acquire, "PING"), ["OK", null, "PONG"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("is not extended through a session that has outlived its grant", () =>
+    Effect.gen(function*() {
+      const other = yield* connect({
+        locks: (locks) => ({
+          perform: (operation, ...rest) =>
+            operation._tag === "EndSession" ? () => {} : locks.perform(operation, ...rest)
+        })
+      })
+      const client = yield* connect()
+      yield* client.ask(acquire)
+      yield* client.pause
+      yield* client.send("PEXPIRE a 9000")
+      yield* other.ask("DEL a")
+      yield* client.resume
+      assert.deepStrictEqual(yield* client.receive(1), [0])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("cannot be extended beyond its TTL while it is being revoked", () =>
+    Effect.gen(function*() {
+      const { ask } = yield* connect()
+      yield* ask("SET a v NX PX 10000")
+      yield* (yield* Locks).free("a", { withinMs: 5_000, label: "", scope: "lock" })
+      assert.strictEqual(yield* ask("PEXPIRE a 10000"), 1)
+      for (const line of ["PEXPIRE a 30000", "PERSIST a"]) assert.match(String(yield* ask(line)), /^-ERR .* revoking/)
+      yield* TestClock.adjust(6_000)
+      assert.match(String(yield* ask("PEXPIRE a 10000")), /^-ERR .* revoking/)
+      yield* TestClock.adjust(4_500)
+      assert.strictEqual(yield* ask("SET a w NX PX 10000"), "OK")
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("stays granted when its node reports an unknown outcome", () =>
+    Effect.gen(function*() {
+      const node = yield* RaftNode
+      const pending: Array<(outcome: Outcome) => void> = []
+      const propose: typeof node.propose = (commandOf, waitMillis, settle) => {
+        pending.push(settle)
+        return node.propose(commandOf, waitMillis, () => {})
       }
-    }).pipe(Effect.provide(ground)))
-
-  it.effect("goes to the client that waits for a moment, and no longer", () =>
-    Effect.gen(function*() {
-      const [one, other] = yield* clients
-      yield* one.run(...take)
-      const late = yield* Effect.forkChild(other.run(...take))
-      yield* TestClock.adjust(50)
-      assert.isUndefined(late.pollUnsafe())
-      yield* TestClock.adjust(1)
-      assert.strictEqual(yield* Fiber.join(late), null)
-      const next = yield* Effect.forkChild(other.run(...take))
-      yield* TestClock.adjust(40)
-      yield* one.run("DEL", "a")
-      assert.deepInclude(yield* Fiber.join(next), ok)
-      // The wait is no part of its time.
-      assert.strictEqual(yield* one.run("PTTL", "a"), 5_000)
-    }).pipe(Effect.provide(ground)))
-
-  it.effect("is not waited for when the next command has come", () =>
-    Effect.gen(function*() {
-      const [one, other] = yield* clients
-      yield* one.run(...take)
-      const waiting = yield* Effect.forkChild(other.run(...take))
-      yield* TestClock.adjust(1)
-      for (const end of other.client.waits) end()
-      assert.strictEqual(yield* Fiber.join(waiting), null)
-      assert.strictEqual((yield* (yield* Locks).get("a", "stale")).queueLength, 0)
-    }).pipe(Effect.provide(ground)))
-
-  it.effect("is held if and only if its client is told so, also if the wait ends in the moment of the grant", () =>
-    Effect.gen(function*() {
-      const [one, other] = yield* clients
-      const locks = yield* Locks
-      yield* one.run(...take)
-      const waiting = yield* Effect.forkChild(other.run(...take))
-      yield* TestClock.adjust(1)
-      const [{ session, token }] = yield* locks.holders("a", "stale") as Effect.Effect<readonly [HolderInside]>
-      // The grant is on its way to the client when its next command comes.
-      locks.perform({ _tag: "Release", lock: "a", token }, { session, seqDone: undefined }, () => {})
-      for (const end of other.client.waits) end()
-      const isTold = (yield* Fiber.join(waiting)) !== null
-      assert.strictEqual(yield* one.run("EXISTS", "a"), Number(isTold))
-    }).pipe(Effect.provide(ground)))
-
-  it.effect("that is taken back is not extended, and its client hears why", () =>
-    Effect.gen(function*() {
-      const [one, other] = yield* clients
-      yield* one.run("SET", "a", "v", "NX", "PX", "60000")
-      yield* (yield* Locks).free("a", { withinMs: 1_000, label: "", scope: "lock" })
+      const unsure = yield* Effect.provideService(Layer.build(Layer.fresh(LocksCluster.layer)), RaftNode, {
+        ...node,
+        propose
+      })
+      const { receive, send } = yield* Effect.provide(connect(), unsure)
+      yield* send(acquire)
+      pending[0]!({ failure: "outcome-unknown" })
+      assert.match(String(yield* receive(1)), /^-UNCERTAIN The request may or may not/)
       yield* TestClock.adjust(2_000)
-      const refusal = yield* Effect.flip(other.run("PEXPIRE", "a", "60000"))
-      assert.match(refusal.message, /^ERR This session has been revoked/)
-    }).pipe(Effect.provide(ground)))
-
-  it.effect("that is taken back lasts for no longer than its client is told", () =>
-    Effect.gen(function*() {
-      const [one, other] = yield* clients
-      yield* one.run("SET", "a", "v", "NX", "PX", "10000")
-      yield* (yield* Locks).free("a", { withinMs: 60_000, label: "", scope: "lock" })
-      assert.strictEqual(yield* one.run("PEXPIRE", "a", "10000"), 1)
-      for (const longer of [["PEXPIRE", "a", "30000"], ["PERSIST", "a"]]) {
-        assert.match((yield* Effect.flip(one.run(...longer))).message, /^ERR .* taken back/)
-      }
-      yield* TestClock.adjust(10_500)
-      assert.deepInclude(yield* other.run("SET", "a", "w", "NX", "PX", "10000"), ok)
-    }).pipe(Effect.provide(ground)))
-
-  it.effect("does not go to a client that has hung up while it waited", () =>
-    Effect.gen(function*() {
-      const [one, other] = yield* clients
-      const waiting = yield* oneWaits(one, other)
-      assert.strictEqual((yield* (yield* Locks).get("a", "stale")).queueLength, 1)
-      yield* Fiber.interrupt(waiting)
-      yield* one.run("DEL", "a")
-      yield* TestClock.adjust(1)
-      assert.strictEqual(yield* one.run("EXISTS", "a"), 0)
-    }).pipe(Effect.provide(ground)))
-
-  it.effect("has an end until its client can hear of it, so that none stays for ever if the node falls meanwhile", () =>
-    Effect.gen(function*() {
-      const locks = yield* Locks
-      const [one, other] = yield* clients.pipe(Effect.provideService(Locks, {
-        ...locks,
-        // The node falls while the client waits.
-        perform: (operation, inSession, settle) =>
-          locks.perform(operation, inSession, "waitMs" in operation && operation.waitMs > 0 ? () => {} : settle)
-      }))
-      yield* oneWaits(one, other)
-      yield* one.run("DEL", "a")
-      assert.strictEqual(yield* one.run("GET", "a"), "w")
-      yield* TestClock.adjust(60_000)
-      assert.strictEqual(yield* one.run("EXISTS", "a"), 0)
-    }).pipe(Effect.provide(ground)))
-
-  it.effect("has no end once its client has it, if none was asked for", () =>
-    Effect.gen(function*() {
-      const [one, other] = yield* clients
-      const late = yield* oneWaits(one, other)
-      yield* one.run("DEL", "a")
-      assert.strictEqual(yield* Fiber.join(late), 1)
-      assert.strictEqual(yield* one.run("PTTL", "a"), -1)
-    }).pipe(Effect.provide(ground)))
+      assert.strictEqual(yield* (yield* connect()).ask("GET a"), "v")
+    }).pipe(Effect.provide(cluster)))
 
   it.effect("leaves no session behind", () =>
     Effect.gen(function*() {
-      const [one] = yield* clients
-      for (const command of [["SETNX", "a", "v"], ["DEL", "a"], take, ["DEL", "a"]]) yield* one.run(...command)
-      assert.deepStrictEqual((yield* (yield* Locks).sessions({ limit: 9, consistency: "stale" })).sessions, [])
-    }).pipe(Effect.provide(ground)))
+      const { holder, waiter } = yield* holderAndWaiter
+      yield* waiter.send("PING")
+      yield* holder.pipeline("DEL a", "SETNX a v", "DEL a", "MSETNX a 1 b 1", "SET a 2 XX EX 9", "DEL a b")
+      assert.deepStrictEqual((yield* sessions).sessions, [])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("is reported for the audit when another client deletes it without comparing the value", () =>
+    Effect.gen(function*() {
+      const reported: Array<string> = []
+      const onForeignRelease = (_: unknown, { name }: { readonly name: string }) => void reported.push(name)
+      const [one, other] = [
+        yield* connect({ onForeignRelease }),
+        yield* connect({ onForeignRelease, from: "10.0.0.8" })
+      ]
+      yield* one.pipeline("MSETNX own v compared v foreign v", "DEL own")
+      yield* other.pipeline(["EVAL", release, 1, "compared", "v"], "DEL foreign")
+      assert.deepStrictEqual(reported, ["foreign"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("is rejected, and not reported as held, while a restored cluster grants nothing", () =>
+    Effect.gen(function*() {
+      const [node, other] = [yield* RaftNode, yield* connect()]
+      const held = { _tag: "Conflict" } as const
+      const { ask, rejections } = yield* connect({
+        locks: (locks) => ({
+          perform: (operation, inSession, settle) =>
+            operation._tag === "Transact" ? (settle(held), () => {}) : locks.perform(operation, inSession, settle)
+        })
+      }).pipe(Effect.provideService(RaftNode, { ...node, heldBackMillis: () => 60_000 }))
+      yield* other.ask(acquire)
+      for (const line of [acquire, "MSETNX b 1 c 1"]) assert.match(String(yield* ask(line)), /^-REJECTED .* backup/)
+      assert.deepStrictEqual(rejections, ["SET restore", "MSETNX restore"])
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("An acquire of a held lock", () => {
+  it.effect("waits in the queue for 50 ms", () =>
+    Effect.gen(function*() {
+      const { waiter } = yield* holderAndWaiter
+      yield* TestClock.adjust(50)
+      assert.strictEqual(yield* Queue.size(waiter.output), 0)
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(yield* waiter.receive(1), [null])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("gets the lock with its full TTL if it is released during the wait", () =>
+    Effect.gen(function*() {
+      const { holder, waiter } = yield* holderAndWaiter
+      yield* TestClock.adjust(40)
+      yield* holder.ask("DEL a")
+      assert.deepStrictEqual([yield* waiter.receive(1), yield* holder.ask("PTTL a")], [["OK"], 5_000])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("leaves the queue before it replies when the next command arrives", () =>
+    Effect.gen(function*() {
+      const { waiter } = yield* holderAndWaiter
+      yield* waiter.pause
+      yield* waiter.send("PING")
+      assert.strictEqual(yield* Queue.size(waiter.output), 0)
+      yield* waiter.resume
+      assert.deepStrictEqual([yield* waiter.receive(2), yield* queueLength], [[null, "PONG"], 0])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("keeps and reports a grant that overtakes its attempt to leave the queue", () =>
+    Effect.gen(function*() {
+      const { holder, waiter } = yield* holderAndWaiter
+      yield* waiter.pause
+      yield* waiter.send("PING")
+      yield* holder.ask("DEL a")
+      yield* waiter.resume
+      assert.deepStrictEqual([yield* waiter.receive(2), yield* holder.ask("GET a")], [["OK", "PONG"], "w"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("leaves the queue when its client disconnects", () =>
+    Effect.gen(function*() {
+      const { waiter } = yield* holderAndWaiter
+      yield* Effect.andThen(waiter.end, waiter.closed)
+      assert.strictEqual(yield* queueLength, 0)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("does not wait without a TTL, so a node failure cannot leave a lock that nobody knows of", () =>
+    Effect.gen(function*() {
+      const { ask, operations } = yield* connect()
+      assert.deepStrictEqual([yield* ask("SETNX a v"), yield* ask("SETNX a w")], [1, 0])
+      assert.deepStrictEqual(operations, ["Acquire", "Acquire"])
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("FLUSHDB", () => {
+  it.effect("under holdfast dev ends the Redis locks of the selected database, and tokens keep rising", () =>
+    Effect.gen(function*() {
+      const { ask, pipeline } = yield* connect({ flush: yield* Effect.provide(makeFlush, FakeGuard.layer()) })
+      const request = { ttlMs: 9_000, waitMs: 0, label: "", owner: "", mode: "exclusive", permits: 1 } as const
+      yield* (yield* Locks).acquire("native", { ...request, lockDelayMs: 0 })
+      const many = Array.from({ length: 150 }, (_, at) => `SET ${at} v NX EX 60`)
+      yield* pipeline(...many, "SELECT 2", "SETNX a v", "SELECT 0")
+      assert.deepStrictEqual(yield* pipeline("FLUSHDB", "EXISTS 0 99 149", "EXISTS native db2:a"), ["OK", 0, 2])
+      assert.deepStrictEqual(yield* pipeline("FLUSHALL ASYNC", "EXISTS native db2:a", "SETNX a v"), ["OK", 1, 1])
+      assert.strictEqual(yield* ask("GET holdfast:token:a"), "153")
+      assert.lengthOf((yield* sessions).sessions, 2)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("needs the permission to free the locks", () =>
+    Effect.gen(function*() {
+      const guard = FakeGuard.layer(new Forbidden({ detail: "free:* is missing" }))
+      const { pipeline } = yield* connect({ flush: yield* Effect.provide(makeFlush, guard) })
+      assert.deepStrictEqual(yield* pipeline("SETNX a v", "FLUSHDB", "GET a"), [1, "-NOPERM free:* is missing", "v"])
+    }).pipe(Effect.provide(cluster)))
 })

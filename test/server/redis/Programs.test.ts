@@ -1,31 +1,34 @@
 /**
- * Programs that lock with Redis hear the same from a node as from a real Redis.
+ * Replays the commands of lock libraries against a node and a real Redis, and compares the replies.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { type Line, programs } from "./support/Programs.ts"
-import { type Heard, open } from "./support/RawRedis.ts"
+import { open, type WireReply } from "./support/RawRedis.ts"
 import { isInstalled, RealRedis } from "./support/RealRedis.ts"
 
-/** What both clients hear, one command after the other. */
+/** Sends the commands one at a time and returns the replies. */
 const play = Effect.fnUntraced(function*(port: number, lines: ReadonlyArray<Line>) {
   const clients = { a: yield* open({ port }), b: yield* open({ port }) }
-  const heard: Array<Heard> = []
-  for (const [client, ...command] of lines) heard.push(yield* clients[client].ask(...command))
-  return heard
+  const replies: Array<WireReply> = []
+  for (const [client, ...command] of lines) replies.push(yield* clients[client].ask(...command))
+  return replies
 }, Effect.scoped)
 
 const portOf = (address: string): number => Number(address.split(":")[1])
 
-describe.runIf(isInstalled)("A program (needs redis-server)", () => {
+describe.runIf(isInstalled)("A lock program (needs redis-server)", () => {
   layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
-    it.effect.each(Object.entries(programs))("hears what Redis says: %s", ([, lines]) =>
-      Effect.gen(function*() {
-        const expected = yield* play((yield* RealRedis).port, lines)
-        const heard = yield* play(portOf((yield* RealNode.RealNode).redis), lines)
-        const rows = (answers: ReadonlyArray<Heard>) => lines.map((line, at) => [line.join(" "), answers[at]])
-        assert.deepStrictEqual(rows(heard), rows(expected))
-      }))
+    it.effect.each(Object.entries(programs))(
+      "gets the same replies as from Redis: %s",
+      ([, lines]) =>
+        Effect.gen(function*() {
+          const expected = yield* play((yield* RealRedis).port, lines)
+          const replies = yield* play(portOf((yield* RealNode.RealNode).redis), lines)
+          const rows = (all: ReadonlyArray<WireReply>) => lines.map((line, at) => [line.join(" "), all[at]])
+          assert.deepStrictEqual(rows(replies), rows(expected))
+        })
+    )
   })
 })

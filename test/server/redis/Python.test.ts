@@ -1,6 +1,5 @@
 /**
- * Python's own client of Redis says the same of a node as of a real Redis. `npm run check -- redis` does this with the
- * clients of npm.
+ * Runs redis-py against a node and a real Redis. `npm run check -- redis` does the same with the npm clients.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -10,14 +9,14 @@ import * as RealNode from "../../cli/support/RealNode.ts"
 import { runProgram } from "../../fencing/support/Server.ts"
 import { isInstalled, RealRedis } from "./support/RealRedis.ts"
 
-/** Debian's package is for its own Python. */
+/** Debian's package is installed only for Debian's Python. */
 const python = ["/usr/bin/python3", "python3"].find((path) => spawnSync(path, ["-c", "import redis"]).status === 0)
 
 const story = join(import.meta.dirname, "../../../scripts/redis/story.py")
 
 describe.runIf(isInstalled && python !== undefined)("redis-py (needs redis-server and python3-redis)", () => {
   layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
-    it.effect("says of its locks what it says of them on Redis", () =>
+    it.effect("gets the same results from its locks as on Redis", () =>
       Effect.gen(function*() {
         const ports = [(yield* RealRedis).port, (yield* RealNode.RealNode).redis.split(":")[1]]
         const [real, ours] = yield* Effect.forEach(ports, (port) => runProgram(python!, [story, `${port}`]), {

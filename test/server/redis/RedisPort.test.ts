@@ -1,6 +1,5 @@
 /**
- * The port for clients of Redis, at a real node: what it takes, what it refuses, and that such a lock is one like any
- * other.
+ * The Redis port of a real node, and how its locks relate to those of other clients.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -11,19 +10,19 @@ const portOf = (address: string): number => Number(address.split(":")[1])
 
 const connect = Effect.flatMap(RealNode.RealNode, ({ redis }) => open({ port: portOf(redis), host: "127.0.0.1" }))
 
-/** What the node says over HTTP. */
+/** Sends an HTTP request to the node. */
 const request = Effect.fnUntraced(function*(method: string, path: string, body?: object) {
   const { http } = yield* RealNode.RealNode
   const headers = { "content-type": "application/json" }
-  const asked = () => fetch(`http://${http}${path}`, { method, headers, ...body && { body: JSON.stringify(body) } })
-  const text = yield* Effect.promise(() => asked().then((answer) => answer.text()))
+  const send = () => fetch(`http://${http}${path}`, { method, headers, ...body && { body: JSON.stringify(body) } })
+  const text = yield* Effect.promise(() => send().then((response) => response.text()))
   return text.startsWith("{") ? JSON.parse(text) : text
 })
 
 type SlotRanges = readonly [readonly [from: number, to: number, node: readonly [host: string, port: number]]]
 
 layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
-  it.effect("names the client and its address on the lock", () =>
+  it.effect("labels a lock with the client's name, library and address", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       assert.strictEqual(yield* ask("SET", "label/1", "v", "NX", "PX", 9_000), "OK")
@@ -38,7 +37,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       )
     }))
 
-  it.effect("takes any password while the cluster is open, as a Redis does that has none", () =>
+  it.effect("accepts any password while authentication is optional", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       assert.strictEqual(yield* ask("AUTH", "secret"), "OK")
@@ -46,7 +45,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual(yield* ask("SET", "password", "v", "NX", "PX", 9_000), "OK")
     }))
 
-  it.effect("shows a lock without a time as one that never expires, which can be taken back", () =>
+  it.effect("shows a lock without a TTL as never expiring, and an operator can free it", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       assert.strictEqual(yield* ask("SETNX", "endless", "v"), 1)
@@ -56,7 +55,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual(yield* ask("GET", "endless"), null)
     }))
 
-  it.effect("and other clients exclude each other, with one row of tokens", () =>
+  it.effect("shares locks and the token sequence with HTTP clients", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       const acquire = { ttlMs: 9_000, waitMs: 0 }
@@ -71,35 +70,41 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual((yield* request("POST", "/v1/locks/shared/acquire", acquire)).title, "The lock is held")
     }))
 
-  it.effect("refuses by name what is no lock, and counts it", () =>
+  it.effect("rejects unsupported commands and exceeded limits, and counts each rejection", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
-      const refused = [["INCR", "n"], ["incr", "n"], ["HSET", "h", "f", "1"], [
+      const rejected = [["INCR", "n"], ["incr", "n"], ["HSET", "h", "f", "1"], [
         "EVAL",
         "return redis.call('INCR', 'n')",
         0
       ]]
-      for (const command of refused) {
+      for (const command of rejected) {
         assert.match(
           String(yield* ask(...command)),
-          /^-ERR unknown command '\w+': Holdfast keeps locks and is no cache/
+          /^-ERR unknown command '\w+': Holdfast stores locks, not data/
         )
       }
       assert.match(
         String(yield* ask("SET", "page", "<html>")),
-        /no cache\. To take a lock: SET NAME VALUE NX PX 30000$/
+        /not data\. To acquire a lock: SET NAME VALUE NX PX 30000$/
       )
-      assert.match(String(yield* ask("KEYS", "*")), /^-ERR unknown command 'KEYS'.* To see all locks: holdfast locks$/)
-      assert.match(String(yield* ask("SET", "long", "v", "NX", "PX", 99_999_999_999)), /^-ERR .* lasts 86400 s at most/)
-      assert.match(String(yield* ask("SET", "long", "v".repeat(5_000), "NX", "PX", 9_000)), /^-ERR `value` must be/)
-      assert.match(String(yield* ask("SET", "v".repeat(600), "v", "NX", "PX", 9_000)), /^-ERR `name` must be/)
-      assert.match(String(yield* ask("GET", "\xff")), /UTF-8/)
-      assert.match(String(yield* ask("SET", "k", "v".repeat(100_000))), /^-ERR The command is too long/)
+      assert.match(String(yield* ask("KEYS", "*")), /^-ERR unknown command 'KEYS'.* To list locks: holdfast locks$/)
+      assert.match(String(yield* ask("SET", "long", "v", "NX", "PX", 99_999_999_999)), /^-REJECTED .* at most 86400 s/)
+      assert.match(
+        String(yield* ask("SET", "long", "v".repeat(5_000), "NX", "PX", 9_000)),
+        /^-REJECTED .* valueBytesMax/
+      )
+      assert.match(String(yield* ask("SET", "v".repeat(600), "v", "NX", "PX", 9_000)), /^-REJECTED .* nameBytesMax/)
+      assert.match(String(yield* ask("GET", "\xac\xed")), /^-REJECTED .* UTF-8.* StringRedisSerializer/)
+      assert.match(String(yield* ask("FLUSHDB")), /^-ERR unknown command .* only under holdfast dev/)
+      assert.match(String(yield* ask("SET", "k", "v".repeat(100_000))), /^-REJECTED The command is too long/)
       assert.strictEqual(yield* ask("PING"), "PONG")
-      assert.include(yield* request("GET", "/metrics"), `holdfast_redis_refusals_total{command="INCR"} 3`)
+      const metrics = yield* request("GET", "/metrics")
+      assert.include(metrics, `holdfast_redis_refusals_total{command="INCR"} 3`)
+      assert.include(metrics, `holdfast_redis_refusals_total{command="SET"} 4`)
     }))
 
-  it.effect("closes the connection of a web page, and of who speaks no RESP", () =>
+  it.effect("closes the connection after an HTTP request or a protocol error", () =>
     Effect.gen(function*() {
       const page = yield* connect
       page.write("POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET k v NX\r\n")
@@ -110,14 +115,26 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual(yield* other.next, null)
     }))
 
-  it.effect("takes many locks at once over one connection", () =>
+  it.effect("aborts EXEC if a watched lock was acquired and released in between", () =>
+    Effect.gen(function*() {
+      const [client, other] = [yield* connect, yield* connect]
+      yield* client.ask("WATCH", "watched")
+      yield* other.askAll([["SETNX", "watched", "v"], ["DEL", "watched"]])
+      assert.deepStrictEqual(yield* client.askAll([["MULTI"], ["SETNX", "watched", "w"], ["EXEC"]]), [
+        "OK",
+        "QUEUED",
+        null
+      ])
+    }))
+
+  it.effect("acquires many locks in one pipeline", () =>
     Effect.gen(function*() {
       const { askAll } = yield* connect
       const commands = Array.from({ length: 100 }, (_, at) => ["SET", `many/${at}`, "v", "NX", "PX", 9_000])
       assert.deepStrictEqual(yield* askAll(commands), commands.map(() => "OK"))
     }))
 
-  it.effect("answers in order, and ends a wait when the next command comes", () =>
+  it.effect("replies in order, and ends a wait when the next command arrives", () =>
     Effect.gen(function*() {
       const [holder, other] = [yield* connect, yield* connect]
       yield* holder.ask("SET", "order", "v", "NX", "PX", 9_000)
@@ -127,30 +144,31 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual(queueLength, 0)
     }))
 
-  it.effect("is the master of everything for clients that ask for a sentinel or a cluster", () =>
+  it.effect("presents itself as the master of all slots to sentinel and cluster clients", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       const port = portOf((yield* RealNode.RealNode).redis)
       const [[from, to, [host, at]]] = yield* ask("CLUSTER", "SLOTS") as Effect.Effect<SlotRanges>
       assert.deepStrictEqual([from, to, host, at], [0, 16_383, "127.0.0.1", port])
       assert.deepStrictEqual(yield* ask("SENTINEL", "get-master-addr-by-name", "any"), ["127.0.0.1", `${port}`])
-      // Without such a row redis-py sends no SET in its cluster mode.
+      // In cluster mode, redis-py sends SET only if it finds this row.
       const set = ["set", -3, ["write", "fast"], 1, 1, 1, [], [], [], []]
-      assert.deepStrictEqual(yield* ask("COMMAND", "INFO", "SET", "FLUSHALL"), [set, null])
+      assert.deepStrictEqual(yield* ask("COMMAND", "INFO", "SET", "INCR"), [set, null])
     }))
 
-  it.effect("takes who listens for a new master, as clients of sentinels do, and nobody who wants other news", () =>
+  it.effect("accepts subscriptions to sentinel channels only", () =>
     Effect.gen(function*() {
       const { ask, next } = yield* connect
       assert.deepStrictEqual(yield* ask("PSUBSCRIBE", "switch-master", "[-+]sdown"), ["psubscribe", "switch-master", 1])
       assert.deepStrictEqual(yield* next, ["psubscribe", "[-+]sdown", 2])
+      yield* ask("RESET")
       yield* ask("HELLO", 3)
       assert.deepStrictEqual(yield* ask("SUBSCRIBE", "+switch-master"), ["subscribe", "+switch-master", 1])
       assert.match(String(yield* ask("SUBSCRIBE", "+slave", "released")), /^-ERR unknown command 'SUBSCRIBE'/)
       assert.match(String(yield* ask("SUBSCRIBE")), /^-ERR wrong number of arguments/)
     }))
 
-  it.effect("speaks both versions of the protocol", () =>
+  it.effect("supports RESP2 and RESP3", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       assert.include(yield* ask("HELLO", 3, "SETNAME", "x"), { proto: 3, role: "master" })

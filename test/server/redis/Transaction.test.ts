@@ -1,171 +1,223 @@
 /**
- * Commands on several locks are as one step, although the cluster changes one lock at a time.
+ * Atomicity of commands, scripts and transactions. Another client acts between a command's read and its commit.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { planOf } from "../../../src/server/redis/Plan.ts"
-import { RedisError, type Reply } from "../../../src/server/redis/Reply.ts"
-import { Scripts } from "../../../src/server/redis/Scripts.ts"
-import { transact } from "../../../src/server/redis/Transaction.ts"
-import { anyClient } from "./support/AnyClient.ts"
-import { MemoryGround } from "./support/MemoryGround.ts"
+import { TestClock } from "effect/testing"
+import { NodeTooOld } from "../../../src/api/Problems.ts"
+import { Locks } from "../../../src/server/Locks.ts"
+import { cluster, connect, extend, type Line, type Options, release } from "./support/MemoryPort.ts"
 
-const client = anyClient()
+/** Runs `setUp`, then `line` with `rival` between its read and its commit. Returns its reply and that to `check`. */
+const race = Effect.fnUntraced(function*(
+  steps: { setUp: ReadonlyArray<Line>; line: Line; rival: ReadonlyArray<Line>; check: Line },
+  options: Options = {}
+) {
+  const [client, other] = [yield* connect(options), yield* connect()]
+  yield* client.pipeline(...steps.setUp)
+  yield* client.pause
+  yield* client.send(steps.line)
+  yield* other.pipeline(...steps.rival)
+  yield* client.resume
+  const [reply] = yield* client.receive(1)
+  return [reply, yield* other.ask(steps.check)]
+}, Effect.provide(cluster))
 
-const scripts = new Scripts()
+const script = (
+  source: string,
+  ...keys: ReadonlyArray<string>
+): Line => ["EVAL", source, keys.length, ...keys, "v", 9_000]
 
-const run = (ground: MemoryGround, ...command: ReadonlyArray<string>) =>
-  Effect.suspend(() => transact(ground, planOf({ client, scripts, nowMillis: () => 0 }, command).program)).pipe(
-    Effect.catch((error): Effect.Effect<Reply> => Effect.succeed(error))
+const held = ["SET a v NX PX 2000"]
+
+const acquireAll = `for _, key in ipairs(KEYS) do if redis.call('exists', key) == 1 then return 0 end end
+  for _, key in ipairs(KEYS) do redis.call('set', key, ARGV[1], 'PX', ARGV[2]) end return #KEYS`
+const releaseAll = `local count = 0 for _, key in ipairs(KEYS) do
+  if redis.call('get', key) == ARGV[1] then count = count + redis.call('del', key) end end return count`
+const unlessPaused = "if redis.call('exists', 'pause') == 1 then return 0 end return redis.call('setnx', KEYS[1], 'v')"
+const addTime = "return redis.call('pexpire', KEYS[1], redis.call('pttl', KEYS[1]) + 10000)"
+const deleteIfExpiring = "if redis.call('pttl', KEYS[1]) < 5000 then return redis.call('del', KEYS[1]) end return 0"
+
+type Case = readonly [string, ReadonlyArray<Line>, Line, ReadonlyArray<Line>, Line, ReadonlyArray<unknown>]
+
+/** These depend only on which grant holds each lock. */
+const grantCases: ReadonlyArray<Case> = [
+  ["a release spares the next holder", held, script(release, "a"), ["DEL a", "SETNX a w"], "GET a", [0, "w"]],
+  ["an extension of a released lock returns 0", held, script(extend, "a"), ["DEL a"], "EXISTS a", [0, 0]],
+  ["only one of two releases returns 1", held, "DEL a", ["DEL a"], "EXISTS a", [0, 0]],
+  ["several locks are acquired all or none", [], script(acquireAll, "a", "b"), ["SETNX b w"], "MGET a b", [0, [
+    null,
+    "w"
+  ]]],
+  ["an acquire depends on a lock that it only read", [], script(unlessPaused, "a"), ["SETNX pause 1"], "GET a", [
+    0,
+    null
+  ]]
+]
+
+const atomicCases: ReadonlyArray<Case> = [
+  ["a release spares a changed value", held, script(release, "a"), ["SET a w XX"], "GET a", [0, "w"]],
+  ["an extension spares a changed value", held, script(extend, "a"), ["SET a w XX KEEPTTL"], "PTTL a", [0, 2_000]],
+  ["PEXPIRE GT does not shorten a renewed lock", held, "PEXPIRE a 5000 GT", ["PEXPIRE a 60000"], "PTTL a", [0, 60_000]],
+  ["two additions to the TTL both count", held, script(addTime, "a"), [script(addTime, "a")], "PTTL a", [1, 22_000]],
+  [
+    "a delete based on the TTL spares a renewed lock",
+    held,
+    script(deleteIfExpiring, "a"),
+    ["PEXPIRE a 60000"],
+    "GET a",
+    [0, "v"]
+  ],
+  [
+    "a release of two locks counts only what it ended",
+    ["MSETNX a v b v"],
+    script(releaseAll, "a", "b"),
+    ["DEL b"],
+    "EXISTS a b",
+    [1, 0]
+  ],
+  ["EXEC aborts after a renewal", [...held, "WATCH a", "MULTI", "DEL a"], "EXEC", ["PEXPIRE a 60000"], "GET a", [
+    null,
+    "v"
+  ]]
+]
+
+describe("With a concurrent change between read and commit", () => {
+  it.effect.each([...grantCases, ...atomicCases])(
+    "%s",
+    ([, setUp, line, rival, check, expected]) =>
+      Effect.map(race({ setUp, line, rival, check }), (replies) => assert.deepStrictEqual<unknown>(replies, expected))
+  )
+})
+
+const tooOld = new NodeTooOld({ node: "n2", detail: "n2 runs an older release." })
+
+const withOlderMember: Options = {
+  locks: (locks) => ({
+    keys: () => Effect.fail(tooOld),
+    perform: (operation, inSession, settle) => {
+      if (operation._tag !== "Transact") return locks.perform(operation, inSession, settle)
+      settle(tooOld)
+      return () => {}
+    }
+  })
+}
+
+describe("While a member runs an older release", () => {
+  it.effect.each(grantCases)("%s", ([, setUp, line, rival, check, expected]) =>
+    Effect.map(
+      race({ setUp, line, rival, check }, withOlderMember),
+      (replies) => assert.deepStrictEqual<unknown>(replies, expected)
+    ))
+
+  it.effect("multi-lock scripts, TTL conditions and WATCH are accepted, and a value change is rejected", () =>
+    Effect.gen(function*() {
+      const { ask, pipeline } = yield* connect(withOlderMember)
+      const lines = [
+        script(acquireAll, "a", "b"),
+        script(addTime, "a"),
+        "PTTL a",
+        "WATCH a",
+        "MULTI",
+        "DEL a b",
+        "EXEC"
+      ]
+      assert.deepStrictEqual(yield* pipeline(...lines), [2, 1, 19_000, "OK", "OK", "QUEUED", [2]])
+      yield* ask("SETNX a v")
+      assert.strictEqual(yield* ask("SET a w XX"), "-REJECTED n2 runs an older release.")
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("A command", () => {
+  it.effect("on one lock uses only commands of earlier releases, and acquires without a read", () =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect({ locks: () => ({ keys: () => Effect.die("unexpected read") }) })
+      assert.deepStrictEqual(yield* pipeline(...held, script(extend, "a"), script(release, "a")), ["OK", 1, 1])
+      assert.deepStrictEqual(operations, ["Acquire", "RenewSession", "Release"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("never replies from the node's stale copy of a lock", () =>
+    Effect.gen(function*() {
+      const other = yield* connect()
+      yield* other.ask("SETNX a old")
+      const stale = yield* (yield* Locks).holders("a", "stale")
+      yield* other.pipeline("DEL a", "SET a new NX PX 5000")
+      const { pipeline } = yield* connect({
+        locks: (locks) => ({
+          holders: (name, how) => how === "stale" ? Effect.succeed(stale) : locks.holders(name, how)
+        })
+      })
+      const replies = yield* pipeline("GET a", "PTTL a", ["EVAL", release, 1, "a", "old"], "GETDEL a", "EXISTS a")
+      assert.deepStrictEqual(replies, ["new", 5_000, 0, "new", 0])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("returns the token of the lock that it acquires, also behind a key prefix", () =>
+    Effect.gen(function*() {
+      const { ask, pipeline } = yield* connect()
+      const acquire = "redis.call('setnx', KEYS[1], 1) return redis.call('get', 'holdfast:token:' .. KEYS[1])"
+      assert.deepStrictEqual(yield* pipeline("SETNX other v", script(acquire, "app:a")), [1, "2"])
+      assert.deepStrictEqual(yield* ask("MGET app:a app:holdfast:token:a holdfast:token:b"), ["1", "2", null])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("fails with TRYAGAIN if every attempt conflicts", () =>
+    Effect.gen(function*() {
+      const { ask } = yield* connect({
+        locks: () => ({ perform: (_, __, settle) => (settle({ _tag: "Conflict" }), () => {}) })
+      })
+      assert.match(String(yield* ask("MSETNX a 1 b 1")), /^-TRYAGAIN .* Nothing was done/)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("changes the value with SET XX and keeps the token, but cannot replace the holder blindly", () =>
+    Effect.gen(function*() {
+      const { ask, pipeline } = yield* connect()
+      const replies = yield* pipeline(...held, "SET a w XX PX 3000", "MGET a holdfast:token:a", "PTTL a")
+      assert.deepStrictEqual(replies, ["OK", "OK", ["w", "1"], 3_000])
+      for (
+        const source of ["redis.call('set', KEYS[1], 'z')", "redis.call('getdel', 'a') redis.call('setnx', 'a', 'z')"]
+      ) {
+        assert.include(yield* ask(script(source, "a")), "replacing the holder")
+      }
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("cannot change the lock of another kind of client, and the error names the way to free it", () =>
+    Effect.gen(function*() {
+      const { ask } = yield* connect()
+      const request = { ttlMs: 9_000, waitMs: 0, label: "", owner: "", mode: "exclusive", permits: 1 } as const
+      yield* (yield* Locks).acquire("a", { ...request, lockDelayMs: 4_000 })
+      for (const line of ["DEL a", "PEXPIRE a 9", "SET a w XX"]) assert.include(yield* ask(line), "holdfast free \"a\"")
+      assert.strictEqual(yield* ask("GET a"), "holdfast:1")
+      // During the lock-delay, GET agrees with SETNX that the lock is not available.
+      yield* TestClock.adjust(10_000)
+      assert.deepStrictEqual([yield* ask("SETNX a v"), yield* ask("GET a")], [0, "holdfast:0"])
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("WATCH", () => {
+  const execAfter = Effect.fnUntraced(function*(setUp: ReadonlyArray<Line>, rival: ReadonlyArray<Line>) {
+    const [client, other] = [yield* connect(), yield* connect()]
+    yield* client.pipeline(...setUp, "WATCH a")
+    yield* other.pipeline(...rival)
+    return (yield* client.pipeline("WATCH a", "MULTI", "SELECT 0", "SET a mine PX 5000", "EXEC")).at(-1)
+  }, Effect.provide(cluster))
+
+  it.effect("allows a plain SET of the watched key", () =>
+    Effect.map(execAfter([], []), (reply) => assert.deepStrictEqual(reply, ["OK", "OK"])))
+
+  it.effect.each<readonly [string, ReadonlyArray<Line>, ReadonlyArray<Line>]>([
+    ["acquired", [], ["SETNX a v"]],
+    ["renewed", held, ["PEXPIRE a 9000"]],
+    ["given another value and then the first again", held, ["SET a w XX KEEPTTL", "SET a v XX KEEPTTL"]]
+  ])(
+    "aborts EXEC if the lock was %s since it was first watched",
+    ([, setUp, rival]) => Effect.map(execAfter(setUp, rival), (reply) => assert.isNull(reply))
   )
 
-const takeAll = `
-  for i, key in ipairs(KEYS) do if redis.call('exists', key) == 1 then return 0 end end
-  for i, key in ipairs(KEYS) do redis.call('set', key, ARGV[1], 'PX', ARGV[2]) end
-  return #KEYS`
-
-const releaseAll = `
-  local count = 0
-  for i, key in ipairs(KEYS) do
-    if redis.call('get', key) == ARGV[1] then redis.pcall('del', key) count = count + 1 end
-  end
-  return count`
-
-describe("A command on the locks", () => {
-  it.effect("takes a free lock without a look at it", () =>
+  it.effect("is limited to 100 locks for each connection", () =>
     Effect.gen(function*() {
-      const ground = new MemoryGround()
-      assert.deepInclude(yield* run(ground, "SET", "a", "v", "NX", "PX", "5000"), { text: "OK" })
-      assert.strictEqual(yield* run(ground, "SET", "a", "v", "NX", "PX", "5000"), null)
-      assert.deepStrictEqual(ground.steps, ["take a", "take a"])
-    }))
-
-  it.effect("gives back without a look at it a lock that its node knows", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.known.set("a", ground.hold("a", "v"))
-      assert.strictEqual(yield* run(ground, "EVAL", releaseAll, "1", "a", "v"), 1)
-      // The node has not heard of that yet.
-      assert.strictEqual(yield* run(ground, "EVAL", releaseAll, "1", "a", "v"), 0)
-      ground.hold("a", "w")
-      assert.strictEqual(yield* run(ground, "EVAL", releaseAll, "1", "a", "w"), 1)
-      assert.deepStrictEqual(ground.steps, ["release a", "release a", "read a", "read a", "release a"])
-    }))
-
-  it.effect("says of no lock what its node only believes", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.known.set("a", { ...ground.hold("a", "v"), expiresInMs: 1 })
-      assert.strictEqual(yield* run(ground, "PTTL", "a"), 5_000)
-      const script = "local left = redis.call('PTTL', KEYS[1]) redis.call('DEL', KEYS[1]) return left"
-      assert.strictEqual(yield* run(ground, "EVAL", script, "1", "a"), 5_000)
-      assert.deepStrictEqual(ground.steps, ["read a", "read a", "release a"])
-    }))
-
-  it.effect("takes all locks or none", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.hold("b", "other")
-      assert.strictEqual(yield* run(ground, "EVAL", takeAll, "3", "a", "b", "c", "v", "5000"), 0)
-      assert.deepStrictEqual([...ground.locks.keys()], ["b"])
-      ground.locks.clear()
-      assert.strictEqual(yield* run(ground, "EVAL", takeAll, "3", "a", "b", "c", "v", "5000"), 3)
-      assert.deepStrictEqual([...ground.locks.keys()], ["a", "b", "c"])
-    }))
-
-  it.effect("looks at a lock that it could not take, if it asks whose it is", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.hold("a", "v")
-      const takeOrKeep = "local v = redis.call('get', KEYS[1]) if v and v ~= ARGV[1] then return 0 end " +
-        "redis.call('set', KEYS[1], ARGV[1], 'PX', 5000) return 1"
-      assert.strictEqual(yield* run(ground, "EVAL", takeOrKeep, "1", "a", "w"), 0)
-      assert.strictEqual(yield* run(ground, "EVAL", takeOrKeep, "1", "a", "v"), 1)
-      assert.deepStrictEqual(ground.steps, ["take a", "read a", "take a", "read a", "extend a"])
-    }))
-
-  it.effect("tells the token of the lock that it takes", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.hold("other", "v")
-      const script = "redis.call('SET', KEYS[1], 1, 'PX', 9) return redis.call('GET', 'holdfast:token:' .. KEYS[1])"
-      assert.strictEqual(yield* run(ground, "EVAL", script, "1", "a"), "2")
-      assert.deepStrictEqual(ground.steps, ["take a"])
-    }))
-
-  it.effect("counts what it has released, though another lock is lost meanwhile", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      for (const name of ["a", "b"]) ground.hold(name, "v")
-      ground.before = (step) => {
-        if (step === "release b") ground.locks.delete("b")
-      }
-      assert.strictEqual(yield* run(ground, "EVAL", releaseAll, "2", "a", "b", "v"), 1)
-      assert.strictEqual(ground.locks.size, 0)
-    }))
-
-  it.effect("releases nothing of a holder who came after it has looked", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.hold("a", "v")
-      ground.before = (step) => {
-        if (step === "release a") ground.hold("a", "next")
-        ground.before = step === "release a" ? () => {} : ground.before
-      }
-      assert.strictEqual(yield* run(ground, "EVAL", releaseAll, "1", "a", "v"), 0)
-      assert.strictEqual(ground.locks.get("a")?.value, "next")
-    }))
-
-  it.effect("extends nothing that was lost after it has looked", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.hold("a", "v")
-      ground.before = (step) => {
-        if (step === "extend a") ground.locks.delete("a")
-      }
-      assert.strictEqual(yield* run(ground, "PEXPIRE", "a", "9000"), 0)
-    }))
-
-  it.effect("does not take a lock on the word of another one that has changed", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      const unlessPaused = "if redis.call('exists', 'pause') == 1 then return 0 end " +
-        "redis.call('set', KEYS[1], 'v', 'PX', 5000) return 1"
-      ground.before = (step) => {
-        if (step === "take a" && !ground.locks.has("pause")) ground.hold("pause", "now")
-      }
-      assert.strictEqual(yield* run(ground, "EVAL", unlessPaused, "1", "a"), 0)
-      assert.isFalse(ground.locks.has("a"))
-    }))
-
-  it.effect("gives up when others are always quicker", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.hold("a", "v")
-      ground.before = (step) => {
-        if (step === "release a") ground.hold("a", "v")
-      }
-      assert.match(String(yield* run(ground, "DEL", "a")), /Others change these locks all the time/)
-    }))
-
-  it.effect("gives back what it has taken when it fails or its client hangs up", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.before = (step) => {
-        if (step === "take b") ground.refusal = new RedisError("CLUSTERDOWN no leader")
-      }
-      assert.match(String(yield* run(ground, "EVAL", takeAll, "2", "a", "b", "v", "5000")), /CLUSTERDOWN/)
-      assert.strictEqual(ground.locks.size, 0)
-    }))
-
-  it.effect("leaves the locks of other clients alone, and says how to free them", () =>
-    Effect.gen(function*() {
-      const ground = new MemoryGround()
-      ground.hold("a", "holdfast:1", null)
-      for (const command of [["DEL", "a"], ["PEXPIRE", "a", "9"], ["EVAL", "redis.call('del', KEYS[1])", "1", "a"]]) {
-        assert.match(String(yield* run(ground, ...command)), /holdfast free "a"/)
-      }
-      assert.strictEqual(yield* run(ground, "GET", "a"), "holdfast:1")
-      assert.strictEqual(yield* run(ground, "EVAL", releaseAll, "1", "a", "v"), 0)
-    }))
+      const { ask, pipeline } = yield* connect()
+      const replies = yield* pipeline(...Array.from({ length: 300 }, (_, at) => `WATCH ${at % 100}`))
+      assert.deepStrictEqual(new Set(replies), new Set(["OK"]))
+      assert.include(yield* ask("WATCH another"), "100 locks")
+      assert.deepStrictEqual(yield* pipeline("UNWATCH", "WATCH another"), ["OK", "OK"])
+    }).pipe(Effect.provide(cluster)))
 })

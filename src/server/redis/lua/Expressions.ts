@@ -1,249 +1,256 @@
 /**
- * What the parts of a script do. Each expression and statement is a function of the variables that it sees.
+ * Compiled Lua expressions. Each is a closure over its operands that takes the variables in scope, and charges the
+ * budget before it does any work.
  *
- * Variables are a linked list, the latest one first. The parser knows how far back each one is.
+ * Variables form a linked list, innermost first. The parser resolves each name to its distance in that list.
  */
+import { stepsFor } from "../CpuBudget.ts"
+import { overLimit, unsupported } from "../Errors.ts"
 import {
-  type Callable,
-  isTrue,
-  numberIn,
+  isTruthy,
+  type LuaFunction,
+  type Runtime,
   ScriptError,
   Table,
-  textOf,
+  toNumber,
+  toText,
   typeOf,
   type Value,
   type Values
 } from "./Values.ts"
 
-/** What all parts of one run share. */
-export interface Run {
-  /** Counts work, and ends the script when it has done too much. */
-  readonly spend: (steps: number) => void
-  /** Makes a call of a function, and ends the script when too many are under way inside each other. */
-  readonly inside: <A>(call: () => A) => A
-  readonly globals: ReadonlyMap<string, Value>
-}
-
-/** One variable, and those before it. */
-export interface Variable {
+/** One variable and those declared before it. The variable `...` holds several values. */
+export interface Scope {
   value: Value | Values
-  readonly outer: Variable | null
-  readonly run: Run
+  readonly outer: Scope | null
+  readonly runtime: Runtime
 }
 
 export interface Expression {
-  readonly one: (here: Variable) => Value
-  /** All values, for a call or `...` at the end of a list. */
-  readonly all?: (here: Variable) => Values
+  readonly first: (scope: Scope) => Value
+  /** All values of a call or of `...`, which count at the end of a list. */
+  readonly all?: (scope: Scope) => Values
 }
 
-/** How a block was left before its end. Without values it was a `break`. */
-export class Left {
-  readonly values: Values | null
-
-  constructor(values: Values | null) {
-    this.values = values
-  }
+export const declare = (outer: Scope, value: Value | Values): Scope => {
+  outer.runtime.budget.spend(1)
+  return { value, outer, runtime: outer.runtime }
 }
 
-/** Returns the variables that the next statement sees, or how the block was left. */
-export type Statement = (here: Variable) => Variable | Left
+export const constant = (value: Value): Expression => ({ first: () => value })
 
-export type Block = (here: Variable) => Left | null
-
-export const declare = (outer: Variable, value: Value | Values): Variable => ({ value, outer, run: outer.run })
-
-export const block = (statements: ReadonlyArray<Statement>): Block => (start) => {
-  let here = start
-  for (const statement of statements) {
-    here.run.spend(1)
-    const next = statement(here)
-    if (next instanceof Left) return next
-    here = next
-  }
-  return null
-}
-
-export const constant = (value: Value): Expression => ({ one: () => value })
-
-const backBy = (here: Variable, count: number): Variable => {
-  let found: Variable | null = here
-  for (let left = count; left > 0 && found !== null; left--) found = found.outer
-  if (found === null) throw new Error("broken invariant: the parser knows where each variable is")
+const lookUp = (scope: Scope, distance: number): Scope => {
+  scope.runtime.budget.spend(distance / 32)
+  let found = scope
+  for (let left = distance; left > 0; left--) found = found.outer!
   return found
 }
 
-export const variable = (back: number): Expression => ({ one: (here) => backBy(here, back).value as Value })
+export const variable = (distance: number): Expression => ({ first: (scope) => lookUp(scope, distance).value as Value })
 
-export const rest = (back: number): Expression => {
-  const all = (here: Variable) => backBy(here, back).value as Values
-  return { one: (here) => all(here)[0], all }
-}
+const multiple = (all: (scope: Scope) => Values): Expression => ({ first: (scope) => all(scope)[0], all })
 
-export const global = (name: string): Expression => ({
-  one: ({ run }) => {
-    if (!run.globals.has(name)) throw new ScriptError(`scripts have no \`${name}\` here`)
-    return run.globals.get(name)
+export const varargs = (distance: number): Expression => multiple((scope) => lookUp(scope, distance).value as Values)
+
+export const global = (name: string): Expression => ({ first: ({ runtime }) => runtime.global(name) })
+
+export const listOf = (expressions: ReadonlyArray<Expression>): (scope: Scope) => Values => {
+  const rest = expressions.at(-1)?.all
+  const fixed = rest === undefined ? expressions : expressions.slice(0, -1)
+  return (scope) => {
+    const { budget } = scope.runtime
+    budget.spend(fixed.length / 2)
+    const values = fixed.map(({ first }) => first(scope))
+    if (rest === undefined) return values
+    const more = rest(scope)
+    budget.spend(more.length / 2)
+    return values.concat(more)
   }
+}
+
+/** Comparing, hashing, converting or copying a string takes time in proportion to its length. */
+const costOf = (value: Value): number => typeof value === "string" ? stepsFor(value) : 0.5
+
+export const index = (target: Expression, key: Expression): Expression => ({
+  first: (scope) => getField(scope.runtime, target.first(scope), key.first(scope))
 })
 
-export const listOf = (expressions: ReadonlyArray<Expression>) => (here: Variable): Values => {
-  const last = expressions.at(-1)
-  return last?.all === undefined
-    ? expressions.map(({ one }) => one(here))
-    : [...expressions.slice(0, -1).map(({ one }) => one(here)), ...last.all(here)]
+const getField = (runtime: Runtime, target: Value, key: Value): Value => {
+  runtime.budget.spend(costOf(key))
+  const table = typeof target === "string" ? runtime.global("string") : target
+  if (table instanceof Table) return table.get(key)
+  throw new ScriptError(`attempt to index a ${typeOf(target)} value`)
 }
 
-export const index = (of: Expression, key: Expression): Expression => ({
-  one: (here) => fieldOf(here, of.one(here), key.one(here))
-})
-
-const fieldOf = ({ run }: Variable, of: Value, key: Value): Value => {
-  run.spend(1)
-  if (of instanceof Table) return of.get(key)
-  const texts = run.globals.get("string")
-  if (typeof of === "string" && texts instanceof Table) return texts.get(key)
-  throw new ScriptError(`attempt to index a ${typeOf(of)} value`)
-}
-
-const isLibrary = ({ globals }: Run, table: Table): boolean =>
-  ["redis", "string", "table", "math"].some((name) => globals.get(name) === table)
-
-/** `name` is what the script calls it. */
-export const call = (called: Expression, name: string, args: ReadonlyArray<Expression>): Expression => {
-  const listed = listOf(args)
-  return several((here) => callValue(here, called.one(here), name, listed(here)))
-}
-
-export const callMethod = (of: Expression, name: string, args: ReadonlyArray<Expression>): Expression => {
-  const listed = listOf(args)
-  return several((here) => {
-    const self = of.one(here)
-    return callValue(here, fieldOf(here, self, name), name, [self, ...listed(here)])
+/** `name` is the callee as the script writes it. */
+export const call = (callee: Expression, name: string, args: ReadonlyArray<Expression>): Expression => {
+  const evaluateArgs = listOf(args)
+  const isLibraryName = /^(redis|string|table|math)\./.test(name)
+  return multiple((scope) => {
+    const called = callee.first(scope)
+    if (called === undefined && isLibraryName) throw unsupported(`the Lua function ${name}`)
+    return invoke(scope.runtime, called, evaluateArgs(scope))
   })
 }
 
-const several = (all: (here: Variable) => Values): Expression => ({ one: (here) => all(here)[0], all })
-
-const callValue = ({ run }: Variable, called: Value, name: string, args: Values): Values => {
-  run.spend(1 + args.length)
-  if (typeof called !== "function") throw new ScriptError(`scripts have no function \`${name}\` here`)
-  return run.inside(() => called(args))
+export const callMethod = (target: Expression, name: string, args: ReadonlyArray<Expression>): Expression => {
+  const evaluateArgs = listOf(args)
+  return multiple((scope) => {
+    const self = target.first(scope)
+    const method = getField(scope.runtime, self, name)
+    if (method === undefined && typeof self === "string") throw unsupported(`the Lua function string.${name}`)
+    return invoke(scope.runtime, method, [self, ...evaluateArgs(scope)])
+  })
 }
 
-/** A function with so many parameters, whose block sees them and then, if it is variadic, the rest. */
-export const closure = (parameters: number, isVariadic: boolean, body: Block): Expression => ({
-  one: (defined) => {
-    const called: Callable = (args) => {
-      let here = defined
-      for (let at = 0; at < parameters; at++) here = declare(here, args[at])
-      if (isVariadic) here = declare(here, args.slice(parameters))
-      return body(here)?.values ?? []
-    }
-    return called
+const callDepthMax = 100
+
+export const tooDeep = overLimit(`${callDepthMax} levels of nesting in a script`)
+
+/** Charges for the size of the arguments, which covers every library function that takes linear time in them. */
+export const invoke = (runtime: Runtime, callee: Value, args: Values): Values => {
+  runtime.budget.spend(args.reduce<number>((steps, arg) => steps + costOf(arg), 2))
+  if (typeof callee !== "function") throw new ScriptError(`attempt to call a ${typeOf(callee)} value`)
+  if (runtime.depth === callDepthMax) throw tooDeep
+  runtime.depth += 1
+  try {
+    return callee(args, runtime)
+  } finally {
+    runtime.depth -= 1
+  }
+}
+
+export const closure = (parameterCount: number, isVariadic: boolean, body: (scope: Scope) => Values): Expression => ({
+  first: (outer): LuaFunction => (args) => {
+    let scope = outer
+    for (let at = 0; at < parameterCount; at++) scope = declare(scope, args[at])
+    return body(isVariadic ? declare(scope, args.slice(parameterCount)) : scope)
   }
 })
 
-const compared = (left: Value, right: Value, holds: (order: number) => boolean): boolean => {
-  if (typeof left === "number" && typeof right === "number") return holds(left - right)
-  if (typeof left === "string" && typeof right === "string") return holds(left < right ? -1 : Number(left > right))
+type Operator = (left: Value, right: Value) => Value
+
+const comparison = (compare: <A extends number | string>(left: A, right: A) => boolean): Operator => (left, right) => {
+  if (typeof left === "number" && typeof right === "number") return compare(left, right)
+  if (typeof left === "string" && typeof right === "string") return compare(left, right)
   throw new ScriptError(`attempt to compare ${typeOf(left)} with ${typeOf(right)}`)
 }
 
-const numeric = (calculate: (left: number, right: number) => number) => (left: Value, right: Value): Value => {
-  const [one, other] = [numberIn(left), numberIn(right)]
-  if (one !== undefined && other !== undefined) return calculate(one, other)
-  throw new ScriptError(`attempt to perform arithmetic on a ${typeOf(one === undefined ? left : right)} value`)
+const operand = (value: Value): number => {
+  const number = toNumber(value)
+  if (number === undefined) throw new ScriptError(`attempt to perform arithmetic on a ${typeOf(value)} value`)
+  return number
 }
 
-const joined = (left: Value, right: Value): Value => {
-  for (const value of [left, right]) {
-    if (typeof value === "string" || typeof value === "number") continue
-    throw new ScriptError(`attempt to concatenate a ${typeOf(value)} value`)
-  }
-  return textOf(left) + textOf(right)
+const arithmetic = (calculate: (left: number, right: number) => number): Operator => (left, right) =>
+  calculate(operand(left), operand(right))
+
+const concatOperand = (value: Value): string => {
+  if (typeof value === "string" || typeof value === "number") return toText(value)
+  throw new ScriptError(`attempt to concatenate a ${typeOf(value)} value`)
 }
 
-const operators: Readonly<Record<string, (left: Value, right: Value) => Value>> = {
+/** C's `pow` returns 1 in these cases, and JavaScript's returns NaN. */
+const power = (base: number, exponent: number): number =>
+  base === 1 || (base === -1 && Math.abs(exponent) === Infinity) ? 1 : base ** exponent
+
+const operators: Readonly<Record<string, Operator>> = {
   "==": (left, right) => left === right,
   "~=": (left, right) => left !== right,
-  "<": (left, right) => compared(left, right, (order) => order < 0),
-  "<=": (left, right) => compared(left, right, (order) => order <= 0),
-  ">": (left, right) => compared(left, right, (order) => order > 0),
-  ">=": (left, right) => compared(left, right, (order) => order >= 0),
-  "+": numeric((left, right) => left + right),
-  "-": numeric((left, right) => left - right),
-  "*": numeric((left, right) => left * right),
-  "/": numeric((left, right) => left / right),
-  "%": numeric((left, right) => left - Math.floor(left / right) * right),
-  "^": numeric((left, right) => left ** right),
-  "..": joined
+  "<": comparison((left, right) => left < right),
+  "<=": comparison((left, right) => left <= right),
+  ">": comparison((left, right) => left > right),
+  ">=": comparison((left, right) => left >= right),
+  "+": arithmetic((left, right) => left + right),
+  "-": arithmetic((left, right) => left - right),
+  "*": arithmetic((left, right) => left * right),
+  "/": arithmetic((left, right) => left / right),
+  "%": arithmetic((left, right) => left - Math.floor(left / right) * right),
+  "^": arithmetic(power),
+  "..": (left, right) => concatOperand(left) + concatOperand(right)
 }
 
-export const binary = (sign: string, left: Expression, right: Expression): Expression => {
-  if (sign === "and") return { one: (here) => chosen(left.one(here), false, () => right.one(here)) }
-  if (sign === "or") return { one: (here) => chosen(left.one(here), true, () => right.one(here)) }
-  const operate = operators[sign]
-  if (operate === undefined) throw new Error(`broken invariant: ${sign} is no operator`)
+/** Formatting a number takes several times as long as arithmetic. */
+export const formatSteps = 10
+
+export const binary = (symbol: string, left: Expression, right: Expression): Expression => {
+  const operate = operators[symbol]
+  if (operate === undefined) return shortCircuit(symbol === "or", left, right)
+  const steps = symbol === ".." ? formatSteps : 0
   return {
-    one: (here) => {
-      const value = operate(left.one(here), right.one(here))
-      here.run.spend(typeof value === "string" ? costOf(value) : 1)
-      return value
+    first: (scope) => {
+      scope.runtime.budget.spend(1)
+      const [a, b] = [left.first(scope), right.first(scope)]
+      scope.runtime.budget.spend(costOf(a) + costOf(b) + (typeof a === "number" || typeof b === "number" ? steps : 0))
+      return operate(a, b)
     }
   }
 }
 
-/** A script may make texts as long as it has steps for them. */
-export const costOf = (text: string): number => 1 + text.length / 16
+const shortCircuit = (stopsAt: boolean, left: Expression, right: Expression): Expression => ({
+  first: (scope) => {
+    scope.runtime.budget.spend(1)
+    const value = left.first(scope)
+    return isTruthy(value) === stopsAt ? value : right.first(scope)
+  }
+})
 
-const chosen = (value: Value, keepsTrue: boolean, other: () => Value): Value =>
-  isTrue(value) === keepsTrue ? value : other()
-
-export const unary = (sign: string, of: Expression): Expression => ({
-  one: (here) => {
-    const value = of.one(here)
-    if (sign === "not") return !isTrue(value)
-    if (sign === "-") return numeric((zero, number) => zero - number)(0, value)
-    if (typeof value === "string" || value instanceof Table) return value.length
+export const unary = (symbol: string, target: Expression): Expression => ({
+  first: (scope) => {
+    const { budget } = scope.runtime
+    const value = target.first(scope)
+    budget.spend(symbol === "-" ? costOf(value) : 1)
+    if (symbol === "not") return !isTruthy(value)
+    if (symbol === "-") return -operand(value)
+    if (typeof value === "string") return value.length
+    if (value instanceof Table) return value.length(budget)
     throw new ScriptError(`attempt to get length of a ${typeOf(value)} value`)
   }
 })
 
 export interface Field {
-  /** Null for the next place in the list. */
+  /** Null for the next array position. */
   readonly key: Expression | null
   readonly value: Expression
 }
 
-export const table = (fields: ReadonlyArray<Field>): Expression => {
-  const listed = listOf(fields.flatMap(({ key, value }) => key === null ? [value] : []))
-  return {
-    one: (here) => {
-      const values = listed(here)
-      here.run.spend(fields.length + values.length)
-      const made = Table.of(values)
-      for (const { key, value } of fields) if (key !== null) made.set(key.one(here), value.one(here))
-      return made
+/** Fields are evaluated in order. As in Lua, positional values are stored last, so they win over equal keys. */
+export const table = (fields: ReadonlyArray<Field>): Expression => ({
+  first: (scope) => {
+    const { budget } = scope.runtime
+    budget.spend(4 + fields.length)
+    const made = new Table()
+    let items: Array<Value> = []
+    for (const [at, { key, value }] of fields.entries()) {
+      if (key !== null) setField(scope, made, key.first(scope), value.first(scope))
+      else if (at === fields.length - 1 && value.all !== undefined) items = items.concat(value.all(scope))
+      else items.push(value.first(scope))
     }
+    budget.spend(items.length)
+    items.forEach((item, at) => made.set(at + 1, item))
+    return made
   }
+})
+
+const setField = ({ runtime }: Scope, target: Value, key: Value, value: Value): void => {
+  runtime.budget.spend(1 + costOf(key))
+  if (!(target instanceof Table)) throw new ScriptError(`attempt to index a ${typeOf(target)} value`)
+  target.set(key, value)
 }
 
-/** Finds the place first: the values may change what it is found by. */
-export type Assign = (here: Variable) => (value: Value) => void
+/** Resolves the target of an assignment before the values are evaluated, and returns its setter. */
+export type Assignable = (scope: Scope) => (value: Value) => void
 
-export const assignVariable = (back: number): Assign => (here) => {
-  const variable = backBy(here, back)
-  return (value) => void (variable.value = value)
+export const assignVariable = (distance: number): Assignable => (scope) => {
+  const found = lookUp(scope, distance)
+  return (value) => void (found.value = value)
 }
 
-export const assignGlobal = (name: string): Assign => () => {
-  throw new ScriptError(`scripts may set no global variable: write \`local ${name}\``)
+export const assignGlobal = (name: string): Assignable => () => () => {
+  throw new ScriptError(`Attempt to modify a readonly table: write 'local ${name}'`)
 }
 
-export const assignField = (of: Expression, key: Expression): Assign => (here) => {
-  const [changed, place] = [of.one(here), key.one(here)]
-  if (!(changed instanceof Table)) throw new ScriptError(`attempt to index a ${typeOf(changed)} value`)
-  if (isLibrary(here.run, changed)) throw new ScriptError("scripts may not change what they are given")
-  return (value) => changed.set(place, value)
+export const assignField = (target: Expression, key: Expression): Assignable => (scope) => {
+  const [table, field] = [target.first(scope), key.first(scope)]
+  return (value) => setField(scope, table, field, value)
 }

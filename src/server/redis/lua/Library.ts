@@ -1,202 +1,276 @@
 /**
- * The functions that scripts can call: those of Lua that lock scripts use, and `redis`.
+ * The globals of a script: the parts of Lua's standard library that lock scripts use, and `redis`.
+ *
+ * `invoke` has charged for the size of the arguments. A function that can do more work than that charges for it first.
  */
+import { Buffer } from "node:buffer"
 import { hash } from "node:crypto"
-import { costOf, type Run } from "./Expressions.ts"
+import { stepsFor } from "../CpuBudget.ts"
+import { unsupported } from "../Errors.ts"
+import { formatSteps, invoke } from "./Expressions.ts"
 import {
-  type Callable,
-  isTrue,
-  numberIn,
+  isTruthy,
+  type LuaFunction,
+  type Runtime,
   ScriptError,
   Table,
-  textOf,
-  textOfNumber,
+  toInteger,
+  toNumber,
+  toText,
   typeOf,
   type Value,
   type Values
 } from "./Values.ts"
 
-/** Does one command, or throws a `ScriptError`. */
-export type Call = (command: ReadonlyArray<string>) => Value
+type Functions = Readonly<Record<string, LuaFunction>>
 
-type Functions = Readonly<Record<string, Callable>>
+const badArgument = (at: number, problem: string) => new ScriptError(`bad argument #${at + 1} (${problem})`)
 
-const numberAt = (args: Values, at: number, fallback?: number): number => {
-  const number = numberIn(args[at]) ?? (args[at] === undefined ? fallback : undefined)
-  if (number === undefined) throw new ScriptError(`bad argument #${at + 1}: number expected, got ${typeOf(args[at])}`)
+const anyAt = (args: Values, at: number): Value => {
+  if (at >= args.length) throw badArgument(at, "value expected")
+  return args[at]
+}
+
+const numberAt = (args: Values, at: number): number => {
+  const number = toNumber(args[at])
+  if (number === undefined) throw badArgument(at, `number expected, got ${typeOf(args[at])}`)
   return number
 }
 
+const integerAt = (args: Values, at: number, fallback?: number): number =>
+  args[at] === undefined && fallback !== undefined ? fallback : toInteger(numberAt(args, at))
+
+/** Lua takes an index as a C `int`, which wraps. */
+const indexAt = (args: Values, at: number, fallback?: number): number => integerAt(args, at, fallback) | 0
+
 const textAt = (args: Values, at: number): string => {
   const value = args[at]
-  if (typeof value === "string" || typeof value === "number") return textOf(value)
-  throw new ScriptError(`bad argument #${at + 1}: string expected, got ${typeOf(value)}`)
+  if (typeof value === "string" || typeof value === "number") return toText(value)
+  throw badArgument(at, `string expected, got ${typeOf(value)}`)
 }
 
 const tableAt = (args: Values, at: number): Table => {
   const value = args[at]
   if (value instanceof Table) return value
-  throw new ScriptError(`bad argument #${at + 1}: table expected, got ${typeOf(value)}`)
+  throw badArgument(at, `table expected, got ${typeOf(value)}`)
 }
 
-const next: Callable = (args) => {
-  const { entries } = tableAt(args, 0)
-  const [, key] = args
-  const at = key === undefined ? 0 : entries.findIndex(([known]) => known === key) + 1
-  return entries[at] ?? []
+/** The elements of the table in the first argument, between the optional bounds at `at` and `at + 1`. */
+const rangeAt = (args: Values, at: number, { budget }: Runtime): Values => {
+  const table = tableAt(args, 0)
+  const from = indexAt(args, at, 1)
+  const length = Math.max(0, indexAt(args, at + 1, table.length(budget)) - from + 1)
+  budget.spend(length)
+  return Array.from({ length }, (_, offset) => table.get(from + offset))
 }
 
-const nextInList: Callable = (args) => {
-  const place = numberAt(args, 1) + 1
-  const value = tableAt(args, 0).get(place)
-  return value === undefined ? [] : [place, value]
+const next: LuaFunction = (args, { budget }) => {
+  const [table, key] = [tableAt(args, 0), args[1]]
+  budget.spend(table.size)
+  const entries = [...table.entries()]
+  const at = key === undefined ? -1 : entries.findIndex(([known]) => known === key)
+  if (key !== undefined && at < 0) throw unsupported("next() with a key that is not in the table", "Use pairs().")
+  return entries[at + 1] ?? [undefined]
 }
 
-/** The places of a list from the argument at `at` to the one behind it: all, if a script does not say. */
-const partOf = (args: Values, at: number): Values => {
-  const { length, list } = tableAt(args, 0)
-  return list.slice(numberAt(args, at, 1) - 1, numberAt(args, at + 1, length))
+const nextIndex: LuaFunction = (args) => {
+  const index = indexAt(args, 1) + 1
+  const value = tableAt(args, 0).get(index)
+  return value === undefined ? [] : [index, value]
 }
 
-const basics = (run: Run): Functions => ({
+const parseInBase = (text: string, base: number): number | undefined => {
+  if (base < 2 || base > 36) throw badArgument(1, "base out of range")
+  const [, sign, digits] =
+    (base === 16 ? /^[\t-\r ]*([+-]?)(?:0x)?(\w+)[\t-\r ]*$/i : /^[\t-\r ]*([+-]?)(\w+)[\t-\r ]*$/)
+      .exec(text) ?? []
+  if (digits === undefined || ![...digits].every((digit) => Number.parseInt(digit, 36) < base)) return undefined
+  // C's `strtoul` saturates, and wraps negative numbers.
+  const number = Math.min(Number.parseInt(digits, base), 2 ** 64)
+  return sign === "-" && number > 0 && number < 2 ** 64 ? 2 ** 64 - number : number
+}
+
+/** Throwing and catching an exception takes as long as this many other operations. */
+const throwSteps = 50
+
+const base: Functions = {
   assert: (args) => {
-    if (!isTrue(args[0])) throw new ScriptError(args[1] ?? "assertion failed!")
-    return args
+    if (isTruthy(anyAt(args, 0))) return args
+    throw new ScriptError(args[1] === undefined ? "assertion failed!" : textAt(args, 1))
   },
   error: ([value]) => {
     throw new ScriptError(value)
   },
-  ipairs: (args) => [nextInList, tableAt(args, 0), 0],
-  next: (args) => {
-    run.spend(tableAt(args, 0).entries.length)
-    return next(args)
-  },
+  ipairs: (args) => [nextIndex, tableAt(args, 0), 0],
+  next,
   pairs: (args) => {
-    const entries = tableAt(args, 0).entries.values()
-    run.spend(tableAt(args, 0).entries.length)
-    return [() => entries.next().value ?? []]
+    const table = tableAt(args, 0)
+    const entries = table.entries()
+    return [() => entries.next().value ?? [undefined], table, undefined]
   },
-  pcall: ([called, ...args]) => {
+  pcall: (args, runtime) => {
+    const callee = anyAt(args, 0)
     try {
-      if (typeof called !== "function") throw new ScriptError(`attempt to call a ${typeOf(called)} value`)
-      return [true, ...called(args)]
+      return [true, ...invoke(runtime, callee, args.slice(1))]
     } catch (error) {
-      if (error instanceof ScriptError) return [false, error.value]
-      throw error
+      if (!(error instanceof ScriptError)) throw error
+      runtime.budget.spend(throwSteps)
+      return [false, errorTextIn(error.value) ?? error.value]
     }
   },
-  select: ([which, ...args]) => {
-    if (which === "#") return [args.length]
-    const from = numberAt([which], 0)
-    return args.slice(from < 0 ? from : from - 1)
+  select: (args) => {
+    if (typeof args[0] === "string" && args[0].startsWith("#")) return [args.length - 1]
+    const index = indexAt(args, 0)
+    if (index === 0 || index <= -args.length) throw badArgument(0, "index out of range")
+    return args.slice(index)
   },
-  tonumber: (args) => [numberIn(args[0], numberAt(args, 1, 10))],
-  tostring: ([value]) => [textOf(value)],
-  type: ([value]) => [typeOf(value)],
-  unpack: (args) => {
-    const list = partOf(args, 1)
-    run.spend(list.length)
-    return list
-  }
-})
-
-/** From 1 on, and negative from the end. */
-const slice = (text: string, from: number, to: number): string => {
-  const start = from < 0 ? Math.max(text.length + from, 0) : Math.max(from - 1, 0)
-  return text.slice(start, to < 0 ? Math.max(text.length + to + 1, 0) : to)
+  tonumber: (args) => {
+    const radix = indexAt(args, 1, 10)
+    return [radix === 10 ? toNumber(anyAt(args, 0)) : parseInBase(textAt(args, 0), radix)]
+  },
+  tostring: (args, { budget }) => {
+    budget.spend(formatSteps)
+    return [toText(anyAt(args, 0))]
+  },
+  type: (args) => [typeOf(anyAt(args, 0))],
+  unpack: (args, runtime) => rangeAt(args, 1, runtime)
 }
 
-const texts = (run: Run): Functions => ({
-  format: (args) => {
+/** The message of an error reply, which scripts see as `{ err = message }`. */
+export const errorTextIn = (value: Value): string | undefined => {
+  const text = value instanceof Table ? value.get("err") : undefined
+  return typeof text === "string" ? text : undefined
+}
+
+/** Changes only ASCII letters, as C does. */
+const changeCase = (first: number): LuaFunction => (args) => {
+  const bytes = Buffer.from(textAt(args, 0), "latin1")
+  for (let at = 0; at < bytes.length; at++) if (bytes[at]! >= first && bytes[at]! < first + 26) bytes[at]! ^= 0x20
+  return [bytes.toString("latin1")]
+}
+
+const string: Functions = {
+  format: (args, { budget }) => {
     let at = 0
-    const text = textAt(args, 0).replaceAll(/%(.)/g, (_, kind: string) => {
-      if (kind === "%") return "%"
-      at += 1
-      if (kind === "s") return textOf(args[at])
-      if (kind === "d") return textOfNumber(Math.trunc(numberAt(args, at)))
-      throw new ScriptError(`string.format knows %s and %d here, and not %${kind}`)
-    })
-    run.spend(costOf(text))
-    return [text]
+    return [
+      textAt(args, 0).replaceAll(/%([^]?)/g, (specifier, kind: string) => {
+        budget.spend(formatSteps)
+        if (kind === "%") return "%"
+        at += 1
+        if (kind === "s") return textAt(args, at)
+        if (kind === "d") return String(BigInt(integerAt(args, at)))
+        throw unsupported(`${JSON.stringify(specifier)} in string.format`, "It supports %s, %d and %%.")
+      })
+    ]
   },
   len: (args) => [textAt(args, 0).length],
-  lower: (args) => [textAt(args, 0).replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())],
-  sub: (args) => [slice(textAt(args, 0), numberAt(args, 1), numberAt(args, 2, -1))],
-  upper: (args) => [textAt(args, 0).replaceAll(/[a-z]+/g, (letters) => letters.toUpperCase())]
-})
-
-const tables = (run: Run): Functions => ({
-  concat: (args) => {
-    const text = partOf(args, 2).map((value) => textAt([value], 0)).join(args[1] === undefined ? "" : textAt(args, 1))
-    run.spend(costOf(text))
-    return [text]
+  lower: changeCase("A".charCodeAt(0)),
+  sub: (args) => {
+    const text = textAt(args, 0)
+    const position = (index: number) => Math.max(0, index < 0 ? text.length + index + 1 : index)
+    return [text.slice(Math.max(1, position(integerAt(args, 1))) - 1, position(integerAt(args, 2, -1)))]
   },
-  insert: (args) => {
-    const table = tableAt(args, 0)
-    if (args.length > 2) throw new ScriptError("table.insert only adds to the end here")
-    table.set(table.length + 1, args[1])
+  upper: changeCase("a".charCodeAt(0))
+}
+
+const table: Functions = {
+  concat: (args, runtime) => {
+    const separator = args[1] === undefined ? "" : textAt(args, 1)
+    const parts = rangeAt(args, 2, runtime).map((value) => {
+      runtime.budget.spend((typeof value === "string" ? stepsFor(value) : formatSteps) + separator.length / 16)
+      return textAt([value], 0)
+    })
+    return [parts.join(separator)]
+  },
+  getn: (args, { budget }) => [tableAt(args, 0).length(budget)],
+  insert: (args, { budget }) => {
+    const target = tableAt(args, 0)
+    if (args.length === 3) throw unsupported("table.insert with a position")
+    if (args.length !== 2) throw new ScriptError("wrong number of arguments to 'insert'")
+    target.set(target.length(budget) + 1, args[1])
     return []
   },
-  getn: (args) => [tableAt(args, 0).length]
-})
+  unpack: base["unpack"]!
+}
 
-const numbers: Functions = {
+/** Unlike `Math.max`, Lua keeps the earlier argument when a comparison with NaN is false. */
+const extreme = (isBetter: (candidate: number, best: number) => boolean): LuaFunction => (args) => [
+  args.map((_, at) => numberAt(args, at))
+    .reduce((best, candidate) => isBetter(candidate, best) ? candidate : best, numberAt(args, 0))
+]
+
+const math: Functions = {
   abs: (args) => [Math.abs(numberAt(args, 0))],
   ceil: (args) => [Math.ceil(numberAt(args, 0))],
   floor: (args) => [Math.floor(numberAt(args, 0))],
-  max: (args) => [Math.max(...args.map((_, at) => numberAt(args, at)))],
-  min: (args) => [Math.min(...args.map((_, at) => numberAt(args, at)))]
+  max: extreme((candidate, best) => candidate > best),
+  min: extreme((candidate, best) => candidate < best)
 }
 
-const replyWith = (field: string, text: string): Values => {
-  const reply = new Table()
-  reply.set(field, text)
-  return [reply]
+const errorReply = (err: string): Table => Table.withFields({ err })
+
+/** Covers the exception that a failing command throws. */
+const commandSteps = throwSteps
+
+const redisPcall: LuaFunction = (args, { budget, redisCall }) => {
+  budget.spend(commandSteps + 2 * args.length)
+  if (args.length === 0) return [errorReply("ERR Please specify at least one argument for this redis lib call")]
+  return args.every((arg) => typeof arg === "string" || typeof arg === "number")
+    ? [redisCall(args.map(String))]
+    : [errorReply("ERR Lua redis lib command arguments must be strings or integers")]
 }
 
-const redis = (call: Call): Functions => {
-  const commandOf = (args: Values): ReadonlyArray<string> =>
-    args.map((arg) => {
-      if (typeof arg === "string") return arg
-      if (typeof arg === "number") return String(arg)
-      throw new ScriptError("Lua redis lib command arguments must be strings or integers")
-    })
-  return {
-    call: (args) => [call(commandOf(args))],
-    pcall: (args) => {
-      try {
-        return [call(commandOf(args))]
-      } catch (error) {
-        if (!(error instanceof ScriptError)) throw error
-        return error.value instanceof Table ? [error.value] : replyWith("err", textOf(error.value))
-      }
-    },
-    error_reply: (args) => replyWith("err", textAt(args, 0)),
-    status_reply: (args) => replyWith("ok", textAt(args, 0)),
-    sha1hex: (args) => [hash("sha1", textAt(args, 0), "hex")],
-    log: () => [],
-    replicate_commands: () => [true],
-    setresp: () => []
+const replyFrom = (make: (text: string) => Table): LuaFunction => (args) => {
+  const [text] = args
+  return [
+    args.length === 1 && typeof text === "string" ? make(text) : errorReply("ERR wrong number or type of arguments")
+  ]
+}
+
+const redis: Functions = {
+  call: (args, runtime) => {
+    const result = redisPcall(args, runtime)
+    if (errorTextIn(result[0]) !== undefined) throw new ScriptError(result[0])
+    return result
+  },
+  pcall: redisPcall,
+  error_reply: replyFrom((text) => errorReply(`${text.includes(" ") ? "" : "ERR "}${text.replace(/^-/, "")}`)),
+  status_reply: replyFrom((ok) => Table.withFields({ ok })),
+  sha1hex: (args, { budget }) => {
+    if (args.length !== 1) throw new ScriptError("wrong number of arguments")
+    budget.spend(commandSteps)
+    const [value] = args
+    const text = typeof value === "string" || typeof value === "number" ? toText(value) : ""
+    return [hash("sha1", Buffer.from(text, "latin1"), "hex")]
+  },
+  log: () => [],
+  replicate_commands: () => [true],
+  setresp: (args) => {
+    if (toNumber(args[0]) !== 2) throw unsupported("redis.setresp with another version than 2")
+    return []
   }
 }
 
-const tableOf = (functions: Functions): Table => {
-  const table = new Table()
-  for (const [name, value] of Object.entries(functions)) table.set(name, value)
-  return table
-}
+const library = (fields: Readonly<Record<string, Value>>): Table =>
+  Object.assign(Table.withFields(fields), { isReadOnly: true })
 
-export const libraryOf = (run: Run, call: Call): ReadonlyMap<string, Value> => {
-  const own = tableOf(redis(call))
-  ;["LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"].forEach((name, level) => own.set(name, level))
-  const tableFunctions = tableOf(tables(run))
-  const basic = basics(run)
-  tableFunctions.set("unpack", basic["unpack"])
-  return new Map<string, Value>([
-    ...Object.entries(basic),
-    ["redis", own],
-    ["string", tableOf(texts(run))],
-    ["table", tableFunctions],
-    ["math", tableOf(numbers)]
-  ])
+const globals: ReadonlyMap<string, Value> = new Map<string, Value>([
+  ...Object.entries(base),
+  ["redis", library({ ...redis, LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 })],
+  ["string", library(string)],
+  ["table", library(table)],
+  ["math", library({ ...math, huge: Infinity, pi: Math.PI })]
+])
+
+/** Redis and Valkey have these, so a script must not get the error for an undefined variable, which it could catch. */
+const missingGlobals = new Set(
+  ("_G _VERSION bit cjson cmsgpack collectgarbage coroutine gcinfo getmetatable load loadstring os rawequal rawget " +
+    "rawset server setmetatable struct xpcall").split(" ")
+)
+
+export const libraryGlobal = (name: string): Value => {
+  const value = globals.get(name)
+  if (value !== undefined) return value
+  if (missingGlobals.has(name)) throw unsupported(`${name} in scripts`)
+  throw new ScriptError(`Script attempted to access nonexistent global variable '${name}'`)
 }

@@ -1,20 +1,24 @@
 /**
- * Reads the text of a script as Lua 5.1 and makes it into code. There is no tree between the two.
+ * A recursive-descent parser for Lua 5.1. It compiles directly to closures, without a syntax tree.
  */
-import * as Code from "./Expressions.ts"
-import { Cursor } from "./Cursor.ts"
-import * as Flow from "./Statements.ts"
+import { overLimit, unsupported } from "../Errors.ts"
+import * as Expressions from "./Expressions.ts"
+import type { Assignable, Expression, Field } from "./Expressions.ts"
+import { Lexer } from "./Lexer.ts"
+import * as Statements from "./Statements.ts"
+import type { Block, Statement } from "./Statements.ts"
+import { toNumber, type Value } from "./Values.ts"
 
-/** The names of the variables that a part of the script sees, the latest one first. */
-interface Scope {
+/** The names in scope, innermost first. It mirrors the list of variables at run time. */
+interface Names {
   readonly name: string
-  readonly outer: Scope | null
+  readonly outer: Names | null
+  readonly count: number
 }
 
-/** The rest of the arguments, as a variable. */
-const dots = "..."
+const varargs = "..."
 
-/** How strongly operators bind on their left and right. */
+/** The left and right binding power of each binary operator. */
 const priorities: Readonly<Record<string, readonly [number, number]>> = {
   or: [1, 1],
   and: [2, 2],
@@ -36,263 +40,286 @@ const unaryPriority = 8
 
 const constants: Readonly<Record<string, boolean | undefined>> = { nil: undefined, true: true, false: false }
 
-type Parsed = readonly [statement: Code.Statement, scope: Scope]
+const nestingMax = 100
+
+/** Lua allows 200 in each function. */
+const variablesMax = 400
+
+/** A variable, a field or a call. */
+interface Suffixed {
+  readonly expression: Expression
+  readonly assignable?: Assignable
+  readonly isCall?: true
+}
 
 class Parser {
-  readonly #text: Cursor
+  readonly #lexer: Lexer
+  #nesting = 0
+  /** What the innermost function allows at the current position. */
+  #context = { isVariadic: true, isInLoop: false }
 
   constructor(source: string) {
-    this.#text = new Cursor(source)
+    this.#lexer = new Lexer(source)
   }
 
-  whole(scope: Scope): Code.Block {
-    const body = this.#block(scope)
-    return this.#text.token.kind === "end" ? body : this.#text.fail("the end expected")
+  chunk(): Block {
+    const body = this.#block({ name: varargs, outer: null, count: 0 })
+    return this.#lexer.token.kind === "eof" ? body : this.#lexer.fail("'<eof>' expected")
   }
 
-  /** `last` is a statement that sees the variables of the block. */
-  #block(start: Scope, last?: (scope: Scope) => Code.Statement): Code.Block {
-    return this.#text.nested(() => {
-      const statements: Array<Code.Statement> = []
-      let scope = start
-      while (!this.#text.isAtBlockEnd) {
-        if (this.#text.skip(";")) continue
-        const [statement, next] = this.#statement(scope)
+  #nested<A>(parse: () => A, context = this.#context): A {
+    if (this.#nesting === nestingMax) throw Expressions.tooDeep
+    const outer = this.#context
+    this.#nesting += 1
+    this.#context = context
+    const parsed = parse()
+    this.#nesting -= 1
+    this.#context = outer
+    return parsed
+  }
+
+  /** `trailer` parses a further statement that can use the block's variables. */
+  #block(outer: Names, context = this.#context, trailer?: (names: Names) => Statement): Block {
+    return this.#nested(() => {
+      const statements: Array<Statement> = []
+      let names = outer
+      let isOver = false
+      while (!isOver && !this.#lexer.isAtBlockEnd) {
+        isOver = this.#lexer.isAt("return") || this.#lexer.isAt("break")
+        const [statement, next] = this.#lexer.accept("local") ? this.#local(names) : [this.#statement(names), names]
         statements.push(statement)
-        scope = next
+        names = next
+        this.#lexer.accept(";")
       }
-      if (last !== undefined) statements.push(last(scope))
-      return Code.block(statements)
-    })
+      if (trailer !== undefined) statements.push(trailer(names))
+      return Statements.block(statements)
+    }, context)
   }
 
-  #blockUntilEnd(scope: Scope): Code.Block {
-    const body = this.#block(scope)
-    this.#text.need("end")
+  #blockToEnd(names: Names, context = this.#context): Block {
+    const body = this.#block(names, context)
+    this.#lexer.expect("end")
     return body
   }
 
-  #statement(scope: Scope): Parsed {
-    if (this.#text.skip("local")) return this.#local(scope)
-    return [this.#plainStatement(scope), scope]
+  #loopBody(names: Names): Block {
+    this.#lexer.expect("do")
+    return this.#blockToEnd(names, { ...this.#context, isInLoop: true })
   }
 
-  #plainStatement(scope: Scope): Code.Statement {
-    if (this.#text.skip("if")) return this.#if(scope)
-    if (this.#text.skip("for")) return this.#for(scope)
-    if (this.#text.skip("do")) return Flow.within(this.#blockUntilEnd(scope))
-    if (this.#text.skip("break")) return Flow.leave(null)
-    if (this.#text.skip("while")) {
-      const condition = this.#expression(scope)
-      this.#text.need("do")
-      return Flow.whileTrue(condition, this.#blockUntilEnd(scope))
-    }
-    if (this.#text.skip("repeat")) {
-      return Flow.repeatUntil(this.#block(scope, (inner) => {
-        this.#text.need("until")
-        return Flow.until(this.#expression(inner))
+  #statement(names: Names): Statement {
+    const lexer = this.#lexer
+    if (lexer.accept("if")) return this.#if(names)
+    if (lexer.accept("for")) return this.#for(names)
+    if (lexer.accept("do")) return Statements.doBlock(this.#blockToEnd(names))
+    if (lexer.accept("break")) return this.#context.isInLoop ? Statements.breakLoop : lexer.fail("no loop to break")
+    if (lexer.accept("while")) return Statements.whileLoop(this.#expression(names), this.#loopBody(names))
+    if (lexer.accept("repeat")) {
+      return Statements.repeatLoop(this.#block(names, { ...this.#context, isInLoop: true }, (inner) => {
+        lexer.expect("until")
+        return Statements.until(this.#expression(inner))
       }))
     }
-    if (this.#text.skip("return")) {
-      const isBare = this.#text.isAtBlockEnd || this.#text.isNext(";")
-      return Flow.leave(isBare ? [] : this.#expressions(scope))
+    if (lexer.accept("return")) {
+      return Statements.returnValues(lexer.isAtBlockEnd || lexer.isAt(";") ? [] : this.#expressions(names))
     }
-    if (this.#text.skip("function")) {
-      const { assign } = this.#variable(scope)
-      return Flow.assign([assign], [this.#function(scope)])
+    if (lexer.accept("function")) {
+      const { assignable } = this.#variable(names)
+      if (lexer.isAt(".") || lexer.isAt(":")) throw unsupported("'function a.b()'", "Write 'a.b = function()'.")
+      return Statements.assign([assignable], [this.#function(names)])
     }
-    return this.#assignOrCall(scope)
+    return this.#assignmentOrCall(names)
   }
 
-  #local(scope: Scope): Parsed {
-    if (this.#text.skip("function")) {
-      const own = { name: this.#text.name(), outer: scope }
-      return [Flow.localFunction(this.#function(own)), own]
+  #local(names: Names): readonly [Statement, Names] {
+    if (this.#lexer.accept("function")) {
+      const inner = withName(names, this.#lexer.name())
+      return [Statements.localFunction(this.#function(inner)), inner]
     }
-    const names = this.#text.names()
-    const values = this.#text.skip("=") ? this.#expressions(scope) : []
-    return [Flow.local(names.length, values), names.reduce(within, scope)]
+    const declared = this.#lexer.names()
+    const values = this.#lexer.accept("=") ? this.#expressions(names) : []
+    return [Statements.local(declared.length, values), declared.reduce(withName, names)]
   }
 
-  #if(scope: Scope): Code.Statement {
-    const branches: Array<readonly [Code.Expression | null, Code.Block]> = []
+  #if(names: Names): Statement {
+    const branches: Array<readonly [Expression, Block]> = []
     do {
-      const condition = this.#expression(scope)
-      this.#text.need("then")
-      branches.push([condition, this.#block(scope)])
-    } while (this.#text.skip("elseif"))
-    if (this.#text.skip("else")) branches.push([null, this.#block(scope)])
-    this.#text.need("end")
-    return Flow.branch(branches)
+      const condition = this.#expression(names)
+      this.#lexer.expect("then")
+      branches.push([condition, this.#block(names)])
+    } while (this.#lexer.accept("elseif"))
+    if (this.#lexer.accept("else")) branches.push([Expressions.constant(true), this.#block(names)])
+    this.#lexer.expect("end")
+    return Statements.ifElse(branches)
   }
 
-  #for(scope: Scope): Code.Statement {
-    const names = this.#text.names()
-    const isNumeric = this.#text.skip("=")
-    if (!isNumeric) this.#text.need("in")
-    const values = this.#expressions(scope)
-    this.#text.need("do")
-    const body = this.#blockUntilEnd(names.reduce(within, scope))
-    return isNumeric ? Flow.forNumbers(values, body) : Flow.forEach(names.length, values, body)
+  #for(names: Names): Statement {
+    const declared = this.#lexer.names()
+    const isNumeric = declared.length === 1 && this.#lexer.accept("=")
+    if (!isNumeric) this.#lexer.expect("in")
+    const values = this.#expressions(names)
+    if (isNumeric && values.length !== 2 && values.length !== 3) this.#lexer.fail("'for' needs two or three numbers")
+    const body = this.#loopBody(declared.reduce(withName, names))
+    return isNumeric ? Statements.numericFor(values, body) : Statements.genericFor(declared.length, values, body)
   }
 
-  #assignOrCall(scope: Scope): Code.Statement {
-    const targets = [this.#target(scope)]
-    while (this.#text.skip(",")) targets.push(this.#target(scope))
-    const [{ expression, isCall }] = targets as [Target]
-    if (targets.length === 1 && isCall) return Flow.evaluate(expression)
-    this.#text.need("=")
-    return Flow.assign(
-      targets.map(({ assign }) => assign ?? this.#text.fail("a variable expected")),
-      this.#expressions(scope)
-    )
+  #assignmentOrCall(names: Names): Statement {
+    const first = this.#suffixed(names)
+    if (first.isCall) return Statements.evaluate(first.expression)
+    const targets = [first]
+    while (this.#lexer.accept(",")) targets.push(this.#suffixed(names))
+    this.#lexer.expect("=")
+    const assignables = targets.map(({ assignable }) => assignable ?? this.#lexer.fail("variable expected"))
+    return Statements.assign(assignables, this.#expressions(names))
   }
 
-  /** A variable, a field or a call. */
-  #target(scope: Scope): Target {
-    let name = this.#text.token.text
-    let target = this.#first(scope)
+  #suffixed(names: Names): Suffixed {
+    const lexer = this.#lexer
+    let path = lexer.token.text
+    let parsed = this.#primary(names)
     while (true) {
-      const of = target.expression
-      if (this.#text.skip(".")) {
-        const field = this.#text.name()
-        name += `.${field}`
-        target = fieldOf(of, Code.constant(field))
-      } else if (this.#text.skip("[")) {
-        target = fieldOf(of, this.#expression(scope))
-        this.#text.need("]")
-      } else if (this.#text.skip(":")) {
-        const method = this.#text.name()
-        target = { expression: Code.callMethod(of, method, this.#args(scope)), isCall: true }
-      } else if (this.#text.isNext("(") || this.#text.isNext("{") || this.#text.token.kind === "text") {
-        target = { expression: Code.call(of, name, this.#args(scope)), isCall: true }
-      } else return target
+      const target = parsed.expression
+      if (lexer.accept(".")) {
+        const field = lexer.name()
+        path = `${path}.${field}`.slice(0, 64)
+        parsed = fieldOf(target, Expressions.constant(field))
+      } else if (lexer.accept("[")) {
+        parsed = fieldOf(target, this.#expression(names))
+        lexer.expect("]")
+      } else if (lexer.accept(":")) {
+        parsed = { expression: Expressions.callMethod(target, lexer.name(), this.#args(names)), isCall: true }
+      } else if (this.#isAtArgs) {
+        parsed = { expression: Expressions.call(target, path, this.#args(names)), isCall: true }
+        path = ""
+      } else return parsed
     }
   }
 
-  #first(scope: Scope): Target {
-    if (this.#text.skip("(")) {
-      const { one } = this.#expression(scope)
-      this.#text.need(")")
-      return { expression: { one } }
-    }
-    return this.#variable(scope)
+  get #isAtArgs(): boolean {
+    return this.#lexer.isAt("(") || this.#lexer.isAt("{") || this.#lexer.token.kind === "string"
   }
 
-  #variable(scope: Scope) {
-    const name = this.#text.name()
-    const back = backTo(name, scope)
-    return back === undefined
-      ? { expression: Code.global(name), assign: Code.assignGlobal(name) }
-      : { expression: Code.variable(back), assign: Code.assignVariable(back) }
+  #primary(names: Names): Suffixed {
+    if (!this.#lexer.accept("(")) return this.#variable(names)
+    // Parentheses keep only the first value.
+    const { first } = this.#expression(names)
+    this.#lexer.expect(")")
+    return { expression: { first } }
   }
 
-  #args(scope: Scope): ReadonlyArray<Code.Expression> {
-    if (!this.#text.skip("(")) return [this.#simple(scope)]
-    const args = this.#text.isNext(")") ? [] : this.#expressions(scope)
-    this.#text.need(")")
+  #variable(names: Names): Required<Omit<Suffixed, "isCall">> {
+    const name = this.#lexer.name()
+    const distance = distanceTo(name, names)
+    return distance === undefined
+      ? { expression: Expressions.global(name), assignable: Expressions.assignGlobal(name) }
+      : { expression: Expressions.variable(distance), assignable: Expressions.assignVariable(distance) }
+  }
+
+  #args(names: Names): ReadonlyArray<Expression> {
+    if (!this.#isAtArgs) this.#lexer.fail("function arguments expected")
+    if (!this.#lexer.accept("(")) return [this.#simple(names)]
+    const args = this.#lexer.isAt(")") ? [] : this.#expressions(names)
+    this.#lexer.expect(")")
     return args
   }
 
-  #expressions(scope: Scope): ReadonlyArray<Code.Expression> {
-    const expressions = [this.#expression(scope)]
-    while (this.#text.skip(",")) expressions.push(this.#expression(scope))
+  #expressions(names: Names): ReadonlyArray<Expression> {
+    const expressions = [this.#expression(names)]
+    while (this.#lexer.accept(",")) expressions.push(this.#expression(names))
     return expressions
   }
 
-  /** Takes operators that bind more strongly than `limit`. */
-  #expression(scope: Scope, limit = 0): Code.Expression {
-    return this.#text.nested(() => {
-      let left = this.#operand(scope)
-      while (this.#text.token.kind === "sign") {
-        const sign = this.#text.token.text
-        const [before, after] = priorities[sign] ?? [0, 0]
-        if (before <= limit) break
-        this.#text.next()
-        left = Code.binary(sign, left, this.#expression(scope, after))
+  /** Consumes the operators that bind more tightly than `limit`. */
+  #expression(names: Names, limit = 0): Expression {
+    return this.#nested(() => {
+      let left = this.#operand(names)
+      while (this.#lexer.token.kind === "symbol") {
+        const symbol = this.#lexer.token.text
+        const [leftPriority, rightPriority] = priorities[symbol] ?? [0, 0]
+        if (leftPriority <= limit) break
+        this.#lexer.next()
+        left = Expressions.binary(symbol, left, this.#expression(names, rightPriority))
       }
       return left
     })
   }
 
-  #operand(scope: Scope): Code.Expression {
-    for (const sign of ["not", "-", "#"]) {
-      if (this.#text.skip(sign)) return Code.unary(sign, this.#expression(scope, unaryPriority))
+  #operand(names: Names): Expression {
+    for (const symbol of ["not", "-", "#"]) {
+      if (this.#lexer.accept(symbol)) return Expressions.unary(symbol, this.#expression(names, unaryPriority))
     }
-    return this.#simple(scope)
+    return this.#simple(names)
   }
 
-  #simple(scope: Scope): Code.Expression {
-    const { kind, text } = this.#text.token
-    if (kind === "number" || kind === "text") {
-      this.#text.next()
-      return Code.constant(kind === "number" ? Number(text) : text)
+  #simple(names: Names): Expression {
+    const lexer = this.#lexer
+    const { kind, text } = lexer.token
+    if (kind === "number") return Expressions.constant(toNumber(lexer.next().text))
+    if (kind === "string") return Expressions.constant(lexer.next().text)
+    if (kind === "symbol" && Object.hasOwn(constants, text)) return Expressions.constant(constants[lexer.next().text])
+    if (lexer.accept(varargs)) {
+      if (!this.#context.isVariadic) lexer.fail("cannot use '...' outside a vararg function")
+      return Expressions.varargs(distanceTo(varargs, names)!)
     }
-    if (kind === "sign" && Object.hasOwn(constants, text)) {
-      this.#text.next()
-      return Code.constant(constants[text])
-    }
-    if (this.#text.skip(dots)) return Code.rest(backTo(dots, scope) ?? this.#text.fail("no rest of arguments"))
-    if (this.#text.skip("function")) return this.#function(scope)
-    return this.#text.skip("{") ? this.#table(scope) : this.#target(scope).expression
+    if (lexer.accept("function")) return this.#function(names)
+    return lexer.accept("{") ? this.#table(names) : this.#suffixed(names).expression
   }
 
-  #function(scope: Scope): Code.Expression {
-    this.#text.need("(")
-    const names: Array<string> = []
-    while (!this.#text.skip(")")) {
-      names.push(this.#text.skip(dots) ? dots : this.#text.name())
-      if (!this.#text.isNext(")")) this.#text.need(",")
+  #function(names: Names): Expression {
+    const lexer = this.#lexer
+    const parameters: Array<string> = []
+    lexer.expect("(")
+    if (!lexer.isAt(")")) {
+      do parameters.push(lexer.accept(varargs) ? varargs : lexer.name())
+      while (parameters.at(-1) !== varargs && lexer.accept(","))
     }
-    const isVariadic = names.at(-1) === dots
-    const body = this.#blockUntilEnd(names.reduce(within, scope))
-    return Code.closure(names.length - Number(isVariadic), isVariadic, body)
+    lexer.expect(")")
+    const isVariadic = parameters.at(-1) === varargs
+    const body = this.#blockToEnd(parameters.reduce(withName, names), { isVariadic, isInLoop: false })
+    return Expressions.closure(parameters.length - Number(isVariadic), isVariadic, Statements.functionBody(body))
   }
 
-  #table(scope: Scope): Code.Expression {
-    const fields: Array<Code.Field> = []
-    while (!this.#text.skip("}")) {
-      fields.push(this.#field(scope))
-      if (!this.#text.skip(",") && !this.#text.skip(";") && !this.#text.isNext("}")) this.#text.fail("'}' expected")
+  #table(names: Names): Expression {
+    const fields: Array<Field> = []
+    while (!this.#lexer.isAt("}")) {
+      fields.push(this.#field(names))
+      if (!this.#lexer.accept(",") && !this.#lexer.accept(";")) break
     }
-    return Code.table(fields)
+    this.#lexer.expect("}")
+    return Expressions.table(fields)
   }
 
-  #field(scope: Scope): Code.Field {
-    if (this.#text.isAtNamedField) {
-      const key = Code.constant(this.#text.name())
-      this.#text.need("=")
-      return { key, value: this.#expression(scope) }
+  #field(names: Names): Field {
+    let key: Expression | null = null
+    if (this.#lexer.isAtNamedField) key = Expressions.constant(this.#lexer.name())
+    else if (this.#lexer.accept("[")) {
+      key = this.#expression(names)
+      this.#lexer.expect("]")
     }
-    if (!this.#text.skip("[")) return { key: null, value: this.#expression(scope) }
-    const key = this.#expression(scope)
-    this.#text.need("]")
-    this.#text.need("=")
-    return { key, value: this.#expression(scope) }
+    if (key !== null) this.#lexer.expect("=")
+    return { key, value: this.#expression(names) }
   }
 }
 
-interface Target {
-  readonly expression: Code.Expression
-  readonly assign?: Code.Assign
-  readonly isCall?: true
-}
-
-const fieldOf = (of: Code.Expression, key: Code.Expression): Target => ({
-  expression: Code.index(of, key),
-  assign: Code.assignField(of, key)
+const fieldOf = (target: Expression, key: Expression): Suffixed => ({
+  expression: Expressions.index(target, key),
+  assignable: Expressions.assignField(target, key)
 })
 
-const within = (outer: Scope, name: string): Scope => ({ name, outer })
+const withName = (outer: Names, name: string): Names => {
+  if (outer.count === variablesMax) throw overLimit(`${variablesMax} local variables in scope in a script`)
+  return { name, outer, count: outer.count + 1 }
+}
 
-const backTo = (name: string, scope: Scope): number | undefined => {
-  let back = 0
-  for (let at: Scope | null = scope; at !== null; at = at.outer) {
-    if (at.name === name) return back
-    back += 1
+const distanceTo = (name: string, names: Names): number | undefined => {
+  for (let found: Names | null = names; found !== null; found = found.outer) {
+    if (found.name === name) return names.count - found.count
   }
   return undefined
 }
 
-/** The block runs behind one variable without a name. */
-export const parse = (source: string): Code.Block => new Parser(source).whole({ name: "", outer: null })
+/** The result runs in a scope with one variable, which holds `...`. Throws a `ScriptError` or a `Rejection`. */
+export const parse = (source: string): (scope: Expressions.Scope) => Value => {
+  const body = Statements.functionBody(new Parser(source).chunk())
+  return (scope) => body(scope)[0]
+}

@@ -1,112 +1,80 @@
 /**
- * A script of a client: read once, and run as often as it is called. A run ends after so many steps, so that no script
- * can keep others waiting.
+ * A client's script, compiled once and run for each call. Converts between Redis replies and Lua values.
  */
-import { Pairs, RedisError, type Reply, Status } from "../Reply.ts"
-import type { Block, Run } from "./Expressions.ts"
-import { libraryOf } from "./Library.ts"
+import type { Budget } from "../CpuBudget.ts"
+import { unsupported } from "../Errors.ts"
+import { MapReply, nullArray, RedisError, type Reply, Status } from "../Reply.ts"
+import { tooDeep } from "./Expressions.ts"
+import { errorTextIn, libraryGlobal } from "./Library.ts"
 import { parse } from "./Parser.ts"
-import { ScriptError, Table, textOf, type Value } from "./Values.ts"
+import { type Runtime, ScriptError, Table, toInteger, toText, type Value } from "./Values.ts"
 
-/** Lock scripts take some ten steps for each key. */
-const stepsMax = 20_000
-
-/** How many calls may be under way inside each other. */
-const callsMax = 100
-
-export interface Given {
+interface Invocation {
   readonly keys: ReadonlyArray<string>
   readonly args: ReadonlyArray<string>
-  /** Does one command, or throws a `RedisError`. */
-  readonly call: (command: ReadonlyArray<string>) => Reply
+  readonly budget: Budget
+  /** Runs a command. The script can handle an error that this returns, but not one that it throws. */
+  readonly call: (words: ReadonlyArray<string>) => Reply
 }
 
 export class Script {
-  readonly #body: Block
+  readonly #body: ReturnType<typeof parse>
 
-  /** Throws a `RedisError` if the text is no Lua. */
+  /** Throws a `RedisError` if the source does not compile. */
   constructor(source: string) {
-    this.#body = orRedisError("Error compiling script", () => parse(source))
-  }
-
-  run({ args, call, keys }: Given): Reply {
-    return orRedisError("Error running script", () => {
-      const globals = new Map<string, Value>([["KEYS", Table.of(keys)], ["ARGV", Table.of(args)]])
-      const run = new Steps(globals)
-      for (const [name, value] of libraryOf(run, (command) => valueOf(called(call, command)))) globals.set(name, value)
-      return replyOf(run, this.#body({ value: undefined, outer: null, run })?.values?.[0])
-    })
-  }
-}
-
-class Steps implements Run {
-  readonly globals: ReadonlyMap<string, Value>
-  #left = stepsMax
-  #calls = 0
-
-  constructor(globals: ReadonlyMap<string, Value>) {
-    this.globals = globals
-  }
-
-  spend(steps: number): void {
-    this.#left -= steps
-    // A script cannot catch this.
-    if (this.#left < 0) throw new RedisError(`ERR This script does too much: more than ${stepsMax} steps.`)
-  }
-
-  inside<A>(call: () => A): A {
-    if (this.#calls === callsMax) throw new RedisError("ERR The functions of this script call each other too deeply.")
-    this.#calls += 1
+    if (source.startsWith("#!")) throw unsupported("a #! line in a script")
     try {
-      return call()
-    } finally {
-      this.#calls -= 1
+      this.#body = parse(source)
+    } catch (error) {
+      throw error instanceof ScriptError ? new RedisError(`ERR Error compiling script: ${toText(error.value)}`) : error
+    }
+  }
+
+  /** Throws a `RedisError` if the script raises an error. */
+  run({ args, budget, call, keys }: Invocation): Reply {
+    budget.spend(keys.length + args.length)
+    const [keyTable, argTable] = [Table.of(keys), Table.of(args)]
+    const runtime: Runtime = {
+      budget,
+      depth: 0,
+      global: (name) => name === "KEYS" ? keyTable : name === "ARGV" ? argTable : libraryGlobal(name),
+      redisCall: (words) => toValue(call(words))
+    }
+    try {
+      return toReply(this.#body({ value: [], outer: null, runtime }), budget, 0)
+    } catch (error) {
+      // Long operator chains inside deep calls can exhaust the JavaScript stack within the other limits.
+      if (error instanceof RangeError && error.message.includes("call stack")) throw tooDeep
+      if (!(error instanceof ScriptError)) throw error
+      throw new RedisError(errorTextIn(error.value) ?? `ERR Error running script: ${toText(error.value)}`)
     }
   }
 }
 
-const orRedisError = <A>(what: string, attempt: () => A): A => {
-  try {
-    return attempt()
-  } catch (error) {
-    if (!(error instanceof ScriptError)) throw error
-    const raised = error.value instanceof Table ? error.value.get("err") : undefined
-    throw new RedisError(raised === undefined ? `ERR ${what}: ${textOf(error.value)}` : textOf(raised))
-  }
+const toValue = (reply: Reply): Value => {
+  if (reply === null || reply === nullArray) return false
+  if (reply instanceof Status) return Table.withFields({ ok: reply.text })
+  if (reply instanceof RedisError) return Table.withFields({ err: reply.message })
+  if (reply instanceof MapReply) return toValue(reply.entries.flat())
+  return typeof reply === "object" ? Table.of(reply.map(toValue)) : reply
 }
 
-const called = (call: Given["call"], command: ReadonlyArray<string>): Reply => {
-  try {
-    return call(command)
-  } catch (error) {
-    if (!(error instanceof RedisError)) throw error
-    throw new ScriptError(valueOf(error))
-  }
-}
+const replyDepthMax = 100
 
-const withField = (field: string, text: string): Table => {
-  const table = new Table()
-  table.set(field, text)
-  return table
-}
+/** Fields by which a script returns a RESP3 type. */
+const typedFields = ["double", "map", "set", "big_number", "verbatim_string"]
 
-/** Scripts know a missing value as false. */
-const valueOf = (reply: Reply): Value => {
-  if (reply === null) return false
-  if (reply instanceof Status) return withField("ok", reply.text)
-  if (reply instanceof RedisError) return withField("err", reply.message)
-  if (reply instanceof Pairs) return Table.of(reply.pairs.flat().map(valueOf))
-  return typeof reply === "object" ? Table.of(reply.map(valueOf)) : reply
-}
-
-/** Tables may contain each other, so this counts as work too. */
-const replyOf = (run: Run, value: Value): Reply => {
-  run.spend(1)
-  if (typeof value === "number") return Math.trunc(value)
+/** Tables can contain each other many times over, so the conversion is charged too. */
+const toReply = (value: Value, budget: Budget, depth: number): Reply => {
+  budget.spend(1)
+  if (typeof value === "number") return toInteger(value)
   if (typeof value === "string") return value
-  if (value === true) return 1
-  if (!(value instanceof Table)) return null
-  const [error, status] = [value.get("err"), value.get("ok")]
-  if (typeof error === "string") return new RedisError(/^[A-Z]+ /.test(error) ? error : `ERR ${error}`)
-  return typeof status === "string" ? new Status(status) : run.inside(() => value.list.map((one) => replyOf(run, one)))
+  if (!(value instanceof Table)) return value === true ? 1 : null
+  const [error, status] = [errorTextIn(value), value.get("ok")]
+  if (error !== undefined) return new RedisError(error)
+  if (typeof status === "string") return new Status(status)
+  const typed = typedFields.find((field) => value.get(field) !== undefined)
+  if (typed !== undefined) throw unsupported(`the field '${typed}' in the reply of a script`)
+  if (depth === replyDepthMax) throw tooDeep
+  return Array.from({ length: value.length(budget) }, (_, at) => toReply(value.get(at + 1), budget, depth + 1))
 }

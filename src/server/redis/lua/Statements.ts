@@ -1,121 +1,130 @@
 /**
- * What the statements of a script do: see `Code.ts`.
+ * Compiled Lua statements. See `Expressions.ts` for how variables are represented.
  */
-import {
-  type Assign,
-  type Block,
-  declare,
-  type Expression,
-  Left,
-  listOf,
-  type Statement,
-  type Variable
-} from "./Expressions.ts"
-import { isTrue, numberIn, ScriptError, type Value } from "./Values.ts"
+import { type Assignable, declare, type Expression, invoke, listOf, type Scope, unary } from "./Expressions.ts"
+import { isTruthy, ScriptError, type Values } from "./Values.ts"
+
+/** An early exit from a block: `return` with its values, or `break` with none. */
+class Exit {
+  readonly values: Values | null
+
+  constructor(values: Values | null) {
+    this.values = values
+  }
+}
+
+const breakExit = new Exit(null)
+
+/** Returns the scope of the next statement, or an exit. */
+export type Statement = (scope: Scope) => Scope | Exit
+
+export type Block = (scope: Scope) => Exit | null
+
+export const block = (statements: ReadonlyArray<Statement>): Block => (outer) => {
+  let scope = outer
+  for (const statement of statements) {
+    scope.runtime.budget.spend(1)
+    const next = statement(scope)
+    if (next instanceof Exit) return next
+    scope = next
+  }
+  return null
+}
+
+export const functionBody = (body: Block) => (scope: Scope): Values => body(scope)?.values ?? []
+
+const declareAll = (outer: Scope, count: number, values: Values): Scope => {
+  let scope = outer
+  for (let at = 0; at < count; at++) scope = declare(scope, values[at])
+  return scope
+}
 
 export const local = (count: number, values: ReadonlyArray<Expression>): Statement => {
-  const listed = listOf(values)
-  return (here) => {
-    const given = listed(here)
-    let next = here
-    for (let at = 0; at < count; at++) next = declare(next, given[at])
-    return next
+  const evaluateValues = listOf(values)
+  return (scope) => declareAll(scope, count, evaluateValues(scope))
+}
+
+/** The function's own name is in its scope. */
+export const localFunction = (definition: Expression): Statement => (outer) => {
+  const scope = declare(outer, undefined)
+  scope.value = definition.first(scope)
+  return scope
+}
+
+/** Lua 5.1 assigns from right to left. */
+export const assign = (targets: ReadonlyArray<Assignable>, values: ReadonlyArray<Expression>): Statement => {
+  const evaluateValues = listOf(values)
+  return (scope) => {
+    scope.runtime.budget.spend(targets.length)
+    const setters = targets.map((resolve) => resolve(scope))
+    const assigned = evaluateValues(scope)
+    for (let at = setters.length - 1; at >= 0; at--) setters[at]!(assigned[at])
+    return scope
   }
 }
 
-/** The function sees its own name. */
-export const localFunction = (made: Expression): Statement => (here) => {
-  const next = declare(here, undefined)
-  next.value = made.one(next)
-  return next
+export const evaluate = ({ first }: Expression): Statement => (scope) => {
+  first(scope)
+  return scope
 }
 
-export const assign = (targets: ReadonlyArray<Assign>, values: ReadonlyArray<Expression>): Statement => {
-  const listed = listOf(values)
-  return (here) => {
-    const places = targets.map((find) => find(here))
-    const given = listed(here)
-    places.forEach((set, at) => set(given[at]))
-    return here
+export const returnValues = (values: ReadonlyArray<Expression>): Statement => {
+  const evaluateValues = listOf(values)
+  return (scope) => new Exit(evaluateValues(scope))
+}
+
+export const breakLoop: Statement = () => breakExit
+
+export const doBlock = (body: Block): Statement => (scope) => body(scope) ?? scope
+
+export const ifElse = (branches: ReadonlyArray<readonly [condition: Expression, Block]>): Statement => (scope) => {
+  for (const [condition, body] of branches) {
+    scope.runtime.budget.spend(1)
+    if (isTruthy(condition.first(scope))) return body(scope) ?? scope
   }
+  return scope
 }
 
-export const evaluate = ({ one }: Expression): Statement => (here) => {
-  one(here)
-  return here
-}
-
-export const leave = (values: ReadonlyArray<Expression> | null): Statement => {
-  const listed = values === null ? null : listOf(values)
-  return (here) => new Left(listed === null ? null : listed(here))
-}
-
-export const within = (body: Block): Statement => (here) => body(here) ?? here
-
-/** Each branch with its condition; the last one may have none. */
-export const branch = (branches: ReadonlyArray<readonly [Expression | null, Block]>): Statement => (here) => {
-  const found = branches.find(([condition]) => condition === null || isTrue(condition.one(here)))
-  return found?.[1](here) ?? here
-}
-
-/** Runs the body until it says that this is enough. */
-const repeated = (here: Variable, turn: () => Left | null | "enough"): Variable | Left => {
+const loop = (scope: Scope, iterate: () => Exit | null): Scope | Exit => {
   while (true) {
-    here.run.spend(1)
-    const left = turn()
-    if (left === "enough" || left?.values === null) return here
-    if (left !== null) return left
+    scope.runtime.budget.spend(1)
+    const exit = iterate()
+    if (exit !== null) return exit === breakExit ? scope : exit
   }
 }
 
-export const whileTrue = (condition: Expression, body: Block): Statement => (here) =>
-  repeated(here, () => isTrue(condition.one(here)) ? body(here) : "enough")
+export const whileLoop = (condition: Expression, body: Block): Statement => (scope) =>
+  loop(scope, () => isTruthy(condition.first(scope)) ? body(scope) : breakExit)
 
-/** The condition sees the variables of the body, so it is a last statement there, which leaves with its value. */
-export const repeatUntil = (body: Block): Statement => (here) => {
-  let isDone = false
-  const left = repeated(here, () => {
-    const left = body(here)
-    isDone = left instanceof Until && left.isTrue
-    return isDone ? "enough" : left instanceof Until ? null : left
-  })
-  return left
-}
+/** The condition can use the body's variables, so the parser appends it to the body as an `until` statement. */
+export const repeatLoop = (body: Block): Statement => (scope) => loop(scope, () => body(scope))
 
-class Until extends Left {
-  readonly isTrue: boolean
+export const until = (condition: Expression): Statement => (scope) =>
+  isTruthy(condition.first(scope)) ? breakExit : scope
 
-  constructor(value: Value) {
-    super([])
-    this.isTrue = isTrue(value)
+export const numericFor = (bounds: ReadonlyArray<Expression>, body: Block): Statement => {
+  // Negating twice converts a string to a number, at the usual cost, and raises an error for other types.
+  const numbers = bounds.map((bound) => unary("-", unary("-", bound)))
+  return (scope) => {
+    const [from, to, step = 1] = numbers.map(({ first }) => first(scope)) as [number, number, number?]
+    let counter = from - step
+    return loop(scope, () => {
+      counter += step
+      return (step > 0 ? counter <= to : counter >= to) ? body(declare(scope, counter)) : breakExit
+    })
   }
 }
 
-export const until = (condition: Expression): Statement => (here) => new Until(condition.one(here))
-
-export const forNumbers = (bounds: ReadonlyArray<Expression>, body: Block): Statement => (here) => {
-  const [from, to, step = 1] = bounds.map(({ one }) => numberIn(one(here)))
-  if (from === undefined || to === undefined || step === 0) throw new ScriptError("'for' needs numbers")
-  let at = from - step
-  return repeated(here, () => {
-    at += step
-    return (step > 0 ? at <= to : at >= to) ? body(declare(here, at)) : "enough"
-  })
-}
-
-export const forEach = (count: number, values: ReadonlyArray<Expression>, body: Block): Statement => {
-  const listed = listOf(values)
-  return (here) => {
-    const [next, state, first] = listed(here)
-    if (typeof next !== "function") throw new ScriptError("'for' needs a function, such as that of ipairs")
-    let control = first
-    return repeated(here, () => {
-      const values = next([state, control])
-      control = values[0]
-      if (control === undefined) return "enough"
-      let inner = here
-      for (let at = 0; at < count; at++) inner = declare(inner, values[at])
-      return body(inner)
+export const genericFor = (count: number, values: ReadonlyArray<Expression>, body: Block): Statement => {
+  const evaluateValues = listOf(values)
+  return (scope) => {
+    const [iterator, state, initial] = evaluateValues(scope)
+    if (typeof iterator !== "function") throw new ScriptError("'for' needs an iterator, such as ipairs(t)")
+    let control = initial
+    return loop(scope, () => {
+      const next = invoke(scope.runtime, iterator, [state, control])
+      control = next[0]
+      return control === undefined ? breakExit : body(declareAll(scope, count, next))
     })
   }
 }

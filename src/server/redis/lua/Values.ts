@@ -1,25 +1,37 @@
 /**
- * The values of Lua scripts. A text is a row of bytes, each of them one character below 256, as everywhere in this
- * folder.
+ * Lua values, and their conversions as Lua 5.1 defines them.
  */
+import type { Budget } from "../CpuBudget.ts"
 
-export type Value = undefined | boolean | number | string | Table | Callable
+export type Value = undefined | boolean | number | string | Table | LuaFunction
 export type Values = ReadonlyArray<Value>
-export type Callable = (args: Values) => Values
+export type LuaFunction = (args: Values, runtime: Runtime) => Values
 
-/** An error that a script can catch with `pcall`. */
-export class ScriptError extends Error {
+/** The state of one execution of a script. */
+export interface Runtime {
+  readonly budget: Budget
+  readonly global: (name: string) => Value
+  /** Runs a Redis command. An error is returned as a table with the field `err`. */
+  readonly redisCall: (words: ReadonlyArray<string>) => Value
+  /** The number of function calls in progress. */
+  depth: number
+}
+
+/** An error that a script can catch with `pcall`. Like `RedisError`, it has no stack trace. */
+export class ScriptError {
   readonly value: Value
 
   constructor(value: Value) {
-    super(typeof value === "string" ? value : "the script has raised an error that is no text")
     this.value = value
   }
 }
 
 export class Table {
+  /** Libraries are shared by all scripts. */
+  isReadOnly = false
   readonly #fields = new Map<Value, Value>()
-  #length = 0
+  /** The keys from 1 to this number are all present. */
+  #knownLength = 0
 
   static of(values: Values): Table {
     const table = new Table()
@@ -27,62 +39,90 @@ export class Table {
     return table
   }
 
+  static withFields(fields: Readonly<Record<string, Value>>): Table {
+    const table = new Table()
+    for (const [name, value] of Object.entries(fields)) table.set(name, value)
+    return table
+  }
+
+  get size(): number {
+    return this.#fields.size
+  }
+
   get(key: Value): Value {
     return this.#fields.get(key)
   }
 
   set(key: Value, value: Value): void {
-    if (key === undefined || Number.isNaN(key)) {
-      throw new ScriptError(`table index is ${key === undefined ? "nil" : "NaN"}`)
+    if (this.isReadOnly) throw new ScriptError("Attempt to modify a readonly table")
+    if (key === undefined) throw new ScriptError("table index is nil")
+    if (Number.isNaN(key)) throw new ScriptError("table index is NaN")
+    if (value !== undefined) return void this.#fields.set(key, value)
+    this.#fields.delete(key)
+    if (typeof key === "number" && Number.isInteger(key) && key >= 1 && key <= this.#knownLength) {
+      this.#knownLength = key - 1
     }
-    if (value === undefined) {
-      this.#fields.delete(key)
-      if (typeof key === "number" && key >= 1 && key <= this.#length) this.#length = key - 1
-      return
+  }
+
+  /** The number of values before the first nil. For a table with holes, Lua may return any border. */
+  length(budget: Budget): number {
+    while (this.#fields.has(this.#knownLength + 1)) {
+      budget.spend(0.25)
+      this.#knownLength += 1
     }
-    this.#fields.set(key, value)
-    while (this.#fields.has(this.#length + 1)) this.#length += 1
+    return this.#knownLength
   }
 
-  /** How many values there are from 1 on without a gap. */
-  get length(): number {
-    return this.#length
-  }
-
-  get entries(): ReadonlyArray<readonly [Value, Value]> {
-    return [...this.#fields]
-  }
-
-  get list(): Values {
-    return Array.from({ length: this.#length }, (_, at) => this.#fields.get(at + 1))
+  entries(): IterableIterator<[Value, Value]> {
+    return this.#fields.entries()
   }
 }
 
-export const isTrue = (value: Value): boolean => value !== undefined && value !== false
+export const isTruthy = (value: Value): boolean => value !== undefined && value !== false
 
 export const typeOf = (value: Value): string => {
   if (value === undefined) return "nil"
   return value instanceof Table ? "table" : typeof value
 }
 
-/** The number that a value is or reads as, in the base of a whole number; undefined if it is none. */
-export const numberIn = (value: Value, base = 10): number | undefined => {
-  if (typeof value === "number") return value
-  if (typeof value !== "string") return undefined
-  const text = value.trim()
-  if (base !== 10) {
-    const number = Number.parseInt(text, base)
-    return number.toString(base) === text.toLowerCase() ? number : undefined
-  }
-  return /^[+-]?(0x[0-9a-f]+|(\d+\.?\d*|\.\d+)(e[+-]?\d+)?)$/i.test(text) ? Number(text) : undefined
+// Each pattern matches in only one way, so that a failed match takes linear time.
+const decimal = /^[\t-\r ]*([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)[\t-\r ]*$/i
+const hexadecimal = /^[\t-\r ]*([+-]?)(0x[\da-f]+)[\t-\r ]*$/i
+const nonFinite = /^[\t-\r ]*([+-]?)(inf|infinity|nan)[\t-\r ]*$/i
+
+/** Converts a string as C's `strtod` does, except for hexadecimal fractions. Undefined if it is not a number. */
+export const toNumber = (value: Value): number | undefined => {
+  if (typeof value !== "string") return typeof value === "number" ? value : undefined
+  const digits = decimal.exec(value)?.[1]
+  if (digits !== undefined) return Number(digits)
+  const [, sign, word] = hexadecimal.exec(value) ?? nonFinite.exec(value) ?? []
+  if (word === undefined) return undefined
+  return (sign === "-" ? -1 : 1) * (/^i/i.test(word) ? Infinity : Number(word))
 }
 
-/** As Lua writes a number: whole, or with fourteen digits. */
-export const textOfNumber = (value: number): string =>
-  Number.isSafeInteger(value) ? String(value) : String(Number(value.toPrecision(14))).toLowerCase()
+/** Formats like C's `%.14g`. */
+const formatNumber = (value: number): string => {
+  if (Object.is(value, -0)) return "-0"
+  if (Number.isInteger(value) && Math.abs(value) < 1e14) return String(value)
+  if (Number.isNaN(value)) return "nan"
+  if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf"
+  const rounded = roundHalfToEven(value)
+  const [mantissa = "", exponent = ""] = rounded.toExponential().split("e")
+  if (Number(exponent) >= -4 && Number(exponent) < 14) return String(rounded)
+  return `${mantissa}e${exponent[0]}${exponent.slice(1).padStart(2, "0")}`
+}
 
-export const textOf = (value: Value): string => {
+/** Rounds to 14 digits. `toPrecision` rounds an exact tie away from zero, and C rounds it to the even digit. */
+const roundHalfToEven = (value: number): number => {
+  const [, kept, exponent] = /^(-?\d\.\d{12}[02468])50+(e.*)$/.exec(value.toExponential(20)) ?? []
+  return Number(kept === undefined ? value.toPrecision(14) : kept + exponent)
+}
+
+export const toText = (value: Value): string => {
   if (typeof value === "string") return value
-  if (typeof value === "number") return textOfNumber(value)
-  return typeof value === "boolean" || value === undefined ? String(value ?? "nil") : typeOf(value)
+  if (typeof value === "number") return formatNumber(value)
+  return typeof value === "boolean" ? String(value) : typeOf(value)
 }
+
+/** Converts like C's cast to `long long` on x86-64, where a number out of range becomes the minimum. */
+export const toInteger = (value: number): number => Math.abs(value) < 2 ** 63 ? Math.trunc(value) + 0 : -(2 ** 63)

@@ -1,33 +1,34 @@
 /**
- * The small Lua machine: what scripts say, beside the real Redis, and that no script can do harm.
+ * The Lua interpreter: its results compared with Redis, its errors, and its limits.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect } from "effect"
+import { Budget } from "../../../../src/server/redis/CpuBudget.ts"
 import { Script } from "../../../../src/server/redis/lua/Script.ts"
-import { RedisError, type Reply, Status } from "../../../../src/server/redis/Reply.ts"
-import { type Heard, open } from "../support/RawRedis.ts"
+import { RedisError } from "../../../../src/server/redis/Reply.ts"
+import { encode } from "../../../../src/server/redis/Resp.ts"
+import { Rng } from "../../../../src/sim/Rng.ts"
+import { luaProgram } from "../differential/LuaGenerator.ts"
+import { decode, open, type WireReply } from "../support/RawRedis.ts"
 import { isInstalled, RealRedis } from "../support/RealRedis.ts"
 
-/** As `RawRedis` hears it. */
-const heard = (reply: Reply): Heard => {
-  if (reply instanceof Status) return reply.text
-  if (reply instanceof RedisError) return `-${reply.message}`
-  return Array.isArray(reply) ? (reply as ReadonlyArray<Reply>).map(heard) : reply as Heard
-}
-
-const run = (source: string): Heard => {
+/** Returns the encoded reply. Any exception other than a `RedisError` fails the test. */
+const runEncoded = (source: string): string => {
+  const budget = new Budget()
   try {
-    const call = () => {
-      throw new RedisError("ERR unknown command")
-    }
-    return heard(new Script(source).run({ keys: ["k"], args: ["v"], call }))
+    const call = () => new RedisError("ERR unknown command")
+    const reply = new Script(source).run({ keys: ["k"], args: ["v"], budget, call })
+    budget.spendOn(reply)
+    return encode(reply, 2)
   } catch (error) {
-    if (error instanceof RedisError) return `-${error.message}`
+    if (error instanceof RedisError) return encode(error, 2)
     throw error
   }
 }
 
-/** Each says something else if one rule of Lua is wrong. */
+const run = (source: string): WireReply => decode(runEncoded(source), 0)![0]
+
+/** Each result depends on one rule of Lua. */
 const scripts = [
   "return 1.9",
   "local i, a = 3, {} i, a[i] = i + 1, 20 return {i, a[3]}",
@@ -85,52 +86,113 @@ const scripts = [
   "return math.max(1, 5, 3) + math.floor(2.7)",
   "return nil or 5, 6",
   "return (1 < 2) == true",
+  "return {tostring(1e15), tostring(2^53), 1e14 .. '', tostring(123456789012345), tostring(1e-5), tostring(math.huge)}",
+  "return {tonumber('007', 8), tonumber('-0x10'), tonumber('z', 36), select('#', unpack({1}, 1, 3))}",
+  "return {2^62, -2^62, math.huge >= math.huge, 0/0 < 1 or 'unordered'}",
+  "return redis.sha1hex('\\195\\169')",
+  "local a, t = 1, {} a, a = 2, 3 t[1], t[1] = 4, 5 return {a, t[1]}",
+  "return select(2, pcall(redis.call, 'nosuch')):sub(1, 3)",
   "local x = 'a' do local x = 'b' end return x"
 ]
 
 describe.runIf(isInstalled)("A script (needs redis-server)", () => {
   layer(RealRedis.layer, { excludeTestServices: true })((it) => {
-    it.effect("says what it says in Redis", () =>
+    it.effect("returns the same result as in Redis", () =>
       Effect.gen(function*() {
         const { ask } = yield* open({ port: (yield* RealRedis).port })
         for (const source of scripts) {
-          assert.deepStrictEqual({ source, says: run(source) }, {
-            source,
-            says: yield* ask("EVAL", source, 1, "k", "v")
-          })
+          assert.deepStrictEqual([source, run(source)], [source, yield* ask("EVAL", source, 1, "k", "v")])
         }
       }))
   })
 })
 
-describe("A script that cannot run", () => {
+describe("An invalid or unsupported script", () => {
   it.each([
-    ["return )", "line 1: a name expected near ')'"],
-    ["return 1\nlocal = 2", "line 2: a name expected near '='"],
-    ["return '", "line 1: \"'\" cannot be read"],
-    ["x = 5", "scripts may set no global variable: write `local x`"],
-    ["return cjson.encode({})", "scripts have no `cjson` here"],
-    ["return string.gsub('a', 'b', 'c')", "scripts have no function `string.gsub` here"],
+    ["return )", "line 1: name expected near ')'"],
+    ["local a\nlocal = 2", "line 2: name expected near '='"],
+    ["return '", "line 1: unexpected symbol near '''"],
+    ["return [[", "unfinished long string"],
+    ["return 1x", "malformed number"],
+    ["return 1 return 2", "'<eof>' expected"],
+    ["break", "no loop to break"],
+    ["return function() return ... end", "outside a vararg function"],
+    ["x = 5", "write 'local x'"],
+    ["table.insert(string, 1)", "readonly table"],
+    ["return pcall(function() return cjson end)", "Holdfast does not support cjson"],
+    ["return string.gsub('a', 'b', 'c')", "Holdfast does not support the Lua function string.gsub"],
+    ["return ('a'):rep(2)", "Holdfast does not support the Lua function string.rep"],
+    ["redis.setresp(3)", "Holdfast does not support redis.setresp"],
+    ["return tonumber('1', 99)", "base out of range"],
     ["return nil + 1", "attempt to perform arithmetic on a nil value"],
     ["return {} .. ''", "attempt to concatenate a table value"],
     ["return 1 < '2'", "attempt to compare number with string"],
-    ["error('my own words')", "my own words"],
+    ["error('my own message')", "my own message"],
     ["return redis.call('GET', {})", "Lua redis lib command arguments must be strings or integers"],
     ["return redis.call('nosuch')", "ERR unknown command"]
-  ])("%s: says why", (source, why) => assert.include(run(source), why))
+  ])("%s fails with an error that names the cause", (source, cause) => assert.include(run(source), cause))
 })
 
-describe("A script that would do harm", () => {
+const long = "local s = 'x' for i = 1, 16 do s = s .. s end local t = {} "
+
+describe("A script is stopped by a limit if it", () => {
   it.each([
-    ["never ends", "while true do end"],
-    ["catches its end", "while true do pcall(function() while true do end end) end"],
-    ["calls itself for ever", "local function f() return f() end return f()"],
-    ["makes a long text", "local s = 'x' while true do s = s .. s end"],
-    ["makes a long list", "local t = {} while true do t[#t + 1] = 1 end"],
-    ["answers with itself", "local t = {} t[1] = t return t"],
-    ["answers with very much", "local t = {1} for i = 1, 60 do t = {t, t} end return t"],
-    ["doubles its arguments", "local function f(...) return f(..., ...) end return f(1, 2, 3)"],
-    ["is nested deeply", `return ${"(".repeat(50_000)}1`],
-    ["has long chains", `return ${"not ".repeat(50_000)}1`]
-  ])("%s: ends soon", (_, source) => assert.match(String(run(source)), /^-ERR /))
+    ["loops forever", "while true do end"],
+    ["catches errors in an endless loop", "while true do pcall(function() while true do end end) end"],
+    ["recurses forever", "local function f() return f() end return f()"],
+    ["doubles a string", "local s = 'x' while true do s = s .. s end"],
+    ["grows a table", "local t = {} while true do t[#t + 1] = 1 end"],
+    ["returns a cyclic table", "local t = {} t[1] = t return t"],
+    ["returns an exponentially large table", "local t = {1} for i = 1, 60 do t = {t, t} end return t"],
+    ["returns a long string many times", `${long}for i = 1, 100 do t[i] = s end return t`],
+    ["concatenates with a long separator", `${long}for i = 1, 100 do t[i] = '' end return #table.concat(t, s)`],
+    ["converts a long string many times", `${long}for i = 1, 100 do s:upper() end`],
+    ["compares a long string many times", `${long}for i = 1, 100 do t[1] = s < s end`],
+    ["unpacks a huge range", "return unpack({}, 1, 1e9)"],
+    [
+      "recomputes a length",
+      "local t = {} for i = 1, 5000 do t[i] = i end for i = 1, 200 do t[1] = nil t[1] = 1 local n = #t end"
+    ],
+    ["evaluates a long chain many times", `local a for i = 1, 100 do a = ${"a or ".repeat(2_000)}a end`],
+    ["doubles its arguments", "local function f(...) return f(1, unpack({...}), ...) end return f(1)"],
+    ["declares thousands of variables", `local ${"a, ".repeat(5_000)}a`],
+    ["nests parentheses deeply", `return ${"(".repeat(50_000)}1`],
+    ["nests unary operators deeply", `return ${"not ".repeat(50_000)}1`],
+    ["exhausts the stack with chains", `local function f() return f()${"+1".repeat(900)} end return f()`]
+  ])("%s", (_, source) => assert.match(String(run(source)), /^-ERR Holdfast allows /))
+})
+
+describe("Mutated scripts", () => {
+  it("always produce one well-formed reply", () => {
+    const rng = new Rng(15)
+    const extra = [
+      "0/0",
+      "1/0",
+      "1e308",
+      "-1e30",
+      "...",
+      "nil",
+      "{}",
+      "'\\r\\n'",
+      "[[",
+      "--[[",
+      "\xff",
+      "end",
+      "(",
+      "99"
+    ]
+    const kinds = new Set<string>()
+    for (let count = 0; count < 1_500; count++) {
+      const tokens = (rng.chance(0.5) ? rng.pick(scripts) : luaProgram(rng)).match(/[\w.]+|'[^']*'|\S/g)!
+      for (let edits = rng.between(1, 3); edits > 0; edits--) {
+        const inserted = rng.chance(0.8) ? [rng.pick(rng.chance(0.5) ? extra : tokens)] : []
+        tokens.splice(rng.between(0, tokens.length - 1), rng.between(0, 1), ...inserted)
+      }
+      const encoded = runEncoded(tokens.join(" "))
+      assert.strictEqual(decode(encoded, 0)?.[1], encoded.length, tokens.join(" "))
+      assert.notMatch(encoded, /^:.*[^\d:\r-]/m)
+      kinds.add(encoded[0]!)
+    }
+    assert.includeMembers([...kinds], ["-", ":", "*"])
+  })
 })

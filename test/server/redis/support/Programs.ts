@@ -1,6 +1,6 @@
 /**
- * What programs that lock with Redis send: each a row of commands by two clients, `a` and `b`. The scripts are in words
- * of our own. They do what those of the libraries do.
+ * The commands of lock programs, sent by two clients, `a` and `b`. The scripts are our own equivalents of the
+ * libraries' scripts.
  */
 
 export type Line = readonly [client: "a" | "b", ...command: ReadonlyArray<string | number>]
@@ -9,7 +9,7 @@ const compareAndDelete = "if redis.call('get', KEYS[1]) == ARGV[1] then return r
 const compareAndExtend =
   "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('pexpire', KEYS[1], ARGV[2]) else return 0 end"
 
-/** What other languages have, which cannot be installed for a test. */
+/** Libraries for other languages, which the tests cannot install. */
 const libraries: Readonly<Record<string, ReadonlyArray<Line>>> = {
   "redsync (Go)": [
     ["a", "SET", "go", "av", "NX", "PX", 8_000],
@@ -54,8 +54,10 @@ const libraries: Readonly<Record<string, ReadonlyArray<Line>>> = {
   "ShedLock (Java)": [
     ["a", "SET", "job-lock:default:report", "ADDED:2026@host", "NX", "PX", 60_000],
     ["b", "SET", "job-lock:default:report", "ADDED:2027@host", "NX", "PX", 60_000],
-    // It keeps the lock for a while after the job, so it shortens the time.
-    ["a", "SET", "job-lock:default:report", "ADDED:2026@host", "XX", "PX", 4_000],
+    // For `lockAtLeastFor` it shortens the TTL after the job. Before 6.7, the value has a new timestamp.
+    ["a", "SET", "job-lock:default:report", "ADDED:2026@host", "XX", "PX", 9_000],
+    ["a", "SET", "job-lock:default:report", "ADDED:2028@host", "XX", "PX", 4_000],
+    ["b", "GET", "job-lock:default:report"],
     ["b", "TTL", "job-lock:default:report"],
     ["a", "DEL", "job-lock:default:report"]
   ],
@@ -82,6 +84,24 @@ const libraries: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["a", "EXEC"],
     ["b", "GET", "net"],
     ["b", "DEL", "net"]
+  ],
+  "bsm/redislock (Go)": [
+    ...([["a", "tokenA one"], ["b", "tokenB one"], ["a", "tokenA two"]] as const).map(([client, value]): Line => [
+      client,
+      "EVAL",
+      `if redis.call('msetnx', KEYS[1], ARGV[1]) ~= 1 then
+         if redis.call('getrange', KEYS[1], 0, ARGV[2] - 1) ~= string.sub(ARGV[1], 1, ARGV[2]) then return false end
+         redis.call('mset', KEYS[1], ARGV[1])
+       end
+       redis.call('pexpire', KEYS[1], ARGV[3]) return redis.status_reply('OK')`,
+      1,
+      "bsm",
+      value,
+      6,
+      30_000
+    ]),
+    ["b", "GET", "bsm"],
+    ["a", "EVAL", compareAndDelete, 1, "bsm", "tokenA two"]
   ],
   "RedLock.net": [
     ["a", "SET", "redlock:net", "av", "PX", 30_000, "NX"],
@@ -124,7 +144,7 @@ const libraries: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["a", "SET", "laravel", "av", "EX", 10, "NX"],
     ["b", "SET", "laravel", "bv", "EX", 10, "NX"],
     ["a", "EVAL", compareAndDelete, 1, "laravel", "av"],
-    // Without seconds.
+    // A lock without a TTL.
     ["b", "SETNX", "laravel", "bv"],
     ["a", "SETNX", "laravel", "av"],
     ["a", "TTL", "laravel"],
@@ -132,7 +152,7 @@ const libraries: Readonly<Record<string, ReadonlyArray<Line>>> = {
   ]
 }
 
-/** As ten people would write them who have not seen each other's. */
+/** Handwritten locks in different styles. */
 const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
   "SETNX, then EXPIRE": [
     ["a", "SETNX", "cron", 1],
@@ -142,7 +162,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["a", "DEL", "cron"],
     ["a", "DEL", "cron"]
   ],
-  "one script for all": [
+  "one script for all operations": [
     ...(["take", "take", "extend", "free", "free"] as const).map((what): Line => [
       "a",
       "EVAL",
@@ -161,7 +181,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ]),
     ["a", "EXISTS", "all"]
   ],
-  "who has it, and for how long": [
+  "an acquire that returns the holder and TTL": [
     ["a", "SET", "who", "worker-7", "EX", 20, "NX"],
     [
       "b",
@@ -174,7 +194,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ],
     ["a", "GETDEL", "who"]
   ],
-  "a loop over all, and back if one is taken": [
+  "several locks in a loop, with rollback": [
     ["b", "SET", "p3", "b", "PX", 9_000, "NX"],
     ...([["a", 4], ["a", 3]] as const).map(([client, count]): Line => [
       client,
@@ -196,7 +216,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["b", "EXISTS", "p1", "p2", "p3", "p4"],
     ["b", "DEL", "p1", "p2", "p3", "p4"]
   ],
-  "what is still there when it is taken again by the same": [
+  "a reentrant acquire": [
     ...[1, 2].map((): Line => [
       "a",
       "EVAL",
@@ -210,7 +230,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["b", "TTL", "again"],
     ["b", "UNLINK", "again"]
   ],
-  "all of them or none": [
+  "MSETNX": [
     ["a", "MSETNX", "seat 1", "a", "seat 2", "a"],
     ["b", "MSETNX", "seat 2", "b", "seat 3", "b"],
     ["b", "MSETNX", "seat 3", "b", "seat 4"],
@@ -242,7 +262,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["b", "EXEC"],
     ["b", "DEL", "tx"]
   ],
-  "with a protected call and a default": [
+  "redis.pcall and a default TTL": [
     [
       "a",
       "EVAL",
@@ -256,7 +276,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["b", "TTL", "pc"],
     ["b", "DEL", "pc"]
   ],
-  "only if the maintenance is over": [
+  "an acquire that depends on another lock": [
     ["b", "SET", "maintenance", "now", "EX", 9, "NX"],
     ...[1, 2].flatMap((): ReadonlyArray<Line> => [
       [
@@ -272,7 +292,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ]),
     ["a", "DEL", "work"]
   ],
-  "give it to the next one": [
+  "a release by EXPIRE 0": [
     ["a", "SET", "relay", "a", "EX", 9, "NX"],
     [
       "a",
@@ -286,7 +306,7 @@ const byHand: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["b", "SET", "relay", "c", "EX", 9, "NX", "GET"],
     ["b", "DEL", "relay"]
   ],
-  "bytes that are no text": [
+  "a binary value": [
     ["a", "SET", "bytes", "\xff\x00\xfe", "EX", 9, "NX"],
     ["b", "GET", "bytes"],
     ["b", "EVAL", compareAndDelete, 1, "bytes", "\xff\x00"],

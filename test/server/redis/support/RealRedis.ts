@@ -1,5 +1,5 @@
 /**
- * A real Redis server, to compare with. It keeps nothing, and ends with its scope.
+ * A real Redis server for comparisons. It persists nothing, and stops when its scope closes.
  */
 import { Context, Effect, Layer } from "effect"
 import { directory } from "../../../cli/support/Directory.ts"

@@ -1,0 +1,67 @@
+/**
+ * The pub/sub state of one connection. Only the channels of a sentinel exist, for failover notifications.
+ */
+import { overLimit, UnknownCommand } from "./Errors.ts"
+import { Pushes, type Reply } from "./Reply.ts"
+import type { Words } from "./Resp.ts"
+
+const subscriptionsMax = 32
+
+/** Such as `+switch-master`, or the pattern `[-+]sdown`. node-redis also subscribes to `switch-master`. */
+const isSentinelChannel = (channel: string): boolean => /^(\[[-+]+\]|[-+])[\w-]{0,64}\*?$|^switch-master$/.test(channel)
+
+/** Implements the part of glob syntax that `isSentinelChannel` allows. */
+const matches = (pattern: string, channel: string): boolean => {
+  const [, signs = "", name = "", star] = /^\[?([-+]+?)(?:\]|(?<=^.))([\w-]*)(\*?)$/.exec(pattern) ?? []
+  return signs.includes(channel[0]!) && (star === "*" ? channel.startsWith(name, 1) : channel.slice(1) === name)
+}
+
+export class Subscriptions {
+  readonly #channels = new Set<string>()
+  readonly #patterns = new Set<string>()
+
+  get count(): number {
+    return this.#channels.size + this.#patterns.size
+  }
+
+  /** `command` is `SUBSCRIBE` or `PSUBSCRIBE`. */
+  subscribe(command: string, names: Words): Pushes {
+    if (!names.every(isSentinelChannel)) throw new UnknownCommand(command)
+    const subscribed = this.#setFor(command)
+    if (this.count + new Set(names.filter((name) => !subscribed.has(name))).size > subscriptionsMax) {
+      throw overLimit(`${subscriptionsMax} subscriptions on one connection`)
+    }
+    return new Pushes(names.map((name) => {
+      subscribed.add(name)
+      return [command.toLowerCase(), name, this.count]
+    }))
+  }
+
+  /** `command` is `UNSUBSCRIBE` or `PUNSUBSCRIBE`. Without names, it ends all subscriptions of that kind. */
+  unsubscribe(command: string, names: Words): Pushes {
+    const subscribed = this.#setFor(command)
+    const ended = names.length > 0 ? names : [...subscribed]
+    if (ended.length === 0) return new Pushes([[command.toLowerCase(), null, this.count]])
+    return new Pushes(ended.map((name) => {
+      subscribed.delete(name)
+      return [command.toLowerCase(), name, this.count]
+    }))
+  }
+
+  clear(): void {
+    this.#channels.clear()
+    this.#patterns.clear()
+  }
+
+  messagesFor(channel: string, message: string): Pushes {
+    const messages: Array<ReadonlyArray<Reply>> = this.#channels.has(channel) ? [["message", channel, message]] : []
+    for (const pattern of this.#patterns) {
+      if (matches(pattern, channel)) messages.push(["pmessage", pattern, channel, message])
+    }
+    return new Pushes(messages)
+  }
+
+  #setFor(command: string): Set<string> {
+    return command.startsWith("P") ? this.#patterns : this.#channels
+  }
+}
