@@ -1,0 +1,24 @@
+/**
+ * A short run of the differential test against one node. `npm run check -- redis` runs 10,000 sequences against three
+ * nodes, and also compares rejections with an earlier release.
+ */
+import { assert, describe, layer } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import * as RealNode from "../../cli/support/RealNode.ts"
+import { runDifferential } from "./differential/Runner.ts"
+import { isInstalled, RealRedis } from "./support/RealRedis.ts"
+
+describe.runIf(isInstalled)("Generated command sequences (needs redis-server)", () => {
+  layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
+    it.effect("get the replies of Redis, an explicit rejection, or a listed difference", () =>
+      Effect.gen(function*() {
+        const holdfast = [Number((yield* RealNode.RealNode).redis.split(":")[1])]
+        const servers = { redis: (yield* RealRedis).port, holdfast }
+        const report = yield* Effect.promise(() =>
+          runDifferential(servers, { firstSeed: 1, sequences: 200, concurrency: 16 })
+        )
+        assert.strictEqual(report.failures.join("\n\n"), "")
+        assert.isAbove(report.commands, 2_000)
+      }), 120_000)
+  })
+})
