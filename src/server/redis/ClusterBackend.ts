@@ -16,17 +16,15 @@ import { LockName, SessionHash } from "../../lock/Identifiers.ts"
 import type { Expectation, LockChange } from "../../lock/LockCommand.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import type { HolderInside } from "../../lock/LockView.ts"
-import { RaftNode } from "../../node/RaftNode.ts"
 import { commitInSteps, readInSteps } from "../../older/server/RedisWithoutTransact.ts"
 import { CurrentCaller } from "../access/Caller.ts"
-import { answered } from "../cluster/Changing.ts"
 import type { SessionOperation } from "../cluster/Performing.ts"
-import { isOpenTo, recordedFor } from "../cluster/SessionIds.ts"
+import { isOpenTo } from "../cluster/SessionIds.ts"
 import { bytesIn, textFor } from "../cluster/ValueBytes.ts"
+import { LocalNode } from "../LocalNode.ts"
 import { Locks } from "../Locks.ts"
 import { portMessage } from "../Rejections.ts"
 import { restoreMessage } from "../RestorePeriod.ts"
-import * as OperationCheck from "../rpc/OperationCheck.ts"
 import { type Client, labelOf } from "./Client.ts"
 import { Rejection } from "./Errors.ts"
 import { makeRedlockDetector } from "./RedlockDetector.ts"
@@ -57,8 +55,7 @@ const makeDependencies = Effect.fnUntraced(function*(onForeignRelease: OnForeign
     limits,
     onForeignRelease,
     locks: yield* Locks,
-    node: yield* RaftNode,
-    check: OperationCheck.makeForChosen(limits),
+    node: yield* LocalNode,
     redlock: yield* makeRedlockDetector,
     newSession: Effect.map(random.randomBytes(16), (bytes) => SessionHash.make(sessionPrefix + Base64Url.encode(bytes)))
   }
@@ -142,7 +139,7 @@ class ClusterBackend implements Backend {
   #held(holder: HolderInside, deadline: number | undefined): KeyState {
     const { account, expires, expiresInMs, label, session, token, value = "" } = holder
     const isRedis = isRedisSession(session)
-    const isOwn = isRedis && isOpenTo(account, recordedFor(this.#deps.node, this.#client.caller)?.account)
+    const isOwn = isRedis && isOpenTo(account, this.#deps.node.sessionAccount(this.#client.caller)?.account)
     return {
       _tag: "Held",
       grant: { token, session, deadline, label, isOwn },
@@ -199,7 +196,7 @@ class ClusterBackend implements Backend {
       if (waiter.pollUnsafe() !== undefined) return yield* Fiber.join(waiter)
       const second = yield* Effect.exit(this.#acquire(take, session, { waitMs: 0 }))
       const outcome = yield* Effect.catchIf(Fiber.join(waiter), isSuperseded, () => second)
-      if (outcome === null) this.#endSession(session)
+      if (outcome === null) yield* this.#endSession(session)
       return outcome
     })
   }
@@ -223,12 +220,10 @@ class ClusterBackend implements Backend {
 
   #release({ grant: { session, token }, name }: Release, onSubmitted?: () => void) {
     return this.#perform<"Released">({ _tag: "Release", lock: name, token }, session, onSubmitted).pipe(
-      Effect.map(({ ended }): Tokens | null => {
-        // Of concurrent releases, only one ends the grant. Leaders of earlier releases do not report which.
-        if (ended === false) return null
-        this.#endSession(session)
-        return noTokens
-      }),
+      // Of concurrent releases, only one ends the grant. Leaders of earlier releases do not report which.
+      Effect.flatMap(({ ended }): Effect.Effect<Tokens | null> =>
+        ended === false ? Effect.succeed(null) : Effect.as(this.#endSession(session), noTokens)
+      ),
       Effect.catchTag("NotHolder", () => Effect.succeed(null))
     )
   }
@@ -298,28 +293,16 @@ class ClusterBackend implements Backend {
   }
 
   #perform<Tag extends LockReply["_tag"]>(operation: SessionOperation, session: string, onSubmitted?: () => void) {
-    return answered<Tag, Problem>((settle, parent, caller) => {
-      const inSession = {
-        session: SessionHash.make(session),
-        seqDone: undefined,
-        keepsGrant: true,
-        parent,
-        caller
-      } as const
-      let isSettled = false
-      const forget = this.#deps.locks.perform(operation, inSession, (answer) => {
-        isSettled = true
-        settle(answer)
-      })
-      if (!isSettled) onSubmitted?.()
-      return () => forget()
+    return this.#deps.locks.execute<Tag>(operation, {
+      session: SessionHash.make(session),
+      keepsGrant: true,
+      onSubmitted
     })
   }
 
   /** Does not wait for the reply: at worst, the empty session stays until its TTL has passed. */
-  #endSession(hash: string): void {
-    const inSession = { session: SessionHash.make(hash), seqDone: undefined, caller: this.#client.caller }
-    this.#deps.locks.perform({ _tag: "EndSession" }, inSession, () => {})
+  #endSession(session: string): Effect.Effect<unknown> {
+    return Effect.forkDetach(Effect.ignore(this.#perform({ _tag: "EndSession" }, session)), { startImmediately: true })
   }
 
   /** Checks the limits that apply to all clients, and then runs the request with the client's permissions. */
@@ -351,13 +334,13 @@ interface Used {
   readonly ttlMs?: number | null | undefined
 }
 
-const checkLimits = ({ check, limits }: Dependencies, { name, ttlMs, value }: Used): Rejection | null => {
+const checkLimits = ({ limits, locks }: Dependencies, { name, ttlMs, value }: Used): Rejection | null => {
   if ((ttlMs ?? 0) > limits.ttlMillisMax) {
     const sentence = `Holdfast allows a TTL of at most ${limits.ttlMillisMax / 1000} s (the setting ttlMillisMax). ` +
       "A lock without a TTL lasts until it is released."
     return new Rejection("REJECTED", "ttl", sentence)
   }
-  const field = check({ lock: name, value: value === undefined ? undefined : storedValue(value) })?.field
+  const field = locks.checkLimits({ lock: name, value: value === undefined ? undefined : storedValue(value) })?.field
   if (field === undefined) return null
   const sentence = field === "name"
     ? `Holdfast allows lock names of 1 to ${limits.nameBytesMax} bytes (the setting nameBytesMax), without NUL and ` +

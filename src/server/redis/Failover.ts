@@ -8,8 +8,8 @@
 import { Effect, Option, Schedule } from "effect"
 import { hash } from "node:crypto"
 import { parseAddress } from "../../node/config/Peers.ts"
-import type { RaftNode } from "../../node/RaftNode.ts"
 import type { Address } from "../../node/Transport.ts"
+import type { LocalNode } from "../LocalNode.ts"
 
 export interface Member extends Address {
   /** 40 hexadecimal digits, as in Redis. All nodes report the same id for a member. */
@@ -34,7 +34,7 @@ export interface FailoverListener {
   readonly onQuorumLost: () => void
 }
 
-type Node = Pick<RaftNode["Service"], "compatPorts" | "status">
+type Node = Pick<LocalNode["Service"], "compatPorts" | "status">
 
 /** An ordinary election is over sooner, and moving clients would only add to the disruption. */
 const leaderlessMillisMax = 2_000

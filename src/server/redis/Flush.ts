@@ -20,13 +20,13 @@ export const makeFlush = Effect.gen(function*() {
   const locks = yield* Locks
   const guard = yield* Guard
 
-  const release = Effect.fnUntraced(function*({ caller }: Client, name: string) {
+  const release = Effect.fnUntraced(function*(name: string) {
     const [holder] = yield* locks.holders(name, "linearizable")
     if (holder === undefined || !isRedisSession(holder.session)) return
     const { session, token } = holder
     const freed = locks.free(name, { token, withinMs: 0, label: "a Redis client", reason: "flush", scope: "lock" })
     yield* Effect.catchTag(freed, "NotHolder", () => Effect.void)
-    locks.perform({ _tag: "EndSession" }, { session, seqDone: undefined, caller }, () => {})
+    yield* Effect.ignore(locks.execute({ _tag: "EndSession" }, { session }))
   })
 
   const flush = Effect.fnUntraced(function*(client: Client, database: number | null) {
@@ -40,7 +40,7 @@ export const makeFlush = Effect.gen(function*() {
       const names = page.locks.map(({ name }) => name).filter((name) =>
         database !== 0 || !/^db[1-9]\d{0,4}:/.test(name)
       )
-      yield* Effect.forEach(names, (name) => release(client, name), { concurrency: "unbounded", discard: true })
+      yield* Effect.forEach(names, (name) => release(name), { concurrency: "unbounded", discard: true })
       cursor = page.cursor
     } while (cursor !== null)
     return undefined

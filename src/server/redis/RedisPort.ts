@@ -9,10 +9,10 @@ import { end, type Places } from "../../net/Places.ts"
 import { plainHost, provenBy } from "../../net/Proven.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import * as Turns from "../../net/Turns.ts"
-import { RaftNode } from "../../node/RaftNode.ts"
 import { callerOf, makeCallerOf } from "../access/Caller.ts"
 import { Guard } from "../access/Guard.ts"
 import { DevControl } from "../dev/DevControl.ts"
+import { LocalNode } from "../LocalNode.ts"
 import { Traffic } from "../metrics/Traffic.ts"
 import * as Port from "../Port.ts"
 import { makeRejectionLog } from "../Rejections.ts"
@@ -58,7 +58,7 @@ const makeShared = Effect.gen(function*() {
     nowMillis: () => clock.currentTimeMillisUnsafe(),
     commandBytesMax: scriptBytesMax + (yield* Limits).valueBytesMax,
     scripts: new ScriptCache(),
-    failover: new Failover(yield* RaftNode),
+    failover: new Failover(yield* LocalNode),
     pacer: new Pacer(yield* Turns.make),
     memory: new ClientMemory(clientBytesMax),
     flush: (yield* DevControl) === null ? null : yield* makeFlush,

@@ -5,7 +5,7 @@ import { Clock, Effect, Option } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Limits } from "../../api/Limits.ts"
 import { LockName } from "../../lock/Identifiers.ts"
-import { RaftNode } from "../../node/RaftNode.ts"
+import { LocalNode, localNodeOf } from "../../server/LocalNode.ts"
 import { Locks } from "../../server/Locks.ts"
 import { makeClient } from "../../server/redis/Client.ts"
 import * as ClusterBackend from "../../server/redis/ClusterBackend.ts"
@@ -166,7 +166,7 @@ const connect = Effect.fnUntraced(function*({ host, keyring, rng }: WalkInContex
   const client = makeClient(1, { host: "127.0.0.1", port: 6379 }, callerOf(keyring, host))
   const makeBackend = yield* ClusterBackend.make().pipe(
     Effect.provideService(Locks, doorway.locks),
-    Effect.provideService(RaftNode, node),
+    Effect.provideService(LocalNode, localNodeOf(node)),
     Effect.provideService(Limits, limits),
     Effect.provideService(SecureRandom.SecureRandom, SecureRandom.make(bytesFrom(rng)))
   )

@@ -5,12 +5,13 @@ import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../src/api/Limits.ts"
-import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { LocalNode } from "../../../src/server/LocalNode.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
 import * as RedisPort from "../../../src/server/redis/RedisPort.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { freePorts } from "../../e2e/harness/FreePorts.ts"
 import { until } from "../../e2e/harness/Until.ts"
+import { tlsDefaults } from "../../support/TlsDefaults.ts"
 import { ClosedNode } from "../access/ClosedNode.ts"
 import * as FakeGuard from "../access/FakeGuard.ts"
 import { open } from "./support/RawRedis.ts"
@@ -37,14 +38,14 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("When au
 })
 
 /** The port reads the node's status, which an in-memory node does not have. */
-const withStatus = Layer.effect(RaftNode, Effect.map(RaftNode, (node) => ({ ...node, status: Effect.never })))
+const withStatus = Layer.effect(LocalNode, Effect.map(LocalNode, (node) => ({ ...node, status: Effect.never })))
 
 const full = Effect.fnUntraced(function*(port: number) {
   const served = RedisPort.layer({ host: "127.0.0.1", port, connectionsMax: 4 }).pipe(
-    Layer.provide(LocksCluster.layer),
+    Layer.provide([LocksCluster.layer, Layer.provide(withStatus, LocalNode.layer)]),
     Layer.provide([FakeGuard.layer(), Layer.succeed(Limits, defaults)]),
-    Layer.provide(Layer.provide(withStatus, MemoryNode.layer)),
-    Layer.provide(SecureRandom.layerWebCrypto)
+    Layer.provide(MemoryNode.layer),
+    Layer.provide([SecureRandom.layerWebCrypto, tlsDefaults])
   )
   yield* Layer.build(served)
 })

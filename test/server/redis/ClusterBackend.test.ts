@@ -7,6 +7,7 @@ import { TestClock } from "effect/testing"
 import { Forbidden } from "../../../src/api/LaterProblems.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import type { Outcome } from "../../../src/node/requests/Requests.ts"
+import { LocalNode } from "../../../src/server/LocalNode.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
 import { makeFlush } from "../../../src/server/redis/Flush.ts"
@@ -120,14 +121,14 @@ describe("A Redis lock", () => {
 
   it.effect("is rejected, and not reported as held, while a restored cluster grants nothing", () =>
     Effect.gen(function*() {
-      const [node, other] = [yield* RaftNode, yield* connect()]
+      const [node, other] = [yield* LocalNode, yield* connect()]
       const held = { _tag: "Conflict" } as const
       const { ask, rejections } = yield* connect({
         locks: (locks) => ({
           perform: (operation, inSession, settle) =>
             operation._tag === "Transact" ? (settle(held), () => {}) : locks.perform(operation, inSession, settle)
         })
-      }).pipe(Effect.provideService(RaftNode, { ...node, heldBackMillis: () => 60_000 }))
+      }).pipe(Effect.provideService(LocalNode, { ...node, heldBackMillis: () => 60_000 }))
       yield* other.ask(acquire)
       for (const line of [acquire, "MSETNX b 1 c 1"]) assert.match(String(yield* ask(line)), /^-REJECTED .* backup/)
       assert.deepStrictEqual(rejections, ["SET restore", "MSETNX restore"])

@@ -4,10 +4,10 @@
 import { type Cause, Effect, Fiber, Layer, Queue } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../../src/api/Limits.ts"
-import { RaftNode } from "../../../../src/node/RaftNode.ts"
 import { nobody } from "../../../../src/server/access/Caller.ts"
 import type { SessionOperation } from "../../../../src/server/cluster/Performing.ts"
-import { Locks } from "../../../../src/server/Locks.ts"
+import { LocalNode } from "../../../../src/server/LocalNode.ts"
+import { Locks, makeLocks } from "../../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../../src/server/LocksCluster.ts"
 import { makeClient } from "../../../../src/server/redis/Client.ts"
 import { ClientMemory } from "../../../../src/server/redis/ClientMemory.ts"
@@ -20,7 +20,7 @@ import { ScriptCache } from "../../../../src/server/redis/Scripts.ts"
 import * as MemoryNode from "../../../../src/testing/MemoryNode.ts"
 import { decode, encode, type WireReply } from "./RawRedis.ts"
 
-export const cluster = LocksCluster.layer.pipe(
+export const cluster = Layer.merge(LocksCluster.layer, LocalNode.layer).pipe(
   Layer.provideMerge(MemoryNode.layer),
   Layer.provideMerge(SecureRandom.layerWebCrypto),
   Layer.provideMerge(Layer.succeed(Limits, defaults))
@@ -49,7 +49,7 @@ export const connect = Effect.fnUntraced(function*(options: Options = {}) {
     pacer,
     backend: makeBackend(client),
     scripts: new ScriptCache(),
-    failover: new Failover(yield* RaftNode),
+    failover: new Failover(yield* LocalNode),
     flush: null,
     nowMillis: () => 0,
     authenticate: () => Effect.void,
@@ -117,7 +117,7 @@ const pausable = (real: Locks["Service"]) => {
     held = null
     return settle
   })
-  return { locks: { ...real, perform }, operations, pause: Effect.sync(() => void (held = [])), resume }
+  return { locks: makeLocks({ ...real, perform }), operations, pause: Effect.sync(() => void (held = [])), resume }
 }
 
 export const release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
