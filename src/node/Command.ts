@@ -12,13 +12,13 @@ export type Reply = LockReply | AccessReply
 export type Query = LockQuery | AccessQuery
 export type Answer = LockAnswer | AccessAnswer
 
-/** The schema of all commands. */
-export const SaidCommand = Schema.Union([FlatCommand, AccessCommand])
-export type SaidCommand = typeof SaidCommand.Type
+/** The schema of all commands as they are encoded, with the options of an acquire flattened. */
+export const WireCommand = Schema.Union([FlatCommand, AccessCommand])
+export type WireCommand = typeof WireCommand.Type
 
-export const said = (command: Command): SaidCommand => command._tag === "Acquire" ? flatten(command) : command
+export const toWire = (command: Command): WireCommand => command._tag === "Acquire" ? flatten(command) : command
 
-export const meant = (command: SaidCommand): Command => command._tag === "Acquire" ? gatherAcquire(command) : command
+export const fromWire = (command: WireCommand): Command => command._tag === "Acquire" ? gatherAcquire(command) : command
 
 export const isAccess = (command: Command): command is AccessCommand => accessTags.has(command._tag)
 

@@ -34,9 +34,9 @@ export interface Applied {
 }
 
 /** A state being loaded from a snapshot. It replaces the current state only when it is complete. */
-export interface Restoring {
-  /** Adds the next chunk; chunks may be split anywhere. Throws if the data is malformed. */
-  readonly add: (piece: Uint8Array) => void
+export interface SnapshotLoader {
+  /** Adds the next block; blocks may be split anywhere. Throws if the data is malformed. */
+  readonly add: (block: Uint8Array) => void
   /** Replaces the current state. Throws and changes nothing if the snapshot is incomplete. */
   readonly install: () => void
 }
@@ -66,7 +66,7 @@ export class LockStore extends Context.Service<LockStore, {
   readonly access: () => AccessTable
   /** Begins a snapshot of the current state. Entries may be applied while it is read. Only one can be in progress. */
   readonly snapshot: () => SnapshotReader
-  readonly restoring: () => Restoring
+  readonly restoring: () => SnapshotLoader
 }>()("node/LockStore") {
   /** An empty state machine. */
   static readonly layer = Layer.sync(LockStore, () => {
@@ -103,7 +103,7 @@ export class LockStore extends Context.Service<LockStore, {
         // If this entry revokes an account's keys, the entry's other commands grant that account nothing.
         const changed = access && accessTable.applyAll(access, note?.wallMillis ?? 0)
         const settled = table.apply(time, commands, note, changed?.revoked)
-        const applied = { requests: requestsOf(commands), settled, ...toldBy(table) }
+        const applied = { requests: requestsOf(commands), settled, ...notificationsOf(table) }
         return changed === undefined ? applied : { ...applied, access: changed.replies }
       },
       answer: (query, now) => LockQuery.answer(table, query, now),
@@ -131,7 +131,7 @@ export class LockStore extends Context.Service<LockStore, {
   })
 }
 
-const toldBy = (table: LockTable) => ({ events: table.takeEvents(), toTell: table.takeToTell() })
+const notificationsOf = (table: LockTable) => ({ events: table.takeEvents(), toTell: table.takeToTell() })
 
 const limitsIn = (access: AccessTable, name: string): AccountLimits | undefined => {
   const account = access.account(name)

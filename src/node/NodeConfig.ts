@@ -85,15 +85,15 @@ export class NodeConfig extends Context.Service<NodeConfig, {
         raftPort: Result.isSuccess(cluster) ? cluster.success.self.port : null,
         clockStepMillisMax: parsed.values.electionMillisMin
       }
-      const complaints = [
-        ...parsed.complaints,
+      const errors = [
+        ...parsed.errors,
         ...Result.isFailure(cluster) ? cluster.failure : [],
         ...checkConstraints(parsed, derived),
         ...checkTls(parsed)
       ]
-      if (Result.isFailure(cluster) || complaints.length > 0) {
+      if (Result.isFailure(cluster) || errors.length > 0) {
         // A missing setting may be present under a misspelled name.
-        return yield* new WrongSettings({ complaints: [...complaints, ...unknownNames(sources)] })
+        return yield* new WrongSettings({ errors: [...errors, ...unknownNames(sources)] })
       }
       // There are no errors, so every setting has a valid value.
       const values = parsed.values as Values

@@ -25,13 +25,13 @@ export class SnapshotStoreError extends Schema.TaggedError<SnapshotStoreError>()
 }) {}
 
 /** A snapshot that is being received from another node. */
-export interface Receiving {
+export interface IncomingSnapshot {
   /** The number of bytes received so far. The transfer continues from this offset. */
   readonly offset: () => number
   /** Appends the bytes at `offset`. Duplicate bytes and bytes after a gap are ignored. */
   readonly append: (offset: number, bytes: Uint8Array) => Effect.Effect<void, SnapshotStoreError>
-  /** Read this once all bytes have arrived. It verifies each piece and the whole file, and then syncs it. */
-  readonly pieces: Stream.Stream<Uint8Array, SnapshotStoreError>
+  /** Read this once all bytes have arrived. It verifies each block and the whole file, and then syncs it. */
+  readonly blocks: Stream.Stream<Uint8Array, SnapshotStoreError>
   /** Verifies the snapshot and durably makes it the latest one. May be retried after `full`. */
   readonly adopt: Effect.Effect<void, SnapshotStoreError>
 }
@@ -40,15 +40,15 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
   /** The newest durable snapshot; null if there is none. */
   readonly latest: () => StoredSnapshot | null
   /**
-   * Writes these pieces as the latest snapshot and deletes older ones. If a newer snapshot has arrived in the meantime,
-   * it keeps and returns that one. Calls run one at a time. A piece may be overwritten once the next one is pulled.
+   * Writes these blocks as the latest snapshot and deletes older ones. If a newer snapshot has arrived in the meantime,
+   * it keeps and returns that one. Calls run one at a time. A block may be overwritten once the next one is pulled.
    */
   readonly write: <E>(
     snapshot: Snapshot,
-    pieces: Stream.Stream<Uint8Array, E>
+    blocks: Stream.Stream<Uint8Array, E>
   ) => Effect.Effect<StoredSnapshot, SnapshotStoreError | E>
-  /** The pieces of the latest snapshot, each verified when it is read and all of them together at the end. */
-  readonly pieces: Stream.Stream<Uint8Array, SnapshotStoreError>
+  /** The blocks of the latest snapshot, each verified when it is read and all of them together at the end. */
+  readonly blocks: Stream.Stream<Uint8Array, SnapshotStoreError>
   /** Reads raw bytes of the file for another node. A snapshot stays readable while it is being read. */
   readonly read: (
     stored: StoredSnapshot,
@@ -58,5 +58,5 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
   /** Quarantines the corrupt latest snapshot, leaving the store without one. The file is kept for investigation. */
   readonly setAside: (stored: StoredSnapshot) => Effect.Effect<void, SnapshotStoreError>
   /** Starts a transfer, or resumes an earlier one of the same file. Only one can be in progress. */
-  readonly receive: (stored: StoredSnapshot) => Effect.Effect<Receiving, SnapshotStoreError>
+  readonly receive: (stored: StoredSnapshot) => Effect.Effect<IncomingSnapshot, SnapshotStoreError>
 }>()("node/SnapshotStore") {}

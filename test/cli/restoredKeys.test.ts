@@ -29,8 +29,8 @@ const accessOf = Effect.fnUntraced(function*(dataDir: string) {
     )
   )
   const restoring = restoreLockTable()
-  const { pieces } = Context.get(stores, SnapshotStore)
-  yield* Stream.runForEach(pieces, (piece) => Effect.sync(() => restoring.add(piece)))
+  const { blocks } = Context.get(stores, SnapshotStore)
+  yield* Stream.runForEach(blocks, (piece) => Effect.sync(() => restoring.add(piece)))
   return accessIn(restoring.parts())
 }, Effect.scoped)
 

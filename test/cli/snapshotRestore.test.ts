@@ -50,7 +50,7 @@ const open = Effect.fnUntraced(function*(dataDir: string) {
   )
   const { recovered } = Context.get(stores, LogStore)
   const snapshots = Context.get(stores, SnapshotStore)
-  return { recovered, stored: snapshots.latest(), table: restoredTable(yield* Stream.runCollect(snapshots.pieces)) }
+  return { recovered, stored: snapshots.latest(), table: restoredTable(yield* Stream.runCollect(snapshots.blocks)) }
 }, Effect.scoped)
 
 describe("A backup that is restored", () => {

@@ -7,7 +7,7 @@ import type { LogStore, LogWrite } from "../../src/node/LogStore.ts"
 import { LogIndex } from "../../src/raft/Entry.ts"
 import { commandOf, configOf, entriesOf, entryAt, hardStateOf, noopAt, placeOf } from "../node/logstore/Entries.ts"
 import { AnyScript, emptyModel, type Model, modelOf, nextModel, type Script, writeOf } from "../node/logstore/Model.ts"
-import { type Ground, n1, n2, type On, reopened, use, write } from "./logstore/Ground.ts"
+import { type Fixture, n1, n2, type On, reopened, use, write } from "./logstore/Fixture.ts"
 import { marks } from "./logstore/Marks.ts"
 import { starts } from "./logstore/Starts.ts"
 
@@ -16,38 +16,38 @@ const term1 = hardStateOf(1, null)
 /** `runs` is the number of random histories to test; slower disks get fewer. */
 export const logStoreContract = (
   name: string,
-  makeGround: Effect.Effect<Ground, never, Scope.Scope>,
+  makeFixture: Effect.Effect<Fixture, never, Scope.Scope>,
   runs: number
 ): void => {
-  const on: On = (run) => () => Effect.flatMap(makeGround, run)
+  const on: On = (run) => () => Effect.flatMap(makeFixture, run)
   describe(`${name}: writes`, () => writes(on))
   describe(`${name}: compaction and reset`, () => starts(on))
   describe(`${name}: boot count and high-water marks`, () => marks(on))
-  describe(`${name}: ownership`, () => owners(on, makeGround))
+  describe(`${name}: ownership`, () => owners(on, makeFixture))
   describe(`${name}: failures`, () => failures(on))
   describe(`${name}: invalid writes`, () => impossibleWrites(on))
-  describe(`${name}: random histories`, () => atRandom(makeGround, runs))
+  describe(`${name}: random histories`, () => atRandom(makeFixture, runs))
 }
 
 const writes = (on: On) => {
   it.effect(
     "starts empty, with term 0, no vote and no entries",
-    on(Effect.fnUntraced(function*(ground) {
-      assert.deepStrictEqual(yield* reopened(ground), emptyModel)
+    on(Effect.fnUntraced(function*(fixture) {
+      assert.deepStrictEqual(yield* reopened(fixture), emptyModel)
     }))
   )
 
   it.effect(
     "stores entries of every kind, in order",
-    on(Effect.fnUntraced(function*(ground) {
+    on(Effect.fnUntraced(function*(fixture) {
       const first = [configOf(1), noopAt(2)]
       const second = [commandOf(3, new Uint8Array(0)), commandOf(4, new Uint8Array(300_000).fill(9)), entryAt(5)]
-      yield* use(ground, (store) =>
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           yield* write(store, { hardState: hardStateOf(1, n2), entries: first })
           yield* write(store, { entries: second })
         }))
-      assert.deepStrictEqual(yield* reopened(ground), {
+      assert.deepStrictEqual(yield* reopened(fixture), {
         ...emptyModel,
         hardState: hardStateOf(1, n2),
         entries: [...first, ...second]
@@ -57,11 +57,11 @@ const writes = (on: On) => {
 
   it.effect(
     "stores numbers up to the largest safe integer",
-    on(Effect.fnUntraced(function*(ground) {
+    on(Effect.fnUntraced(function*(fixture) {
       const largest = Number.MAX_SAFE_INTEGER
       const entry = entryAt(1, { term: largest, time: largest })
-      yield* use(ground, (store) => write(store, { hardState: hardStateOf(largest, n1), entries: [entry] }))
-      assert.deepStrictEqual(yield* reopened(ground), {
+      yield* use(fixture, (store) => write(store, { hardState: hardStateOf(largest, n1), entries: [entry] }))
+      assert.deepStrictEqual(yield* reopened(fixture), {
         ...emptyModel,
         hardState: hardStateOf(largest, n1),
         entries: [entry]
@@ -71,29 +71,29 @@ const writes = (on: On) => {
 
   it.effect(
     "replaces all entries from the index of the first written entry on",
-    on(Effect.fnUntraced(function*(ground) {
+    on(Effect.fnUntraced(function*(fixture) {
       const replacement = [entryAt(3, { term: 2 })]
-      yield* use(ground, (store) =>
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           yield* write(store, { hardState: term1, entries: entriesOf(1, 5) })
           yield* write(store, { hardState: hardStateOf(2, null), entries: replacement })
         }))
-      assert.deepStrictEqual((yield* reopened(ground)).entries, [...entriesOf(1, 2), ...replacement])
+      assert.deepStrictEqual((yield* reopened(fixture)).entries, [...entriesOf(1, 2), ...replacement])
     }))
   )
 
   it.effect(
     "leaves the entries unchanged when it writes only hard state, and vice versa",
     on(
-      Effect.fnUntraced(function*(ground) {
-        yield* use(ground, (store) =>
+      Effect.fnUntraced(function*(fixture) {
+        yield* use(fixture, (store) =>
           Effect.gen(function*() {
             yield* write(store, { hardState: hardStateOf(1, n1) })
             yield* write(store, { entries: entriesOf(1, 2) })
             yield* write(store, { hardState: hardStateOf(4, n2) })
             yield* write(store, {})
           }))
-        assert.deepStrictEqual(yield* reopened(ground), {
+        assert.deepStrictEqual(yield* reopened(fixture), {
           ...emptyModel,
           hardState: hardStateOf(4, n2),
           entries: entriesOf(1, 2)
@@ -104,9 +104,9 @@ const writes = (on: On) => {
 
   it.effect(
     "never modifies the recovered state that it returned when it was opened",
-    on(Effect.fnUntraced(function*(ground) {
-      yield* use(ground, (store) => write(store, { hardState: term1, entries: entriesOf(1, 2) }))
-      yield* use(ground, (store) =>
+    on(Effect.fnUntraced(function*(fixture) {
+      yield* use(fixture, (store) => write(store, { hardState: term1, entries: entriesOf(1, 2) }))
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           yield* write(store, { hardState: hardStateOf(2, n1), entries: [entryAt(1, { term: 2 })] })
           assert.deepStrictEqual(modelOf(store.recovered), {
@@ -119,11 +119,11 @@ const writes = (on: On) => {
   )
 }
 
-const owners = (on: On, makeGround: Effect.Effect<Ground, never, Scope.Scope>) => {
+const owners = (on: On, makeFixture: Effect.Effect<Fixture, never, Scope.Scope>) => {
   it.effect(
     "keeps its node id and store id across restarts",
-    on(Effect.fnUntraced(function*(ground) {
-      const ids = () => use(ground, ({ recovered: { nodeId, storeId } }) => Effect.succeed({ nodeId, storeId }))
+    on(Effect.fnUntraced(function*(fixture) {
+      const ids = () => use(fixture, ({ recovered: { nodeId, storeId } }) => Effect.succeed({ nodeId, storeId }))
       const first = yield* ids()
       assert.strictEqual(first.nodeId, n1)
       assert.deepStrictEqual(yield* ids(), first)
@@ -132,9 +132,9 @@ const owners = (on: On, makeGround: Effect.Effect<Ground, never, Scope.Scope>) =
 
   it.effect(
     "gets a different store id on a different disk",
-    on(Effect.fnUntraced(function*(ground) {
-      const other = yield* makeGround
-      const first = yield* use(ground, ({ recovered }) => Effect.succeed(recovered.storeId))
+    on(Effect.fnUntraced(function*(fixture) {
+      const other = yield* makeFixture
+      const first = yield* use(fixture, ({ recovered }) => Effect.succeed(recovered.storeId))
       const second = yield* use(other, ({ recovered }) => Effect.succeed(recovered.storeId))
       assert.notStrictEqual(first, second)
     }))
@@ -142,24 +142,24 @@ const owners = (on: On, makeGround: Effect.Effect<Ground, never, Scope.Scope>) =
 
   it.effect(
     "rejects another node, and stays usable for its owner",
-    on(Effect.fnUntraced(function*(ground) {
-      yield* use(ground, (store) => write(store, { hardState: term1, entries: entriesOf(1, 1) }))
-      const error = yield* Effect.flip(Effect.scoped(ground.open(n2)))
+    on(Effect.fnUntraced(function*(fixture) {
+      yield* use(fixture, (store) => write(store, { hardState: term1, entries: entriesOf(1, 1) }))
+      const error = yield* Effect.flip(Effect.scoped(fixture.open(n2)))
       assert.strictEqual(error.reason, "wrong-node")
       assert.include(error.message, "belongs to node n1, and this is node n2")
-      assert.deepStrictEqual((yield* reopened(ground)).entries, entriesOf(1, 1))
+      assert.deepStrictEqual((yield* reopened(fixture)).entries, entriesOf(1, 1))
     }))
   )
 
   it.effect(
     "rejects a second store until the first is closed",
-    on(Effect.fnUntraced(function*(ground) {
-      yield* use(ground, () =>
+    on(Effect.fnUntraced(function*(fixture) {
+      yield* use(fixture, () =>
         Effect.gen(function*() {
-          const error = yield* Effect.flip(Effect.scoped(ground.open(n1)))
+          const error = yield* Effect.flip(Effect.scoped(fixture.open(n1)))
           assert.strictEqual(error.reason, "in-use")
         }))
-      assert.deepStrictEqual(yield* reopened(ground), emptyModel)
+      assert.deepStrictEqual(yield* reopened(fixture), emptyModel)
     }))
   )
 }
@@ -171,23 +171,23 @@ const failures = (on: On) => {
   it.effect(
     "discards a write when the disk is full, and stores it once there is space",
     on(
-      Effect.fnUntraced(function*(ground) {
-        yield* use(ground, (store) =>
+      Effect.fnUntraced(function*(fixture) {
+        yield* use(fixture, (store) =>
           Effect.gen(function*() {
             yield* store.write(before)
-            yield* ground.fail("full")
+            yield* fixture.fail("full")
             for (const _ of [1, 2]) assert.strictEqual((yield* Effect.flip(store.write(refused))).reason, "full")
-            yield* ground.fail(null)
+            yield* fixture.fail(null)
           }))
-        assert.deepStrictEqual(yield* reopened(ground), { ...emptyModel, ...before })
-        yield* use(ground, (store) =>
+        assert.deepStrictEqual(yield* reopened(fixture), { ...emptyModel, ...before })
+        yield* use(fixture, (store) =>
           Effect.gen(function*() {
-            yield* ground.fail("full")
+            yield* fixture.fail("full")
             yield* Effect.flip(store.write(refused))
-            yield* ground.fail(null)
+            yield* fixture.fail(null)
             yield* store.write(refused)
           }))
-        assert.deepStrictEqual(yield* reopened(ground), {
+        assert.deepStrictEqual(yield* reopened(fixture), {
           ...emptyModel,
           ...refused,
           entries: [entryAt(1), ...refused.entries]
@@ -199,18 +199,18 @@ const failures = (on: On) => {
   it.effect(
     "fails all writes after a failed sync, even if the disk recovers",
     on(
-      Effect.fnUntraced(function*(ground) {
-        yield* use(ground, (store) =>
+      Effect.fnUntraced(function*(fixture) {
+        yield* use(fixture, (store) =>
           Effect.gen(function*() {
             yield* store.write(before)
-            yield* ground.fail("io")
+            yield* fixture.fail("io")
             assert.strictEqual((yield* Effect.flip(store.write(refused))).reason, "io")
-            yield* ground.fail(null)
+            yield* fixture.fail(null)
             const error = yield* Effect.flip(store.write(refused))
             assert.strictEqual(error.reason, "io")
             assert.include(error.message, "an earlier write failed")
           }))
-        assert.deepStrictEqual(yield* reopened(ground), { ...emptyModel, ...before })
+        assert.deepStrictEqual(yield* reopened(fixture), { ...emptyModel, ...before })
       })
     )
   )
@@ -247,15 +247,15 @@ const impossibleWrites = (on: On) => {
   it.effect.each(impossible)(
     "treats %s as a defect, and stores none of it",
     ([, broken, message]) =>
-      on(Effect.fnUntraced(function*(ground) {
-        yield* use(ground, (store) =>
+      on(Effect.fnUntraced(function*(fixture) {
+        yield* use(fixture, (store) =>
           Effect.gen(function*() {
             yield* store.write(before)
             const exit = yield* Effect.exit(write(store, broken))
             assert.isTrue(Exit.isFailure(exit) && Cause.hasDies(exit.cause))
             assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", message)
           }))
-        assert.deepStrictEqual(yield* reopened(ground), { ...emptyModel, ...before })
+        assert.deepStrictEqual(yield* reopened(fixture), { ...emptyModel, ...before })
       }))()
   )
 }
@@ -272,16 +272,16 @@ const play = Effect.fnUntraced(function*(store: LogStore["Service"], before: Mod
   return model
 })
 
-const atRandom = (makeGround: Effect.Effect<Ground, never, Scope.Scope>, runs: number) => {
+const atRandom = (makeFixture: Effect.Effect<Fixture, never, Scope.Scope>, runs: number) => {
   it.effect.prop(
     "matches a naive model after every restart",
     { scripts: Arbitrary.array(AnyScript, { minLength: 1, maxLength: 4 }) },
     ({ scripts }) =>
       Effect.scoped(Effect.gen(function*() {
-        const ground = yield* makeGround
+        const fixture = yield* makeFixture
         let model = emptyModel
-        for (const script of scripts) model = yield* use(ground, (store) => play(store, model, script))
-        assert.deepStrictEqual(yield* reopened(ground), model)
+        for (const script of scripts) model = yield* use(fixture, (store) => play(store, model, script))
+        assert.deepStrictEqual(yield* reopened(fixture), model)
       })),
     { arbitrary: { runs } }
   )

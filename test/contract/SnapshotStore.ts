@@ -4,24 +4,24 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, type Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { loaded, piecesOf, snapshotAt, writeAt } from "../node/snapshotstore/Snapshots.ts"
-import { type Ground, type On, use } from "./snapshotstore/Ground.ts"
+import { blocksOf, loaded, snapshotAt, writeAt } from "../node/snapshotstore/Snapshots.ts"
+import { type Fixture, type On, use } from "./snapshotstore/Fixture.ts"
 import { transfers } from "./snapshotstore/Transfers.ts"
 
-export const snapshotStoreContract = (name: string, makeGround: Effect.Effect<Ground, never, Scope.Scope>): void => {
-  const on: On = (run) => () => Effect.flatMap(makeGround, run)
+export const snapshotStoreContract = (name: string, makeFixture: Effect.Effect<Fixture, never, Scope.Scope>): void => {
+  const on: On = (run) => () => Effect.flatMap(makeFixture, run)
   describe(`${name}: writes`, () => writes(on))
   describe(`${name}: readers`, () => readers(on))
   describe(`${name}: corruption`, () => damage(on))
   describe(`${name}: failures`, () => failures(on))
-  describe(`${name}: transfers`, () => transfers(on, makeGround))
+  describe(`${name}: transfers`, () => transfers(on, makeFixture))
 }
 
 const writes = (on: On) => {
   it.effect(
     "starts empty",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       assert.isNull(store.latest())
       assert.deepStrictEqual(yield* loaded(store), [])
     }))
@@ -29,13 +29,13 @@ const writes = (on: On) => {
 
   it.effect(
     "returns the written snapshot, also after a restart",
-    on(Effect.fnUntraced(function*(ground) {
-      const expectIt = Effect.fnUntraced(function*(store: Effect.Success<Ground["open"]>) {
+    on(Effect.fnUntraced(function*(fixture) {
+      const expectIt = Effect.fnUntraced(function*(store: Effect.Success<Fixture["open"]>) {
         assert.deepStrictEqual(store.latest()?.snapshot, snapshotAt(7))
-        assert.deepStrictEqual(yield* loaded(store), piecesOf(7))
+        assert.deepStrictEqual(yield* loaded(store), blocksOf(7))
       })
-      const written = yield* use(ground, (store) => Effect.tap(writeAt(store, 7), () => expectIt(store)))
-      yield* use(ground, (store) => {
+      const written = yield* use(fixture, (store) => Effect.tap(writeAt(store, 7), () => expectIt(store)))
+      yield* use(fixture, (store) => {
         assert.deepStrictEqual(store.latest(), written)
         return expectIt(store)
       })
@@ -44,41 +44,41 @@ const writes = (on: On) => {
 
   it.effect(
     "keeps only the newest snapshot",
-    on(Effect.fnUntraced(function*(ground) {
-      yield* use(ground, (store) => Effect.forEach([3, 5, 9], (index) => writeAt(store, index)))
-      assert.lengthOf(yield* ground.names, 1)
-      yield* use(ground, (store) =>
+    on(Effect.fnUntraced(function*(fixture) {
+      yield* use(fixture, (store) => Effect.forEach([3, 5, 9], (index) => writeAt(store, index)))
+      assert.lengthOf(yield* fixture.names, 1)
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           assert.strictEqual(store.latest()?.snapshot.index, 9)
-          assert.deepStrictEqual(yield* loaded(store), piecesOf(9))
+          assert.deepStrictEqual(yield* loaded(store), blocksOf(9))
         }))
     }))
   )
 
   it.effect(
-    "accepts the same state twice, and empty pieces",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    "accepts the same state twice, and empty blocks",
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       yield* writeAt(store, 4)
-      const again = yield* writeAt(store, 4, [new Uint8Array(0), ...piecesOf(4)])
+      const again = yield* writeAt(store, 4, [new Uint8Array(0), ...blocksOf(4)])
       assert.deepStrictEqual(store.latest(), again)
-      assert.deepStrictEqual(yield* loaded(store), piecesOf(4))
+      assert.deepStrictEqual(yield* loaded(store), blocksOf(4))
       yield* writeAt(store, 5, [])
       assert.deepStrictEqual(yield* loaded(store), [])
     }))
   )
 
   it.effect(
-    "accepts pieces that reuse one buffer",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    "accepts blocks that reuse one buffer",
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       const lent = new Uint8Array(6)
-      const pieces = Stream.unfold(
+      const blocks = Stream.unfold(
         1,
         (count) =>
           Effect.sync(() => count > 5 ? undefined : [lent.subarray(0, count + 1).fill(count), count + 1] as const)
       )
-      const written = yield* store.write(snapshotAt(4), pieces)
+      const written = yield* store.write(snapshotAt(4), blocks)
       const expected = [1, 2, 3, 4, 5].map((count) => new Uint8Array(count + 1).fill(count))
       assert.deepStrictEqual(yield* loaded(store), expected)
       assert.strictEqual((yield* writeAt(store, 4, expected)).checksum, written.checksum)
@@ -87,12 +87,12 @@ const writes = (on: On) => {
 
   it.effect(
     "keeps a newer snapshot that arrived during a write",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       const newer = yield* writeAt(store, 9)
       assert.deepStrictEqual(yield* writeAt(store, 8), newer)
-      assert.deepStrictEqual(yield* loaded(store), piecesOf(9))
-      assert.lengthOf(yield* ground.names, 1)
+      assert.deepStrictEqual(yield* loaded(store), blocksOf(9))
+      assert.lengthOf(yield* fixture.names, 1)
     }))
   )
 }
@@ -100,8 +100,8 @@ const writes = (on: On) => {
 const readers = (on: On) => {
   it.effect(
     "reads the file from any offset, and returns nothing past its end",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       const stored = yield* writeAt(store, 1)
       const whole = yield* store.read(stored, 0, stored.bytes + 100)
       assert.lengthOf(whole, stored.bytes)
@@ -112,8 +112,8 @@ const readers = (on: On) => {
 
   it.effect(
     "keeps a replaced snapshot readable while it is being read, and then fails with gone",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       const read = yield* writeAt(store, 1)
       const whole = yield* store.read(read, 0, read.bytes)
       const unread = yield* writeAt(store, 2)
@@ -133,51 +133,51 @@ const readers = (on: On) => {
 const damage = (on: On) => {
   it.effect(
     "fails to load a snapshot with any bit flipped, with the remedy in the message",
-    on(Effect.fnUntraced(function*(ground) {
-      const stored = yield* use(ground, (store) => writeAt(store, 6))
-      const [name = ""] = yield* ground.names
+    on(Effect.fnUntraced(function*(fixture) {
+      const stored = yield* use(fixture, (store) => writeAt(store, 6))
+      const [name = ""] = yield* fixture.names
       for (let at = 0; at < stored.bytes; at++) {
-        yield* ground.flip(name, at)
-        const error = yield* Effect.flip(use(ground, loaded))
+        yield* fixture.flip(name, at)
+        const error = yield* Effect.flip(use(fixture, loaded))
         assert.strictEqual(error.reason, "corrupt", `byte ${at}: ${error.message}`)
         assert.include(error.message, name)
         assert.include(error.message, "or start the node with --rejoin")
-        yield* ground.flip(name, at)
+        yield* fixture.flip(name, at)
       }
-      assert.deepStrictEqual(yield* use(ground, loaded), piecesOf(6))
+      assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(6))
     }))
   )
 
   it.effect(
     "quarantines a corrupt snapshot, and accepts the same state again",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       const older = yield* writeAt(store, 5)
       const stored = yield* writeAt(store, 6)
       yield* store.setAside(older)
       assert.deepStrictEqual(store.latest(), stored)
-      const [name = ""] = yield* ground.names
-      yield* ground.flip(name, stored.bytes - 60)
+      const [name = ""] = yield* fixture.names
+      yield* fixture.flip(name, stored.bytes - 60)
       for (let again = 0; again < 2; again++) {
         yield* store.setAside(stored)
         assert.isNull(store.latest())
-        assert.deepStrictEqual(yield* ground.names, [`${name}.damaged`])
+        assert.deepStrictEqual(yield* fixture.names, [`${name}.damaged`])
         assert.strictEqual((yield* Effect.flip(store.read(stored, 0, 1))).reason, "gone")
         assert.deepStrictEqual(yield* writeAt(store, 6), stored)
-        assert.deepStrictEqual(yield* loaded(store), piecesOf(6))
+        assert.deepStrictEqual(yield* loaded(store), blocksOf(6))
       }
-      assert.sameMembers([...yield* ground.names], [name, `${name}.damaged`])
-      assert.deepStrictEqual(yield* use(ground, loaded), piecesOf(6))
+      assert.sameMembers([...yield* fixture.names], [name, `${name}.damaged`])
+      assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(6))
     }))
   )
 
   it.effect(
     "fails a read of a file that has been truncated",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       const stored = yield* writeAt(store, 1)
-      const [name = ""] = yield* ground.names
-      yield* ground.cut(name, 30)
+      const [name = ""] = yield* fixture.names
+      yield* fixture.cut(name, 30)
       assert.lengthOf(yield* store.read(stored, 0, 30), 30)
       for (const [offset, length] of [[0, 31], [30, 9], [stored.bytes - 1, 9]] as const) {
         const error = yield* Effect.flip(store.read(stored, offset, length))
@@ -193,51 +193,51 @@ const failures = (on: On) => {
   it.effect.each(["full", "io"] as const)(
     "keeps its snapshot when the disk fails with %s, and works again when the disk recovers",
     (reason) =>
-      on(Effect.fnUntraced(function*(ground) {
-        const before = yield* use(ground, (store) =>
+      on(Effect.fnUntraced(function*(fixture) {
+        const before = yield* use(fixture, (store) =>
           Effect.gen(function*() {
             const before = yield* writeAt(store, 1)
-            yield* ground.fail(reason)
+            yield* fixture.fail(reason)
             const error = yield* Effect.flip(writeAt(store, 2))
             assert.strictEqual(error.reason, reason)
             assert.deepStrictEqual(store.latest(), before)
-            assert.deepStrictEqual(yield* loaded(store), piecesOf(1))
-            yield* ground.fail(null)
+            assert.deepStrictEqual(yield* loaded(store), blocksOf(1))
+            yield* fixture.fail(null)
             return before
           }))
-        yield* use(ground, (store) =>
+        yield* use(fixture, (store) =>
           Effect.gen(function*() {
             assert.deepStrictEqual(store.latest(), before)
             yield* writeAt(store, 2)
-            assert.deepStrictEqual(yield* loaded(store), piecesOf(2))
+            assert.deepStrictEqual(yield* loaded(store), blocksOf(2))
           }))
-        assert.lengthOf(yield* ground.names, 1)
+        assert.lengthOf(yield* fixture.names, 1)
       }))()
   )
 
   it.effect(
-    "propagates a failure of the piece stream, and keeps no partial file",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
+    "propagates a failure of the block stream, and keeps no partial file",
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
       const before = yield* writeAt(store, 1)
-      const broken = Stream.concat(Stream.fromIterable(piecesOf(2)), Stream.fail("no more"))
+      const broken = Stream.concat(Stream.fromIterable(blocksOf(2)), Stream.fail("no more"))
       assert.strictEqual(yield* Effect.flip(store.write(snapshotAt(2), broken)), "no more")
       assert.deepStrictEqual(store.latest(), before)
-      assert.lengthOf(yield* ground.names, 1)
+      assert.lengthOf(yield* fixture.names, 1)
     }))
   )
 
   it.effect(
     "keeps no partial file after an interrupted write",
-    on(Effect.fnUntraced(function*(ground) {
-      const store = yield* ground.open
-      const endless = Stream.concat(Stream.fromIterable(piecesOf(2)), Stream.never)
+    on(Effect.fnUntraced(function*(fixture) {
+      const store = yield* fixture.open
+      const endless = Stream.concat(Stream.fromIterable(blocksOf(2)), Stream.never)
       const writing = yield* Effect.forkChild(store.write(snapshotAt(2), endless), { startImmediately: true })
       yield* Fiber.interrupt(writing)
       assert.isNull(store.latest())
-      assert.lengthOf(yield* ground.names, 0)
+      assert.lengthOf(yield* fixture.names, 0)
       yield* writeAt(store, 3)
-      assert.deepStrictEqual(yield* loaded(store), piecesOf(3))
+      assert.deepStrictEqual(yield* loaded(store), blocksOf(3))
     }))
   )
 }

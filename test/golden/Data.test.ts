@@ -149,10 +149,10 @@ describe("A backup of 3bde2ce", () => {
       const { release, snapshot, table } = yield* Backup.read(backup)
       assert.strictEqual(release, "0.1.0")
       assert.deepEqual<unknown>(snapshot.membership.members, members)
-      const { end, header, piece } = makeEncoder()
+      const { block, end, header } = makeEncoder()
       const parts = [
         header({ snapshot, release }),
-        ...piecesOf(table.snapshot()).map((one) => piece(one).slice()),
+        ...piecesOf(table.snapshot()).map((one) => block(one).slice()),
         end()
       ]
       assert.deepEqual(Buffer.concat(parts), readFileSync(backup))

@@ -1,5 +1,5 @@
 /**
- * Reads a backup without a running node. A backup is a snapshot file; it is verified piece by piece and as a whole, and
+ * Reads a backup without a running node. A backup is a snapshot file; it is verified block by block and as a whole, and
  * its lock table is loaded.
  */
 import { Effect, Schema, Stream } from "effect"
@@ -11,7 +11,7 @@ import { type LockTable, restoreLockTable } from "../../lock/LockTable.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
 import { accessIn } from "../LockStore.ts"
 import { SnapshotStoreError } from "../SnapshotStore.ts"
-import { readHeader, readPieces, type Source } from "../snapshotstore/SnapshotFile.ts"
+import { readBlocks, readHeader, type Source } from "../snapshotstore/SnapshotFile.ts"
 import * as SnapshotStoreFile from "../snapshotstore/SnapshotStoreFile.ts"
 
 /** The backup cannot be used. `message` includes the remedy. */
@@ -59,7 +59,7 @@ const rejectCompressed = Effect.fnUntraced(function*({ path, read }: Source) {
 export const verify = Effect.fnUntraced(function*(path: string) {
   const source = yield* open(path, "Save it again")
   const { header: { snapshot } } = yield* readHeader(source)
-  yield* Stream.runDrain(readPieces(source))
+  yield* Stream.runDrain(readBlocks(source))
   return { snapshot, bytes: source.bytes() }
 }, Effect.scoped)
 
@@ -93,7 +93,7 @@ const readBytes = 1_048_576
 
 const readTables = Effect.fnUntraced(function*(source: Source) {
   const { add, finish, parts } = restoreLockTable()
-  yield* Stream.runForEach(readPieces(source), (piece) => attempt(source.path, () => add(piece)))
+  yield* Stream.runForEach(readBlocks(source), (block) => attempt(source.path, () => add(block)))
   return yield* attempt(source.path, () => ({ table: finish(), access: accessIn(parts()) }))
 })
 

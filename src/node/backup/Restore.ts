@@ -94,14 +94,14 @@ const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, 
   const members = [{ nodeId, raft, voter: true, storeId: log.recovered.storeId }]
   const position = { index, term, time: table.time }
   const snapshot = { ...position, configIndex: index, membership: { clusterId, members } }
-  yield* snapshots.write(snapshot, piecesOf(table.snapshot(undefined, partsOf(access))))
+  yield* snapshots.write(snapshot, blocksOf(table.snapshot(undefined, partsOf(access))))
   yield* log.write({ hardState: { term, votedFor: null }, reset: position, entries: [] })
   yield* attempt(dataDir, () => Unfinished.unmark(dataDir))
 })
 
-const piecesOf = (reader: SnapshotReader) =>
+const blocksOf = (reader: SnapshotReader) =>
   Stream.unfold(undefined, () =>
     Effect.sync(() => {
-      const piece = reader.next()
-      return piece === null ? undefined : [piece, undefined] as const
+      const block = reader.next()
+      return block === null ? undefined : [block, undefined] as const
     }))

@@ -14,7 +14,7 @@ import type { Note } from "../../lock/Chronicle.ts"
 import { FlatCommand, formatFor, gather, type LockCommand } from "../../lock/LockCommand.ts"
 import { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
 import { LockReply } from "../../lock/LockReply.ts"
-import { type Command, meant, said, SaidCommand } from "../Command.ts"
+import { type Command, fromWire, toWire, WireCommand } from "../Command.ts"
 import { readCommands, writeCommands } from "./CommandBytes.ts"
 
 type Bytes = Uint8Array<ArrayBuffer>
@@ -32,10 +32,10 @@ const make = <A, E>(schema: Schema.Codec<A, E>): Codec<A> => {
   return { encode: (value) => encode(value).slice(), decode: (bytes) => decode(bytes as Bytes) }
 }
 
-const saidCommand = make(SaidCommand)
+const wireCommand = make(WireCommand)
 export const command: Codec<Command> = {
-  encode: (value) => saidCommand.encode(said(value)),
-  decode: (bytes) => meant(saidCommand.decode(bytes))
+  encode: (value) => wireCommand.encode(toWire(value)),
+  decode: (bytes) => fromWire(wireCommand.decode(bytes))
 }
 export const query = make(Schema.Union([LockQuery, AccessQuery]))
 

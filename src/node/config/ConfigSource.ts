@@ -87,7 +87,7 @@ export const file = Effect.fnUntraced(function*(path: string) {
   )
   const unknownNames = Object.keys(settings).filter((name) => !keys.includes(name))
   if (unknownNames.length > 0) {
-    return yield* new WrongSettings({ complaints: unknownNames.map((name) => unknownSetting(name, path, keys)) })
+    return yield* new WrongSettings({ errors: unknownNames.map((name) => unknownSetting(name, path, keys)) })
   }
   const values = Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== null))
   return { values, place: (key) => `"${key}" in ${path}`, unknownNames } satisfies ConfigSource

@@ -13,7 +13,7 @@ export type Key = keyof Values
 export interface ParsedSettings {
   /** A value is null if it is unset or invalid. */
   readonly values: { readonly [K in Key]: Values[K] | null }
-  readonly complaints: ReadonlyArray<string>
+  readonly errors: ReadonlyArray<string>
   /** Whether any source has the setting, even with an invalid value. */
   readonly isGiven: (key: Key) => boolean
   /** For example, `is 99 (from HOLDFAST_HTTP_PORT)`. Shows `value` if no source has the setting. */
@@ -29,18 +29,18 @@ export const read = Effect.fnUntraced(function*(sources: ReadonlyArray<ConfigSou
       : `is ${shown(source.values[key])} (from ${source.place(key)})`
   }
   const values: Record<string, unknown> = {}
-  const complaints: Array<string> = []
+  const errors: Array<string> = []
   for (const setting of Object.values<Setting<unknown>>(settings)) {
     values[setting.key] = yield* valueOf(setting, sourceOf(setting.key)).pipe(
       Effect.catchTag("ConfigError", () => {
-        complaints.push(`${setting.key} ${describe(setting.key, null)}, but must be ${setting.allowed}`)
+        errors.push(`${setting.key} ${describe(setting.key, null)}, but must be ${setting.allowed}`)
         return Effect.succeed(null)
       })
     )
   }
   const isGiven = (key: string) => sourceOf(key) !== undefined
   // Each value was decoded by its own setting's `Config`, so the cast is safe.
-  return { values: values as ParsedSettings["values"], complaints, isGiven, describe } satisfies ParsedSettings
+  return { values: values as ParsedSettings["values"], errors, isGiven, describe } satisfies ParsedSettings
 })
 
 const valueOf = (

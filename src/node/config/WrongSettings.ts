@@ -6,15 +6,15 @@ import { Schema } from "effect"
 import { nearestOf } from "./Nearest.ts"
 
 export class WrongSettings extends Schema.TaggedError<WrongSettings>()("WrongSettings", {
-  complaints: Schema.Array(Schema.String)
+  errors: Schema.Array(Schema.String)
 }) {
   override get message() {
-    return this.complaints.length === 1
-      ? `${this.complaints[0]}`
-      : `${this.complaints.length} settings are wrong:\n${this.complaints.map((line) => `  ${line}`).join("\n")}`
+    return this.errors.length === 1
+      ? `${this.errors[0]}`
+      : `${this.errors.length} settings are wrong:\n${this.errors.map((line) => `  ${line}`).join("\n")}`
   }
 
-  static readonly about = (complaint: string): WrongSettings => new WrongSettings({ complaints: [complaint] })
+  static readonly about = (error: string): WrongSettings => new WrongSettings({ errors: [error] })
 }
 
 /** Formats a value for an error message, truncated if it is long. */

@@ -56,7 +56,7 @@ const clusterIn = (entries: ReadonlyArray<Entry>): ClusterId | undefined =>
 const load = Effect.fnUntraced(function*(lockStore: LockStore["Service"], store: SnapshotStore["Service"]) {
   const restoring = lockStore.restoring()
   const attempt = (work: () => void) => Effect.try({ try: work, catch: unreadable })
-  yield* Stream.runForEach(store.pieces, (piece) => attempt(() => restoring.add(piece)))
+  yield* Stream.runForEach(store.blocks, (block) => attempt(() => restoring.add(block)))
   yield* attempt(restoring.install)
 })
 

@@ -11,10 +11,10 @@ import { RaftMessage } from "../../raft/RaftMessage.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
 import type { Environment } from "../Environment.ts"
-import type { LockStore, Restoring } from "../LockStore.ts"
+import type { LockStore, SnapshotLoader } from "../LockStore.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { PeerMessageOf } from "../peers/PeerMessage.ts"
-import { type Receiving, type SnapshotStore, SnapshotStoreError, type StoredSnapshot } from "../SnapshotStore.ts"
+import { type IncomingSnapshot, type SnapshotStore, SnapshotStoreError, type StoredSnapshot } from "../SnapshotStore.ts"
 
 /** An offered snapshot is complete and ready to install. */
 export interface SnapshotFetched {
@@ -34,8 +34,8 @@ interface Transfer {
 
 interface Fetched {
   readonly transfer: Transfer
-  readonly file: Receiving
-  readonly loaded: Restoring
+  readonly file: IncomingSnapshot
+  readonly loaded: SnapshotLoader
 }
 
 interface Dependencies {
@@ -158,7 +158,7 @@ export class SnapshotFetcher {
   /** Keeps a few chunk requests in flight while it writes the chunks that have arrived. */
   #download(
     { chunks, from, stored: { bytes, checksum } }: Transfer,
-    file: Receiving
+    file: IncomingSnapshot
   ): Effect.Effect<void, SnapshotStoreError> {
     const { links } = this.#deps.outbox
     return Effect.gen(function*() {
@@ -191,11 +191,11 @@ export class SnapshotFetcher {
 const isValidAt = ({ bytes, crc, offset }: Chunk, expectedOffset: number): boolean =>
   offset === expectedOffset && bytes.length > 0 && crc32(bytes) === crc
 
-/** Yields after each chunk, so that turns run in between. */
-const load = (file: Receiving, into: Restoring): Effect.Effect<void, SnapshotStoreError> =>
-  Stream.runForEach(file.pieces, (chunk) =>
+/** Yields after each block, so that turns run in between. */
+const load = (file: IncomingSnapshot, into: SnapshotLoader): Effect.Effect<void, SnapshotStoreError> =>
+  Stream.runForEach(file.blocks, (block) =>
     Effect.try({
-      try: () => into.add(chunk),
+      try: () => into.add(block),
       catch: (cause) => new SnapshotStoreError({ reason: "corrupt", message: String(cause) })
     }).pipe(Effect.andThen(Effect.yieldNow)))
 

@@ -1,6 +1,6 @@
 /**
  * Takes and verifies this node's own snapshots. Each node decides independently when to take one (§7). A turn fixes the
- * point in the log, and a background fiber writes the file in small chunks.
+ * point in the log, and a background fiber writes the file in small blocks.
  *
  * The latest snapshot is verified in full before it is used as a backup, and when a follower fails to load it. A
  * corrupt one is quarantined and replaced from memory, which is safe because that state comes from the log.
@@ -140,7 +140,7 @@ export class Snapshotter {
       this.#coveredBytes = applier.bytes
       const snapshot = snapshotAt(state(), applier.index)
       const reader = lockStore.snapshot()
-      const written = snapshotStore.write(snapshot, chunksOf(reader)).pipe(
+      const written = snapshotStore.write(snapshot, blocksOf(reader)).pipe(
         Effect.ensuring(Effect.sync(() => reader.end())),
         Effect.flatMap((stored) => Effect.andThen(this.#reportWritten(stored), () => this.#endWrite(write, stored))),
         Effect.catch((error) => Effect.andThen(this.#reportFailed(write, error), () => this.#endWrite(write, error)))
@@ -183,7 +183,7 @@ export class Snapshotter {
     const running = this.#verification
     this.#verification = { stored, callbacks: [...running?.callbacks ?? [], ...callbacks] }
     if (running?.stored === stored) return Effect.void
-    const verified = Effect.matchEffect(Stream.runForEach(snapshotStore.pieces, () => Effect.yieldNow), {
+    const verified = Effect.matchEffect(Stream.runForEach(snapshotStore.blocks, () => Effect.yieldNow), {
       onFailure: (error) =>
         error.reason === "corrupt" || error.reason === "io"
           ? this.#replace(stored, error)
@@ -228,12 +228,12 @@ export class Snapshotter {
   }
 }
 
-/** Yields before each chunk, so that turns run in between. */
-const chunksOf = (reader: SnapshotReader): Stream.Stream<Uint8Array> =>
+/** Yields before each block, so that turns run in between. */
+const blocksOf = (reader: SnapshotReader): Stream.Stream<Uint8Array> =>
   Stream.unfold(reader, (reader) =>
     Effect.map(Effect.yieldNow, () => {
-      const chunk = reader.next()
-      return chunk === null ? undefined : [chunk, reader] as const
+      const block = reader.next()
+      return block === null ? undefined : [block, reader] as const
     }))
 
 const nothingApplied = new SnapshotRefused({

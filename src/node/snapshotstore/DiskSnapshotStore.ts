@@ -10,7 +10,7 @@ import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../Snaps
 import { version as release } from "../Version.ts"
 import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
 import * as SnapshotCatalog from "./SnapshotCatalog.ts"
-import { makeEncoder, readPieces } from "./SnapshotFile.ts"
+import { makeEncoder, readBlocks } from "./SnapshotFile.ts"
 import { receive } from "./SnapshotReceiver.ts"
 
 /** Opens the store until the scope closes. */
@@ -22,13 +22,13 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   yield* Effect.addFinalizer(() => closeReceiving)
   const store: SnapshotStore["Service"] = {
     latest: () => catalog.latest()?.stored ?? null,
-    write: (snapshot, pieces) => writing.withPermit(write(disk, catalog, snapshot, pieces)),
-    pieces: Stream.suspend(() => {
+    write: (snapshot, blocks) => writing.withPermit(write(disk, catalog, snapshot, blocks)),
+    blocks: Stream.suspend(() => {
       const latest = catalog.latest()
       if (latest === null) return Stream.empty
       const { file, stored } = latest
       const read = (offset: number, length: number) => catalog.read(stored, offset, length)
-      return readPieces({ ...SnapshotCatalog.sourceOf(file), read }, stored)
+      return readBlocks({ ...SnapshotCatalog.sourceOf(file), read }, stored)
     }),
     read: catalog.read,
     setAside: catalog.setAside,
@@ -50,13 +50,13 @@ const write = Effect.fnUntraced(function*<E>(
   disk: SnapshotDisk,
   catalog: SnapshotCatalog.SnapshotCatalog,
   snapshot: Snapshot,
-  pieces: Stream.Stream<Uint8Array, E>
+  blocks: Stream.Stream<Uint8Array, E>
 ): Effect.fn.Return<StoredSnapshot, SnapshotStoreError | E> {
   yield* disk.remove(partName)
   const file = yield* disk.open(partName)
   const discard = Effect.andThen(file.close, Effect.ignore(disk.remove(partName)))
   return yield* Effect.onExit(
-    Effect.flatMap(encode(file, snapshot, pieces), (stored) => catalog.put(stored, file, partName)),
+    Effect.flatMap(encode(file, snapshot, blocks), (stored) => catalog.put(stored, file, partName)),
     (exit) => exit._tag === "Success" ? Effect.void : discard
   )
 })
@@ -65,12 +65,12 @@ const write = Effect.fnUntraced(function*<E>(
 const encode = Effect.fnUntraced(function*<E>(
   file: DiskFile,
   snapshot: Snapshot,
-  pieces: Stream.Stream<Uint8Array, E>
+  blocks: Stream.Stream<Uint8Array, E>
 ) {
   const encoder = makeEncoder()
   const append = makeAppend(file)
   yield* append(encoder.header({ snapshot, release }))
-  yield* Stream.runForEach(pieces, (piece) => append(encoder.piece(piece)))
+  yield* Stream.runForEach(blocks, (block) => append(encoder.block(block)))
   yield* append(encoder.end())
   yield* file.sync
   return { snapshot, bytes: file.bytes(), checksum: encoder.checksum() }

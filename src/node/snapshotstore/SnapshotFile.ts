@@ -1,9 +1,9 @@
 /**
  * Encodes, reads and verifies the snapshot format, which is the same on disk, on the wire and in backups: a header,
- * checksummed pieces, and a trailer with the SHA-256 of everything before it. Reading needs no running node.
+ * checksummed blocks, and a trailer with the SHA-256 of everything before it. Reading needs no running node.
  *
  *     magic 8 | version 4 | header length 4 | header (JSON) | CRC-32 4      numbers are big-endian
- *     ( piece length 4 | CRC-32 4 | piece )*
+ *     ( block length 4 | CRC-32 4 | block )*
  *     0 4 | SHA-256 of all preceding bytes 32
  *
  * Every later version keeps the position of the version field and the checksum over the header.
@@ -21,11 +21,11 @@ export const formatVersion = 1
 
 const magic: Uint8Array = Uint8Array.from("HOLDSNAP", (letter) => letter.charCodeAt(0))
 
-/** The sizes of the file prefix (magic, version, header length), a checksum, a piece prefix, and the trailer. */
-const [startBytes, checksumBytes, pieceStartBytes, endBytes] = [16, 4, 8, 36]
+/** The sizes of the file prefix (magic, version, header length), a checksum, a block prefix, and the trailer. */
+const [startBytes, checksumBytes, blockStartBytes, endBytes] = [16, 4, 8, 36]
 
 /** A file that declares a larger length is corrupt, and no memory is allocated for it. */
-const [headerBytesMax, pieceBytesMax] = [1_048_576, 16_777_216]
+const [headerBytesMax, blockBytesMax] = [1_048_576, 16_777_216]
 
 export const Header = Schema.Struct({
   snapshot: Snapshot,
@@ -44,17 +44,17 @@ const uint32 = (...numbers: ReadonlyArray<number>): Uint8Array => {
 
 export interface Encoder {
   readonly header: (header: Header) => Uint8Array
-  /** The returned bytes are overwritten by the next piece. */
-  readonly piece: (bytes: Uint8Array) => Uint8Array
+  /** The returned bytes are overwritten by the next block. */
+  readonly block: (bytes: Uint8Array) => Uint8Array
   readonly end: () => Uint8Array
   /** The SHA-256 of all bytes returned so far, in hex. */
   readonly checksum: () => string
 }
 
-/** Encodes one snapshot: the header, the pieces and the trailer. An empty piece produces no bytes. */
+/** Encodes one snapshot: the header, the blocks and the trailer. An empty block produces no bytes. */
 export const makeEncoder = (): Encoder => {
   const hash = createHash("sha256")
-  // All pieces share one buffer. Allocating one per piece would trigger garbage collections between them.
+  // All blocks share one buffer. Allocating one per block would trigger garbage collections between them.
   let buffer = Buffer.alloc(0)
   const hashed = (...parts: ReadonlyArray<Uint8Array>): Uint8Array => {
     const bytes = Buffer.concat(parts)
@@ -67,17 +67,17 @@ export const makeEncoder = (): Encoder => {
       const start = Buffer.concat([magic, uint32(formatVersion, json.length), json])
       return hashed(start, uint32(crc32(start)))
     },
-    piece: (bytes) => {
-      if (bytes.length > pieceBytesMax) throw new Error(`Impossible piece of a snapshot: ${bytes.length} bytes`)
+    block: (bytes) => {
+      if (bytes.length > blockBytesMax) throw new Error(`Impossible block of a snapshot: ${bytes.length} bytes`)
       if (bytes.length === 0) return bytes
-      const length = pieceStartBytes + bytes.length
+      const length = blockStartBytes + bytes.length
       if (buffer.length < length) buffer = Buffer.allocUnsafeSlow(length)
       buffer.writeUInt32BE(bytes.length, 0)
       buffer.writeUInt32BE(crc32(bytes), 4)
-      buffer.set(bytes, pieceStartBytes)
-      const piece = buffer.subarray(0, length)
-      hash.update(piece)
-      return piece
+      buffer.set(bytes, blockStartBytes)
+      const block = buffer.subarray(0, length)
+      hash.update(block)
+      return block
     },
     end: () => {
       const zero = hashed(uint32(0))
@@ -105,7 +105,7 @@ const readExactly = Effect.fnUntraced(function*(source: Source, offset: number, 
 
 const decodeHeader = Schema.decodeOption(Schema.fromJsonString(Header))
 
-/** The header, and the offset of the first piece. */
+/** The header, and the offset of the first block. */
 export const readHeader = Effect.fnUntraced(function*(source: Source) {
   const start = yield* readExactly(source, 0, startBytes)
   if (Buffer.compare(start.subarray(0, magic.length), magic) !== 0) {
@@ -127,8 +127,8 @@ export const readHeader = Effect.fnUntraced(function*(source: Source) {
   return yield* failure("unsupported-version", source.path, known)
 })
 
-/** Streams and verifies the pieces. If `expected` is given, the file's size and checksum must match it. */
-export const readPieces = (source: Source, expected?: StoredSnapshot): Stream.Stream<Uint8Array, SnapshotStoreError> =>
+/** Streams and verifies the blocks. If `expected` is given, the file's size and checksum must match it. */
+export const readBlocks = (source: Source, expected?: StoredSnapshot): Stream.Stream<Uint8Array, SnapshotStoreError> =>
   Stream.unwrap(Effect.gen(function*() {
     if (expected !== undefined && source.bytes() !== expected.bytes) {
       return yield* corrupt(source, `it has ${source.bytes()} bytes, but should have ${expected.bytes}`)
@@ -140,22 +140,22 @@ export const readPieces = (source: Source, expected?: StoredSnapshot): Stream.St
 
 type Hash = ReturnType<typeof createHash>
 
-/** The piece at an offset and the offset after it; undefined at a valid trailer. */
+/** The block at an offset and the offset after it; undefined at a valid trailer. */
 const readNext = Effect.fnUntraced(function*(source: Source, at: number, hash: Hash, expected?: StoredSnapshot) {
-  const start = yield* readExactly(source, at, pieceStartBytes)
+  const start = yield* readExactly(source, at, blockStartBytes)
   const length = viewOf(start).getUint32(0)
   if (length === 0) return yield* checkEnd(source, at, hash, expected)
-  if (length > pieceBytesMax) return yield* corrupt(source, `at byte ${at} it claims a piece of ${length} bytes`)
-  const piece = yield* readExactly(source, at + pieceStartBytes, length)
-  const [checksum, computed] = [viewOf(start).getUint32(4), crc32(piece)]
+  if (length > blockBytesMax) return yield* corrupt(source, `at byte ${at} it claims a block of ${length} bytes`)
+  const block = yield* readExactly(source, at + blockStartBytes, length)
+  const [checksum, computed] = [viewOf(start).getUint32(4), crc32(block)]
   if (checksum !== computed) {
     return yield* corrupt(
       source,
-      `the piece at byte ${at} has checksum ${checksum}, but its contents give ${computed}`
+      `the block at byte ${at} has checksum ${checksum}, but its contents give ${computed}`
     )
   }
-  hash.update(start).update(piece)
-  return [piece, at + pieceStartBytes + length] as const
+  hash.update(start).update(block)
+  return [block, at + blockStartBytes + length] as const
 })
 
 const checkEnd = Effect.fnUntraced(function*(source: Source, at: number, hash: Hash, expected?: StoredSnapshot) {

@@ -7,11 +7,11 @@
  */
 import { Effect, Schema, Semaphore, Stream } from "effect"
 import { Snapshot } from "../../raft/Snapshot.ts"
-import type { Receiving, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
+import type { IncomingSnapshot, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
 import type { SnapshotCatalog } from "./SnapshotCatalog.ts"
 import { failure } from "./SnapshotErrors.ts"
-import { readHeader, readPieces, type Source } from "./SnapshotFile.ts"
+import { readBlocks, readHeader, type Source } from "./SnapshotFile.ts"
 
 const nameOf = ({ checksum }: StoredSnapshot): string => `${checksum}.part`
 
@@ -32,11 +32,11 @@ export const receive = Effect.fnUntraced(
       yield* disk.remove(name)
       file = yield* disk.open(name)
     }
-    return yield* makeReceiving(disk, catalog, stored, file)
+    return yield* makeIncoming(disk, catalog, stored, file)
   }
 )
 
-const makeReceiving = Effect.fnUntraced(function*(
+const makeIncoming = Effect.fnUntraced(function*(
   disk: SnapshotDisk,
   catalog: SnapshotCatalog,
   stored: StoredSnapshot,
@@ -67,7 +67,7 @@ const makeReceiving = Effect.fnUntraced(function*(
   const verified = Effect.map(file.sync, () => {
     state.isVerified = true
   })
-  const pieces = Stream.unwrap(Effect.andThen(expectOpen, readAnnounced(source, stored))).pipe(
+  const blocks = Stream.unwrap(Effect.andThen(expectOpen, readAnnounced(source, stored))).pipe(
     Stream.concat(Stream.drain(Stream.fromEffect(verified))),
     Stream.tapError(discardIfLost)
   )
@@ -80,22 +80,22 @@ const makeReceiving = Effect.fnUntraced(function*(
     })
   })
 
-  const receiving: Receiving = {
+  const receiving: IncomingSnapshot = {
     offset: () => file.bytes(),
     append: (offset, bytes) => Effect.tapError(mutex.withPermit(take(offset, bytes)), discardIfLost),
-    pieces,
+    blocks,
     adopt: Effect.gen(function*() {
       yield* expectOpen
-      if (!state.isVerified) yield* Stream.runDrain(pieces)
+      if (!state.isVerified) yield* Stream.runDrain(blocks)
       yield* put
     })
   }
   return { receiving, close }
 })
 
-/** Streams the pieces, after checking that the header matches the leader's offer. */
+/** Streams the blocks, after checking that the header matches the leader's offer. */
 const readAnnounced = Effect.fnUntraced(function*(source: Source, stored: StoredSnapshot) {
   const { header } = yield* readHeader(source)
-  if (isSame(header.snapshot, stored.snapshot)) return readPieces(source, stored)
+  if (isSame(header.snapshot, stored.snapshot)) return readBlocks(source, stored)
   return yield* failure("corrupt", source.path, `its header does not match the offer. ${advice}.`)
 })

@@ -27,8 +27,8 @@ const snapshot: Snapshot = {
 }
 
 export const backupBytes = (pieces = piecesOf(tableOf().snapshot())): Buffer => {
-  const { end, header, piece } = makeEncoder()
-  return Buffer.concat([header({ snapshot, release: "0.0.9" }), ...pieces.map((bytes) => piece(bytes).slice()), end()])
+  const { block, end, header } = makeEncoder()
+  return Buffer.concat([header({ snapshot, release: "0.0.9" }), ...pieces.map((bytes) => block(bytes).slice()), end()])
 }
 
 /** With parts of other state machines, if there are any. */
@@ -54,7 +54,7 @@ export const wrongFiles: ReadonlyArray<readonly [what: string, bytes: () => Uint
   ["is empty", () => new Uint8Array(), /is corrupt: it is truncated at byte 0/],
   ["is something else", () => Buffer.alloc(1000, "Lorem ipsum "), /is corrupt: it is not a Holdfast snapshot/],
   ["has one bit wrong in its header", () => flipped(30), /is corrupt: its header has a wrong checksum/],
-  ["has one bit wrong in its middle", () => flipped(backupBytes().length - 60), /is corrupt: the piece at byte \d+/],
+  ["has one bit wrong in its middle", () => flipped(backupBytes().length - 60), /is corrupt: the block at byte \d+/],
   ["has one bit wrong at its end", () => flipped(backupBytes().length - 1), /is corrupt: its contents do not match/],
   ["is cut", () => backupBytes().subarray(0, -10), /is corrupt: it is truncated at byte \d+/],
   ["goes on", () => Buffer.concat([backupBytes(), Buffer.from("x")]), /is corrupt: it has trailing data/],

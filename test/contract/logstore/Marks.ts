@@ -7,71 +7,71 @@ import type { PeerMark } from "../../../src/node/peers/PeerMark.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { StoreId } from "../../../src/raft/Membership.ts"
 import { hardStateOf } from "../../node/logstore/Entries.ts"
-import { type Ground, type On, use, write } from "./Ground.ts"
+import { type Fixture, type On, use, write } from "./Fixture.ts"
 
 const markOf = (boots: number, matchIndex: number): PeerMark => ({ boots, matchIndex: LogIndex.make(matchIndex) })
 const storeId = (n: number) => StoreId.make(`s${n}`)
 
-const recoveredOf = (ground: Ground) => use(ground, ({ recovered }) => Effect.succeed(recovered))
+const recoveredOf = (fixture: Fixture) => use(fixture, ({ recovered }) => Effect.succeed(recovered))
 
 export const marks = (on: On): void => {
   it.effect(
     "counts only the boots that wrote something",
-    on(Effect.fnUntraced(function*(ground) {
+    on(Effect.fnUntraced(function*(fixture) {
       for (const boots of [1, 2, 3]) {
         for (const _ of ["this one writes nothing", "nor does this"]) {
-          assert.strictEqual((yield* recoveredOf(ground)).boots, boots)
+          assert.strictEqual((yield* recoveredOf(fixture)).boots, boots)
         }
-        yield* use(ground, (store) => write(store, { hardState: hardStateOf(boots, null) }))
+        yield* use(fixture, (store) => write(store, { hardState: hardStateOf(boots, null) }))
       }
     }))
   )
 
   it.effect(
     "records a boot with its first successful write",
-    on(Effect.fnUntraced(function*(ground) {
-      yield* use(ground, (store) =>
+    on(Effect.fnUntraced(function*(fixture) {
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
-          yield* ground.fail("full")
+          yield* fixture.fail("full")
           yield* Effect.flip(write(store, { hardState: hardStateOf(1, null) }))
-          yield* ground.fail(null)
+          yield* fixture.fail(null)
         }))
-      assert.strictEqual((yield* recoveredOf(ground)).boots, 1)
-      yield* use(ground, (store) =>
+      assert.strictEqual((yield* recoveredOf(fixture)).boots, 1)
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
-          yield* ground.fail("full")
+          yield* fixture.fail("full")
           yield* Effect.flip(write(store, { hardState: hardStateOf(1, null) }))
-          yield* ground.fail(null)
+          yield* fixture.fail(null)
           yield* write(store, { hardState: hardStateOf(1, null) })
         }))
-      assert.strictEqual((yield* recoveredOf(ground)).boots, 2)
+      assert.strictEqual((yield* recoveredOf(fixture)).boots, 2)
     }))
   )
 
   it.effect(
     "keeps the most recently written mark of each store",
-    on(Effect.fnUntraced(function*(ground) {
-      assert.strictEqual((yield* recoveredOf(ground)).peers.size, 0)
-      yield* use(ground, (store) =>
+    on(Effect.fnUntraced(function*(fixture) {
+      assert.strictEqual((yield* recoveredOf(fixture)).peers.size, 0)
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           yield* write(store, { peers: new Map([[storeId(1), markOf(1, 10)], [storeId(2), markOf(4, 0)]]) })
           yield* write(store, { peers: new Map([[storeId(1), markOf(2, 11)]]) })
         }))
-      const { peers } = yield* recoveredOf(ground)
+      const { peers } = yield* recoveredOf(fixture)
       assert.deepStrictEqual(new Map(peers), new Map([[storeId(1), markOf(2, 11)], [storeId(2), markOf(4, 0)]]))
     }))
   )
 
   it.effect(
     "keeps the marks of the 64 most recently updated stores",
-    on(Effect.fnUntraced(function*(ground) {
-      yield* use(ground, (store) =>
+    on(Effect.fnUntraced(function*(fixture) {
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           for (let n = 1; n <= 65; n++) yield* write(store, { peers: new Map([[storeId(n), markOf(n, n)]]) })
           yield* write(store, { peers: new Map([[storeId(2), markOf(2, 9)]]) })
           yield* write(store, { peers: new Map([[storeId(66), markOf(66, 66)]]) })
         }))
-      const { peers } = yield* recoveredOf(ground)
+      const { peers } = yield* recoveredOf(fixture)
       assert.strictEqual(peers.size, 64)
       for (const gone of [1, 3]) assert.isFalse(peers.has(storeId(gone)))
       assert.deepStrictEqual(peers.get(storeId(2)), markOf(2, 9))

@@ -3,49 +3,51 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, type Scope, Stream } from "effect"
-import type { Receiving, SnapshotStore, StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
-import { loaded, piecesOf, snapshotAt, writeAt } from "../../node/snapshotstore/Snapshots.ts"
-import { type Ground, type On, use } from "./Ground.ts"
+import type { IncomingSnapshot, SnapshotStore, StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
+import { blocksOf, loaded, snapshotAt, writeAt } from "../../node/snapshotstore/Snapshots.ts"
+import { type Fixture, type On, use } from "./Fixture.ts"
 
 type Store = SnapshotStore["Service"]
 
 /** Sends chunks from the receiver's current offset up to a limit. */
-const send = Effect.fnUntraced(function*(from: Store, stored: StoredSnapshot, to: Receiving, end = stored.bytes) {
-  while (to.offset() < end) {
-    const at = to.offset()
-    yield* to.append(at, yield* from.read(stored, at, Math.min(25, end - at)))
+const send = Effect.fnUntraced(
+  function*(from: Store, stored: StoredSnapshot, to: IncomingSnapshot, end = stored.bytes) {
+    while (to.offset() < end) {
+      const at = to.offset()
+      yield* to.append(at, yield* from.read(stored, at, Math.min(25, end - at)))
+    }
   }
-})
+)
 
-type MakeGround = Effect.Effect<Ground, never, Scope.Scope>
+type MakeFixture = Effect.Effect<Fixture, never, Scope.Scope>
 
 /** A separate store that has a snapshot at the given index. */
-const sender = Effect.fnUntraced(function*(makeGround: MakeGround, index: number) {
-  const store = yield* (yield* makeGround).open
+const sender = Effect.fnUntraced(function*(makeFixture: MakeFixture, index: number) {
+  const store = yield* (yield* makeFixture).open
   return { store, stored: yield* writeAt(store, index) }
 })
 
-export const transfers = (on: On, makeGround: MakeGround): void => {
+export const transfers = (on: On, makeFixture: MakeFixture): void => {
   it.effect(
     "receives, loads and durably adopts a snapshot",
-    on(Effect.fnUntraced(function*(ground) {
-      const { store: from, stored } = yield* sender(makeGround, 7)
-      yield* use(ground, (store) =>
+    on(Effect.fnUntraced(function*(fixture) {
+      const { store: from, stored } = yield* sender(makeFixture, 7)
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           yield* writeAt(store, 3)
           const receiving = yield* store.receive(stored)
           yield* send(from, stored, receiving)
-          const pieces = yield* Stream.runCollect(receiving.pieces)
-          assert.deepStrictEqual(pieces.map((piece) => new Uint8Array(piece)), piecesOf(7))
+          const blocks = yield* Stream.runCollect(receiving.blocks)
+          assert.deepStrictEqual(blocks.map((block) => new Uint8Array(block)), blocksOf(7))
           assert.strictEqual(store.latest()?.snapshot.index, 3)
           yield* receiving.adopt
           assert.deepStrictEqual(store.latest(), stored)
         }))
-      assert.lengthOf(yield* ground.names, 1)
-      yield* use(ground, (store) =>
+      assert.lengthOf(yield* fixture.names, 1)
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           assert.deepStrictEqual(store.latest(), stored)
-          assert.deepStrictEqual(yield* loaded(store), piecesOf(7))
+          assert.deepStrictEqual(yield* loaded(store), blocksOf(7))
           // The adopted snapshot can be sent on to another node.
           assert.strictEqual((yield* store.read(stored, 0, 9)).length, 9)
         }))
@@ -54,9 +56,9 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
 
   it.effect(
     "resumes an interrupted transfer, also after a restart",
-    on(Effect.fnUntraced(function*(ground) {
-      const { store: from, stored } = yield* sender(makeGround, 7)
-      yield* use(ground, (store) =>
+    on(Effect.fnUntraced(function*(fixture) {
+      const { store: from, stored } = yield* sender(makeFixture, 7)
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           const first = yield* store.receive(stored)
           assert.strictEqual(first.offset(), 0)
@@ -66,23 +68,23 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
           assert.strictEqual((yield* Effect.flip(first.append(60, new Uint8Array(9)))).reason, "gone")
           yield* send(from, stored, second, 90)
         }))
-      yield* use(ground, (store) =>
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           const third = yield* store.receive(stored)
           assert.strictEqual(third.offset(), 90)
           yield* send(from, stored, third)
           yield* third.adopt
-          assert.deepStrictEqual(yield* loaded(store), piecesOf(7))
+          assert.deepStrictEqual(yield* loaded(store), blocksOf(7))
         }))
     }))
   )
 
   it.effect(
     "ignores duplicate bytes, bytes after a gap and bytes past the end",
-    on(Effect.fnUntraced(function*(ground) {
-      const { store: from, stored } = yield* sender(makeGround, 7)
+    on(Effect.fnUntraced(function*(fixture) {
+      const { store: from, stored } = yield* sender(makeFixture, 7)
       const whole = yield* from.read(stored, 0, stored.bytes)
-      const store = yield* ground.open
+      const store = yield* fixture.open
       const receiving = yield* store.receive(stored)
       yield* receiving.append(0, whole.subarray(0, 50))
       yield* receiving.append(20, whole.subarray(20, 70))
@@ -93,15 +95,15 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
       yield* receiving.append(70, Buffer.concat([whole.subarray(70), Buffer.from("more")]))
       assert.strictEqual(receiving.offset(), stored.bytes)
       yield* receiving.adopt
-      assert.deepStrictEqual(yield* loaded(store), piecesOf(7))
+      assert.deepStrictEqual(yield* loaded(store), blocksOf(7))
     }))
   )
 
   it.effect(
     "rejects a snapshot with a flipped bit, and receives it again",
-    on(Effect.fnUntraced(function*(ground) {
-      const { store: from, stored } = yield* sender(makeGround, 7)
-      const store = yield* ground.open
+    on(Effect.fnUntraced(function*(fixture) {
+      const { store: from, stored } = yield* sender(makeFixture, 7)
+      const store = yield* fixture.open
       const receiving = yield* store.receive(stored)
       yield* send(from, stored, receiving, 100)
       const wrong = Uint8Array.from(
@@ -129,25 +131,25 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
       ["with another checksum", (stored: StoredSnapshot) => ({ ...stored, checksum: "0".repeat(64) }), Infinity]
     ] as const
   )("does not adopt a snapshot %s", ([, change, end]) =>
-    on(Effect.fnUntraced(function*(ground) {
-      const { store: from, stored } = yield* sender(makeGround, 7)
+    on(Effect.fnUntraced(function*(fixture) {
+      const { store: from, stored } = yield* sender(makeFixture, 7)
       const whole = yield* from.read(stored, 0, stored.bytes)
-      const store = yield* ground.open
+      const store = yield* fixture.open
       const receiving = yield* store.receive(change(stored))
       yield* receiving.append(0, whole.subarray(0, end))
       assert.strictEqual((yield* Effect.flip(receiving.adopt)).reason, "corrupt")
       assert.isNull(store.latest())
-      assert.lengthOf(yield* ground.names, 0)
+      assert.lengthOf(yield* fixture.names, 0)
     }))())
 
   it.effect(
     "keeps only the partial file of the most recent transfer",
-    on(Effect.fnUntraced(function*(ground) {
-      const [one, two] = [yield* sender(makeGround, 7), yield* sender(makeGround, 8)]
-      const store = yield* ground.open
+    on(Effect.fnUntraced(function*(fixture) {
+      const [one, two] = [yield* sender(makeFixture, 7), yield* sender(makeFixture, 8)]
+      const store = yield* fixture.open
       yield* send(one.store, one.stored, yield* store.receive(one.stored), 60)
       yield* send(two.store, two.stored, yield* store.receive(two.stored), 60)
-      assert.lengthOf(yield* ground.names, 1)
+      assert.lengthOf(yield* fixture.names, 1)
       assert.strictEqual((yield* store.receive(two.stored)).offset(), 60)
       assert.strictEqual((yield* store.receive(one.stored)).offset(), 0)
     }))
@@ -155,19 +157,19 @@ export const transfers = (on: On, makeGround: MakeGround): void => {
 
   it.effect(
     "keeps its current snapshot when the disk fails during adoption",
-    on(Effect.fnUntraced(function*(ground) {
-      const { store: from, stored } = yield* sender(makeGround, 7)
-      yield* use(ground, (store) =>
+    on(Effect.fnUntraced(function*(fixture) {
+      const { store: from, stored } = yield* sender(makeFixture, 7)
+      yield* use(fixture, (store) =>
         Effect.gen(function*() {
           const before = yield* writeAt(store, 3)
           const receiving = yield* store.receive(stored)
           yield* send(from, stored, receiving)
-          yield* ground.fail("io")
+          yield* fixture.fail("io")
           assert.strictEqual((yield* Effect.flip(receiving.adopt)).reason, "io")
           assert.deepStrictEqual(store.latest(), before)
-          yield* ground.fail(null)
+          yield* fixture.fail(null)
         }))
-      assert.deepStrictEqual(yield* use(ground, loaded), piecesOf(3))
+      assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(3))
     }))
   )
 }

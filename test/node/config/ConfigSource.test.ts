@@ -7,7 +7,7 @@ import { Effect, FileSystem } from "effect"
 import * as Source from "../../../src/node/config/ConfigSource.ts"
 import { NodeConfig } from "../../../src/node/NodeConfig.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { complaintsOf, loadNode1 } from "./reading.ts"
+import { errorsOf, loadNode1 } from "./reading.ts"
 
 /** Reads a config file with this content, and returns its errors with the path replaced by `x.json`. */
 const readFile = Effect.fnUntraced(function*(content: string | Uint8Array) {
@@ -19,7 +19,7 @@ const readFile = Effect.fnUntraced(function*(content: string | Uint8Array) {
   )
 }, Effect.scoped)
 
-const complaintOf = (content: string | Uint8Array) => Effect.flip(readFile(content))
+const errorOf = (content: string | Uint8Array) => Effect.flip(readFile(content))
 
 describe("A config file", () => {
   it.effect("provides settings by key, with peers as a string or an array", () =>
@@ -39,8 +39,8 @@ describe("A config file", () => {
   it.effect("is named in the errors about its values", () =>
     Effect.gen(function*() {
       const source = yield* readFile(`{"nodeId": "", "peers": ["a@h:1", 7], "httpPort": {"a": 1}, "rpcPort": 1.5}`)
-      const { complaints } = yield* Effect.flip(NodeConfig.load([{ ...source, place: (key) => `"${key}" in x.json` }]))
-      assert.deepStrictEqual(complaints.map((line) => line.split(", but must be ")[0]), [
+      const { errors } = yield* Effect.flip(NodeConfig.load([{ ...source, place: (key) => `"${key}" in x.json` }]))
+      assert.deepStrictEqual(errors.map((line) => line.split(", but must be ")[0]), [
         `nodeId is "" (from "nodeId" in x.json)`,
         `httpPort is {"a":1} (from "httpPort" in x.json)`,
         `rpcPort is 1.5 (from "rpcPort" in x.json)`,
@@ -51,7 +51,7 @@ describe("A config file", () => {
   it.effect("with an unknown key stops the start, with a suggested key", () =>
     Effect.gen(function*() {
       assert.strictEqual(
-        yield* complaintOf(`{"httpport": 1, "hartbeatMillis": 2, "colour": 3, "__proto__": 4}`),
+        yield* errorOf(`{"httpport": 1, "hartbeatMillis": 2, "colour": 3, "__proto__": 4}`),
         [
           "4 settings are wrong:",
           `  "httpport" in x.json is not a known setting; did you mean httpPort?`,
@@ -67,7 +67,7 @@ describe("A config file", () => {
     (content) =>
       Effect.gen(function*() {
         assert.strictEqual(
-          yield* complaintOf(content),
+          yield* errorOf(content),
           `the config file x.json must contain a JSON object, not ${content}`
         )
       }).pipe(Effect.provide(NodeFileSystem.layer))
@@ -120,7 +120,7 @@ describe("A config file", () => {
         ]
       ]
       for (const [content, cause] of causes) {
-        assert.strictEqual(yield* complaintOf(content), `the config file x.json ${cause}`)
+        assert.strictEqual(yield* errorOf(content), `the config file x.json ${cause}`)
       }
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
@@ -128,7 +128,7 @@ describe("A config file", () => {
     "with invalid JSON stops the start, with the position of the error: %s",
     (content) =>
       Effect.gen(function*() {
-        assert.match(String(yield* complaintOf(content)), /^the config file x\.json is not valid JSON: SyntaxError: .+/)
+        assert.match(String(yield* errorOf(content)), /^the config file x\.json is not valid JSON: SyntaxError: .+/)
       }).pipe(Effect.provide(NodeFileSystem.layer))
   )
 
@@ -171,7 +171,7 @@ describe("The environment", () => {
       })
       assert.deepStrictEqual([config.httpPort, config.rpcPort, config.raftPort], [8081, 7081, 9081])
       assert.deepStrictEqual(warnings, [])
-      assert.deepStrictEqual(yield* complaintsOf({ HOLDFAST_HTTP_PORT: "http://10.96.7.7:8081" }), [
+      assert.deepStrictEqual(yield* errorsOf({ HOLDFAST_HTTP_PORT: "http://10.96.7.7:8081" }), [
         `httpPort is "http://10.96.7.7:8081" (from HOLDFAST_HTTP_PORT), but must be a port, from 1 to 65535`
       ])
     }))

@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { variableName } from "../../../src/node/config/Setting.ts"
-import { complaintsOf, loadNode1 } from "./reading.ts"
+import { errorsOf, loadNode1 } from "./reading.ts"
 
 type Values = Readonly<Record<string, number>>
 
@@ -57,9 +57,9 @@ describe("Constraints between settings", () => {
     it.effect(`${Object.keys(wrong).join()} ${words}`, () =>
       Effect.gen(function*() {
         yield* loadNode1(variables(right))
-        const complaints = yield* complaintsOf(variables(wrong))
-        assert.lengthOf(complaints, 1)
-        assert.include(complaints[0], `, but ${words}`)
+        const errors = yield* errorsOf(variables(wrong))
+        assert.lengthOf(errors, 1)
+        assert.include(errors[0], `, but ${words}`)
       }))
   }
 
@@ -71,7 +71,7 @@ describe("Constraints between settings", () => {
 
   it.effect("an invalid value is not also reported as a constraint violation", () =>
     Effect.gen(function*() {
-      assert.lengthOf(yield* complaintsOf({ HOLDFAST_HEARTBEAT_MILLIS: "x" }), 1)
-      assert.lengthOf(yield* complaintsOf({ HOLDFAST_PEERS: "node1@h" }), 1)
+      assert.lengthOf(yield* errorsOf({ HOLDFAST_HEARTBEAT_MILLIS: "x" }), 1)
+      assert.lengthOf(yield* errorsOf({ HOLDFAST_PEERS: "node1@h" }), 1)
     }))
 })

@@ -11,7 +11,7 @@ import { flagName, type Setting, variableName } from "../../../src/node/config/S
 import { settings } from "../../../src/node/config/Settings.ts"
 import { NodeConfig } from "../../../src/node/NodeConfig.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { complaintsOf, loadNode1 } from "./reading.ts"
+import { errorsOf, loadNode1 } from "./reading.ts"
 
 const address = (port: number) => ({ host: "127.0.0.1", port })
 
@@ -110,9 +110,9 @@ describe("Every setting", () => {
     (key) =>
       Effect.gen(function*() {
         for (const wrong of ["-1", "1.5", "1e999", "NaN", "0x10", "99999999999999999999", "ten"]) {
-          const [complaint] = yield* complaintsOf({ [variableName(key)]: wrong })
+          const [errorText] = yield* errorsOf({ [variableName(key)]: wrong })
           assert.match(
-            complaint ?? "",
+            errorText ?? "",
             new RegExp(`^${key} is "${wrong}" \\(from ${variableName(key)}\\), but must be `)
           )
         }
@@ -147,14 +147,14 @@ describe("A node with missing settings", () => {
 describe("Configuration errors", () => {
   it.effect("are all reported at once", () =>
     Effect.gen(function*() {
-      const complaints = yield* complaintsOf({
+      const errors = yield* errorsOf({
         HOLDFAST_NODE_ID: "-",
         HOLDFAST_HOST: "a b",
         HOLDFAST_RAFT_PORT: "65536",
         HOLDFAST_LOG_LEVEL: "loud",
         HOLDFAST_HEARTBEAT_MILLIS: "150"
       })
-      assert.deepStrictEqual(complaints, [
+      assert.deepStrictEqual(errors, [
         `nodeId is "-" (from HOLDFAST_NODE_ID), but must be 1 to 64 letters, digits, dots, dashes or underscores, ` +
         "starting with a letter or digit",
         `host is "a b" (from HOLDFAST_HOST), but must be a host name or an IP address`,
@@ -167,17 +167,17 @@ describe("Configuration errors", () => {
 
   it.effect("include an unknown variable that may be a misspelling of a missing setting", () =>
     Effect.gen(function*() {
-      const { complaints } = yield* Effect.flip(NodeConfig.load([
+      const { errors } = yield* Effect.flip(NodeConfig.load([
         Source.environment({ HOLDFAST_NODEID: "node1", HOLDFAST_PEERS: "node1@h:1" })
       ]))
-      assert.deepStrictEqual(complaints.map((line) => line.slice(0, 17)), ["nodeId is not set", "\"HOLDFAST_NODEID\""])
-      assert.match(complaints[1] ?? "", /did you mean HOLDFAST_NODE_ID\?$/)
+      assert.deepStrictEqual(errors.map((line) => line.slice(0, 17)), ["nodeId is not set", "\"HOLDFAST_NODEID\""])
+      assert.match(errors[1] ?? "", /did you mean HOLDFAST_NODE_ID\?$/)
     }))
 
   it.effect("truncate long values", () =>
     Effect.gen(function*() {
-      const [complaint] = yield* complaintsOf({ HOLDFAST_HTTP_PORT: "9".repeat(10_000) })
-      assert.isBelow(complaint?.length ?? Infinity, 250)
+      const [errorText] = yield* errorsOf({ HOLDFAST_HTTP_PORT: "9".repeat(10_000) })
+      assert.isBelow(errorText?.length ?? Infinity, 250)
     }))
 })
 
@@ -265,8 +265,8 @@ describe("ownOrigins", () => {
     "ftp://locks.example.com"
   ])("rejects %s", (origin) =>
     Effect.gen(function*() {
-      const [complaint] = yield* complaintsOf({ HOLDFAST_OWN_ORIGINS: origin })
-      assert.include(complaint, "ownOrigins")
-      assert.include(complaint, "must be origins as browsers send them, such as https://locks.example.com")
+      const [errorText] = yield* errorsOf({ HOLDFAST_OWN_ORIGINS: origin })
+      assert.include(errorText, "ownOrigins")
+      assert.include(errorText, "must be origins as browsers send them, such as https://locks.example.com")
     }))
 })

@@ -7,7 +7,7 @@ import { environment } from "../../../src/node/config/ConfigSource.ts"
 import { formatAddress, parsePeers } from "../../../src/node/config/Peers.ts"
 import { NodeConfig } from "../../../src/node/NodeConfig.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { complaintsOf, loadNode1, type Variables } from "./reading.ts"
+import { errorsOf, loadNode1, type Variables } from "./reading.ts"
 
 const wrongOf = (...peers: ReadonlyArray<string>) => Result.getOrThrow(Result.flip(parsePeers(peers)))
 
@@ -57,7 +57,7 @@ describe("The peers setting", () => {
 
   it.effect("must include the node itself", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual(yield* complaintsOf({ HOLDFAST_PEERS: "b@h:1" }), [
+      assert.deepStrictEqual(yield* errorsOf({ HOLDFAST_PEERS: "b@h:1" }), [
         `peers is "b@h:1" (from HOLDFAST_PEERS), but must include this node, node1`
       ])
       const { config } = yield* loadNode1({ HOLDFAST_PEERS: "node1@h:1" })
@@ -70,8 +70,8 @@ describe("The peers setting of a joining node", () => {
     const all = { HOLDFAST_NODE_ID: "d", HOLDFAST_PEERS: peers, ...variables }
     return NodeConfig.load([environment(all)], true)
   }
-  const complaint = (peers: string, variables?: Variables) =>
-    Effect.map(Effect.flip(join(peers, variables)), ({ complaints }) => complaints.join())
+  const errorText = (peers: string, variables?: Variables) =>
+    Effect.map(Effect.flip(join(peers, variables)), ({ errors }) => errors.join())
 
   it.effect("may omit the node itself, whose listen address is then used", () =>
     Effect.gen(function*() {
@@ -86,11 +86,11 @@ describe("The peers setting of a joining node", () => {
 
   it.effect("must list another node and determine this node's address unambiguously", () =>
     Effect.gen(function*() {
-      assert.include(yield* complaint("d@h:4"), "must list a member of the cluster to join")
-      assert.include(yield* complaint("a@h:1"), "must include this node, d, unless raftPort is set")
+      assert.include(yield* errorText("d@h:4"), "must list a member of the cluster to join")
+      assert.include(yield* errorText("a@h:1"), "must include this node, d, unless raftPort is set")
       const wildcard = { HOLDFAST_HOST: "0.0.0.0", HOLDFAST_RAFT_PORT: "4" }
       assert.include(
-        yield* complaint("a@h:1", wildcard),
+        yield* errorText("a@h:1", wildcard),
         "must include this node, d, because peers cannot reach it at 0.0.0.0"
       )
     }))

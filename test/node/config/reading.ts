@@ -12,5 +12,4 @@ export const loadNode1 = (variables: Variables = {}, flags: Variables = {}) =>
   NodeConfig.load([Source.flags(flags), Source.environment(variables), profile("node1")])
 
 /** The configuration errors of node1 with these variables. */
-export const complaintsOf = (variables: Variables) =>
-  Effect.map(Effect.flip(loadNode1(variables)), ({ complaints }) => complaints)
+export const errorsOf = (variables: Variables) => Effect.map(Effect.flip(loadNode1(variables)), ({ errors }) => errors)

@@ -8,13 +8,13 @@ import { LogStore, LogStoreError } from "../../../src/node/LogStore.ts"
 import * as LogStoreMemory from "../../../src/node/logstore/LogStoreMemory.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { logStoreContract } from "../../contract/LogStore.ts"
-import type { Ground } from "../../contract/logstore/Ground.ts"
+import type { Fixture } from "../../contract/logstore/Fixture.ts"
 import { entriesOf, entryAt, hardStateOf } from "./Entries.ts"
 
 const open = (nodeId: NodeId, disk?: LogStoreMemory.MemoryDisk) =>
   Effect.map(Layer.build(LogStoreMemory.layer(disk ? { nodeId, disk } : { nodeId })), Context.get(LogStore))
 
-const memoryGround = Effect.sync((): Ground => {
+const memoryFixture = Effect.sync((): Fixture => {
   const disk = LogStoreMemory.makeDisk()
   return {
     open: (nodeId) => open(nodeId, disk),
@@ -27,7 +27,7 @@ const memoryGround = Effect.sync((): Ground => {
   }
 })
 
-logStoreContract("LogStoreMemory", memoryGround, 200)
+logStoreContract("LogStoreMemory", memoryFixture, 200)
 
 describe("An in-memory disk", () => {
   const n1 = NodeId.make("n1")

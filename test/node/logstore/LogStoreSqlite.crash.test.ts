@@ -9,7 +9,7 @@ import { join } from "node:path"
 import * as Watermark from "../../../src/node/logstore/Watermark.ts"
 import { StoreId } from "../../../src/raft/Membership.ts"
 import { cut, flip, logFile } from "./Damage.ts"
-import { anyPlace, copyOf, expectNoticedOrHarmless, expectRefusal, filled, FilledDirs, reopen } from "./Filled.ts"
+import { anyPlace, copyOf, expectNoticedOrHarmless, expectRefusal, filled, FilledDirs, reopen } from "./FilledLog.ts"
 import { modelOf } from "./Model.ts"
 
 const wal = (dataDir: string) => `${logFile(dataDir)}-wal`

@@ -9,7 +9,7 @@ import { checksumOfEntry, checksumOfHardState, checksumOfStart, encodeEntry } fr
 import type { Entry } from "../../../src/raft/Entry.ts"
 import { cut, edit, flip, logFile } from "./Damage.ts"
 import { entryAt, hardStateOf, placeOf } from "./Entries.ts"
-import { anyPlace, copyOf, expectNoticedOrHarmless, expectRefusal, FilledDirs, n1 } from "./Filled.ts"
+import { anyPlace, copyOf, expectNoticedOrHarmless, expectRefusal, FilledDirs, n1 } from "./FilledLog.ts"
 
 /** Replaces a row by another one with a correct checksum. */
 const forge = (index: number, entry: Entry, sequence: number) =>

@@ -9,7 +9,7 @@ import { LogIndex } from "../../../src/raft/Entry.ts"
 import { logFile } from "./Damage.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { entriesOf, hardStateOf } from "./Entries.ts"
-import { n1, reopen } from "./Filled.ts"
+import { n1, reopen } from "./FilledLog.ts"
 
 const write = (dataDir: string, wanted: Partial<LogWrite>) =>
   Effect.scoped(

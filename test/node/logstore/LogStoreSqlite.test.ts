@@ -6,10 +6,10 @@ import { Effect } from "effect"
 import { logStoreContract } from "../../contract/LogStore.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { commandOf, hardStateOf } from "./Entries.ts"
-import { n1, reopen } from "./Filled.ts"
-import { sqliteGround } from "./SqliteGround.ts"
+import { n1, reopen } from "./FilledLog.ts"
+import { sqliteFixture } from "./SqliteFixture.ts"
 
-logStoreContract("LogStoreSqlite", sqliteGround, 20)
+logStoreContract("LogStoreSqlite", sqliteFixture, 20)
 
 const repeat = (count: number, length: number) => Array.from({ length: count }, () => length)
 

@@ -10,7 +10,7 @@ import { inOrder, setAside } from "../../../src/node/logstore/Rejoining.ts"
 import { copyFiles, edit, logFile } from "./Damage.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { entriesOf, hardStateOf } from "./Entries.ts"
-import { n1, reopen } from "./Filled.ts"
+import { n1, reopen } from "./FilledLog.ts"
 import { emptyModel, modelOf } from "./Model.ts"
 
 afterEach(() => {

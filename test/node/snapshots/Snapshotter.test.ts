@@ -51,7 +51,7 @@ describe("A corrupt snapshot on a read-only disk", () => {
         applied: stored.snapshot,
         snapshotStore: {
           latest: () => stored,
-          pieces: Stream.suspend(() => {
+          blocks: Stream.suspend(() => {
             reads += 1
             return Stream.fail(failure("corrupt", "disk", "a flipped bit"))
           }),

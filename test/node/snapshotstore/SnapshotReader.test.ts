@@ -7,17 +7,17 @@ import { createHash } from "node:crypto"
 import { chmodSync, readFileSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
-import { readHeader, readPieces } from "../../../src/node/snapshotstore/SnapshotFile.ts"
+import { readBlocks, readHeader } from "../../../src/node/snapshotstore/SnapshotFile.ts"
 import * as SnapshotStoreFile from "../../../src/node/snapshotstore/SnapshotStoreFile.ts"
 import { version } from "../../../src/node/Version.ts"
 import { flip } from "../logstore/Damage.ts"
 import { tempDir } from "../logstore/Directory.ts"
-import { openFiles } from "./FileGround.ts"
-import { largePieces, snapshotAt, writeAt } from "./Snapshots.ts"
+import { openFiles } from "./FileFixture.ts"
+import { largeBlocks, snapshotAt, writeAt } from "./Snapshots.ts"
 
 const save = Effect.fnUntraced(function*() {
   const [store, path] = [yield* openFiles(yield* tempDir), join(yield* tempDir, "backup")]
-  const stored = yield* writeAt(store, 7, largePieces)
+  const stored = yield* writeAt(store, 7, largeBlocks)
   writeFileSync(path, yield* store.read(stored, 0, stored.bytes))
   return { path, stored }
 })
@@ -28,10 +28,10 @@ const open = Effect.fnUntraced(function*(path: string) {
 })
 
 const load = (path: string) =>
-  Effect.scoped(Effect.flatMap(open(path), (source) => Stream.runCollect(readPieces(source))))
+  Effect.scoped(Effect.flatMap(open(path), (source) => Stream.runCollect(readBlocks(source))))
 
 describe("A snapshot file outside a store", () => {
-  it.effect("yields its header and pieces, even if it is read-only", () =>
+  it.effect("yields its header and blocks, even if it is read-only", () =>
     Effect.gen(function*() {
       const { path, stored } = yield* save()
       chmodSync(path, 0o400)
@@ -40,9 +40,9 @@ describe("A snapshot file outside a store", () => {
       const whole = readFileSync(path)
       assert.strictEqual(whole.length, stored.bytes)
       assert.strictEqual(createHash("sha256").update(whole).digest("hex"), stored.checksum)
-      const pieces = yield* load(path)
-      assert.isTrue(Buffer.concat(pieces).equals(Buffer.concat(largePieces)))
-      assert.strictEqual(pieces.length, largePieces.length)
+      const blocks = yield* load(path)
+      assert.isTrue(Buffer.concat(blocks).equals(Buffer.concat(largeBlocks)))
+      assert.strictEqual(blocks.length, largeBlocks.length)
     }))
 
   it.effect.each(
@@ -64,9 +64,9 @@ describe("A snapshot file outside a store", () => {
       [
         "has a wrong length",
         (path: string) => flip(path, headerOf(path), 0x80),
-        "it claims a piece of 2147745792 bytes"
+        "it claims a block of 2147745792 bytes"
       ],
-      ["has two pieces in each other's places", swapPieces, "its contents do not match the recorded SHA-256"],
+      ["has two blocks in each other's places", swapBlocks, "its contents do not match the recorded SHA-256"],
       ["has a wrong header", (path: string) => flip(path, 20), "its header has a wrong checksum"]
     ] as const
   )("that %s is rejected", ([, damage, message]) =>
@@ -101,8 +101,8 @@ describe("A snapshot file outside a store", () => {
     }))
 })
 
-/** Swaps two pieces, each with its own valid checksum. */
-function swapPieces(path: string): void {
+/** Swaps two blocks, each with its own valid checksum. */
+function swapBlocks(path: string): void {
   const [bytes, at, length] = [readFileSync(path), headerOf(path), 8 + 262_144]
   const first = Buffer.from(bytes.subarray(at, at + length))
   bytes.copy(bytes, at, at + length, at + 2 * length)
@@ -110,7 +110,7 @@ function swapPieces(path: string): void {
   writeFileSync(path, bytes)
 }
 
-/** The offset of the first piece. */
+/** The offset of the first block. */
 function headerOf(path: string): number {
   return 16 + readFileSync(path).readUInt32BE(12) + 4
 }

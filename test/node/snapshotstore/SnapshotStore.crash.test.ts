@@ -6,7 +6,7 @@ import { Context, Effect, Layer, Stream } from "effect"
 import { SnapshotStore, type StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
 import { failure } from "../../../src/node/snapshotstore/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
-import { largePieces, loaded, piecesOf, writeAt } from "./Snapshots.ts"
+import { blocksOf, largeBlocks, loaded, writeAt } from "./Snapshots.ts"
 
 type Store = SnapshotStore["Service"]
 
@@ -34,7 +34,7 @@ const receiveAll = Effect.fnUntraced(function*(store: Store, from: Store, stored
   while (receiving.offset() < stored.bytes) {
     yield* receiving.append(receiving.offset(), yield* from.read(stored, receiving.offset(), 1_500_000))
   }
-  yield* Stream.runDrain(receiving.pieces)
+  yield* Stream.runDrain(receiving.blocks)
   yield* receiving.adopt
 })
 
@@ -64,9 +64,9 @@ const stopEverywhere = Effect.fnUntraced(function*(
 
 const expectWhole = Effect.fnUntraced(function*(store: Store) {
   const index = store.latest()?.snapshot.index ?? assert.fail("no snapshot is left")
-  assert.deepStrictEqual(yield* loaded(store), piecesOf(index))
+  assert.deepStrictEqual(yield* loaded(store), blocksOf(index))
   yield* writeAt(store, 9)
-  assert.deepStrictEqual(yield* loaded(store), piecesOf(9))
+  assert.deepStrictEqual(yield* loaded(store), blocksOf(9))
   return index
 })
 
@@ -134,7 +134,7 @@ describe("The latest snapshot", () => {
   it.effect("survives a later power failure even if one operation failed during its transfer", () =>
     Effect.gen(function*() {
       const from = yield* open(SnapshotStoreMemory.makeDisk())
-      const stored = yield* writeAt(from, 7, [...largePieces, ...largePieces])
+      const stored = yield* writeAt(from, 7, [...largeBlocks, ...largeBlocks])
       let failures = 0
       for (let [step, isOver] = [0, false]; !isOver; step++) {
         const disk = SnapshotStoreMemory.makeDisk()
@@ -147,9 +147,9 @@ describe("The latest snapshot", () => {
         }
         SnapshotStoreMemory.crash(disk)
         disk.trouble = Effect.void
-        const { latest, pieces } = yield* open(disk)
+        const { latest, blocks } = yield* open(disk)
         assert.deepStrictEqual(latest(), stored, `step ${step}`)
-        yield* Stream.runDrain(pieces)
+        yield* Stream.runDrain(blocks)
       }
       assert.isAtLeast(failures, 8)
     }))

@@ -7,11 +7,11 @@ import { fstatSync, statSync } from "node:fs"
 import { type FileHandle, open } from "node:fs/promises"
 import { dirname } from "node:path"
 import { snapshotStoreContract } from "../../contract/SnapshotStore.ts"
-import { use } from "../../contract/snapshotstore/Ground.ts"
-import { fileGround } from "./FileGround.ts"
-import { loaded, piecesOf, writeAt } from "./Snapshots.ts"
+import { use } from "../../contract/snapshotstore/Fixture.ts"
+import { fileFixture } from "./FileFixture.ts"
+import { blocksOf, loaded, writeAt } from "./Snapshots.ts"
 
-snapshotStoreContract("SnapshotStoreFile", fileGround)
+snapshotStoreContract("SnapshotStoreFile", fileFixture)
 
 /** The prototype that all file handles share. */
 const methodsOfFiles = Effect.promise(async () => {
@@ -55,21 +55,21 @@ const bitByBit = (bytesMax: number) =>
 describe("A snapshot on a disk with short reads and writes", () => {
   it.effect("is stored and read intact", () =>
     Effect.gen(function*() {
-      const ground = yield* fileGround
+      const fixture = yield* fileFixture
       yield* bitByBit(7)
-      const stored = yield* use(ground, (store) => writeAt(store, 3))
+      const stored = yield* use(fixture, (store) => writeAt(store, 3))
       vi.restoreAllMocks()
-      assert.deepStrictEqual(yield* use(ground, loaded), piecesOf(3))
+      assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(3))
       yield* bitByBit(7)
-      assert.deepStrictEqual(yield* use(ground, loaded), piecesOf(3))
-      assert.lengthOf(yield* use(ground, (store) => store.read(stored, 5, 50)), 50)
+      assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(3))
+      assert.lengthOf(yield* use(fixture, (store) => store.read(stored, 5, 50)), 50)
     }))
 })
 
 describe("The snapshot directory", () => {
   it.effect("survives a power failure, because its parent is synced", () =>
     Effect.gen(function*() {
-      const { directory, open } = yield* fileGround
+      const { directory, open } = yield* fileFixture
       const seen = yield* watchSyncs
       yield* open
       assert.include(seen, statSync(dirname(directory)).ino)
@@ -79,11 +79,11 @@ describe("The snapshot directory", () => {
 describe("A snapshot that was received onto a bad sector", () => {
   it.effect("is discarded and received again", () =>
     Effect.gen(function*() {
-      const [elsewhere, ground] = [yield* fileGround, yield* fileGround]
+      const [elsewhere, fixture] = [yield* fileFixture, yield* fileFixture]
       const from = yield* elsewhere.open
       const stored = yield* writeAt(from, 7)
       const whole = yield* from.read(stored, 0, stored.bytes)
-      const store = yield* ground.open
+      const store = yield* fixture.open
       const receiving = yield* store.receive(stored)
       yield* receiving.append(0, whole)
       yield* failReads

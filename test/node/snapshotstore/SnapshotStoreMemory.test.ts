@@ -7,13 +7,13 @@ import { SnapshotStore } from "../../../src/node/SnapshotStore.ts"
 import { failure } from "../../../src/node/snapshotstore/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
 import { snapshotStoreContract } from "../../contract/SnapshotStore.ts"
-import type { Ground } from "../../contract/snapshotstore/Ground.ts"
-import { loaded, piecesOf, writeAt } from "./Snapshots.ts"
+import type { Fixture } from "../../contract/snapshotstore/Fixture.ts"
+import { blocksOf, loaded, writeAt } from "./Snapshots.ts"
 
 const open = (disk?: SnapshotStoreMemory.MemoryDisk) =>
   Effect.map(Layer.build(SnapshotStoreMemory.layer(disk)), Context.get(SnapshotStore))
 
-const memoryGround = Effect.sync((): Ground => {
+const memoryFixture = Effect.sync((): Fixture => {
   const disk = SnapshotStoreMemory.makeDisk()
   return {
     open: open(disk),
@@ -35,7 +35,7 @@ const memoryGround = Effect.sync((): Ground => {
   }
 })
 
-snapshotStoreContract("SnapshotStoreMemory", memoryGround)
+snapshotStoreContract("SnapshotStoreMemory", memoryFixture)
 
 describe("Snapshots on an in-memory disk", () => {
   it.effect("are discarded with their store unless the disk is shared", () =>
@@ -49,7 +49,7 @@ describe("Snapshots on an in-memory disk", () => {
       const disk = SnapshotStoreMemory.makeDisk()
       yield* Effect.scoped(Effect.flatMap(open(disk), (store) => writeAt(store, 1)))
       SnapshotStoreMemory.crash(disk)
-      assert.deepStrictEqual(yield* loaded(yield* open(disk)), piecesOf(1))
+      assert.deepStrictEqual(yield* loaded(yield* open(disk)), blocksOf(1))
     }))
 
   it.effect("can be adopted after a transfer once the disk has space for the rename", () =>
@@ -59,7 +59,7 @@ describe("Snapshots on an in-memory disk", () => {
       const store = yield* open(disk)
       const receiving = yield* store.receive(stored)
       yield* receiving.append(0, yield* from.read(stored, 0, stored.bytes))
-      yield* Stream.runDrain(receiving.pieces)
+      yield* Stream.runDrain(receiving.blocks)
       disk.trouble = Effect.fail(failure("full", "memory", "on demand"))
       for (const _ of [1, 2]) assert.strictEqual((yield* Effect.flip(receiving.adopt)).reason, "full")
       assert.isNull(store.latest())
@@ -67,6 +67,6 @@ describe("Snapshots on an in-memory disk", () => {
       yield* receiving.adopt
       assert.deepStrictEqual(store.latest(), stored)
       SnapshotStoreMemory.crash(disk)
-      assert.deepStrictEqual(yield* loaded(yield* open(disk)), piecesOf(7))
+      assert.deepStrictEqual(yield* loaded(yield* open(disk)), blocksOf(7))
     }))
 })

@@ -19,14 +19,14 @@ export const snapshotAt = (index: number, term = 1): Snapshot => ({
   }
 })
 
-/** Pieces whose contents identify their snapshot. */
-export const piecesOf = (index: number): ReadonlyArray<Uint8Array> =>
-  [1, 2, 3].map((piece) => new TextEncoder().encode(`piece ${piece} of snapshot ${index}`))
+/** Blocks whose contents identify their snapshot. */
+export const blocksOf = (index: number): ReadonlyArray<Uint8Array> =>
+  [1, 2, 3].map((block) => new TextEncoder().encode(`block ${block} of snapshot ${index}`))
 
-export const largePieces: ReadonlyArray<Uint8Array> = Array.from({ length: 6 }, () => randomBytes(262_144))
+export const largeBlocks: ReadonlyArray<Uint8Array> = Array.from({ length: 6 }, () => randomBytes(262_144))
 
-export const writeAt = (store: SnapshotStore["Service"], index: number, pieces = piecesOf(index)) =>
-  store.write(snapshotAt(index), Stream.fromIterable(pieces))
+export const writeAt = (store: SnapshotStore["Service"], index: number, blocks = blocksOf(index)) =>
+  store.write(snapshotAt(index), Stream.fromIterable(blocks))
 
 export const loaded = (store: SnapshotStore["Service"]) =>
-  Effect.map(Stream.runCollect(store.pieces), (pieces) => pieces.map((piece) => new Uint8Array(piece)))
+  Effect.map(Stream.runCollect(store.blocks), (blocks) => blocks.map((block) => new Uint8Array(block)))

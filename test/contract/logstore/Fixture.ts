@@ -6,7 +6,7 @@ import type { LogStore, LogStoreError, LogWrite } from "../../../src/node/LogSto
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { type Model, modelOf } from "../../node/logstore/Model.ts"
 
-export interface Ground {
+export interface Fixture {
   /** Opens a store on the disk, until the scope closes. */
   readonly open: (nodeId: NodeId) => Effect.Effect<LogStore["Service"], LogStoreError, Scope.Scope>
   /** Makes every sync fail for this reason, or stops the failures. */
@@ -15,19 +15,19 @@ export interface Ground {
 
 /** Turns a test body into a test with its own fixture. */
 export type On = <E>(
-  run: (ground: Ground) => Effect.Effect<void, E, Scope.Scope>
+  run: (fixture: Fixture) => Effect.Effect<void, E, Scope.Scope>
 ) => () => Effect.Effect<void, E, Scope.Scope>
 
 export const [n1, n2] = [NodeId.make("n1"), NodeId.make("n2")]
 
 /** Opens the store of n1, runs a function with it, and closes it. */
 export const use = <A, E>(
-  ground: Ground,
+  fixture: Fixture,
   work: (store: LogStore["Service"]) => Effect.Effect<A, E, Scope.Scope>
-): Effect.Effect<A, E | LogStoreError> => Effect.scoped(Effect.flatMap(ground.open(n1), work))
+): Effect.Effect<A, E | LogStoreError> => Effect.scoped(Effect.flatMap(fixture.open(n1), work))
 
-export const reopened = (ground: Ground): Effect.Effect<Model, LogStoreError> =>
-  use(ground, ({ recovered }) => Effect.succeed(modelOf(recovered)))
+export const reopened = (fixture: Fixture): Effect.Effect<Model, LogStoreError> =>
+  use(fixture, ({ recovered }) => Effect.succeed(modelOf(recovered)))
 
 export const write = (store: LogStore["Service"], wanted: Partial<LogWrite>): Effect.Effect<void, LogStoreError> =>
   store.write({ entries: [], hardState: null, ...wanted })

@@ -5,7 +5,7 @@
 import { Effect, type Scope } from "effect"
 import type { SnapshotStore, SnapshotStoreError } from "../../../src/node/SnapshotStore.ts"
 
-export interface Ground {
+export interface Fixture {
   /** Opens a store on the disk, until the scope closes. */
   readonly open: Effect.Effect<SnapshotStore["Service"], SnapshotStoreError, Scope.Scope>
   /** Makes every write, sync and rename fail for this reason, or stops the failures. */
@@ -20,11 +20,11 @@ export interface Ground {
 
 /** Turns a test body into a test with its own fixture. */
 export type On = <E>(
-  run: (ground: Ground) => Effect.Effect<void, E, Scope.Scope>
+  run: (fixture: Fixture) => Effect.Effect<void, E, Scope.Scope>
 ) => () => Effect.Effect<void, E, Scope.Scope>
 
 /** Opens a store, runs a function with it, and closes it. */
 export const use = <A, E>(
-  ground: Ground,
+  fixture: Fixture,
   work: (store: SnapshotStore["Service"]) => Effect.Effect<A, E, Scope.Scope>
-): Effect.Effect<A, E | SnapshotStoreError> => Effect.scoped(Effect.flatMap(ground.open, work))
+): Effect.Effect<A, E | SnapshotStoreError> => Effect.scoped(Effect.flatMap(fixture.open, work))

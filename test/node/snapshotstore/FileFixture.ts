@@ -10,11 +10,11 @@ import * as LogStoreMemory from "../../../src/node/logstore/LogStoreMemory.ts"
 import { SnapshotStore, type SnapshotStoreError } from "../../../src/node/SnapshotStore.ts"
 import * as SnapshotStoreFile from "../../../src/node/snapshotstore/SnapshotStoreFile.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import type { Ground } from "../../contract/snapshotstore/Ground.ts"
+import type { Fixture } from "../../contract/snapshotstore/Fixture.ts"
 import { flip } from "../logstore/Damage.ts"
 import { tempDir } from "../logstore/Directory.ts"
 
-export interface FileGround extends Ground {
+export interface FileFixture extends Fixture {
   /** The directory that holds the snapshot files. */
   readonly directory: string
 }
@@ -28,7 +28,7 @@ export const openFiles = (
     Effect.map(Context.get(SnapshotStore))
   )
 
-export const fileGround: Effect.Effect<FileGround, never, Scope.Scope> = Effect.gen(function*() {
+export const fileFixture: Effect.Effect<FileFixture, never, Scope.Scope> = Effect.gen(function*() {
   const dataDir = yield* tempDir
   const directory = join(dataDir, "snapshots")
   yield* Effect.addFinalizer(() => Effect.sync(() => vi.restoreAllMocks()))

@@ -4,14 +4,14 @@
 import { vi } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
 import { StatementSync } from "node:sqlite"
-import type { Ground } from "../../contract/logstore/Ground.ts"
+import type { Fixture } from "../../contract/logstore/Fixture.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 
-export interface SqliteGround extends Ground {
+export interface SqliteFixture extends Fixture {
   readonly dataDir: string
 }
 
-export const sqliteGround: Effect.Effect<SqliteGround, never, Scope.Scope> = Effect.gen(function*() {
+export const sqliteFixture: Effect.Effect<SqliteFixture, never, Scope.Scope> = Effect.gen(function*() {
   const dataDir = yield* tempDir
   yield* Effect.addFinalizer(() => failCommits(null))
   return {
