@@ -94,7 +94,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       assert.match(
         stderr,
         new RegExp(
-          `^holdfast: ${ended.nodeId} has the data of cluster [0-9a-f]{32}, and node\\d belongs to cluster ` +
+          `^holdfast: ${ended.nodeId} has the data of cluster [0-9a-f]{32}, but node\\d belongs to cluster ` +
             "[0-9a-f]{32}: point ",
           "m"
         )

@@ -17,7 +17,7 @@ import type { DiskFile } from "./Disk.ts"
 import { failure } from "./SnapshotErrors.ts"
 
 /** Increment this when an older release could no longer read the file. */
-export const formatVersion = 1
+const formatVersion = 1
 
 const magic: Uint8Array = Uint8Array.from("HOLDSNAP", (letter) => letter.charCodeAt(0))
 
