@@ -27,7 +27,7 @@ export {
 export { type ClientOptions } from "./client/ClientOptions.ts"
 export { type Leader } from "./client/Election.ts"
 export { type LockState } from "./client/engine/HeldLock.ts"
-export type { Freed, FreeOptions } from "./client/Freeing.ts"
+export type { Freed, FreeOptions } from "./client/ForceRelease.ts"
 export { LeaseClock } from "./client/LeaseClock.ts"
 export { CurrentLock, type Lock } from "./client/Lock.ts"
 export { type ElectionOf, LockClient } from "./client/LockClient.ts"

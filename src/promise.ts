@@ -15,7 +15,7 @@ export {
   WaitTimeout
 } from "./api/Problems.ts"
 export { LockLost, type LossReason, NoNodeAnswers, Unavailable } from "./client/ClientErrors.ts"
-export type { Freed } from "./client/Freeing.ts"
+export type { Freed } from "./client/ForceRelease.ts"
 export { type Notice } from "./client/Notice.ts"
 export type {
   DurationInput,
@@ -27,5 +27,5 @@ export type {
 } from "./client/promise/Options.ts"
 export { createClient } from "./client/promise/PromiseClient.ts"
 export type { ClientOptions } from "./client/promise/PromiseClientOptions.ts"
-export type { Holder, Leader, LockEvent, LockInfo } from "./client/promise/Told.ts"
+export type { Holder, Leader, LockEvent, LockInfo } from "./client/promise/ReadTypes.ts"
 export type { Client, Election, Held, Lock, LockState, Work } from "./client/promise/Types.ts"

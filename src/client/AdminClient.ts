@@ -23,7 +23,7 @@ import {
 } from "../api/Problems.ts"
 import { isConnectionError, NoAnswer, NodeLost, noneAnswers, type NoNodeAnswers, whyLost } from "./ClientErrors.ts"
 import { connect, type RpcNode } from "./RpcNode.ts"
-import { nodesBehind } from "./transport/Names.ts"
+import { nodesBehind } from "./transport/NodeResolution.ts"
 
 type NotChanged = ChangeInProgress | ChangeRefused | NotAllowed | Unavailable
 

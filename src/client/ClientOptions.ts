@@ -12,10 +12,10 @@ import type { DurationInput } from "./LockOptions.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
 import { checkHeaders, type HttpHeaders, parseNode } from "./transport/HttpNode.ts"
 import * as HttpTransport from "./transport/HttpTransport.ts"
-import { withKeyWhenAsked } from "./transport/KeyOfProcess.ts"
-import { type KeySource, proofsOf, withProofs } from "./transport/Proof.ts"
+import { withKeyWhenAsked } from "./transport/EnvironmentKey.ts"
+import { type KeySource, proofsOf, withProofs } from "./transport/Credentials.ts"
 import * as RpcTransport from "./transport/RpcTransport.ts"
-import { checkAuthorities } from "./transport/Trusting.ts"
+import { checkAuthorities } from "./transport/TrustRoots.ts"
 
 /**
  * The options of a client. If one is wrong, `InvalidRequest` names it.

@@ -7,8 +7,8 @@ import { defaults as limits } from "../api/Limits.ts"
 import { InvalidRequest } from "../api/Problems.ts"
 import type { AcquireOptions, DuringOptions } from "./AcquireOptions.ts"
 import type { AcquireRequest } from "./engine/AcquireRequest.ts"
-import type { Keeping } from "./Keeping.ts"
-import { type Span, spanMillis } from "./Spans.ts"
+import type { Keeping } from "./EnclosingLocks.ts"
+import { type Span, spanMillis } from "./Durations.ts"
 
 /** Milliseconds, text such as `"15 seconds"` or `"15s"`, or any other duration of Effect's. */
 export type DurationInput = Duration.Input | Span

@@ -14,7 +14,7 @@ import { NodeRpcs, RpcAuthentication } from "../api/rpc/NodeRpcs.ts"
 import { layerSerialization, preamble } from "../api/rpc/Wire.ts"
 import { NoAnswer, whyLost, whyUnreachable } from "./ClientErrors.ts"
 import { dial, whenConnected } from "./transport/Dial.ts"
-import { find } from "./transport/Proving.ts"
+import { find } from "./transport/TlsDial.ts"
 
 export interface RpcNode {
   /** `host:port`, for messages. */

@@ -25,9 +25,9 @@ import * as LocksCluster from "../server/LocksCluster.ts"
 import { Conversations } from "../server/rpc/Conversations.ts"
 import { HeldLocks } from "./HeldLocks.ts"
 import * as MemoryNode from "./MemoryNode.ts"
-import { Standstill } from "./Standstill.ts"
+import { Standstill } from "./ProcessPause.ts"
 import { TestKey } from "./TestKey.ts"
-import { makeTransport, TestWire } from "./TestWire.ts"
+import { makeTransport, TestWire } from "./TestConnection.ts"
 import { until } from "./Until.ts"
 
 /** A client that is not started yet, and all by which a test can disturb it. */

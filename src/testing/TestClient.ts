@@ -5,9 +5,9 @@
 import { Context, type Duration, Effect, type Exit, Fiber } from "effect"
 import type { LockClient } from "../client/LockClient.ts"
 import type { HeldLocks } from "./HeldLocks.ts"
-import type { Standstill } from "./Standstill.ts"
+import type { Standstill } from "./ProcessPause.ts"
 import type { TestKey } from "./TestKey.ts"
-import type { TestWire } from "./TestWire.ts"
+import type { TestWire } from "./TestConnection.ts"
 
 /** How an effect ended, and whether its lock was lost before. */
 export interface Disturbed<A, E> {

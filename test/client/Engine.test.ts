@@ -6,7 +6,7 @@ import { Effect, Queue } from "effect"
 import { TestClock } from "effect/testing"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
 import { NoAnswer } from "../../src/client/ClientErrors.ts"
-import { makeWishes, run } from "../../src/client/engine/Connecting.ts"
+import { makeWishes, run } from "../../src/client/engine/Connector.ts"
 import { makeByHand } from "./ByHand.ts"
 
 /** How long a client bears the silence of a node that owes it an answer, and how often it asks meanwhile. */

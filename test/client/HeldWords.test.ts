@@ -2,7 +2,7 @@
  * What a caller reads that does not get a lock.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { heldWords } from "../../src/client/HeldWords.ts"
+import { heldWords } from "../../src/client/LockMessages.ts"
 
 describe("A lock that is held back", () => {
   it("says for how long in whole seconds, and never for none", () => {

@@ -10,8 +10,8 @@ import { NoAnswer, NoNodeAnswers } from "../../src/client/ClientErrors.ts"
 import { LeaseClock } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { ClientTransport, type Link } from "../../src/client/transport/ClientTransport.ts"
-import { withKeyWhenAsked } from "../../src/client/transport/KeyOfProcess.ts"
-import { Proofs } from "../../src/client/transport/Proof.ts"
+import { withKeyWhenAsked } from "../../src/client/transport/EnvironmentKey.ts"
+import { Proofs } from "../../src/client/transport/Credentials.ts"
 
 const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
 

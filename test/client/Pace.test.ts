@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { type AddressInfo, createServer } from "node:net"
 import { newKey } from "../../src/cli/NewKey.ts"
 import { dial } from "../../src/client/transport/Dial.ts"
-import { Proofs } from "../../src/client/transport/Proof.ts"
+import { Proofs } from "../../src/client/transport/Credentials.ts"
 import { until } from "../e2e/harness/Until.ts"
 
 const { certificate, pin, privateKey } = newKey([])

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Option } from "effect"
-import { spanMillis } from "../../src/client/Spans.ts"
+import { spanMillis } from "../../src/client/Durations.ts"
 
 describe("A length of time", () => {
   it("is written as in the command line, or as Effect has it", () => {

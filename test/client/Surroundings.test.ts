@@ -4,7 +4,7 @@
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { once } from "node:events"
-import { surroundings } from "../../src/client/promise/Surroundings.ts"
+import { surroundings } from "../../src/client/promise/Environment.ts"
 import { createClient } from "../../src/promise.ts"
 import { freePorts } from "../e2e/harness/FreePorts.ts"
 

@@ -7,8 +7,8 @@ import { ConfigProvider, Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../src/cli/NewKey.ts"
-import type { Proof } from "../../src/client/transport/Proof.ts"
-import { trusting } from "../../src/client/transport/Trusting.ts"
+import type { Proof } from "../../src/client/transport/Credentials.ts"
+import { trusting } from "../../src/client/transport/TrustRoots.ts"
 import { directory } from "../cli/support/Directory.ts"
 
 const { certificate: authority } = newKey([])

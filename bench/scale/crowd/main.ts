@@ -10,7 +10,7 @@ import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
 import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
 import type { HeldLock } from "../../../src/client/engine/HeldLock.ts"
-import { Proofs } from "../../../src/client/transport/Proof.ts"
+import { Proofs } from "../../../src/client/transport/Credentials.ts"
 import type { Asked, Came } from "../Crowd.ts"
 
 // Clients are on machines of their own, and do not take their part of a handshake from the nodes. Here they do, so it

@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import type { Explanation } from "../../api/LockInsight.ts"
-import { circleWords } from "../../client/HeldWords.ts"
+import { circleWords } from "../../client/LockMessages.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"

@@ -5,7 +5,7 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect, Layer, Logger } from "effect"
 import { CliConfig, CliOutput, Command } from "effect/cli"
-import { Proofs } from "../../client/transport/Proof.ts"
+import { Proofs } from "../../client/transport/Credentials.ts"
 import { version } from "../../node/Version.ts"
 import { orHowToFindOne } from "../flags/NodesFlag.ts"
 import { builtIns, type Flags, flagsFor, joined, partsOf } from "../flags/Tokenizer.ts"

@@ -8,7 +8,7 @@ import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address
 import { earlierReleases, type Status } from "../../api/Cluster.ts"
 import { type Standing, standingOf } from "../../client/AdminClient.ts"
 import { type NoAnswer, noneAnswers } from "../../client/ClientErrors.ts"
-import { nodesBehind } from "../../client/transport/Names.ts"
+import { nodesBehind } from "../../client/transport/NodeResolution.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { duration } from "../output/Format.ts"

@@ -4,7 +4,7 @@
  */
 import { Console, Effect, Option } from "effect"
 import { Command } from "effect/cli"
-import { type Watched, watchEvents } from "../../client/Watching.ts"
+import { type Watched, watchEvents } from "../../client/RpcWatch.ts"
 import { prefixArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"

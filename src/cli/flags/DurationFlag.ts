@@ -4,7 +4,7 @@
  */
 import { Option } from "effect"
 import { Flag } from "effect/cli"
-import { spanMillis } from "../../client/Spans.ts"
+import { spanMillis } from "../../client/Durations.ts"
 
 /** In milliseconds. */
 export const parseSpan = (text: string): Option.Option<number> => {

@@ -6,7 +6,7 @@ import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { type HostAndPort, parseAddress } from "../../api/Address.ts"
 import { NoNodeAnswers } from "../../client/ClientErrors.ts"
-import { Proofs } from "../../client/transport/Proof.ts"
+import { Proofs } from "../../client/transport/Credentials.ts"
 import { WrongCall } from "../CommandErrors.ts"
 
 /** Where commands look if nobody has named a node. */

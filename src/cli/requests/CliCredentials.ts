@@ -5,8 +5,8 @@
  */
 import { Effect, Result } from "effect"
 import type { NotProven } from "../../client/ClientErrors.ts"
-import { contentOf, type Found, keyIn, notProven } from "../../client/transport/KeyOfProcess.ts"
-import { trusting } from "../../client/transport/Trusting.ts"
+import { contentOf, type Found, keyIn, notProven } from "../../client/transport/EnvironmentKey.ts"
+import { trusting } from "../../client/transport/TrustRoots.ts"
 import { parse } from "../../net/ClusterKey.ts"
 import { pemOf } from "../../node/config/ConfigFile.ts"
 

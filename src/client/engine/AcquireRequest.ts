@@ -2,7 +2,7 @@
  * What one acquire asks for, with its options checked.
  */
 import type { Wish } from "../../api/rpc/Conversation.ts"
-import type { Keeping } from "../Keeping.ts"
+import type { Keeping } from "../EnclosingLocks.ts"
 
 export interface AcquireRequest {
   readonly name: string

@@ -6,12 +6,12 @@ import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/Conversation.ts"
 import type { AcquireError, Unavailable } from "../ClientErrors.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
-import { Asking } from "./Asking.ts"
-import type { Engine } from "./Engine.ts"
+import { Asking } from "./AcquireAttempt.ts"
+import type { Engine } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
 import type { OwnedClaim } from "./OwnedClaim.ts"
-import { closed, errorOf, full, unavailable } from "./RefusalErrors.ts"
-import type { Sessions } from "./Sessions.ts"
+import { closed, errorOf, full, unavailable } from "./CallErrors.ts"
+import type { Sessions } from "./SessionPool.ts"
 
 export interface Listener {
   readonly granted: (lock: HeldLock) => void

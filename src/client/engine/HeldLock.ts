@@ -12,7 +12,7 @@ import { type ClientSession, lostPart } from "./ClientSession.ts"
 import { endOf, giveBack } from "./GivingBack.ts"
 import { looking } from "./LookingSignal.ts"
 import type { OwnedClaim } from "./OwnedClaim.ts"
-import { notKeptWords } from "./RefusalErrors.ts"
+import { notKeptWords } from "./CallErrors.ts"
 import { leaveUntil } from "./Staying.ts"
 import { unlooked } from "./Undecided.ts"
 

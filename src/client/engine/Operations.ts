@@ -3,7 +3,7 @@
  */
 import type { Acquire } from "../../api/rpc/Conversation.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
-import { waitMillisMax } from "./Engine.ts"
+import { waitMillisMax } from "./Dispatcher.ts"
 
 /** Most locks are granted before this. From then on the client also sends which locks its caller keeps. */
 export const soonMillis = 1_000

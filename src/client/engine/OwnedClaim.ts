@@ -7,7 +7,7 @@
  */
 import type { LossReason } from "../ClientErrors.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
-import type { Asking } from "./Asking.ts"
+import type { Asking } from "./AcquireAttempt.ts"
 
 interface Handle {
   readonly facts: { readonly token: number }

@@ -6,8 +6,8 @@ import type { Operation, Outcome } from "../../api/rpc/Conversation.ts"
 import type { AskError } from "../ClientErrors.ts"
 import { isName, wrongName } from "../LockOptions.ts"
 import type { Settled } from "./Call.ts"
-import type { Engine } from "./Engine.ts"
-import { closed, full, unavailable } from "./RefusalErrors.ts"
+import type { Engine } from "./Dispatcher.ts"
+import { closed, full, unavailable } from "./CallErrors.ts"
 
 /** How long a call that does not wait is tried before it fails with `Unavailable`. */
 export const answerMillis = 10_000

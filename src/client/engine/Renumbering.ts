@@ -4,7 +4,7 @@
  * anything else, new numbers for waiters would not help.
  */
 import type { BriefMap } from "../../data/BriefMap.ts"
-import type { Seqs } from "./Seqs.ts"
+import type { Seqs } from "./SequenceWindow.ts"
 
 /** How many outcomes a node may have to keep for one session. It leaves room for the release of each grant. */
 export const windowMax = 2_048

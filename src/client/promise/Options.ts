@@ -2,7 +2,7 @@
  * The options of a lock for programs that use promises.
  */
 import type { AcquireOptions, DuringOptions } from "../AcquireOptions.ts"
-import type { Span } from "../Spans.ts"
+import type { Span } from "../Durations.ts"
 
 type Unit = "milli" | "second" | "minute" | "hour" | "day"
 

@@ -3,7 +3,7 @@
  * reason of the signal.
  */
 import { Cause, Effect, type ManagedRuntime, Option, Stream } from "effect"
-import { closed } from "../engine/RefusalErrors.ts"
+import { closed } from "../engine/CallErrors.ts"
 
 export type Runtime<R, E> = ManagedRuntime.ManagedRuntime<R, E>
 

@@ -2,9 +2,9 @@
  * The types of the client for promises: plain interfaces, without any type of Effect.
  */
 /// <reference lib="esnext.disposable" />
-import type { Freed } from "../Freeing.ts"
+import type { Freed } from "../ForceRelease.ts"
 import type { FreeOptions, LockOptions, ModeOptions, WorkOptions } from "./Options.ts"
-import type { Leader, LockEvent, LockInfo } from "./Told.ts"
+import type { Leader, LockEvent, LockInfo } from "./ReadTypes.ts"
 
 export type * from "./Options.ts"
 

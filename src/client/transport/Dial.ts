@@ -7,8 +7,8 @@ import { createConnection, type Socket } from "node:net"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import { encodeKey } from "../../api/rpc/Wire.ts"
 import { NotProven } from "../ClientErrors.ts"
-import { Proofs } from "./Proof.ts"
-import { dialProven, find, type Found, waysTo } from "./Proving.ts"
+import { Proofs } from "./Credentials.ts"
+import { dialProven, find, type Found, waysTo } from "./TlsDial.ts"
 
 /** Returns once the host name is resolved. The socket may still be connecting: see `whenConnected`. */
 export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Return<Socket, Error, Scope.Scope> {

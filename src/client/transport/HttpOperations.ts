@@ -14,7 +14,7 @@ import { endSession, renewed } from "../../older/client/HttpSessions.ts"
 import { type NodeVersion, telling } from "../../older/client/NodeVersion.ts"
 import { tooOld } from "../../older/client/OlderNode.ts"
 import { withKey } from "./HttpNode.ts"
-import { Proofs } from "./Proof.ts"
+import { Proofs } from "./Credentials.ts"
 import * as ProvenHttp from "./ProvenHttp.ts"
 
 // The node checks its own limits, so the client checks none.

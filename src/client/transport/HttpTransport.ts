@@ -12,11 +12,11 @@ import type { Group, Operation } from "../../api/rpc/Conversation.ts"
 import { CurrentHostNames } from "../../net/HostNames.ts"
 import { NodeVersion } from "../../older/client/NodeVersion.ts"
 import { NoAnswer, noneAnswers, type NoNodeAnswers } from "../ClientErrors.ts"
-import { Heard } from "../Heard.ts"
+import { Heard } from "../WatchCursor.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import type { HttpNode } from "./HttpNode.ts"
 import { isRefusal, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
-import { whyNoNode } from "./HttpSilence.ts"
+import { whyNoNode } from "./HttpErrors.ts"
 
 /** If a node has not answered within this time, the client gives it up. The look-up of its name does not count. */
 const answerMillisMax = 3_000

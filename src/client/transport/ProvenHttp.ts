@@ -4,8 +4,8 @@
 import { Effect, type Layer } from "effect"
 import { HttpClient } from "effect/http"
 import { make } from "../../net/ProvenHttp.ts"
-import type { Proof } from "./Proof.ts"
-import { dialProven, find } from "./Proving.ts"
+import type { Proof } from "./Credentials.ts"
+import { dialProven, find } from "./TlsDial.ts"
 
 /** Idle connections end by themselves. */
 export const layer = (proofs: readonly [Proof, ...ReadonlyArray<Proof>]): Layer.Layer<HttpClient.HttpClient> =>

@@ -7,10 +7,10 @@ import type { WatchEvent } from "../../api/Events.ts"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
 import { inOlderWords } from "../../older/client/OlderNode.ts"
 import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
-import { type Watched, watchEvents } from "../Watching.ts"
+import { type Watched, watchEvents } from "../RpcWatch.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import * as ConversationLink from "./ConversationLink.ts"
-import { nodesBehind } from "./Names.ts"
+import { nodesBehind } from "./NodeResolution.ts"
 
 /** The timeout for a node's first response. */
 const responseMillisMax = 3_000

@@ -6,15 +6,15 @@
  */
 /// <reference lib="esnext.disposable" />
 import { Clock, Context, Effect, Layer, ManagedRuntime } from "effect"
-import { ofClient, unless, wrongOptions } from "../../client/promise/Given.ts"
+import { ofClient, unless, wrongOptions } from "../../client/promise/ArgumentChecks.ts"
 import { clientOver } from "../../client/promise/PromiseClient.ts"
 import type { ClientOptions } from "../../client/promise/PromiseClientOptions.ts"
 import { run } from "../../client/promise/RunPromise.ts"
-import { surroundings } from "../../client/promise/Surroundings.ts"
-import type { LockInfo } from "../../client/promise/Told.ts"
+import { surroundings } from "../../client/promise/Environment.ts"
+import type { LockInfo } from "../../client/promise/ReadTypes.ts"
 import type { Client, LockMode } from "../../client/promise/Types.ts"
 import { MemoryCluster, type Seat } from "../MemoryCluster.ts"
-import { clockOfTest } from "./ClockOfTest.ts"
+import { clockOfTest } from "./GlobalTimersClock.ts"
 
 /**
  * A client of a cluster in memory. The program uses it as any other client, and the test disturbs it.

@@ -10,7 +10,7 @@ import { format as formatKey, make as makeKey } from "../../../src/access/Access
 import { type HostAndPort, parseAddress } from "../../../src/api/Address.ts"
 import { newKey } from "../../../src/cli/NewKey.ts"
 import { type ApiClient, makeApiClient } from "../../../src/client/transport/HttpOperations.ts"
-import { type Proof, Proofs } from "../../../src/client/transport/Proof.ts"
+import { type Proof, Proofs } from "../../../src/client/transport/Credentials.ts"
 import { format } from "../../../src/net/ClusterKey.ts"
 import type { Operation, Right } from "../../../src/server/access/Required.ts"
 import { directory } from "../../cli/support/Directory.ts"

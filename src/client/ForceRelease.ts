@@ -6,7 +6,7 @@ import { type InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems
 import type { Free } from "../api/rpc/Conversation.ts"
 import type { AskError } from "./ClientErrors.ts"
 import type { Client } from "./engine/Client.ts"
-import { unheldWords } from "./HeldWords.ts"
+import { unheldWords } from "./LockMessages.ts"
 import { type DurationInput, isText, isToken, millisOf, wrong } from "./LockOptions.ts"
 
 /**

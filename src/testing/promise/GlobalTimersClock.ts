@@ -4,7 +4,7 @@
  */
 import { Clock, Effect } from "effect"
 import * as timers from "node:timers"
-import { sleepBy } from "../../client/promise/Surroundings.ts"
+import { sleepBy } from "../../client/promise/Environment.ts"
 
 const real = { setTimeout: timers.setTimeout, now: performance.now }
 

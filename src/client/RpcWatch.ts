@@ -12,8 +12,8 @@ import { isNotAllowed, type NotAllowed } from "../api/LaterProblems.ts"
 import { Overloaded } from "../api/Problems.ts"
 import { firstToAnswer } from "./AdminClient.ts"
 import { isConnectionError, NoAnswer, noneAnswers, type NoNodeAnswers, whyLost } from "./ClientErrors.ts"
-import { Heard } from "./Heard.ts"
-import { nodesBehind } from "./transport/Names.ts"
+import { Heard } from "./WatchCursor.ts"
+import { nodesBehind } from "./transport/NodeResolution.ts"
 
 /** What happened to the connection between the events. */
 export type Link =

@@ -11,12 +11,12 @@ import type { AcquireRequest } from "./AcquireRequest.ts"
 import type { Acquisition } from "./Acquisition.ts"
 import type { Call, Settled, TimedOut } from "./Call.ts"
 import { type ClientSession, lostPart } from "./ClientSession.ts"
-import { type Engine, graceMillis } from "./Engine.ts"
+import { type Engine, graceMillis } from "./Dispatcher.ts"
 import { giveBack, leaving } from "./GivingBack.ts"
 import { type GrantFacts, HeldLock } from "./HeldLock.ts"
 import { keptBy, operationOf, soonMillis, waitOf } from "./Operations.ts"
 import type { OwnedClaim } from "./OwnedClaim.ts"
-import type { Seqs } from "./Seqs.ts"
+import type { Seqs } from "./SequenceWindow.ts"
 
 type Granted = Extract<Outcome, { readonly _tag: "Granted" }>
 

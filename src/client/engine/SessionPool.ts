@@ -7,7 +7,7 @@ import { Effect, Latch } from "effect"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 import { ClientSession } from "./ClientSession.ts"
 import { Endings } from "./Endings.ts"
-import type { Engine } from "./Engine.ts"
+import type { Engine } from "./Dispatcher.ts"
 
 export interface SessionsOptions {
   readonly engine: Engine

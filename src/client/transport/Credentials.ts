@@ -7,7 +7,7 @@ import * as AccessKey from "../../access/AccessKey.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { NoAnswer, NotProven } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
-import { trusting } from "./Trusting.ts"
+import { trusting } from "./TrustRoots.ts"
 
 export interface Proof {
   /**

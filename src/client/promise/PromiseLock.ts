@@ -5,7 +5,7 @@
  */
 import type { HeldLock } from "../engine/HeldLock.ts"
 import { looking } from "../engine/LookingSignal.ts"
-import { keepingPromise } from "../Keeping.ts"
+import { keepingPromise } from "../EnclosingLocks.ts"
 import type { Lock } from "./Types.ts"
 
 export type Release = (held: HeldLock) => Promise<void>

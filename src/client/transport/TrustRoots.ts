@@ -8,7 +8,7 @@ import { readFile } from "node:fs/promises"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { pemOf } from "../../node/config/ConfigFile.ts"
 import { NotProven } from "../ClientErrors.ts"
-import type { Proof } from "./Proof.ts"
+import type { Proof } from "./Credentials.ts"
 
 const variable = "HOLDFAST_CA_FILE"
 

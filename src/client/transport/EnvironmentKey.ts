@@ -11,9 +11,9 @@ import * as ConfigFile from "../../node/config/ConfigFile.ts"
 import { readFault } from "../../node/config/ReadFault.ts"
 import { type NoAnswer, type NoNodeAnswers, NotProven } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
-import { notTrusted } from "./HttpSilence.ts"
-import { type Proof, proofBy, Proofs, proving } from "./Proof.ts"
-import { trusting } from "./Trusting.ts"
+import { notTrusted } from "./HttpErrors.ts"
+import { type Proof, proofBy, Proofs, proving } from "./Credentials.ts"
+import { trusting } from "./TrustRoots.ts"
 
 export type Found = Effect.Effect<ReadonlyArray<Proof>, NotProven>
 

@@ -8,7 +8,7 @@
 import { InvalidRequest } from "../../api/Problems.ts"
 import { nearestOf } from "../../node/config/Nearest.ts"
 import type { ClientOptions } from "./PromiseClientOptions.ts"
-import { warn } from "./Surroundings.ts"
+import { warn } from "./Environment.ts"
 import type { FreeOptions, WorkOptions } from "./Types.ts"
 
 /** The compiler sees to it that each lists all options of its type. */

@@ -14,7 +14,7 @@ import {
 } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/Conversation.ts"
 import { type AcquireError, Unavailable } from "../ClientErrors.ts"
-import { circleWords, conflictWords, heldWords } from "../HeldWords.ts"
+import { circleWords, conflictWords, heldWords } from "../LockMessages.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 
 /** The node's refusal, in the terms of the client's options. */

@@ -3,7 +3,7 @@
  * else.
  */
 import { Clock, Effect, Latch } from "effect"
-import type { TestWire } from "./TestWire.ts"
+import type { TestWire } from "./TestConnection.ts"
 
 export class Standstill {
   /** The clock for everything in the process that runs by itself. */

@@ -10,8 +10,8 @@ import * as HostNames from "../../net/HostNames.ts"
 import { contextWithout, type MinVersion } from "../../net/SecureContexts.ts"
 import * as Tls from "../../net/Tls.ts"
 import { codeOf, NotProven } from "../ClientErrors.ts"
-import { notTrusted } from "./HttpSilence.ts"
-import type { Proof } from "./Proof.ts"
+import { notTrusted } from "./HttpErrors.ts"
+import type { Proof } from "./Credentials.ts"
 
 /** A node, and the addresses at which it may be. */
 export interface Found extends HostAndPort {
