@@ -2,7 +2,7 @@
  * The options of an acquire, the same for Effect programs and for promises. Only the type of durations differs.
  */
 import type { LockMode } from "../api/Fields.ts"
-import type { Kept } from "./EnclosingLocks.ts"
+import type { LockRef } from "./EnclosingLocks.ts"
 
 export interface AcquireOptions<Duration> {
   /** How long the lock stays held after its holder has died, 1 second to 1 day. Default: the client's `ttl`. */
@@ -44,7 +44,7 @@ export interface AcquireOptions<Duration> {
    * The locks that the caller keeps while it waits. With them the cluster finds deadlocks. Default: the locks of the
    * `withLock` and `withLocks` calls around this one. Use `[]` for work that those calls do not wait for.
    */
-  readonly holding?: ReadonlyArray<Kept> | undefined
+  readonly holding?: ReadonlyArray<LockRef> | undefined
   /**
    * The lock is renewed only while its work calls `beat` at least this often. If the work hangs, the lock is lost
    * after this time and the TTL at the latest. Default: `beat` is not needed.
@@ -53,7 +53,7 @@ export interface AcquireOptions<Duration> {
 }
 
 /** The options of work that runs under a lock. */
-export interface DuringOptions<Duration> extends AcquireOptions<Duration> {
+export interface BaseWorkOptions<Duration> extends AcquireOptions<Duration> {
   /**
    * How long the lock stays taken from its grant, up to 1 day, also when the work has ended by then, well or not, and
    * the program with it. So a job that several hosts start runs once. To release the lock sooner, release it in the

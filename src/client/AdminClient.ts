@@ -21,9 +21,16 @@ import {
   type Unavailable,
   type Unreadable
 } from "../api/Problems.ts"
-import { isConnectionError, NoAnswer, NodeLost, noneAnswers, type NoNodeAnswers, whyLost } from "./ClientErrors.ts"
+import {
+  describeRpcError,
+  isConnectionError,
+  NoAnswer,
+  NodeLost,
+  type NoNodeAnswers,
+  unreachableError
+} from "./ClientErrors.ts"
 import { connect, type RpcNode } from "./RpcNode.ts"
-import { nodesBehind } from "./transport/NodeResolution.ts"
+import { expandNodes } from "./transport/NodeResolution.ts"
 
 type NotChanged = ChangeInProgress | ChangeRefused | NotAllowed | Unavailable
 
@@ -46,7 +53,7 @@ export class AdminClient extends Context.Service<AdminClient, {
 }>()("client/AdminClient") {
   /** Fails if none of the nodes answers. */
   static readonly layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<AdminClient, NoNodeAnswers | NotAllowed> =>
-    Layer.effect(AdminClient, Effect.map(Effect.flatMap(nodesBehind(nodes), firstToAnswer), clientOf))
+    Layer.effect(AdminClient, Effect.map(Effect.flatMap(expandNodes(nodes), connectToAny), clientOf))
 }
 
 /** The status of one node, as it reports it. */
@@ -57,22 +64,22 @@ export const statusOf = (node: HostAndPort): Effect.Effect<Status, NoAnswer> =>
  * The earlier release to which the node could go back; null if there is none. Nodes of the first release do not
  * report it.
  */
-export interface Standing {
+export interface NodeStatusReport {
   readonly status: Status
   readonly goesBackTo?: string | null
 }
 
-export const standingOf = (node: HostAndPort): Effect.Effect<Standing, NoAnswer> =>
-  Effect.scoped(Effect.flatMap(connect(node), ({ address, ask, status }) =>
+export const statusReportOf = (node: HostAndPort): Effect.Effect<NodeStatusReport, NoAnswer> =>
+  Effect.scoped(Effect.flatMap(connect(node), ({ address, rpc, status }) =>
     status.version === firstRelease
       ? Effect.succeed({ status })
-      : Effect.mapBoth(ask.goesBackTo(), {
+      : Effect.mapBoth(rpc.goesBackTo(), {
         onSuccess: (goesBackTo) => ({ status, goesBackTo }),
-        onFailure: (error) => new NoAnswer({ address, why: whyLost(error) })
+        onFailure: (error) => new NoAnswer({ address, why: describeRpcError(error) })
       })))
 
 /** Tries one node after the other. The connection lasts as long as the scope. */
-export const firstToAnswer = Effect.fnUntraced(function*(
+export const connectToAny = Effect.fnUntraced(function*(
   nodes: ReadonlyArray<HostAndPort>
 ): Effect.fn.Return<RpcNode, NoNodeAnswers | NotAllowed, Scope.Scope> {
   const silent: Array<NoAnswer> = []
@@ -81,35 +88,35 @@ export const firstToAnswer = Effect.fnUntraced(function*(
     if (Result.isSuccess(attempt)) return attempt.success
     silent.push(attempt.failure)
   }
-  return yield* noneAnswers(silent)
+  return yield* unreachableError(silent)
 })
 
-const clientOf = ({ address, ask }: RpcNode): AdminClient["Service"] => {
+const clientOf = ({ address, rpc }: RpcNode): AdminClient["Service"] => {
   const question = orLost(address)
   const change = orUnknown(address)
   return {
     address,
-    status: question(ask.status()),
-    members: question(ask.members()),
+    status: question(rpc.status()),
+    members: question(rpc.members()),
     listLocks: ({ cursor, limit, prefix }) =>
       question(
-        ask.listLocks({ prefix, limit, consistency: "linearizable", ...(cursor === null ? undefined : { cursor }) })
+        rpc.listLocks({ prefix, limit, consistency: "linearizable", ...(cursor === null ? undefined : { cursor }) })
       ),
-    explainLock: (name) => question(ask.explainLock({ name, consistency: "linearizable" })),
-    lockHistory: (name) => question(ask.lockHistory({ name, consistency: "linearizable" })),
-    addMember: (member) => change(ask.addMember(member)),
-    removeMember: (nodeId) => change(ask.removeMember({ nodeId })),
-    transferLeadership: (to) => change(ask.transferLeadership(to === null ? {} : { to })),
-    takeSnapshot: question(ask.takeSnapshot()),
+    explainLock: (name) => question(rpc.explainLock({ name, consistency: "linearizable" })),
+    lockHistory: (name) => question(rpc.lockHistory({ name, consistency: "linearizable" })),
+    addMember: (member) => change(rpc.addMember(member)),
+    removeMember: (nodeId) => change(rpc.removeMember({ nodeId })),
+    transferLeadership: (to) => change(rpc.transferLeadership(to === null ? {} : { to })),
+    takeSnapshot: question(rpc.takeSnapshot()),
     downloadSnapshot: Stream.catchIf(
-      ask.downloadSnapshot(),
+      rpc.downloadSnapshot(),
       isConnectionError,
       (error) => Stream.fail(lost(address, error))
     )
   }
 }
 
-const lost = (address: string, error: unknown) => new NodeLost({ message: `${address}: ${whyLost(error)}` })
+const lost = (address: string, error: unknown) => new NodeLost({ message: `${address}: ${describeRpcError(error)}` })
 
 type Answered<E> = Exclude<E, RpcClientError.RpcClientError>
 

@@ -36,7 +36,7 @@ export class NoNodeAnswers extends Schema.TaggedError<NoNodeAnswers>()("NoNodeAn
 }) {}
 
 /** What none of the nodes asked has answered, or that one does not talk to this caller. */
-export const noneAnswers = (nodes: ReadonlyArray<NoAnswer>): NoNodeAnswers | NotAllowed =>
+export const unreachableError = (nodes: ReadonlyArray<NoAnswer>): NoNodeAnswers | NotAllowed =>
   nodes.find(({ refusal }) => refusal !== undefined)?.refusal ?? new NoNodeAnswers({
     message: `no node answers at ${nodes.map(({ address, why }) => `${address} (${why})`).join(", ")}`
   })
@@ -128,12 +128,12 @@ export const isConnectionError = (error: unknown): error is RpcClientError.RpcCl
   error instanceof RpcClientError.RpcClientError
 
 /** Why a node does not answer, as text that follows its address. */
-export const whyLost = (error: unknown): string => {
+export const describeRpcError = (error: unknown): string => {
   if (!isConnectionError(error)) return "failed"
   const { reason } = error
   switch (reason._tag) {
     case "SocketOpenError":
-      return reason.kind === "Timeout" ? notInTime : whyUnreachable(reason.cause)
+      return reason.kind === "Timeout" ? connectTimeoutMessage : describeConnectError(reason.cause)
     case "SocketReadError":
       return codeOf(reason.cause) === "" ? "went silent" : "ended the connection"
     case "RpcClientDefect":
@@ -143,24 +143,24 @@ export const whyLost = (error: unknown): string => {
   }
 }
 
-export const notInTime = "cannot be reached in time"
+export const connectTimeoutMessage = "cannot be reached in time"
 
 /**
  * The node or the client could not prove its identity to the other. The message says why, as text that follows the
  * node's address.
  */
-export class NotProven extends Error {}
+export class CredentialsError extends Error {}
 
 /** The same for the error of a socket that could not connect. */
-export const whyUnreachable = (cause: unknown): string =>
-  cause instanceof NotProven ? cause.message : openWords[codeOf(cause)] ?? "unreachable"
+export const describeConnectError = (cause: unknown): string =>
+  cause instanceof CredentialsError ? cause.message : openWords[codeOf(cause)] ?? "unreachable"
 
 const openWords: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
   ENOTFOUND: "no such host",
   EAI_AGAIN: "DNS does not answer",
   EHOSTUNREACH: "no route to this host",
-  ETIMEDOUT: notInTime
+  ETIMEDOUT: connectTimeoutMessage
 }
 
 export const codeOf = (cause: unknown): string => cause instanceof Error && "code" in cause ? String(cause.code) : ""

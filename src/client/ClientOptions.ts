@@ -10,12 +10,12 @@ import { Client } from "./engine/Client.ts"
 import { LeaseClock } from "./LeaseClock.ts"
 import type { DurationInput } from "./LockOptions.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
+import { credentialsOf, type KeySource, withCredentials } from "./transport/Credentials.ts"
+import { withEnvironmentKey } from "./transport/EnvironmentKey.ts"
 import { checkHeaders, type HttpHeaders, parseNode } from "./transport/HttpNode.ts"
 import * as HttpTransport from "./transport/HttpTransport.ts"
-import { withKeyWhenAsked } from "./transport/EnvironmentKey.ts"
-import { type KeySource, proofsOf, withProofs } from "./transport/Credentials.ts"
 import * as RpcTransport from "./transport/RpcTransport.ts"
-import { checkAuthorities } from "./transport/TrustRoots.ts"
+import { checkCa } from "./transport/TrustRoots.ts"
 
 /**
  * The options of a client. If one is wrong, `InvalidRequest` names it.
@@ -81,10 +81,10 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes }: Cli
     return yield* wrong("must be all alike: addresses of client RPC, or URLs of HTTP")
   }
   yield* checkHeaders(headers)
-  yield* checkAuthorities(ca)
-  const proofs = key === undefined ? null : yield* proofsOf(key, ca)
+  yield* checkCa(ca)
+  const proofs = key === undefined ? null : yield* credentialsOf(key, ca)
   const proven = (transport: Layer.Layer<ClientTransport>) =>
-    proofs === null ? withKeyWhenAsked(transport, ca) : withProofs(transport, proofs)
+    proofs === null ? withEnvironmentKey(transport, ca) : withCredentials(transport, proofs)
   if (urls.length > 0) {
     if (key !== undefined && urls.some((url) => /^http:/i.test(url))) return yield* notPlain
     return proven(HttpTransport.layer(yield* readAll(urls, (url) => parseNode(url, headers))))

@@ -7,59 +7,61 @@ import { AsyncLocalStorage } from "node:async_hooks"
 import type { HeldLock } from "./engine/HeldLock.ts"
 
 /** A lock and its fencing token. */
-export interface Kept {
+export interface LockRef {
   readonly name: string
   readonly token: number
 }
 
 /** Returns the locks that are kept at the moment of the call. */
-export type Keeping = () => ReadonlyArray<Kept>
+export type GetHeldLocks = () => ReadonlyArray<LockRef>
 
 const storage = Symbol.for("holdfast/keeping")
 
-const nothing: Keeping = () => []
+const nothing: GetHeldLocks = () => []
 
-export const CurrentKeeping = Context.Reference<Keeping>("client/Keeping", { defaultValue: () => nothing })
+export const EnclosingLocks = Context.Reference<GetHeldLocks>("client/Keeping", { defaultValue: () => nothing })
 
 /** Adds these locks, for as long as they are held and `isOver` does not say that their work has ended. */
-export const alsoKeeping = (
-  outer: Keeping,
+export const addLocks = (
+  outer: GetHeldLocks,
   locks: ReadonlyArray<HeldLock>,
   isOver: () => boolean = () => false
-): Keeping =>
+): GetHeldLocks =>
 () => {
   const kept = isOver() ? [] : locks.filter(({ loss }) => loss === null)
   return [...outer(), ...kept.map(({ facts: { name, token } }) => ({ name, token }))]
 }
 
 /** Runs an effect as the work of these locks. */
-export const keeping = <A, E, R>(
+export const whileHolding = <A, E, R>(
   locks: ReadonlyArray<HeldLock>,
   work: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
-  Effect.flatMap(CurrentKeeping, (outer) => {
+  Effect.flatMap(EnclosingLocks, (outer) => {
     let isOver = false
     return work.pipe(
-      Effect.provideService(CurrentKeeping, alsoKeeping(outer, locks, () => isOver)),
+      Effect.provideService(EnclosingLocks, addLocks(outer, locks, () => isOver)),
       Effect.ensuring(Effect.sync(() => (isOver = true)))
     )
   })
 
 // One for the process, which may contain this module several times: by `import`, by `require`, and with the `effect` of
 // the program. Made at the first `withLock`, so that other programs do not pay for it.
-const shared = globalThis as { [storage]?: AsyncLocalStorage<Keeping & { readonly locks?: ReadonlyArray<HeldLock> }> }
+const shared = globalThis as {
+  [storage]?: AsyncLocalStorage<GetHeldLocks & { readonly locks?: ReadonlyArray<HeldLock> }>
+}
 
 /** The locks of the promise work around this call, including lost ones. */
 export const enclosingWork = (): ReadonlyArray<HeldLock> => shared[storage]?.getStore()?.locks ?? []
 
 /** The locks that are kept by the promise work around this call. */
-export const keepingNow = (): Keeping => shared[storage]?.getStore() ?? nothing
+export const enclosingLocks = (): GetHeldLocks => shared[storage]?.getStore() ?? nothing
 
 /** Runs promise work as the work of these locks. */
-export const keepingPromise = <A>(locks: ReadonlyArray<HeldLock>, work: () => PromiseLike<A> | A): Promise<A> => {
+export const runWhileHolding = <A>(locks: ReadonlyArray<HeldLock>, work: () => PromiseLike<A> | A): Promise<A> => {
   const around = shared[storage] ??= new AsyncLocalStorage()
   let isOver = false
-  const within = Object.assign(alsoKeeping(keepingNow(), locks, () => isOver), {
+  const within = Object.assign(addLocks(enclosingLocks(), locks, () => isOver), {
     locks: [...enclosingWork().filter(({ isWorking }) => isWorking), ...locks]
   })
   return around.run(within, () => new Promise<A>((resolve) => resolve(work()))).finally(() => (isOver = true))

@@ -6,8 +6,8 @@ import { type InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems
 import type { Free } from "../api/rpc/Conversation.ts"
 import type { AskError } from "./ClientErrors.ts"
 import type { Client } from "./engine/Client.ts"
-import { unheldWords } from "./LockMessages.ts"
-import { type DurationInput, isText, isToken, millisOf, wrong } from "./LockOptions.ts"
+import { notHeldMessage } from "./LockMessages.ts"
+import { type DurationInput, invalidField, isSendableString, isToken, millisOf } from "./LockOptions.ts"
 
 /**
  * How a lock is taken back.
@@ -65,7 +65,7 @@ export interface Freed {
 
 export type FreeError = AskError | NotHolder | NodeTooOld
 
-export const freeBy = (
+export const forceRelease = (
   client: Client["Service"],
   name: string,
   options: FreeOptions = {}
@@ -78,18 +78,18 @@ export const freeBy = (
     const isOne = holder !== undefined && others.length === 0
     return yield* client.free(name, isOne ? { ...asked, token: holder.token } : asked)
   }).pipe(
-    Effect.catchTag("NotHolder", () => Effect.fail(new NotHolder({ detail: unheldWords(name, options.token) })))
+    Effect.catchTag("NotHolder", () => Effect.fail(new NotHolder({ detail: notHeldMessage(name, options.token) })))
   )
 
-export type FreeAsked = Omit<Free, "_tag" | "id" | "lock" | "label">
+export type FreeRequest = Omit<Free, "_tag" | "id" | "lock" | "label">
 
 const read = (
   { reason, scope = "lock", token, within }: FreeOptions
-): Effect.Effect<FreeAsked, InvalidRequest> =>
+): Effect.Effect<FreeRequest, InvalidRequest> =>
   Effect.gen(function*() {
-    if (token !== undefined && !isToken(token)) return yield* wrong("token")
-    if (reason !== undefined && !isText(reason)) return yield* wrong("reason")
-    if (scope !== "lock" && scope !== "session") return yield* wrong("scope")
+    if (token !== undefined && !isToken(token)) return yield* invalidField("token")
+    if (reason !== undefined && !isSendableString(reason)) return yield* invalidField("reason")
+    if (scope !== "lock" && scope !== "session") return yield* invalidField("scope")
     return {
       withinMs: (yield* millisOf("within", within, 0)) ?? withinMillisDefault,
       scope,

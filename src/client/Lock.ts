@@ -117,7 +117,7 @@ export const asWorkOf = <A, E, R>(
   })
 
 /** Runs the work of these locks, as `whileHeld`. However it ends, they then end or stay taken: see `atLeast`. */
-export const doUnder = <A, E, R>(
+export const runWork = <A, E, R>(
   client: Engine,
   locks: ReadonlyArray<HeldLock>,
   work: Effect.Effect<A, E, R>

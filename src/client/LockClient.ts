@@ -11,19 +11,19 @@ import type { InvalidRequest } from "../api/Problems.ts"
 import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "./ClientErrors.ts"
 import { type ClientOptions, engineOf, type EngineOptions } from "./ClientOptions.ts"
 import * as Election from "./Election.ts"
+import { EnclosingLocks, whileHolding } from "./EnclosingLocks.ts"
 import { Client } from "./engine/Client.ts"
 import type { HeldLock } from "./engine/HeldLock.ts"
-import { freeBy, type Freed, type FreeError, type FreeOptions } from "./ForceRelease.ts"
-import { CurrentKeeping, keeping } from "./EnclosingLocks.ts"
+import { forceRelease, type Freed, type FreeError, type FreeOptions } from "./ForceRelease.ts"
 import type { LeaseClock } from "./LeaseClock.ts"
-import { acquireHeld, CurrentLock, doUnder, type Lock, lockOf, whileHeld } from "./Lock.ts"
+import { acquireHeld, CurrentLock, type Lock, lockOf, runWork, whileHeld } from "./Lock.ts"
 import { isOfLocks, type LockEvent } from "./LockEvents.ts"
 import {
-  inOneOrder,
+  inLockOrder,
   type LockOptions,
   type ModeOptions,
+  remainingWait,
   requestOf,
-  shortened,
   type WorkOptions
 } from "./LockOptions.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
@@ -140,17 +140,17 @@ export class LockClient extends Context.Service<LockClient, {
 const make = (client: Client["Service"]): LockClient["Service"] => {
   const { ttlMillis } = client
   const asked = (name: string, options: LockOptions, waits: boolean, isForWork = false) =>
-    Effect.flatMap(CurrentKeeping, (keeping) => requestOf(name, options, { ttlMillis, waits, keeping, isForWork }))
+    Effect.flatMap(EnclosingLocks, (heldLocks) => requestOf(name, options, { ttlMillis, waits, heldLocks, isForWork }))
   const hold = (name: string, options: LockOptions, waits: boolean, isForWork = false) =>
     Effect.flatMap(asked(name, options, waits, isForWork), (request) => acquireHeld(client, request))
   const acquired = (name: string, options: LockOptions, waits = true) =>
     Effect.map(hold(name, options, waits), (held) => lockOf(client, held))
   const holdAll = Effect.fnUntraced(function*(names: ReadonlyArray<string>, options: LockOptions) {
-    const left = yield* shortened(options)
+    const left = yield* remainingWait(options)
     const all: Array<HeldLock> = []
-    for (const name of inOneOrder(names)) {
+    for (const name of inLockOrder(names)) {
       const next = hold(name, { ...options, wait: yield* left }, true, true)
-      all.push(yield* whileHeld(all, keeping(all, next)))
+      all.push(yield* whileHeld(all, whileHolding(all, next)))
     }
     return all
   })
@@ -160,11 +160,15 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
     withLock: (name, options = {}) => (effect) =>
       Effect.scoped(
         Effect.flatMap(hold(name, options, true, true), (held) =>
-          doUnder(client, [held], keeping([held], Effect.provideService(effect, CurrentLock, lockOf(client, held)))))
+          runWork(
+            client,
+            [held],
+            whileHolding([held], Effect.provideService(effect, CurrentLock, lockOf(client, held)))
+          ))
       ) as never,
     withLocks: (names, options = {}) => (effect) =>
       Effect.scoped(
-        Effect.flatMap(holdAll(names, options), (all) => doUnder(client, all, keeping(all, effect)))
+        Effect.flatMap(holdAll(names, options), (all) => runWork(client, all, whileHolding(all, effect)))
       ) as never,
     semaphore: (name, permits, options = {}) => acquired(name, { ...options, permits }),
     readLock: (name, options = {}) => acquired(name, { ...options, mode: "shared" }),
@@ -180,7 +184,7 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
     }),
     watch: (prefix = "") => Stream.filter(client.watch(prefix), isOfLocks),
     get: (name) => client.look(name),
-    free: (name, options) => freeBy(client, name, options),
+    free: (name, options) => forceRelease(client, name, options),
     check: (name, token) => client.check(name, token)
   }
 }

@@ -11,7 +11,7 @@ type Held = Pick<LockHeld, "holders" | "queueLength" | "lockDelayLeftMs">
  * `"report" is held by ann@web1 pid 2271 (token 7), and 2 wait for it`; or `"report" is kept for another 59m, after the
  * work of ann@web1 pid 2271 (token 7)`.
  */
-export const heldWords = (lock: string, held: Held): string => {
+export const heldMessage = (lock: string, held: Held): string => {
   const { queueLength } = held
   const who = `${JSON.stringify(lock)} is ${howHeld(held)}`
   return queueLength === 0 ? who : `${who}, and ${queueLength} ${queueLength === 1 ? "waits" : "wait"} for it`
@@ -30,11 +30,11 @@ const howHeld = ({ holders: [first, ...others], lockDelayLeftMs }: Held): string
 const secondsOf = (millis: number): string => Duration.format(Duration.seconds(Math.ceil(millis / 1000)))
 
 /** `nobody holds "report" with token 7; nothing was taken back`. */
-export const unheldWords = (lock: string, token: number | undefined): string =>
+export const notHeldMessage = (lock: string, token: number | undefined): string =>
   `nobody holds ${JSON.stringify(lock)}${token === undefined ? "" : ` with token ${token}`}; nothing was taken back`
 
 /** `"pool" has 3 permits, and this acquire gives it 4`. */
-export const conflictWords = (
+export const modeConflictMessage = (
   lock: string,
   present: Pick<ModeConflict, "mode" | "permits">,
   { mode = "exclusive", permits = 1 }: Wish
@@ -46,7 +46,7 @@ export const conflictWords = (
 const countOf = (permits: number): string => permits === 1 ? "1 permit" : `${permits} permits`
 
 /** `"b" cannot be granted, because all wait for each other: "b" is held by web1, "a" is held by web2`. */
-export const circleWords = (lock: string, circle: Deadlock["circle"]): string => {
+export const deadlockMessage = (lock: string, circle: Deadlock["circle"]): string => {
   const steps = circle.map(({ label, name, token }) =>
     `${name === null ? "another lock" : JSON.stringify(name)} is ${token === null ? "waited for" : "held"} by ${
       label === null ? "somebody" : label || "a holder without a label"

@@ -5,13 +5,13 @@ import { Clock, Duration, Effect, Option } from "effect"
 import { type Field, makeSentences } from "../api/Fields.ts"
 import { defaults as limits } from "../api/Limits.ts"
 import { InvalidRequest } from "../api/Problems.ts"
-import type { AcquireOptions, DuringOptions } from "./AcquireOptions.ts"
+import type { AcquireOptions, BaseWorkOptions } from "./AcquireOptions.ts"
+import { parseMillis, type ShortDuration } from "./Durations.ts"
+import type { GetHeldLocks } from "./EnclosingLocks.ts"
 import type { AcquireRequest } from "./engine/AcquireRequest.ts"
-import type { Keeping } from "./EnclosingLocks.ts"
-import { type Span, spanMillis } from "./Durations.ts"
 
 /** Milliseconds, text such as `"15 seconds"` or `"15s"`, or any other duration of Effect's. */
-export type DurationInput = Duration.Input | Span
+export type DurationInput = Duration.Input | ShortDuration
 
 /**
  * The options of one acquire. Durations are milliseconds, text such as `"15 seconds"` or `"15s"`, or Effect's own.
@@ -53,7 +53,7 @@ export interface LockOptions extends AcquireOptions<DurationInput> {}
  * ))
  * ```
  */
-export interface WorkOptions extends DuringOptions<DurationInput> {}
+export interface WorkOptions extends BaseWorkOptions<DurationInput> {}
 
 /**
  * The options of `semaphore`, `readLock` and `writeLock`, which set the mode and the permits themselves.
@@ -80,7 +80,7 @@ export const ttlMillisDefault = 15_000
 interface Defaults {
   readonly ttlMillis: number
   readonly waits: boolean
-  readonly keeping: Keeping
+  readonly heldLocks: GetHeldLocks
   /** Whether the client itself knows when the work under the lock has ended. */
   readonly isForWork?: boolean
 }
@@ -100,9 +100,9 @@ const read = (
   options: WorkOptions,
   defaults: Defaults
 ): AcquireRequest | InvalidRequest => {
-  if (!isName(name)) return wrongName
+  if (!isName(name)) return invalidName
   const field = wrongField(options)
-  if (field !== null) return wrong(field)
+  if (field !== null) return invalidField(field)
   const ttlMillis = readMillis("ttl", options.ttl, 1)
   const waitMillis = readMillis("wait", options.wait, 0)
   const lockDelayMs = readMillis("lockDelay", options.lockDelay, 0)
@@ -128,10 +128,10 @@ const read = (
     owner,
     progressMillis: progressMillis ?? undefined,
     atLeastMillis: isStaying ? atLeastMillis : undefined,
-    keeping: holding === undefined ? defaults.keeping : () => holding,
+    heldLocks: holding === undefined ? defaults.heldLocks : () => holding,
     warning: takeBackMs === 0 ? zeroTakeBack : undefined,
     // Defaults of the node are left out.
-    wish: {
+    params: {
       ...(mode === "exclusive" ? undefined : { mode }),
       ...(permits === 1 ? undefined : { permits }),
       ...(lockDelayMs === null || lockDelayMs === 0 ? undefined : { lockDelayMs }),
@@ -148,19 +148,19 @@ const zeroTakeBack = "`takeBack: 0` means \"not set\" and does not revoke the lo
   "To force-release a lock, call `free(name, { within: 0 })` before you acquire it."
 
 /** Excludes names that no node and no URL accepts. The node decides how long a name may be. */
-export const isName = (name: string): boolean => isText(name) && !/^\.{0,2}$|\0/.test(name)
+export const isName = (name: string): boolean => isSendableString(name) && !/^\.{0,2}$|\0/.test(name)
 
-export const wrong = (field: Field): InvalidRequest =>
+export const invalidField = (field: Field): InvalidRequest =>
   new InvalidRequest({ field, detail: `\`${field}\` must be ${makeSentences(limits)[field]}.` })
 
-export const wrongName = wrong("name")
+export const invalidName = invalidField("name")
 
 /** The first option that could not be sent at all, as a program without types may pass it. */
 const wrongField = (
   { holding = [], mode = "exclusive", owner = "", permits = 1, resize = false, take = 1, value = "" }: LockOptions
 ): Field | null => {
-  if (!isText(owner)) return "owner"
-  if (!isText(value)) return "value"
+  if (!isSendableString(owner)) return "owner"
+  if (!isSendableString(value)) return "value"
   if (mode !== "exclusive" && mode !== "shared") return "mode"
   if (!isCount(permits) || (mode === "shared" && permits !== 1)) return "permits"
   // Over HTTP a node would take 0 for an option that is not set.
@@ -182,7 +182,7 @@ const shorterHold = new InvalidRequest({
 const isCount = (number: number): boolean => Number.isSafeInteger(number) && number >= 1
 
 /** Whether the text can be sent to a node. */
-export const isText = (text: string): boolean =>
+export const isSendableString = (text: string): boolean =>
   typeof text === "string" && text.length <= textUnitsMax && text.isWellFormed()
 
 /** Far more than any node accepts, and few enough that a name, an owner and a value fit into one frame. */
@@ -217,16 +217,16 @@ const readMillis = (
 }
 
 const durationMillis = (given: Exclude<DurationInput, number>): Option.Option<number> =>
-  typeof given === "string" ? spanMillis(given) : Option.map(Duration.fromInput(given), Duration.toMillis)
+  typeof given === "string" ? parseMillis(given) : Option.map(Duration.fromInput(given), Duration.toMillis)
 
 /** Each name once, ordered by UTF-16 units, which gives the same order on every machine. */
-export const inOneOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => [...new Set(names)].toSorted()
+export const inLockOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => [...new Set(names)].toSorted()
 
 /**
  * The rest of a wait for several locks that begins now; undefined if it is endless. Fails if `progress` is given:
  * with several locks it would be unclear which one a `beat` belongs to.
  */
-export const shortened = (
+export const remainingWait = (
   { progress, wait }: LockOptions
 ): Effect.Effect<Effect.Effect<DurationInput | undefined>, InvalidRequest> =>
   Effect.gen(function*() {

@@ -12,14 +12,14 @@ import type { Status } from "../api/Cluster.ts"
 import { isNotAllowed } from "../api/LaterProblems.ts"
 import { NodeRpcs, RpcAuthentication } from "../api/rpc/NodeRpcs.ts"
 import { layerSerialization, preamble } from "../api/rpc/Wire.ts"
-import { NoAnswer, whyLost, whyUnreachable } from "./ClientErrors.ts"
+import { describeConnectError, describeRpcError, NoAnswer } from "./ClientErrors.ts"
 import { dial, whenConnected } from "./transport/Dial.ts"
-import { find } from "./transport/TlsDial.ts"
+import { resolveHost } from "./transport/TlsDial.ts"
 
 export interface RpcNode {
   /** `host:port`, for messages. */
   readonly address: string
-  readonly ask: RpcClient.FromGroup<typeof NodeRpcs, RpcClientError.RpcClientError>
+  readonly rpc: RpcClient.FromGroup<typeof NodeRpcs, RpcClientError.RpcClientError>
   /** The answer with which the node began. */
   readonly status: Status
 }
@@ -34,25 +34,28 @@ const frameBytesMax = 16 * 1024 * 1024
 export const connect = Effect.fnUntraced(function*(address: HostAndPort) {
   const name = formatAddress(address)
   // A slow look-up says nothing about the node, so it comes before the time for the answer.
-  yield* Effect.mapError(find(address), (cause) => new NoAnswer({ address: name, why: whyUnreachable(cause) }))
+  yield* Effect.mapError(
+    resolveHost(address),
+    (cause) => new NoAnswer({ address: name, why: describeConnectError(cause) })
+  )
   const protocol = yield* Layer.build(protocolTo(address))
-  const ask = yield* RpcClient.make(NodeRpcs, { disableTracing: true }).pipe(
+  const rpc = yield* RpcClient.make(NodeRpcs, { disableTracing: true }).pipe(
     Effect.provide(RpcAuthentication.layerClient),
     Effect.provide(protocol)
   )
-  const status = yield* ask.status().pipe(
+  const status = yield* rpc.status().pipe(
     Effect.catchDefect(Effect.fail),
     Effect.mapError((error) =>
       isNotAllowed(error)
         ? new NoAnswer({ address: name, why: error.detail, refusal: error })
-        : new NoAnswer({ address: name, why: whyLost(error) })
+        : new NoAnswer({ address: name, why: describeRpcError(error) })
     ),
     Effect.timeoutOrElse({
       duration: answerMillisMax,
       orElse: () => Effect.fail(new NoAnswer({ address: name, why: `no answer within ${answerMillisMax / 1000} s` }))
     })
   )
-  return { address: name, ask, status } satisfies RpcNode
+  return { address: name, rpc, status } satisfies RpcNode
 })
 
 /** When the connection ends, open requests fail. */

@@ -10,40 +10,40 @@ import type { HostAndPort } from "../api/Address.ts"
 import type { WatchEvent } from "../api/Events.ts"
 import { isNotAllowed, type NotAllowed } from "../api/LaterProblems.ts"
 import { Overloaded } from "../api/Problems.ts"
-import { firstToAnswer } from "./AdminClient.ts"
-import { isConnectionError, NoAnswer, noneAnswers, type NoNodeAnswers, whyLost } from "./ClientErrors.ts"
-import { Heard } from "./WatchCursor.ts"
-import { nodesBehind } from "./transport/NodeResolution.ts"
+import { connectToAny } from "./AdminClient.ts"
+import { describeRpcError, isConnectionError, NoAnswer, type NoNodeAnswers, unreachableError } from "./ClientErrors.ts"
+import { expandNodes } from "./transport/NodeResolution.ts"
+import { WatchCursor } from "./WatchCursor.ts"
 
 /** What happened to the connection between the events. */
-export type Link =
+export type ConnectionEvent =
   | { readonly event: "watching"; readonly address: string }
   | { readonly event: "lost"; readonly message: string }
 
-export type Watched = WatchEvent | Link
+export type WatchUpdate = WatchEvent | ConnectionEvent
 
 export interface WatchOptions {
   readonly nodes: ReadonlyArray<HostAndPort>
   readonly prefix: string
-  readonly tell: (watched: Watched) => Effect.Effect<void>
+  readonly onUpdate: (watched: WatchUpdate) => Effect.Effect<void>
 }
 
 export const watchEvents = Effect.fnUntraced(
-  function*({ nodes, prefix, tell }: WatchOptions): Effect.fn.Return<never, NoNodeAnswers | NotAllowed> {
-    const heard = new Heard()
+  function*({ nodes, prefix, onUpdate }: WatchOptions): Effect.fn.Return<never, NoNodeAnswers | NotAllowed> {
+    const heard = new WatchCursor()
     let hasBegun = false
     const listen = Effect.gen(function*() {
-      const { address, ask } = yield* firstToAnswer(yield* nodesBehind(nodes))
+      const { address, rpc } = yield* connectToAny(yield* expandNodes(nodes))
       hasBegun = true
       // A node begins its stream with an event that says where the stream starts.
       let isNew = true
       const hear = (event: WatchEvent) => {
-        const toldBefore = isNew ? tell({ event: "watching", address }) : Effect.void
+        const toldBefore = isNew ? onUpdate({ event: "watching", address }) : Effect.void
         isNew = false
-        return Effect.andThen(toldBefore, Effect.forEach(heard.hear(event), tell, { discard: true }))
+        return Effect.andThen(toldBefore, Effect.forEach(heard.hear(event), onUpdate, { discard: true }))
       }
       const { after } = heard
-      const events = ask.watch(after === undefined ? { prefix } : { prefix, after })
+      const events = rpc.watch(after === undefined ? { prefix } : { prefix, after })
       const told = Stream.runForEach(events, hear)
       const failure = yield* Effect.match(Effect.catchDefect(told, Effect.fail), {
         onSuccess: () => null,
@@ -55,16 +55,16 @@ export const watchEvents = Effect.fnUntraced(
       if (isConnectionError(failure) || failure instanceof Overloaded) return `${address}: ${whyOf(failure)}`
       if (heard.after === undefined) {
         hasBegun = false
-        return yield* noneAnswers([new NoAnswer({ address, why: unreadable })])
+        return yield* unreachableError([new NoAnswer({ address, why: unreadable })])
       }
-      yield* tell(heard.passOver(heard.after))
+      yield* onUpdate(heard.passOver(heard.after))
       return `${address}: ${unreadable}`
     })
     while (true) {
       const why: string = yield* Effect.scoped(listen).pipe(
         Effect.catchTag("NoNodeAnswers", (error) => hasBegun ? Effect.succeed(error.message) : Effect.fail(error))
       )
-      yield* tell({ event: "lost", message: why })
+      yield* onUpdate({ event: "lost", message: why })
       yield* Effect.sleep(pauseMillis)
     }
   }
@@ -73,6 +73,6 @@ export const watchEvents = Effect.fnUntraced(
 const unreadable = "tells what this release cannot read"
 
 const whyOf = (error: unknown): string =>
-  isConnectionError(error) || !(error instanceof Error) ? whyLost(error) : error.message
+  isConnectionError(error) || !(error instanceof Error) ? describeRpcError(error) : error.message
 
 const pauseMillis = 500

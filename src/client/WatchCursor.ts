@@ -4,7 +4,7 @@
  */
 import type { WatchEvent } from "../api/Events.ts"
 
-export class Heard {
+export class WatchCursor {
   #after: string | undefined = undefined
   #isMissing = false
 

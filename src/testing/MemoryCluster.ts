@@ -25,16 +25,16 @@ import * as LocksCluster from "../server/LocksCluster.ts"
 import { Conversations } from "../server/rpc/Conversations.ts"
 import { HeldLocks } from "./HeldLocks.ts"
 import * as MemoryNode from "./MemoryNode.ts"
-import { Standstill } from "./ProcessPause.ts"
+import { ProcessPause } from "./ProcessPause.ts"
+import { makeTransport, TestConnection } from "./TestConnection.ts"
 import { TestKey } from "./TestKey.ts"
-import { makeTransport, TestWire } from "./TestConnection.ts"
 import { until } from "./Until.ts"
 
 /** A client that is not started yet, and all by which a test can disturb it. */
 export interface Seat {
   readonly engine: Layer.Layer<Client, InvalidRequest>
-  readonly wire: TestWire
-  readonly standstill: Standstill
+  readonly wire: TestConnection
+  readonly standstill: ProcessPause
   readonly held: HeldLocks
   readonly key: TestKey
 }
@@ -115,8 +115,8 @@ const make = Effect.gen(function*() {
     explain,
     until: (name, isSo) => until(node.events, explain(name), isSo),
     seat: (options) => {
-      const wire = new TestWire()
-      const standstill = new Standstill(clock, wire)
+      const wire = new TestConnection()
+      const standstill = new ProcessPause(clock, wire)
       const key = new TestKey(`client${clients += 1}`, node)
       const held = new HeldLocks(endSessionOf(key))
       const transport = makeTransport(wire, key.caller, conversations, events)

@@ -3,16 +3,16 @@
  * else.
  */
 import { Clock, Effect, Latch } from "effect"
-import type { TestWire } from "./TestConnection.ts"
+import type { TestConnection } from "./TestConnection.ts"
 
-export class Standstill {
+export class ProcessPause {
   /** The clock for everything in the process that runs by itself. */
   readonly clock: Clock.Clock
   readonly #running = Latch.makeUnsafe(true)
-  readonly #wire: TestWire
+  readonly #wire: TestConnection
   #isOver = false
 
-  constructor(clock: Clock.Clock, wire: TestWire) {
+  constructor(clock: Clock.Clock, wire: TestConnection) {
     this.#wire = wire
     this.clock = {
       currentTimeMillis: clock.currentTimeMillis,

@@ -5,9 +5,9 @@
 import { Context, type Duration, Effect, type Exit, Fiber } from "effect"
 import type { LockClient } from "../client/LockClient.ts"
 import type { HeldLocks } from "./HeldLocks.ts"
-import type { Standstill } from "./ProcessPause.ts"
+import type { ProcessPause } from "./ProcessPause.ts"
+import type { TestConnection } from "./TestConnection.ts"
 import type { TestKey } from "./TestKey.ts"
-import type { TestWire } from "./TestConnection.ts"
 
 /** How an effect ended, and whether its lock was lost before. */
 export interface Disturbed<A, E> {
@@ -85,8 +85,8 @@ export class TestClient extends Context.Service<TestClient, {
 
 interface Parts {
   readonly locks: LockClient["Service"]
-  readonly wire: TestWire
-  readonly standstill: Standstill
+  readonly wire: TestConnection
+  readonly standstill: ProcessPause
   readonly held: HeldLocks
   readonly key: TestKey
 }
@@ -114,7 +114,7 @@ export const make = ({ held, key, locks, standstill, wire }: Parts): TestClient[
 const turnsMax = 1_000
 
 const raceGrantWithCancel = Effect.fnUntraced(function*<A, E, R>(
-  wire: TestWire,
+  wire: TestConnection,
   acquire: Effect.Effect<A, E, R>,
   first: "grant" | "cancel"
 ) {

@@ -17,7 +17,7 @@ type Hear = (outcomes: Outcomes) => void
 const address = "a cluster in memory"
 
 /** The connection of one client. */
-export class TestWire {
+export class TestConnection {
   /** Closed while nothing that the client sends may leave. */
   readonly sending = Latch.makeUnsafe(true)
   isCut = false
@@ -90,7 +90,7 @@ export class TestWire {
 const hasGrant = (outcomes: Outcomes): boolean => outcomes.some(({ _tag }) => _tag === "Granted")
 
 export const makeTransport = (
-  wire: TestWire,
+  wire: TestConnection,
   caller: Caller,
   conversations: Conversations["Service"],
   events: Events["Service"]

@@ -3,7 +3,7 @@ import { assert, layer } from "@effect/vitest"
 import { Deferred, Effect, Option } from "effect"
 import { parseAddress } from "../../src/api/Address.ts"
 import { connect } from "../../src/client/RpcNode.ts"
-import { type Watched, watchEvents } from "../../src/client/RpcWatch.ts"
+import { watchEvents, type WatchUpdate } from "../../src/client/RpcWatch.ts"
 import { json, post, send } from "../server/http/RawHttp.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
@@ -47,12 +47,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       const begun = yield* Deferred.make<void>()
       const reason = yield* Deferred.make<string>()
       const notice = yield* Deferred.make<unknown>()
-      const tell = (watched: Watched) => {
+      const tell = (watched: WatchUpdate) => {
         if (watched.event === "at") return Effect.asVoid(Deferred.succeed(begun, undefined))
         if (watched.event === "notice") return Effect.asVoid(Deferred.succeed(notice, watched.data.by))
         return watched.event === "expired" ? Effect.asVoid(Deferred.succeed(reason, watched.data.reason)) : Effect.void
       }
-      yield* Effect.forkChild(watchEvents({ nodes, prefix: "taken", tell }))
+      yield* Effect.forkChild(watchEvents({ nodes, prefix: "taken", onUpdate: tell }))
       yield* Deferred.await(begun)
       yield* ask("/v1/locks/taken/acquire", { ttlMs: 5000, label: "ann" })
       yield* ask("/v1/locks/taken/free", { label: "ops" })
@@ -61,7 +61,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.match((yield* call("taken")).stdout, / freed$/)
       const old = yield* Effect.flatMap(
         connect(nodes[0]!),
-        ({ ask: node }) => node.lockHistory({ name: "taken", consistency: "linearizable" }, { headers: { words: "1" } })
+        ({ rpc: node }) => node.lockHistory({ name: "taken", consistency: "linearizable" }, { headers: { words: "1" } })
       )
       assert.deepStrictEqual(old.history.map(({ ended }) => ended), ["max-hold"])
       assert.strictEqual(yield* Deferred.await(reason), "freed")

@@ -6,7 +6,7 @@ import { Effect, Exit, Fiber, Layer, Schedule, Scope } from "effect"
 import { TestConsole } from "effect/testing"
 import { stripVTControlCharacters } from "node:util"
 import { run } from "../../src/cli/commands/Holdfast.ts"
-import { type Watched, watchEvents } from "../../src/client/RpcWatch.ts"
+import { watchEvents, type WatchUpdate } from "../../src/client/RpcWatch.ts"
 import { EventLog } from "../../src/node/EventLog.ts"
 import { Term } from "../../src/raft/Entry.ts"
 import { json, post, send, until } from "../server/http/RawHttp.ts"
@@ -96,11 +96,11 @@ describe("A watcher whose node is lost", () => {
   it.live("goes on at the next one, behind what it has heard", () =>
     Effect.gen(function*() {
       const [first, second] = yield* Effect.all([node, node])
-      const told: Array<Watched> = []
+      const told: Array<WatchUpdate> = []
       const watching = yield* Effect.forkChild(watchEvents({
         nodes: [first.address, second.address],
         prefix: "",
-        tell: (watched) => Effect.sync(() => void told.push(watched))
+        onUpdate: (watched) => Effect.sync(() => void told.push(watched))
       }))
       yield* until(() => told.length === 2)
       for (const { elect } of [first, second]) elect(1)
@@ -129,7 +129,7 @@ describe("A watcher whose node is lost", () => {
     Effect.gen(function*() {
       const { address, stop } = yield* node
       yield* stop
-      const error = yield* Effect.flip(watchEvents({ nodes: [address], prefix: "", tell: () => Effect.void }))
+      const error = yield* Effect.flip(watchEvents({ nodes: [address], prefix: "", onUpdate: () => Effect.void }))
       assert.strictEqual(error._tag, "NoNodeAnswers")
     }))
 })

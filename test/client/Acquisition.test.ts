@@ -30,7 +30,7 @@ describe("An acquire", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
-    const asked = client.acquire("b", { wish: { maxHoldMs: 1000 }, waitMillis: 10_000 })
+    const asked = client.acquire("b", { params: { maxHoldMs: 1000 }, waitMillis: 10_000 })
     client.take().forEach(client.perform)
     client.lose()
     client.engine.unlinked()
@@ -46,7 +46,7 @@ describe("An acquire", () => {
     const client = makeByHand()
     const first = client.acquire("a")
     client.settle()
-    const asked = client.acquire("a", { wish: { maxHoldMs: 2000 }, waitMillis: 5000 })
+    const asked = client.acquire("a", { params: { maxHoldMs: 2000 }, waitMillis: 5000 })
     client.settle()
     client.pass(4900)
     first.lock!.release(() => {})
@@ -67,7 +67,7 @@ describe("An acquire", () => {
     const client = makeByHand()
     const first = client.acquire("a")
     client.settle()
-    const asked = client.acquire("a", { wish: { maxHoldMs: 2000 } })
+    const asked = client.acquire("a", { params: { maxHoldMs: 2000 } })
     client.settle()
     client.pass(5000)
     first.lock!.release(() => {})
@@ -103,7 +103,7 @@ describe("A client that waits for as much as a node takes of it", () => {
 describe("A lock with a maxHold", () => {
   it("is lost in time also for a caller that shares the grant but did not ask for the limit", () => {
     const client = makeByHand()
-    client.acquire("a", { owner: "me", wish: { maxHoldMs: 2000 } })
+    client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
     const again = client.acquire("a", { owner: "me" })
     client.settle()
@@ -115,7 +115,7 @@ describe("A lock with a maxHold", () => {
 })
 
 describe("What becomes of a grant with time", () => {
-  const hearOf = (options: { readonly wish?: { readonly maxHoldMs: number } }, otherwise: number) => {
+  const hearOf = (options: { readonly params?: { readonly maxHoldMs: number } }, otherwise: number) => {
     const client = makeByHand()
     const asked = client.acquire("a", options)
     client.settle()
@@ -127,7 +127,7 @@ describe("What becomes of a grant with time", () => {
   }
 
   it("is reported also when its timer fires a moment too early", () => {
-    const { client, told } = hearOf({ wish: { maxHoldMs: 2000 } }, 1799.5)
+    const { client, told } = hearOf({ params: { maxHoldMs: 2000 } }, 1799.5)
     assert.deepStrictEqual(told, [])
     client.pass(0.5)
     client.wake()
@@ -142,11 +142,11 @@ describe("What becomes of a grant with time", () => {
 describe("A grant of which too little is left", () => {
   it("is given back, and its owner gets another one", () => {
     const client = makeByHand()
-    const first = client.acquire("a", { owner: "me", wish: { maxHoldMs: 2000 } })
+    const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
     client.pass(1850)
     assert.strictEqual(first.lock?.state, "lost")
-    const second = client.acquire("a", { owner: "me", wish: { maxHoldMs: 2000 } })
+    const second = client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
     assert.strictEqual(second.lock?.state, "held")
     assert.isAbove(second.lock!.token, first.lock!.facts.token)

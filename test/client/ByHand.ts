@@ -105,7 +105,7 @@ const requestOf = (name: string, options: Partial<AcquireRequest>): AcquireReque
   ttlMillis: 15_000,
   waitMillis: Infinity,
   owner: null,
-  wish: {},
+  params: {},
   ...options
 })
 
@@ -117,7 +117,7 @@ const ask = (ground: Ground, request: AcquireRequest): Asked => {
   }
   asked.acquisition = new Acquisition(ground, request, {
     granted: (lock) => void (asked.lock = lock),
-    refused: ({ _tag }) => void (asked.refusal = _tag)
+    rejected: ({ _tag }) => void (asked.refusal = _tag)
   })
   return asked
 }

@@ -5,8 +5,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Call from "../../src/client/engine/Call.ts"
 import { ClientSession } from "../../src/client/engine/ClientSession.ts"
-import { Endings } from "../../src/client/engine/Endings.ts"
 import type { Engine } from "../../src/client/engine/Dispatcher.ts"
+import { Endings } from "../../src/client/engine/Endings.ts"
 import type { Waiter } from "../../src/client/engine/Renumbering.ts"
 import type { Seqs } from "../../src/client/engine/SequenceWindow.ts"
 

@@ -116,7 +116,7 @@ describe("A handle whose maxHold is over, and which is released late", () => {
   it("also releases the grant of a later acquire of its owner, known or not", () => {
     for (const isHeard of [true, false]) {
       const client = makeByHand()
-      const first = client.acquire("a", { owner: "me", wish: { maxHoldMs: 4000 } })
+      const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 4000 } })
       client.settle()
       client.pass(3700)
       assert.strictEqual(first.lock!.loss?.reason, "max-hold")

@@ -6,7 +6,7 @@ import { Effect, Exit, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { SessionId } from "../../src/api/Fields.ts"
 import { makeApiClient, outcomeOf, problemOf } from "../../src/client/transport/HttpOperations.ts"
-import { meet } from "../../src/older/client/HttpSessions.ts"
+import { probeVersion } from "../../src/older/client/HttpSessions.ts"
 import { NodeVersion } from "../../src/older/client/NodeVersion.ts"
 import { makeRecording } from "../tracing/Recording.ts"
 
@@ -56,7 +56,7 @@ describe("The id of a session", () => {
           )
         }
         yield* Effect.gen(function*() {
-          const node = yield* meet(yield* makeApiClient("http://127.0.0.1:8081"))
+          const node = yield* probeVersion(yield* makeApiClient("http://127.0.0.1:8081"))
           for (const _tag of ["RenewSession", "EndSession"] as const) {
             const operation = { _tag, id: 1 }
             yield* outcomeOf(node, { session, operations: [operation] }, operation)
@@ -78,7 +78,7 @@ describe("A renewal with another TTL over HTTP", () => {
     }
     const renewal = { _tag: "RenewSession", id: 1, ttlMs: 3000, seq: 3 } as const
     const outcome = yield* Effect.gen(function*() {
-      const node = yield* meet(yield* makeApiClient("http://127.0.0.1:8081"))
+      const node = yield* probeVersion(yield* makeApiClient("http://127.0.0.1:8081"))
       return yield* Effect.exit(outcomeOf(node, { session, seqDone: 2, operations: [renewal] }, renewal))
     }).pipe(Effect.provideService(FetchHttpClient.Fetch, answer))
     return { bodies, outcome }

@@ -11,10 +11,10 @@ it("counts the locks of the surrounding work also when another copy of the libra
     // @ts-expect-error: another URL is another module
     import("../../src/client/EnclosingLocks.ts?again")
   ])
-  assert.notStrictEqual(one!.keepingNow, other!.keepingNow)
+  assert.notStrictEqual(one!.enclosingLocks, other!.enclosingLocks)
   const held = { loss: null, facts: { name: "a", token: 7 } }
-  await one!.keepingPromise([held as never], async () => {
-    assert.deepStrictEqual(other!.keepingNow()(), [{ name: "a", token: 7 }])
+  await one!.runWhileHolding([held as never], async () => {
+    assert.deepStrictEqual(other!.enclosingLocks()(), [{ name: "a", token: 7 }])
   })
-  assert.deepStrictEqual(other!.keepingNow()(), [])
+  assert.deepStrictEqual(other!.enclosingLocks()(), [])
 })

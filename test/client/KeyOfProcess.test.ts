@@ -10,8 +10,8 @@ import { NoAnswer, NoNodeAnswers } from "../../src/client/ClientErrors.ts"
 import { LeaseClock } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { ClientTransport, type Link } from "../../src/client/transport/ClientTransport.ts"
-import { withKeyWhenAsked } from "../../src/client/transport/EnvironmentKey.ts"
-import { Proofs } from "../../src/client/transport/Credentials.ts"
+import { CurrentCredentials } from "../../src/client/transport/Credentials.ts"
+import { withEnvironmentKey } from "../../src/client/transport/EnvironmentKey.ts"
 
 const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
 
@@ -29,7 +29,7 @@ const strange = {
 /** A cluster that asks for a key, or an open one, and the keys with which clients came to it. */
 const cluster = (address: string, isOpen: boolean) => {
   const came: Array<string | null> = []
-  const coming = Effect.map(Effect.flatten(Proofs), ([proof]) => {
+  const coming = Effect.map(Effect.flatten(CurrentCredentials), ([proof]) => {
     came.push(proof?.key ?? null)
     return isOpen || proof !== undefined
   })
@@ -58,7 +58,7 @@ const cluster = (address: string, isOpen: boolean) => {
         return isKnown ? Stream.empty : Stream.fail(silence)
       }))
   })
-  return { came, client: LockClient.layer({}).pipe(Layer.provide([withKeyWhenAsked(transport), LeaseClock.layer])) }
+  return { came, client: LockClient.layer({}).pipe(Layer.provide([withEnvironmentKey(transport), LeaseClock.layer])) }
 }
 
 const look: Effect.Effect<void, unknown, LockClient> = Effect.flatMap(

@@ -10,11 +10,16 @@ import { Forbidden } from "../../src/api/LaterProblems.ts"
 import { preamble } from "../../src/api/rpc/Wire.ts"
 import { newKey } from "../../src/cli/NewKey.ts"
 import { AdminClient } from "../../src/client/AdminClient.ts"
-import { NotProven } from "../../src/client/ClientErrors.ts"
+import { CredentialsError } from "../../src/client/ClientErrors.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
+import {
+  type Credentials,
+  credentialsFromKey,
+  CurrentCredentials,
+  type KeySource
+} from "../../src/client/transport/Credentials.ts"
+import { describeHttpError } from "../../src/client/transport/HttpErrors.ts"
 import { makeApiClient } from "../../src/client/transport/HttpOperations.ts"
-import { whyNoNode } from "../../src/client/transport/HttpErrors.ts"
-import { type KeySource, type Proof, proofBy, Proofs } from "../../src/client/transport/Credentials.ts"
 import type { ClusterKey } from "../../src/net/ClusterKey.ts"
 import { ClusterKeys } from "../../src/node/keys/ClusterKeys.ts"
 import * as HttpTestServer from "../server/http/HttpTestServer.ts"
@@ -33,9 +38,11 @@ const get = (node: string, key: KeySource) =>
 
 /** What an operator's command says when the node there is none that it can trust. */
 const whyNot = Effect.fnUntraced(function*(port: number, key: ClusterKey) {
-  const proof = Effect.mapError(Effect.fromResult(proofBy(keyFor(key))), (why) => new NotProven(why))
+  const proof = Effect.mapError(Effect.fromResult(credentialsFromKey(keyFor(key))), (why) => new CredentialsError(why))
   const asked = Layer.build(AdminClient.layer([{ host: "127.0.0.1", port }]))
-  const { message } = yield* Effect.flip(Effect.provideService(asked, Proofs, Effect.map(proof, (one) => [one])))
+  const { message } = yield* Effect.flip(
+    Effect.provideService(asked, CurrentCredentials, Effect.map(proof, (one) => [one]))
+  )
   return message.replace(String(port), "…")
 })
 
@@ -126,17 +133,17 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("A client with a key, o
   it.effect("uses the first of several cluster keys that the node has, and says of a wrong one what is wrong", () =>
     Effect.gen(function*() {
       const baseUrl = `https://127.0.0.1:${yield* HttpTestServer.port}`
-      const proofOf = ({ certificate, pin, privateKey }: ClusterKey): Proof => ({
+      const proofOf = ({ certificate, pin, privateKey }: ClusterKey): Credentials => ({
         pin,
         key: null,
         own: { key: privateKey, cert: certificate }
       })
       const status = (...shown: ReadonlyArray<ClusterKey>) =>
         Effect.flatMap(makeApiClient(baseUrl), (client) => client.cluster.status()).pipe(
-          Effect.provideService(Proofs, Effect.succeed(shown.map(proofOf)))
+          Effect.provideService(CurrentCredentials, Effect.succeed(shown.map(proofOf)))
         )
       assert.strictEqual((yield* status(foreign, older)).nodeId, "node1")
-      assert.include(whyNoNode(yield* Effect.flip(status(foreign))), "is not the cluster of this key")
+      assert.include(describeHttpError(yield* Effect.flip(status(foreign))), "is not the cluster of this key")
     }))
 
   it.effect("is served by a node that has the cluster key which the key names", () =>

@@ -5,7 +5,7 @@ import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { LockClient } from "../../src/client/LockClient.ts"
-import { nodesBehind } from "../../src/client/transport/NodeResolution.ts"
+import { expandNodes } from "../../src/client/transport/NodeResolution.ts"
 import { CurrentHostNames, HostNames, type Resolve } from "../../src/net/HostNames.ts"
 import { RealNode } from "../cli/support/RealNode.ts"
 import * as Node from "../cli/support/RealNode.ts"
@@ -23,7 +23,7 @@ const resolve: Resolve = (host, tell) => {
 
 const nodes = (...hosts: ReadonlyArray<string>) =>
   Effect.provideService(
-    nodesBehind(hosts.map((host) => ({ host, port: 7081 }))),
+    expandNodes(hosts.map((host) => ({ host, port: 7081 }))),
     CurrentHostNames,
     new HostNames(resolve)
   )

@@ -13,7 +13,7 @@ import type { Operation, Outcome } from "../../src/api/rpc/Conversation.ts"
 import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
-import { Proofs, proofsOf, withProofs } from "../../src/client/transport/Credentials.ts"
+import { credentialsOf, CurrentCredentials, withCredentials } from "../../src/client/transport/Credentials.ts"
 import { TestClient, TestCluster } from "../../src/testing.ts"
 import { inCluster } from "../testing/inCluster.ts"
 import { makeByHand } from "./ByHand.ts"
@@ -45,7 +45,7 @@ const makeNode = () => {
     watch: () => Stream.never,
     connect: (address, hear) =>
       Effect.gen(function*() {
-        const [proof] = yield* Effect.orDie(yield* Proofs)
+        const [proof] = yield* Effect.orDie(yield* CurrentCredentials)
         node.connections += 1
         return {
           address,
@@ -63,7 +63,10 @@ const makeNode = () => {
 const connected = Effect.fnUntraced(function*(key: () => string) {
   const { node, transport } = makeNode()
   const layer = LockClient.layer({}).pipe(
-    Layer.provide([withProofs(Layer.succeed(ClientTransport, transport), yield* proofsOf(key)), LeaseClock.layer]),
+    Layer.provide([
+      withCredentials(Layer.succeed(ClientTransport, transport), yield* credentialsOf(key)),
+      LeaseClock.layer
+    ]),
     Layer.provide(Layer.succeed(MachineUptime, () => 0))
   )
   return { node, locks: Context.get(yield* Layer.build(Layer.fresh(layer)), LockClient) }

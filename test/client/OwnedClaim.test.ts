@@ -20,11 +20,11 @@ describe("The claim of an owner", () => {
 })
 
 describe("The acquires of an owner that want the same", () => {
-  const makeClient = (wish: Wish = {}) => {
+  const makeClient = (params: Wish = {}) => {
     const client = makeByHand()
     const other = client.acquire("a")
     client.settle()
-    return { client, other, acquire: () => client.acquire("a", { owner: "me", wish }) }
+    return { client, other, acquire: () => client.acquire("a", { owner: "me", params }) }
   }
 
   it("have one answer to all of them, be they made before or after the question has left", () => {

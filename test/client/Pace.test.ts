@@ -6,8 +6,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type AddressInfo, createServer } from "node:net"
 import { newKey } from "../../src/cli/NewKey.ts"
+import { CurrentCredentials } from "../../src/client/transport/Credentials.ts"
 import { dial } from "../../src/client/transport/Dial.ts"
-import { Proofs } from "../../src/client/transport/Credentials.ts"
 import { until } from "../e2e/harness/Until.ts"
 
 const { certificate, pin, privateKey } = newKey([])
@@ -35,7 +35,7 @@ describe("A process that dials a node that hangs", () => {
     Effect.gen(function*() {
       const [one, other] = [yield* silentNode, yield* silentNode]
       for (const { host, port } of [one, other]) {
-        const dialing = Effect.provideService(dial({ host, port }), Proofs, Effect.succeed([proof]))
+        const dialing = Effect.provideService(dial({ host, port }), CurrentCredentials, Effect.succeed([proof]))
         for (let client = 0; client < 40; client++) yield* Effect.forkScoped(Effect.ignore(dialing))
       }
       for (const { connections } of [one, other]) {

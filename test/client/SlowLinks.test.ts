@@ -8,7 +8,7 @@ import { makeByHand } from "./ByHand.ts"
 describe("A lock with a maxHold, over a link on which every answer takes 80 ms", () => {
   it("is given to its caller, who counts on less than the rest of the hold", () => {
     const client = makeByHand()
-    const asked = client.acquire("a", { wish: { maxHoldMs: 1000 } })
+    const asked = client.acquire("a", { params: { maxHoldMs: 1000 } })
     for (let trips = 0; trips < 5 && asked.lock === null; trips++) {
       const sent = client.take()
       client.pass(40)

@@ -9,9 +9,9 @@ import type { AddressInfo } from "node:net"
 import { createServer, type Server } from "node:tls"
 import { statusOf } from "../../src/client/AdminClient.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
+import { type Credentials, CurrentCredentials } from "../../src/client/transport/Credentials.ts"
 import { parseNode } from "../../src/client/transport/HttpNode.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
-import { type Proof, Proofs } from "../../src/client/transport/Credentials.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 import { CurrentHostNames, HostNames, type Resolve } from "../../src/net/HostNames.ts"
 import { a, authority, b, type Pair } from "../node/keys/Pki.ts"
@@ -89,7 +89,7 @@ const shows = ({ certificate, privateKey }: Pair) =>
 
 it.live("A certificate has to name what the user wrote, also where that has several addresses", () =>
   Effect.gen(function*() {
-    const proof: Proof = { pin: null, key: null, own: null, ca: authority }
+    const proof: Credentials = { pin: null, key: null, own: null, ca: authority }
     const whyNotBy = Effect.fnUntraced(function*(host: string, shown: Pair) {
       const { port } = (yield* shows(shown)).address() as AddressInfo
       return yield* Effect.gen(function*() {
@@ -100,7 +100,7 @@ it.live("A certificate has to name what the user wrote, also where that has seve
       }).pipe(
         Effect.scoped,
         Effect.provide(RpcTransport.layer([{ host, port }])),
-        Effect.provideService(Proofs, Effect.succeed([proof])),
+        Effect.provideService(CurrentCredentials, Effect.succeed([proof])),
         Effect.provideService(CurrentHostNames, new HostNames((_, tell) => tell(null, ["127.0.0.1", "127.0.0.2"])))
       )
     })

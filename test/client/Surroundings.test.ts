@@ -4,7 +4,7 @@
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { once } from "node:events"
-import { surroundings } from "../../src/client/promise/Environment.ts"
+import { defaultEnvironment } from "../../src/client/promise/Environment.ts"
 import { createClient } from "../../src/promise.ts"
 import { freePorts } from "../e2e/harness/FreePorts.ts"
 
@@ -21,7 +21,7 @@ describe("A client of promises", () => {
 
   it("warns by a warning of the process", async () => {
     const warned = once(process, "warning")
-    await Effect.runPromiseWith(surroundings)(Effect.logWarning("no node answers"))
+    await Effect.runPromiseWith(defaultEnvironment)(Effect.logWarning("no node answers"))
     const [{ message, name }] = await warned as [Error]
     assert.deepStrictEqual([name, message], ["HoldfastWarning", "no node answers"])
   })

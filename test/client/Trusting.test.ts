@@ -7,17 +7,17 @@ import { ConfigProvider, Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../src/cli/NewKey.ts"
-import type { Proof } from "../../src/client/transport/Credentials.ts"
-import { trusting } from "../../src/client/transport/TrustRoots.ts"
+import type { Credentials } from "../../src/client/transport/Credentials.ts"
+import { withTrustRoots } from "../../src/client/transport/TrustRoots.ts"
 import { directory } from "../cli/support/Directory.ts"
 
 const { certificate: authority } = newKey([])
-const pinned: Proof = { pin: "ab", key: "hfk_", own: null }
-const unpinned: Proof = { ...pinned, pin: null }
+const pinned: Credentials = { pin: "ab", key: "hfk_", own: null }
+const unpinned: Credentials = { ...pinned, pin: null }
 
-const withFile = (proof: Proof, file: string, ca?: string) =>
+const withFile = (proof: Credentials, file: string, ca?: string) =>
   Effect.provideService(
-    trusting(proof, ca),
+    withTrustRoots(proof, ca),
     ConfigProvider.ConfigProvider,
     ConfigProvider.fromUnknown({ HOLDFAST_CA_FILE: file })
   )

@@ -82,16 +82,16 @@ class Walk {
 
   #acquire(): void {
     const name = this.#rng.pick(names)
-    const wish: Partial<AcquireRequest> = {
+    const params: Partial<AcquireRequest> = {
       ttlMillis: this.#rng.pick([5000, 15_000]),
       owner: this.#rng.pick([null, "me", "me", "you"]),
       waitMillis: this.#rng.pick([null, 500, 3000, 20_000, Infinity]),
-      wish: {
+      params: {
         ...(this.#rng.chance(0.15) ? { mode: "shared" } : undefined),
         ...(this.#rng.chance(0.15) ? { maxHoldMs: this.#rng.pick([1000, 4000]) } : undefined)
       }
     }
-    this.#wanted.push({ name, asked: this.#client.acquire(name, wish), isOver: false })
+    this.#wanted.push({ name, asked: this.#client.acquire(name, params), isOver: false })
   }
 
   #giveUp(one: Wanted): void {

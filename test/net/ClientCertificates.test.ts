@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
 import { connect } from "node:tls"
-import { dialProven } from "../../src/client/transport/TlsDial.ts"
+import { dialVerified } from "../../src/client/transport/TlsDial.ts"
 import * as Entrance from "../../src/net/Entrance.ts"
 import { IdleConnections } from "../../src/net/Places.ts"
 import { provenBy } from "../../src/net/Proven.ts"
@@ -41,7 +41,7 @@ const httpPort = Effect.fnUntraced(function*(signer: string) {
 })
 
 const command = (host: string, own: Pair) => (port: number) =>
-  dialProven({ host, port, addresses: ["127.0.0.1"] }, [{ pin: null, key: null, own: ownOf(own), ca: authority }])
+  dialVerified({ host, port, addresses: ["127.0.0.1"] }, [{ pin: null, key: null, own: ownOf(own), ca: authority }])
 
 it.live("the HTTP port requests a certificate from an operator, but not from a browser that has one", () =>
   Effect.gen(function*() {

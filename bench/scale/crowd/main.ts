@@ -10,7 +10,7 @@ import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
 import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
 import type { HeldLock } from "../../../src/client/engine/HeldLock.ts"
-import { Proofs } from "../../../src/client/transport/Credentials.ts"
+import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import type { Asked, Came } from "../Crowd.ts"
 
 // Clients are on machines of their own, and do not take their part of a handshake from the nodes. Here they do, so it
@@ -25,7 +25,7 @@ const acquired = (client: Client["Service"], name: string): Effect.Effect<HeldLo
     const ask = (): void =>
       void client.begin(requestOf(name, client.ttlMillis), {
         granted: (lock) => resume(Effect.succeed(lock)),
-        refused: () => void setTimeout(ask, pauseMillis)
+        rejected: () => void setTimeout(ask, pauseMillis)
       })
     ask()
   })
@@ -75,7 +75,7 @@ const joining = 8
 
 program.pipe(
   Effect.scoped,
-  Effect.provideService(Proofs, proofsIn(process.env)),
+  Effect.provideService(CurrentCredentials, proofsIn(process.env)),
   // Each of them says when no node answers.
   Effect.provide(Logger.layer([])),
   NodeRuntime.runMain

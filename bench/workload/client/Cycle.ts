@@ -17,5 +17,5 @@ export const begin = (client: Client["Service"], name: string, { granted, refuse
       granted()
       lock.release(released)
     },
-    refused
+    rejected: refused
   })

@@ -7,7 +7,7 @@ import { Effect, Queue } from "effect"
 import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
 import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
-import { Proofs } from "../../../src/client/transport/Credentials.ts"
+import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import type { Asked } from "../Workload.ts"
 import * as Closed from "./Closed.ts"
 import * as Open from "./Open.ts"
@@ -26,6 +26,6 @@ const program = Effect.gen(function*() {
 
 program.pipe(
   Effect.provide(engineOf({ nodes: process.argv.slice(2), label: "bench" })),
-  Effect.provideService(Proofs, proofsIn(process.env)),
+  Effect.provideService(CurrentCredentials, proofsIn(process.env)),
   NodeRuntime.runMain
 )

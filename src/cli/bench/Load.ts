@@ -51,7 +51,7 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { lock
             cycle()
           })
         },
-        refused: (error) => {
+        rejected: (error) => {
           lastError = error
           if (phase === "measured") errors++
           setTimeout(cycle, pauseMillis)
@@ -86,5 +86,5 @@ export const requestOf = (name: string, ttlMillis: number) => ({
   ttlMillis,
   waitMillis: 30_000,
   owner: null,
-  wish: {}
+  params: {}
 })

@@ -8,10 +8,10 @@ import type { SessionId } from "../../api/Fields.ts"
 import type { Grant } from "../../api/Locks.ts"
 import { SessionExpired } from "../../api/Problems.ts"
 import { userLabel } from "../../client/DefaultLabel.ts"
-import { waitMillisMax } from "../../client/engine/Dispatcher.ts"
-import { heldWords } from "../../client/LockMessages.ts"
+import { waitMillisMax } from "../../client/engine/AcquireRequest.ts"
+import { heldMessage } from "../../client/LockMessages.ts"
 import { acquireWithin, problemOf } from "../../client/transport/HttpOperations.ts"
-import { endSession, meet, renewSession } from "../../older/client/HttpSessions.ts"
+import { endSession, probeVersion, renewSession } from "../../older/client/HttpSessions.ts"
 import { ExitWith, WrongCall } from "../CommandErrors.ts"
 import { spanFlag } from "../flags/DurationFlag.ts"
 import { nameArgument, permitsFlag, sharedFlag, waitFlag } from "../flags/LockFlags.ts"
@@ -92,7 +92,7 @@ const take = Effect.fnUntraced(function*(ask: Ask, given: Given) {
     acquireIn(ask, given, session),
     () =>
       Effect.timeoutOption(
-        Effect.ignore(ask((client) => Effect.flatMap(meet(client), (node) => endSession(node, session)))),
+        Effect.ignore(ask((client) => Effect.flatMap(probeVersion(client), (node) => endSession(node, session)))),
         endMillisMax
       )
   )
@@ -100,7 +100,7 @@ const take = Effect.fnUntraced(function*(ask: Ask, given: Given) {
 
 /** The session is renewed while the acquire waits. Its TTL starts anew with the grant. */
 const acquireIn = (ask: Ask, given: Given, session: SessionId) => {
-  const renew = ask((client) => Effect.flatMap(meet(client), (node) => renewSession(node, session)))
+  const renew = ask((client) => Effect.flatMap(probeVersion(client), (node) => renewSession(node, session)))
   const kept = Effect.gen(function*() {
     const { ttlMs } = yield* renew
     return yield* Effect.andThen(Effect.repeat(renew, Schedule.spaced(ttlMs / 3)), Effect.never)
@@ -150,7 +150,7 @@ const sayWhoHolds = (ask: Ask, name: string): Effect.Effect<void> =>
   ask((client) => client.locks.getNamed({ query: { name, consistency: "linearizable" } })).pipe(
     Effect.timeout(lookMillisMax),
     Effect.filterOrFail(({ holders, lockDelayLeftMs }) => holders.length > 0 || lockDelayLeftMs > 0),
-    Effect.flatMap((lock) => warn(harmless(heldWords(name, lock)))),
+    Effect.flatMap((lock) => warn(harmless(heldMessage(name, lock)))),
     Effect.ignore
   )
 

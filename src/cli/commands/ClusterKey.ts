@@ -5,7 +5,7 @@ import { Console, Effect, FileSystem, Option, Schedule, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { Buffer } from "node:buffer"
 import type { AccountView } from "../../api/Access.ts"
-import { Proofs } from "../../client/transport/Credentials.ts"
+import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { type ClusterKey, curlPin, format, parse } from "../../net/ClusterKey.ts"
 import { fileFault } from "../../node/config/FileFault.ts"
 import { writeWhole } from "../AtomicFile.ts"
@@ -152,7 +152,7 @@ const checkNoneNames = Effect.fnUntraced(function*(
   nodes: Option.Option<string>
 ) {
   const { accounts } = yield* askAccess(nodes, (client) => client.access.accounts()).pipe(
-    Effect.provideService(Proofs, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file })),
+    Effect.provideService(CurrentCredentials, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file })),
     Effect.mapError(({ message }) =>
       new ExitWith({
         code: noCluster,
@@ -187,7 +187,7 @@ const checkAllHave = Effect.fnUntraced(function*(
       schedule: Schedule.spaced("1 second"),
       times: looksMax
     }),
-    Effect.provideService(Proofs, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file }))
+    Effect.provideService(CurrentCredentials, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file }))
   )
   if (left.length === 0) return
   const names = left.map(({ answer, nodeId }) => answer === null ? `${nodeId}, which does not answer` : nodeId)

@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import type { Explanation } from "../../api/LockInsight.ts"
-import { circleWords } from "../../client/LockMessages.ts"
+import { deadlockMessage } from "../../client/LockMessages.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
@@ -44,7 +44,7 @@ const textOf = (explained: Explanation, style: Style): string =>
     keptOf(explained),
     noticesOf(explained),
     queueOf(explained, style),
-    explained.circle === undefined ? estimateOf(explained) : harmless(circleWords(explained.name, explained.circle))
+    explained.circle === undefined ? estimateOf(explained) : harmless(deadlockMessage(explained.name, explained.circle))
   ].filter((part) => part !== "").join("\n\n")
 
 const stateOf = (explained: Explanation, style: Style): string => {

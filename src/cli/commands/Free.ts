@@ -8,7 +8,7 @@ import { Effect, Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
 import type { Freed } from "../../api/Locks.ts"
 import { userLabel } from "../../client/DefaultLabel.ts"
-import { unheldWords } from "../../client/LockMessages.ts"
+import { notHeldMessage } from "../../client/LockMessages.ts"
 import { ExitWith, WrongCall } from "../CommandErrors.ts"
 import { lost } from "../ExitCodes.ts"
 import { spanFlag } from "../flags/DurationFlag.ts"
@@ -79,7 +79,7 @@ export const free = Command.make(
 ).pipe(Command.withDescription("Take a lock back from its holder"))
 
 const notHeld = (name: string, token: Option.Option<number>) =>
-  new ExitWith({ code: lost, message: unheldWords(name, Option.getOrUndefined(token)) })
+  new ExitWith({ code: lost, message: notHeldMessage(name, Option.getOrUndefined(token)) })
 
 const namesOf = (locks: Freed["alsoEnds"]): string =>
   locks.map((name) => name === null ? "another lock" : JSON.stringify(name)).join(", ")

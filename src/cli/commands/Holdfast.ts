@@ -5,7 +5,7 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect, Layer, Logger } from "effect"
 import { CliConfig, CliOutput, Command } from "effect/cli"
-import { Proofs } from "../../client/transport/Credentials.ts"
+import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { version } from "../../node/Version.ts"
 import { orHowToFindOne } from "../flags/NodesFlag.ts"
 import { builtIns, type Flags, flagsFor, joined, partsOf } from "../flags/Tokenizer.ts"
@@ -72,6 +72,6 @@ export const run = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
   const called = Effect.flatMap(wordsOf(args, flagsFor(holdfast, args)), Command.runWith(holdfast, { version }))
   return yield* clearedOnFailure(args)(called).pipe(
     Effect.mapError(orHowToFindOne(args, process.env)),
-    Effect.provideService(Proofs, proofs)
+    Effect.provideService(CurrentCredentials, proofs)
   )
 }, Effect.provide(surroundings))

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
-import { meet, renewSession } from "../../older/client/HttpSessions.ts"
+import { probeVersion, renewSession } from "../../older/client/HttpSessions.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
@@ -16,7 +16,7 @@ export const renew = Command.make("renew", flags, ({ json, nodes, session }) =>
     const id = yield* givenSession(session)
     const renewed = yield* askHttp(nodes, null, (ask) =>
       ask((client) =>
-        Effect.flatMap(meet(client), (node) => renewSession(node, id))
+        Effect.flatMap(probeVersion(client), (node) => renewSession(node, id))
       ))
     yield* show(json, renewed, `The session lasts for ${duration(renewed.expiresInMs)} from now.`)
   })).pipe(Command.withDescription("Start the TTL of a session anew, so that it keeps its locks"))

@@ -6,9 +6,9 @@ import { Effect, Option, Result } from "effect"
 import { Command } from "effect/cli"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
 import { earlierReleases, type Status } from "../../api/Cluster.ts"
-import { type Standing, standingOf } from "../../client/AdminClient.ts"
-import { type NoAnswer, noneAnswers } from "../../client/ClientErrors.ts"
-import { nodesBehind } from "../../client/transport/NodeResolution.ts"
+import { type NodeStatusReport, statusReportOf } from "../../client/AdminClient.ts"
+import { type NoAnswer, unreachableError } from "../../client/ClientErrors.ts"
+import { expandNodes } from "../../client/transport/NodeResolution.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { duration } from "../output/Format.ts"
@@ -23,9 +23,9 @@ export const status = Command.make(
     watched(
       watch,
       Effect.gen(function*() {
-        const given = yield* lookAt(yield* nodesBehind(yield* resolveNodes(nodes, process.env)))
+        const given = yield* lookAt(yield* expandNodes(yield* resolveNodes(nodes, process.env)))
         const silent = given.flatMap(({ status }) => Result.isFailure(status) ? [status.failure] : [])
-        if (silent.length === given.length) return yield* noneAnswers(silent)
+        if (silent.length === given.length) return yield* unreachableError(silent)
         const answers = [...given, ...(yield* lookAt(othersOf(given)))]
         yield* show(
           json,
@@ -38,7 +38,7 @@ export const status = Command.make(
     )
 ).pipe(Command.withDescription("Show the state of each node"))
 
-interface Answer extends Pick<Standing, "goesBackTo"> {
+interface Answer extends Pick<NodeStatusReport, "goesBackTo"> {
   readonly address: string
   readonly status: Result.Result<Status, NoAnswer>
 }
@@ -59,7 +59,7 @@ const statusesOf = (answers: ReadonlyArray<Answer>): ReadonlyArray<Status> =>
 const membersOf = (answers: ReadonlyArray<Answer>) => statusesOf(answers).flatMap(({ members }) => members)
 
 const look = (node: HostAndPort): Effect.Effect<Answer> =>
-  Effect.map(Effect.result(standingOf(node)), (standing) => ({
+  Effect.map(Effect.result(statusReportOf(node)), (standing) => ({
     address: formatAddress(node),
     ...(Result.isSuccess(standing) ? standing.success : {}),
     status: Result.map(standing, ({ status }) => status)

@@ -4,7 +4,7 @@
  */
 import { Console, Effect, Option } from "effect"
 import { Command } from "effect/cli"
-import { type Watched, watchEvents } from "../../client/RpcWatch.ts"
+import { watchEvents, type WatchUpdate } from "../../client/RpcWatch.ts"
 import { prefixArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
@@ -30,13 +30,13 @@ export const watch = Command.make(
       const events = watchEvents({
         nodes: yield* resolveNodes(nodes, process.env),
         prefix: Option.getOrElse(prefix, () => ""),
-        tell: (watched) => Effect.andThen(json ? tellScript(watched) : tellPeople(watched, style), readerKeepsUp)
+        onUpdate: (watched) => Effect.andThen(json ? tellScript(watched) : tellPeople(watched, style), readerKeepsUp)
       })
       yield* Effect.raceFirst(events, untilReaderGone)
     })
 ).pipe(Command.withDescription("Show what happens to locks, as it happens"))
 
-const tellPeople = (watched: Watched, style: Style): Effect.Effect<void> => {
+const tellPeople = (watched: WatchUpdate, style: Style): Effect.Effect<void> => {
   switch (watched.event) {
     case "at":
       return Effect.void
@@ -55,13 +55,13 @@ const tellPeople = (watched: Watched, style: Style): Effect.Effect<void> => {
 }
 
 /** JSON lines for scripts: the data of `GET /v1/events`, with the event's id and name. */
-const tellScript = (watched: Watched): Effect.Effect<void> => {
+const tellScript = (watched: WatchUpdate): Effect.Effect<void> => {
   if (watched.event === "watching") return Effect.void
   if (watched.event === "lost") return warn(`${watched.message}; trying again`)
   return Console.log(harmlessJson({ id: watched.id, event: watched.event, ...watched.data }))
 }
 
-type Shown = Exclude<Watched, { readonly event: "at" | "cut-off" | "watching" | "lost" }>
+type Shown = Exclude<WatchUpdate, { readonly event: "at" | "cut-off" | "watching" | "lost" }>
 
 /** The time by the leader's clock. The events of a new leader and of a gap have none. */
 const timeOf = ({ data }: Shown): string => "at" in data && data.at !== undefined ? localTimeOf(data.at) : "-"

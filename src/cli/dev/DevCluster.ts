@@ -5,8 +5,8 @@
 import { Console, Effect, Schedule } from "effect"
 import { createServer } from "node:net"
 import { statusOf } from "../../client/AdminClient.ts"
+import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { makeApiClient } from "../../client/transport/HttpOperations.ts"
-import { Proofs } from "../../client/transport/Credentials.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
 import * as DataDirectory from "../../node/logstore/DataDirectory.ts"
 import type { DevControl } from "../../server/DevNode.ts"
@@ -33,7 +33,7 @@ export interface Security {
 
 /** Starts the nodes, and fails when none is left. Closing the scope stops them. */
 export const run = (dataDir: string, plan: Plan, security: Security) =>
-  Effect.provideService(runAll(dataDir, plan, security), Proofs, proofsOf(plan[0]))
+  Effect.provideService(runAll(dataDir, plan, security), CurrentCredentials, proofsOf(plan[0]))
 
 /** The proofs in the environment are for other clusters. */
 const proofsOf = ({ config: { clusterKeyFile } }: PlannedNode) =>

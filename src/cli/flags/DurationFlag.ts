@@ -4,12 +4,12 @@
  */
 import { Option } from "effect"
 import { Flag } from "effect/cli"
-import { spanMillis } from "../../client/Durations.ts"
+import { parseMillis } from "../../client/Durations.ts"
 
 /** In milliseconds. */
 export const parseSpan = (text: string): Option.Option<number> => {
   if (text === "0") return Option.some(0)
-  return /^\d/.test(text) ? Option.map(spanMillis(text), Math.round) : Option.none()
+  return /^\d/.test(text) ? Option.map(parseMillis(text), Math.round) : Option.none()
 }
 
 const words = () => "a length of time such as 15s, 500ms or 1h30m"

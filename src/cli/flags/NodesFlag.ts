@@ -6,7 +6,7 @@ import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { type HostAndPort, parseAddress } from "../../api/Address.ts"
 import { NoNodeAnswers } from "../../client/ClientErrors.ts"
-import { Proofs } from "../../client/transport/Credentials.ts"
+import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { WrongCall } from "../CommandErrors.ts"
 
 /** Where commands look if nobody has named a node. */
@@ -30,7 +30,7 @@ export const resolveNodes = (
   { HOLDFAST_NODES: variable = "" }: Readonly<Record<string, string | undefined>>
 ): Effect.Effect<ReadonlyArray<HostAndPort>, WrongCall> => {
   // An invalid key is reported before any node is contacted.
-  const proofs = Effect.flatMap(Proofs, (found) => found)
+  const proofs = Effect.flatMap(CurrentCredentials, (found) => found)
   const checked = Effect.mapError(proofs, ({ message }) => new WrongCall({ message }))
   const fromVariable = variable === "" ? Option.none<string>() : Option.some(variable)
   const place = Option.isSome(flag) ? "--nodes" : "HOLDFAST_NODES"

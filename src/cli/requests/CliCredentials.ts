@@ -4,15 +4,20 @@
  * Secrets are never flags, because other users of the machine could see them.
  */
 import { Effect, Result } from "effect"
-import type { NotProven } from "../../client/ClientErrors.ts"
-import { contentOf, type Found, keyIn, notProven } from "../../client/transport/EnvironmentKey.ts"
-import { trusting } from "../../client/transport/TrustRoots.ts"
+import type { CredentialsError } from "../../client/ClientErrors.ts"
+import {
+  credentialsError,
+  type CredentialsLookup,
+  keyFromEnv,
+  readKeyFile
+} from "../../client/transport/EnvironmentKey.ts"
+import { withTrustRoots } from "../../client/transport/TrustRoots.ts"
 import { parse } from "../../net/ClusterKey.ts"
 import { pemOf } from "../../node/config/ConfigFile.ts"
 
-export const proofsIn = (variables: Readonly<Record<string, string | undefined>>): Found => {
+export const proofsIn = (variables: Readonly<Record<string, string | undefined>>): CredentialsLookup => {
   const given = (name: string) => variables[name] === "" ? undefined : variables[name]
-  const key = keyIn(variables)
+  const key = keyFromEnv(variables)
   if (key !== null) return key
   const clusterKeyFile = given("HOLDFAST_CLUSTER_KEY_FILE")
   if (clusterKeyFile !== undefined) {
@@ -25,16 +30,16 @@ export const proofsIn = (variables: Readonly<Record<string, string | undefined>>
 }
 
 /** Of an operator, where the cluster has a PKI in place of the cluster key. */
-const ofCertificate = (certFile: string, keyFile: string): Found =>
+const ofCertificate = (certFile: string, keyFile: string): CredentialsLookup =>
   Effect.all([textOf(certFile), textOf(keyFile)]).pipe(
-    Effect.flatMap(([cert, key]) => trusting({ pin: null, key: null, own: { key, cert } }))
+    Effect.flatMap(([cert, key]) => withTrustRoots({ pin: null, key: null, own: { key, cert } }))
   )
 
-const ofClusterKeys = (text: string, place: string): Found =>
+const ofClusterKeys = (text: string, place: string): CredentialsLookup =>
   Effect.fromResult(Result.mapBoth(parse(text), {
     onSuccess: (keys) =>
       keys.map(({ certificate, pin, privateKey }) => ({ pin, key: null, own: { key: privateKey, cert: certificate } })),
-    onFailure: (why) => notProven(place, why)
+    onFailure: (why) => credentialsError(place, why)
   }))
 
-const textOf = (path: string): Effect.Effect<string, NotProven> => Effect.map(contentOf(path), pemOf)
+const textOf = (path: string): Effect.Effect<string, CredentialsError> => Effect.map(readKeyFile(path), pemOf)

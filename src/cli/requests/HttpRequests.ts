@@ -12,13 +12,13 @@ import { Agent as SecureAgent } from "node:https"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import type { SessionId } from "../../api/Fields.ts"
 import { NoLeader, SessionExpired } from "../../api/Problems.ts"
-import { firstToAnswer } from "../../client/AdminClient.ts"
-import type { NotProven } from "../../client/ClientErrors.ts"
+import { connectToAny } from "../../client/AdminClient.ts"
+import type { CredentialsError } from "../../client/ClientErrors.ts"
 import { isName, wrongName } from "../../client/LockOptions.ts"
+import { CurrentCredentials } from "../../client/transport/Credentials.ts"
+import { describeCredentialsError } from "../../client/transport/HttpErrors.ts"
 import { makeApiClient, problemOf } from "../../client/transport/HttpOperations.ts"
-import { whyNotProven } from "../../client/transport/HttpErrors.ts"
-import { nodesBehind } from "../../client/transport/NodeResolution.ts"
-import { Proofs } from "../../client/transport/Credentials.ts"
+import { expandNodes } from "../../client/transport/NodeResolution.ts"
 import { ExitWith, WrongCall } from "../CommandErrors.ts"
 import { failed, lost, noCluster, notInTime } from "../ExitCodes.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
@@ -70,14 +70,14 @@ export const askHttp = Effect.fnUntraced(function*<A>(
   use: (ask: Ask) => Effect.Effect<A, unknown>
 ) {
   if (name !== null && !isName(name)) return yield* Effect.fail(wrongName)
-  const addresses = yield* nodesBehind(yield* resolveNodes(nodes, process.env))
+  const addresses = yield* expandNodes(yield* resolveNodes(nodes, process.env))
   const ask = yield* makeAsk(addresses, firstOverHttp)
   return yield* checkForRestore(addresses, Effect.mapError(use(ask), (error) => failureOf(name ?? "", error)))
 })
 
 const firstOverHttp = (addresses: ReadonlyArray<HostAndPort>) =>
   Effect.scoped(Effect.gen(function*() {
-    const { address, status } = yield* firstToAnswer(addresses)
+    const { address, status } = yield* connectToAny(addresses)
     const http = status.members.find(({ self }) => self)?.http
     return {
       at: addresses.find((one) => formatAddress(one) === address)!,
@@ -86,8 +86,8 @@ const firstOverHttp = (addresses: ReadonlyArray<HostAndPort>) =>
   }))
 
 /** The base URL of a node's HTTP. A key is shown only over an encrypted connection. */
-export const urlOf = (http: string | null | undefined): Effect.Effect<string, NotProven> =>
-  Effect.map(Effect.flatten(Proofs), (proofs) => `${proofs.length === 0 ? "http" : "https"}://${http}`)
+export const urlOf = (http: string | null | undefined): Effect.Effect<string, CredentialsError> =>
+  Effect.map(Effect.flatten(CurrentCredentials), (proofs) => `${proofs.length === 0 ? "http" : "https"}://${http}`)
 
 /** Above the numbers of scripts of earlier releases, which came from the clock and may be used in the same session. */
 const seqMin = 2 ** 52
@@ -118,7 +118,7 @@ const isOfChange = ({ detail }: NoLeader): boolean => detail === new NoLeader({}
 /** The failure of any request, also of those that are not about locks. */
 export const failureOf = (name: string, error: unknown) => {
   if (error instanceof ExitWith) return error
-  const unproven = whyNotProven(error)
+  const unproven = describeCredentialsError(error)
   if (unproven !== null) return new ExitWith({ code: noCluster, message: `the node ${unproven}. Nothing was done` })
   const problem = problemOf(error)
   if (problem === null || problem._tag === "OutcomeUnknown") {

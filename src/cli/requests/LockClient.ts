@@ -9,11 +9,11 @@ import type { HostAndPort } from "../../api/Address.ts"
 import { Forbidden, type NotAllowed } from "../../api/LaterProblems.ts"
 import { type InvalidRequest, Overloaded } from "../../api/Problems.ts"
 import { statusOf } from "../../client/AdminClient.ts"
-import { type AcquireError, type NoAnswer, noneAnswers, type NoNodeAnswers } from "../../client/ClientErrors.ts"
+import { type AcquireError, type NoAnswer, type NoNodeAnswers, unreachableError } from "../../client/ClientErrors.ts"
 import { processLabel } from "../../client/DefaultLabel.ts"
 import { Client } from "../../client/engine/Client.ts"
-import { heldWords } from "../../client/LockMessages.ts"
 import { LeaseClock } from "../../client/LeaseClock.ts"
+import { heldMessage } from "../../client/LockMessages.ts"
 import * as RpcTransport from "../../client/transport/RpcTransport.ts"
 import { ExitWith, WrongCall } from "../CommandErrors.ts"
 import { failed, noCluster, notAllowed, notInTime } from "../ExitCodes.ts"
@@ -86,7 +86,7 @@ export const someAnswers = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<vo
   const looks = nodes.map((node) =>
     Effect.tapError(statusOf(node), (noAnswer) => Effect.sync(() => silent.push(noAnswer)))
   )
-  return Effect.asVoid(Effect.mapError(Effect.raceAll(looks), () => noneAnswers(silent)))
+  return Effect.asVoid(Effect.mapError(Effect.raceAll(looks), () => unreachableError(silent)))
 }
 
 /** Turns the error into a line for the user, with the exit code of its kind. */
@@ -94,7 +94,7 @@ export const refusalOf = (name: string) => (error: AcquireError): AcquireError |
   const lock = JSON.stringify(name)
   switch (error._tag) {
     case "LockHeld":
-      return new ExitWith({ code: notInTime, message: harmless(heldWords(name, error)) })
+      return new ExitWith({ code: notInTime, message: harmless(heldMessage(name, error)) })
     case "Deadlock":
       return new ExitWith({ code: notInTime, message: harmless(error.detail) })
     case "WaitTimeout":

@@ -6,9 +6,9 @@ import { Effect, Option, Schema, Stream } from "effect"
 import type { Holder } from "../../api/Holder.ts"
 import type { LockLost } from "../../client/ClientErrors.ts"
 import { Client } from "../../client/engine/Client.ts"
-import { heldWords } from "../../client/LockMessages.ts"
 import { acquireHeld, type Lock, lockOf } from "../../client/Lock.ts"
-import { inOneOrder, requestOf, shortened, type WorkOptions } from "../../client/LockOptions.ts"
+import { heldMessage } from "../../client/LockMessages.ts"
+import { inLockOrder, remainingWait, requestOf, type WorkOptions } from "../../client/LockOptions.ts"
 import type { Notice } from "../../client/Notice.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import * as codes from "../ExitCodes.ts"
@@ -47,10 +47,10 @@ interface Hold extends Lease {
 export const hold = Effect.fnUntraced(
   function*(asked: Asked) {
     const { names, wait } = asked
-    const left = yield* shortened({ wait: Option.getOrUndefined(wait) })
+    const left = yield* remainingWait({ wait: Option.getOrUndefined(wait) })
     const kept = [...inherited(process.env)]
     const held = new Map<string, Held>()
-    for (const name of inOneOrder(names)) {
+    for (const name of inLockOrder(names)) {
       const next = acquire({ ...asked, options: { ...asked.options, holding: [...kept] } }, name, yield* left)
       const lock = yield* Effect.raceFirst(next, anyLost([...held.values()]))
       held.set(name, lock)
@@ -115,7 +115,7 @@ const acquireToFinish = Effect.fnUntraced(function*(name: string, options: WorkO
   const { ttlMillis } = client
   const held = yield* acquireHeld(
     client,
-    yield* requestOf(name, options, { ttlMillis, waits: true, keeping: () => [], isForWork: true })
+    yield* requestOf(name, options, { ttlMillis, waits: true, heldLocks: () => [], isForWork: true })
   )
   const finish = Effect.map(client.finish(held), () => held.isKept)
   return Object.assign(lockOf(client, held), { finish }) satisfies Held as Held
@@ -158,7 +158,7 @@ const sayThatItWaits = Effect.fnUntraced(function*(nodes: Option.Option<string>,
   const words = Option.match(explained, {
     onNone: () => `waiting for ${JSON.stringify(name)}`,
     // This command is one of the waiters.
-    onSome: (lock) => `waiting: ${heldWords(name, { ...lock, queueLength: Math.max(0, lock.queueLength - 1) })}`
+    onSome: (lock) => `waiting: ${heldMessage(name, { ...lock, queueLength: Math.max(0, lock.queueLength - 1) })}`
   })
   yield* warn(harmless(words))
 })

@@ -47,8 +47,8 @@ export class Asking {
   }
 
   /** Whether the answer is also one to that request. */
-  answers({ waitMillis, wish }: AcquireRequest): boolean {
-    return waitMillis !== null && this.isWaiting && JSON.stringify(wish) === JSON.stringify(this.#request.wish)
+  answers({ waitMillis, params }: AcquireRequest): boolean {
+    return waitMillis !== null && this.isWaiting && JSON.stringify(params) === JSON.stringify(this.#request.params)
   }
 
   join(caller: Acquisition): void {
@@ -99,7 +99,7 @@ export class Asking {
       operation: (id, now) => this.#operation(id, now),
       deadline: this.#isGranted ? Math.max(deadline, this.#engine.now) + graceMillis : deadline,
       waits,
-      ...(waits && first?.request.keeping?.().length ? { moreAt: first.since + soonMillis } : undefined),
+      ...(waits && first?.request.heldLocks?.().length ? { moreAt: first.since + soonMillis } : undefined),
       mayGo: () => session.isReady && this.#isItsTurn,
       outlasts: () => this.#askedUntil > deadline || !this.#isItsTurn,
       settle: (settled) => this.#settle(settled)
@@ -187,7 +187,7 @@ export class Asking {
 
   // The acquire that got this grant first may have had a longer maxHold than this one.
   #marginOf(holdEndsInMs: number): number {
-    return Math.max(holdEndsInMs, this.#request.wish.maxHoldMs ?? 0) * (1 - lostPart)
+    return Math.max(holdEndsInMs, this.#request.params.maxHoldMs ?? 0) * (1 - lostPart)
   }
 
   #lockOf({ holdEndsInMs: left, token }: Granted): HeldLock {

@@ -5,17 +5,17 @@
 import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/Conversation.ts"
 import type { AcquireError, Unavailable } from "../ClientErrors.ts"
-import type { AcquireRequest } from "./AcquireRequest.ts"
 import { Asking } from "./AcquireAttempt.ts"
+import type { AcquireRequest } from "./AcquireRequest.ts"
+import { closed, errorOf, full, unavailable } from "./CallErrors.ts"
 import type { Engine } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
 import type { OwnedClaim } from "./OwnedClaim.ts"
-import { closed, errorOf, full, unavailable } from "./CallErrors.ts"
 import type { Sessions } from "./SessionPool.ts"
 
 export interface Listener {
   readonly granted: (lock: HeldLock) => void
-  readonly refused: (refusal: AcquireError) => void
+  readonly rejected: (refusal: AcquireError) => void
 }
 
 export interface Ground {
@@ -130,6 +130,6 @@ export class Acquisition {
   #refuse(refusal: Problem | Unavailable): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#listener.refused(errorOf(this.request, refusal))
+    this.#listener.rejected(errorOf(this.request, refusal))
   }
 }

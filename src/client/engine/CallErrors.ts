@@ -14,26 +14,26 @@ import {
 } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/Conversation.ts"
 import { type AcquireError, Unavailable } from "../ClientErrors.ts"
-import { circleWords, conflictWords, heldWords } from "../LockMessages.ts"
+import { deadlockMessage, heldMessage, modeConflictMessage } from "../LockMessages.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 
 /** The node's refusal, in the terms of the client's options. */
 export const errorOf = (
-  { atLeastMillis = 0, name: lock, ttlMillis = 0, wish }:
+  { atLeastMillis = 0, name: lock, ttlMillis = 0, params }:
     & Partial<AcquireRequest>
-    & Pick<AcquireRequest, "name" | "wish">,
+    & Pick<AcquireRequest, "name" | "params">,
   refusal: Problem | Unavailable
 ): AcquireError => {
   switch (refusal._tag) {
     case "LockHeld":
-      return new LockHeld({ ...refusal, detail: heldWords(lock, refusal) })
+      return new LockHeld({ ...refusal, detail: heldMessage(lock, refusal) })
     case "ModeConflict":
-      return new ModeConflict({ ...refusal, detail: conflictWords(lock, refusal, wish) })
+      return new ModeConflict({ ...refusal, detail: modeConflictMessage(lock, refusal, params) })
     case "Deadlock":
-      return new Deadlock({ circle: refusal.circle, detail: circleWords(lock, refusal.circle) })
+      return new Deadlock({ circle: refusal.circle, detail: deadlockMessage(lock, refusal.circle) })
     case "WaitTimeout":
       if (refusal.circle !== undefined) {
-        return new WaitTimeout({ circle: refusal.circle, detail: circleWords(lock, refusal.circle) })
+        return new WaitTimeout({ circle: refusal.circle, detail: deadlockMessage(lock, refusal.circle) })
       }
       return new WaitTimeout({
         detail: `${JSON.stringify(lock)} was not granted within \`wait\`, and this acquire has left the queue`

@@ -10,9 +10,9 @@ import type { InvalidRequest } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/Conversation.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "../ClientErrors.ts"
 import type { EngineOptions } from "../ClientOptions.ts"
-import type { FreeAsked, Freed, FreeError } from "../ForceRelease.ts"
+import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"
 import { LeaseClock } from "../LeaseClock.ts"
-import { isText, isToken, millisOf, ttlMillisDefault, wrong } from "../LockOptions.ts"
+import { invalidField, isSendableString, isToken, millisOf, ttlMillisDefault } from "../LockOptions.ts"
 import { ClientTransport } from "../transport/ClientTransport.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 import { Acquisition, type Ground, type Listener } from "./Acquisition.ts"
@@ -50,7 +50,7 @@ export class Client extends Context.Service<Client, {
   readonly look: (name: string) => Effect.Effect<LockView, AskError>
   /** Whether the token belongs to a present holder. */
   readonly check: (name: string, token: number) => Effect.Effect<boolean, AskError>
-  readonly free: (name: string, asked: FreeAsked) => Effect.Effect<Freed, FreeError>
+  readonly free: (name: string, asked: FreeRequest) => Effect.Effect<Freed, FreeError>
   readonly watch: (prefix: string) => Stream.Stream<WatchEvent, NoNodeAnswers | NotAllowed>
   /** The first step of closing: reports all locks as lost, stops renewing them, and rejects further acquires. */
   readonly stop: () => void
@@ -75,7 +75,7 @@ export const EnclosingWork = Context.Reference<ReadonlyArray<HeldLock>>("client/
 
 const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
-  if (!isText(label)) return yield* Effect.fail(wrong("label"))
+  if (!isSendableString(label)) return yield* Effect.fail(invalidField("label"))
   const transport = yield* ClientTransport
   const clock = yield* LeaseClock
   const random = yield* Random.Random
@@ -122,7 +122,7 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
           ask(engine, name, (id) => ({ _tag: "Check", id, lock: name, token }), "Checked"),
           ({ valid }) => valid
         )
-        : Effect.fail(wrong("token")),
+        : Effect.fail(invalidField("token")),
     free: (name, asked) =>
       Effect.map(
         ask(engine, name, (id) => ({ _tag: "Free", id, lock: name, label, ...asked }), "Freed"),
@@ -141,8 +141,8 @@ const acquire = (ground: Ground, request: AcquireRequest, restore: Restore): Eff
         lock = held
         resume(Effect.succeed(held))
       }
-      const refused = (refusal: AcquireError) => resume(Effect.fail(refusal))
-      acquisition = new Acquisition(ground, request, { granted, refused })
+      const rejected = (refusal: AcquireError) => resume(Effect.fail(refusal))
+      acquisition = new Acquisition(ground, request, { granted, rejected })
     })
     // A grant and an interruption may come in one turn.
     const takeBack = Effect.sync(() => lock === null ? acquisition?.cancel() : lock.takeBack())

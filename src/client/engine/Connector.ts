@@ -6,10 +6,10 @@ import { Effect, Exit, Latch, Queue, Random, Scope } from "effect"
 import type { Outcome } from "../../api/rpc/Conversation.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
 import type { ClientTransport, Link } from "../transport/ClientTransport.ts"
+import { silenceWords } from "./CallErrors.ts"
 import type { Engine } from "./Dispatcher.ts"
 import { LeftLinks, type OpenLink } from "./LeftLinks.ts"
 import { packed } from "./Packing.ts"
-import { silenceWords } from "./CallErrors.ts"
 
 export interface Wishes {
   /** Where the leader is, as the present node has reported it. */

@@ -285,5 +285,3 @@ type Passing = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeUnknown" |
 
 const isPassing = (problem: Problem): problem is Passing =>
   problem._tag === "NoLeader" || problem._tag === "OutcomeUnknown" || problem._tag === "Overloaded"
-
-export const waitMillisMax = 3_600_000

@@ -2,8 +2,7 @@
  * Translates an acquire into an operation of the client protocol.
  */
 import type { Acquire } from "../../api/rpc/Conversation.ts"
-import type { AcquireRequest } from "./AcquireRequest.ts"
-import { waitMillisMax } from "./Dispatcher.ts"
+import { type AcquireRequest, waitMillisMax } from "./AcquireRequest.ts"
 
 /** Most locks are granted before this. From then on the client also sends which locks its caller keeps. */
 export const soonMillis = 1_000
@@ -12,20 +11,20 @@ export const soonMillis = 1_000
 const keptMax = 64
 
 /** The locks that the caller keeps, once the acquire has waited for long enough. */
-export const keptBy = ({ keeping }: AcquireRequest, waitedMillis: number): Pick<Acquire, "holding"> | undefined => {
-  if (keeping === undefined || waitedMillis < soonMillis) return undefined
-  const holding = keeping().slice(0, keptMax)
+export const keptBy = ({ heldLocks }: AcquireRequest, waitedMillis: number): Pick<Acquire, "holding"> | undefined => {
+  if (heldLocks === undefined || waitedMillis < soonMillis) return undefined
+  const holding = heldLocks().slice(0, keptMax)
   return holding.length === 0 ? undefined : { holding }
 }
 
 export const operationOf = (
-  { name: lock, traceparent, wish }: AcquireRequest,
+  { name: lock, traceparent, params }: AcquireRequest,
   attempt: Pick<Acquire, "id" | "seq" | "owner" | "waitMs" | "holding">
 ): Acquire => ({
   _tag: "Acquire",
   lock,
   ...attempt,
-  ...wish,
+  ...params,
   ...(traceparent === undefined ? undefined : { traceparent })
 })
 

@@ -6,8 +6,8 @@
  * If the caller names no owner, each acquire has its own, and needs none of this.
  */
 import type { LossReason } from "../ClientErrors.ts"
-import type { AcquireRequest } from "./AcquireRequest.ts"
 import type { Asking } from "./AcquireAttempt.ts"
+import type { AcquireRequest } from "./AcquireRequest.ts"
 
 interface Handle {
   readonly facts: { readonly token: number }

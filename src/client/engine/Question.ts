@@ -4,10 +4,10 @@
 import { Effect } from "effect"
 import type { Operation, Outcome } from "../../api/rpc/Conversation.ts"
 import type { AskError } from "../ClientErrors.ts"
-import { isName, wrongName } from "../LockOptions.ts"
+import { invalidName, isName } from "../LockOptions.ts"
 import type { Settled } from "./Call.ts"
-import type { Engine } from "./Dispatcher.ts"
 import { closed, full, unavailable } from "./CallErrors.ts"
+import type { Engine } from "./Dispatcher.ts"
 
 /** How long a call that does not wait is tried before it fails with `Unavailable`. */
 export const answerMillis = 10_000
@@ -22,7 +22,7 @@ export const ask = <Tag extends Outcome["_tag"]>(
   tag: Tag
 ): Effect.Effect<Answer<Tag>, AskError> =>
   Effect.callback((resume) => {
-    if (!isName(name)) return resume(Effect.fail(wrongName))
+    if (!isName(name)) return resume(Effect.fail(invalidName))
     if (engine.isClosed) return resume(Effect.fail(closed()))
     if (engine.isFull) return resume(Effect.fail(full()))
     const settle = (settled: Settled) => {

@@ -1,7 +1,7 @@
 /** What a session of a client is made with. */
 import type { Effect } from "effect"
-import type { Endings } from "./Endings.ts"
 import type { Engine } from "./Dispatcher.ts"
+import type { Endings } from "./Endings.ts"
 
 export interface SessionOptions {
   readonly engine: Engine

@@ -6,8 +6,8 @@
 import { Effect, Latch } from "effect"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 import { ClientSession } from "./ClientSession.ts"
-import { Endings } from "./Endings.ts"
 import type { Engine } from "./Dispatcher.ts"
+import { Endings } from "./Endings.ts"
 
 export interface SessionsOptions {
   readonly engine: Engine

@@ -7,14 +7,14 @@
  */
 import { InvalidRequest } from "../../api/Problems.ts"
 import { nearestOf } from "../../node/config/Nearest.ts"
-import type { ClientOptions } from "./PromiseClientOptions.ts"
 import { warn } from "./Environment.ts"
+import type { ClientOptions } from "./PromiseClientOptions.ts"
 import type { FreeOptions, WorkOptions } from "./Types.ts"
 
 /** The compiler sees to it that each lists all options of its type. */
 type Known<Options> = Readonly<Record<keyof Options, true>>
 
-export const ofClient: Known<ClientOptions> = {
+export const clientOptionNames: Known<ClientOptions> = {
   nodes: true,
   headers: true,
   key: true,
@@ -24,7 +24,7 @@ export const ofClient: Known<ClientOptions> = {
 }
 
 /** `atLeast` is refused where it cannot be kept. */
-export const ofLock: Known<WorkOptions> = {
+export const lockOptionNames: Known<WorkOptions> = {
   ttl: true,
   wait: true,
   owner: true,
@@ -42,7 +42,7 @@ export const ofLock: Known<WorkOptions> = {
   signal: true
 }
 
-export const ofFree: Known<FreeOptions> = { token: true, within: true, reason: true, scope: true }
+export const freeOptionNames: Known<FreeOptions> = { token: true, within: true, reason: true, scope: true }
 
 /** What other libraries call them, as in docs/migrate.md. */
 const elsewhere: Readonly<Record<string, string>> = {
@@ -58,11 +58,11 @@ const elsewhere: Readonly<Record<string, string>> = {
 }
 
 /** The promise of the call, unless something is wrong with it. */
-export const unless = <A>(wrong: InvalidRequest | null, call: () => Promise<A>): Promise<A> =>
+export const ifValid = <A>(wrong: InvalidRequest | null, call: () => Promise<A>): Promise<A> =>
   wrong === null ? call() : Promise.reject(wrong)
 
 /** What is wrong with these options; null if nothing is. */
-export const wrongOptions = (given: unknown, known: Readonly<Record<string, true>>): InvalidRequest | null => {
+export const checkOptions = (given: unknown, known: Readonly<Record<string, true>>): InvalidRequest | null => {
   if (given === undefined) return null
   if (typeof given !== "object" || given === null || Array.isArray(given)) {
     const example = typeof given === "number" ? `{ ttl: ${given} }` : `{ ttl: "10 seconds" }`
@@ -76,12 +76,12 @@ export const wrongOptions = (given: unknown, known: Readonly<Record<string, true
 const isSignal = (signal: unknown): boolean =>
   signal === undefined || signal === null || typeof (signal as Partial<AbortSignal>).addEventListener === "function"
 
-export const wrongWork = (work: unknown): InvalidRequest | null =>
+export const checkWork = (work: unknown): InvalidRequest | null =>
   typeof work === "function"
     ? null
     : wrong("work", "must be a function, and comes last: it runs while the lock is held")
 
-export const wrongNames = (names: unknown): InvalidRequest | null =>
+export const checkNames = (names: unknown): InvalidRequest | null =>
   Array.isArray(names) ? null : wrong("names", "must be a list of names of locks")
 
 const wrong = (field: string, must: string) => new InvalidRequest({ field, detail: `\`${field}\` ${must}.` })

@@ -21,17 +21,18 @@ const timerMillisMax = 2 ** 31 - 1
 type Timers = Pick<typeof globalThis, "clearTimeout" | "setTimeout">
 
 /** No time needs no timer, which would wait where a test has fake ones. */
-export const sleepBy = ({ clearTimeout, setTimeout }: Timers) => (duration: Duration.Duration): Effect.Effect<void> => {
-  const millis = Math.min(Duration.toMillis(duration), timerMillisMax)
-  if (millis <= 0) return Effect.yieldNow
-  return Effect.callback((resume) => {
-    const timer = setTimeout(() => resume(Effect.void), millis)
-    return Effect.sync(() => clearTimeout(timer))
-  })
-}
+export const sleepWith =
+  ({ clearTimeout, setTimeout }: Timers) => (duration: Duration.Duration): Effect.Effect<void> => {
+    const millis = Math.min(Duration.toMillis(duration), timerMillisMax)
+    if (millis <= 0) return Effect.yieldNow
+    return Effect.callback((resume) => {
+      const timer = setTimeout(() => resume(Effect.void), millis)
+      return Effect.sync(() => clearTimeout(timer))
+    })
+  }
 
 const clock: Clock.Clock = Object.assign(Object.create(Effect.runSync(Clock.Clock)), {
-  sleep: sleepBy({ clearTimeout, setTimeout })
+  sleep: sleepWith({ clearTimeout, setTimeout })
 })
 
 /** A warning of the process, which goes to stderr unless the program listens to `process.on("warning")`. */
@@ -39,9 +40,9 @@ export const warn = (text: string): void => emitWarning(text, { type: "HoldfastW
 
 const logger = Logger.make<unknown, void>(({ message }) => warn([message].flat().join(" ")))
 
-export type Surroundings = Context.Context<never>
+export type Environment = Context.Context<never>
 
-export const surroundings: Surroundings = Context.make(Scheduler.Scheduler, scheduler).pipe(
+export const defaultEnvironment: Environment = Context.make(Scheduler.Scheduler, scheduler).pipe(
   Context.add(Clock.Clock, clock),
   Context.add(Logger.CurrentLoggers, new Set([logger]))
 )

@@ -1,8 +1,8 @@
 /**
  * The options of a lock for programs that use promises.
  */
-import type { AcquireOptions, DuringOptions } from "../AcquireOptions.ts"
-import type { Span } from "../Durations.ts"
+import type { AcquireOptions, BaseWorkOptions } from "../AcquireOptions.ts"
+import type { ShortDuration } from "../Durations.ts"
 
 type Unit = "milli" | "second" | "minute" | "hour" | "day"
 
@@ -18,7 +18,7 @@ type Unit = "milli" | "second" | "minute" | "hour" | "day"
  * await client.withLock("report", { wait }, ({ token }) => console.log(token))
  * ```
  */
-export type DurationInput = number | `${number} ${Unit | `${Unit}s`}` | Span
+export type DurationInput = number | `${number} ${Unit | `${Unit}s`}` | ShortDuration
 
 /**
  * `"exclusive"`: one holder, or as many as there are permits. `"shared"`: any number of holders that share it.
@@ -71,7 +71,7 @@ export interface LockOptions extends AcquireOptions<DurationInput> {
  * })
  * ```
  */
-export interface WorkOptions extends LockOptions, DuringOptions<DurationInput> {}
+export interface WorkOptions extends LockOptions, BaseWorkOptions<DurationInput> {}
 
 /**
  * The options of `semaphore`, `readLock` and `writeLock`, which set the mode and the permits themselves.

@@ -6,19 +6,27 @@ import { Context, Deferred, Effect, Layer, ManagedRuntime, Stream } from "effect
 import type { InvalidRequest } from "../../api/Problems.ts"
 import { engineOf } from "../ClientOptions.ts"
 import * as Election from "../Election.ts"
+import { addLocks, enclosingLocks, enclosingWork } from "../EnclosingLocks.ts"
+import { closed } from "../engine/CallErrors.ts"
 import { Client as Engine } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
-import { closed } from "../engine/CallErrors.ts"
-import { freeBy, type Freed } from "../ForceRelease.ts"
-import { alsoKeeping, enclosingWork, keepingNow } from "../EnclosingLocks.ts"
+import { forceRelease, type Freed } from "../ForceRelease.ts"
 import { isOfLocks } from "../LockEvents.ts"
-import { inOneOrder, requestOf, shortened } from "../LockOptions.ts"
-import { ofClient, ofFree, ofLock, unless, wrongNames, wrongOptions, wrongWork } from "./ArgumentChecks.ts"
-import { doWhileHeld, lockOf, signalOf } from "./PromiseLock.ts"
+import { inLockOrder, remainingWait, requestOf } from "../LockOptions.ts"
+import {
+  checkNames,
+  checkOptions,
+  checkWork,
+  clientOptionNames,
+  freeOptionNames,
+  ifValid,
+  lockOptionNames
+} from "./ArgumentChecks.ts"
+import { defaultEnvironment, type Environment } from "./Environment.ts"
 import type { ClientOptions } from "./PromiseClientOptions.ts"
-import { run, until } from "./RunPromise.ts"
-import { type Surroundings, surroundings } from "./Environment.ts"
+import { doWhileHeld, lockOf, signalOf } from "./PromiseLock.ts"
 import type { LockEvent, LockInfo } from "./ReadTypes.ts"
+import { run, until } from "./RunPromise.ts"
 import type * as Types from "./Types.ts"
 
 /**
@@ -37,12 +45,12 @@ import type * as Types from "./Types.ts"
  */
 export const createClient = (options: ClientOptions): Promise<Types.Client> =>
   // Without any options there are no `nodes`, and the error says so.
-  unless(wrongOptions(options, ofClient), () => clientOver(() => engineOf({ ...options })))
+  ifValid(checkOptions(options, clientOptionNames), () => clientOver(() => engineOf({ ...options })))
 
 /** The client of promises over any engine. `around` is what stands there for the Effect program that there is not. */
 export const clientOver = (
   engineOf: () => Layer.Layer<Engine, InvalidRequest>,
-  around: Surroundings = surroundings
+  around: Environment = defaultEnvironment
 ): Promise<Types.Client> => {
   const runWithin = Effect.runPromiseWith(around)
   const makeRuntime = (): Runtime => ManagedRuntime.make(Layer.provideMerge(engineOf(), Layer.succeedContext(around)))
@@ -73,33 +81,36 @@ class PromiseClient implements Types.Client {
   }
 
   acquire(name: string, options: Types.LockOptions = {}): Promise<Types.Lock> {
-    return unless(wrongOptions(options, ofLock), () => this.#lock(name, options, true))
+    return ifValid(checkOptions(options, lockOptionNames), () => this.#lock(name, options, true))
   }
 
   tryAcquire(name: string, options: Types.LockOptions = {}): Promise<Types.Lock> {
-    return unless(wrongOptions(options, ofLock), () => this.#lock(name, options, false))
+    return ifValid(checkOptions(options, lockOptionNames), () => this.#lock(name, options, false))
   }
 
   semaphore(name: string, permits: number, options: Types.ModeOptions = {}): Promise<Types.Lock> {
     // Without a number it would be a mutex.
     const all = { ...options, permits: permits ?? 0 }
-    return unless(wrongOptions(options, ofLock), () => this.#lock(name, all, true))
+    return ifValid(checkOptions(options, lockOptionNames), () => this.#lock(name, all, true))
   }
 
   readLock(name: string, options: Types.ModeOptions = {}): Promise<Types.Lock> {
-    return unless(wrongOptions(options, ofLock), () => this.#lock(name, { ...options, mode: "shared" }, true))
+    return ifValid(checkOptions(options, lockOptionNames), () => this.#lock(name, { ...options, mode: "shared" }, true))
   }
 
   writeLock(name: string, options: Types.ModeOptions = {}): Promise<Types.Lock> {
-    return unless(wrongOptions(options, ofLock), () => this.#lock(name, { ...options, mode: "exclusive" }, true))
+    return ifValid(
+      checkOptions(options, lockOptionNames),
+      () => this.#lock(name, { ...options, mode: "exclusive" }, true)
+    )
   }
 
   withLock<A>(name: string, given: Types.WorkOptions | Types.Work<A>, last?: Types.Work<A>): Promise<A> {
     const isWorkAlone = typeof given === "function" && last === undefined
     const options = (isWorkAlone ? {} : given ?? {}) as Types.WorkOptions
     const work = (isWorkAlone ? given : last) as Types.Work<A>
-    return unless(
-      wrongOptions(options, ofLock) ?? wrongWork(work),
+    return ifValid(
+      checkOptions(options, lockOptionNames) ?? checkWork(work),
       () => this.#hold(name, options, true, true).then((held) => this.#do(held, options.signal, work))
     )
   }
@@ -109,8 +120,8 @@ class PromiseClient implements Types.Client {
     options: Types.WorkOptions,
     work: (held: { readonly locks: ReadonlyArray<Types.Lock>; readonly signal: AbortSignal }) => PromiseLike<A> | A
   ): Promise<A> {
-    return unless(
-      wrongNames(names) ?? wrongOptions(options, ofLock) ?? wrongWork(work),
+    return ifValid(
+      checkNames(names) ?? checkOptions(options, lockOptionNames) ?? checkWork(work),
       () =>
         this.#holdAll(names, { ...options }).then((all) => {
           const locks = names.map((name) => lockOf(all.get(name)!, this.#release))
@@ -122,7 +133,8 @@ class PromiseClient implements Types.Client {
   elect(name: string, options: Types.ModeOptions = {}): Types.Election {
     return {
       campaign: () => this.acquire(name, options),
-      lead: (work) => unless(wrongOptions(options, ofLock) ?? wrongWork(work), () => this.#lead(name, options, work)),
+      lead: (work) =>
+        ifValid(checkOptions(options, lockOptionNames) ?? checkWork(work), () => this.#lead(name, options, work)),
       observe: ({ signal } = {}) => this.#iterate(Election.observe(this.#engine, name), signal)
     }
   }
@@ -136,7 +148,10 @@ class PromiseClient implements Types.Client {
   }
 
   free(name: string, options: Types.FreeOptions = {}): Promise<Freed> {
-    return unless(wrongOptions(options, ofFree), () => this.#run(freeBy(this.#engine, name, options), undefined))
+    return ifValid(
+      checkOptions(options, freeOptionNames),
+      () => this.#run(forceRelease(this.#engine, name, options), undefined)
+    )
   }
 
   check(name: string, token: number): Promise<boolean> {
@@ -171,10 +186,10 @@ class PromiseClient implements Types.Client {
     options: Types.WorkOptions,
     waits: boolean,
     isForWork = false,
-    keeping = keepingNow()
+    heldLocks = enclosingLocks()
   ): Promise<HeldLock> {
     const engine = this.#engine
-    const defaults = { ttlMillis: engine.ttlMillis, waits, keeping, isForWork }
+    const defaults = { ttlMillis: engine.ttlMillis, waits, heldLocks, isForWork }
     let held: HeldLock | null = null
     const hold = Effect.uninterruptibleMask((restore) =>
       requestOf(name, options, defaults).pipe(
@@ -190,9 +205,9 @@ class PromiseClient implements Types.Client {
 
   #holdAll(names: ReadonlyArray<string>, options: Types.LockOptions): Promise<ReadonlyMap<string, HeldLock>> {
     const all = new Map<string, HeldLock>()
-    const outer = keepingNow()
+    const outer = enclosingLocks()
     const releaseAll = () => Promise.all([...all.values()].map(this.#release))
-    return this.#run(shortened(options), undefined).then((left) => {
+    return this.#run(remainingWait(options), undefined).then((left) => {
       const holdNext = (held: Promise<unknown>, name: string) =>
         held
           .then(() => this.#run(left, undefined))
@@ -204,11 +219,11 @@ class PromiseClient implements Types.Client {
               { ...options, wait: wait as Types.DurationInput, signal },
               true,
               true,
-              alsoKeeping(outer, [...all.values()])
+              addLocks(outer, [...all.values()])
             )
           })
           .then((lock) => all.set(name, lock))
-      return inOneOrder(names).reduce(holdNext, Promise.resolve()).then(
+      return inLockOrder(names).reduce(holdNext, Promise.resolve()).then(
         () => all,
         (error: unknown) =>
           releaseAll().then(() => {

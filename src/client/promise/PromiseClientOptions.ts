@@ -1,8 +1,8 @@
 /**
  * The options of a client for programs that use promises.
  */
-import type { HttpHeaders } from "../transport/HttpNode.ts"
 import type { KeySource } from "../transport/Credentials.ts"
+import type { HttpHeaders } from "../transport/HttpNode.ts"
 import type { DurationInput } from "./Types.ts"
 
 /**

@@ -3,9 +3,9 @@
  *
  * Work cannot be interrupted. Its signal aborts, and the caller gets the result when the work has ended.
  */
+import { runWhileHolding } from "../EnclosingLocks.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
 import { looking } from "../engine/LookingSignal.ts"
-import { keepingPromise } from "../EnclosingLocks.ts"
 import type { Lock } from "./Types.ts"
 
 export type Release = (held: HeldLock) => Promise<void>
@@ -53,7 +53,7 @@ export const doWhileHeld = <A>(
     const loss = lossOf()
     if (loss !== undefined) throw loss
     for (const held of all) held.beginWork()
-    return keepingPromise(all, () => work(signalOf(all, signal)))
+    return runWhileHolding(all, () => work(signalOf(all, signal)))
   }
   return new Promise<A>((resolve) => resolve(begin())).then(
     (value) => {

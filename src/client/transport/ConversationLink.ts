@@ -14,7 +14,7 @@ import * as Packed from "../../api/rpc/Packed.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
 import { type BytePull, FrameReader, type FramingError } from "../../net/Framing.ts"
 import { causeOf, readSocket } from "../../net/SocketReader.ts"
-import { notInTime, whyUnreachable } from "../ClientErrors.ts"
+import { connectTimeoutMessage, describeConnectError } from "../ClientErrors.ts"
 import { dial, whenConnected } from "./Dial.ts"
 
 /** Each error is the reason why the link ended. */
@@ -52,7 +52,7 @@ export const open = Effect.fnUntraced(function*(
   onOutcomes: OnOutcomes,
   version: Wire.ConversationVersion = 2
 ): Effect.fn.Return<ConversationLink, string, Scope.Scope> {
-  const net = yield* Effect.mapError(dial(to), whyUnreachable)
+  const net = yield* Effect.mapError(dial(to), describeConnectError)
   const pull = yield* readSocket(net)
   const state: State = {
     net,
@@ -116,7 +116,7 @@ type ReceiveError = EffectSocket.SocketError | Wire.ProtocolMismatch | FramingEr
 const reasonFor = ({ phase }: State, error: ReceiveError): string => {
   switch (error._tag) {
     case "SocketError":
-      return phase === "connect" ? whyUnreachable(causeOf(error)) : disconnected
+      return phase === "connect" ? describeConnectError(causeOf(error)) : disconnected
     case "ProtocolMismatch":
       return error.message
     case "FramingError":
@@ -157,7 +157,7 @@ const drained = (net: Socket): Effect.Effect<void> =>
 const keepAlive = (state: State): Effect.Effect<void> =>
   Effect.sleep(keepAliveMillis).pipe(
     Effect.andThen(Effect.sync(() => {
-      if (state.phase === "connect") return end(state, notInTime)
+      if (state.phase === "connect") return end(state, connectTimeoutMessage)
       if (!state.isActive) return end(state, "went silent")
       state.isActive = false
       state.net.write(Wire.keepAliveFrame)

@@ -5,11 +5,11 @@
 import { Context, Effect, Layer, Result, Stream } from "effect"
 import * as AccessKey from "../../access/AccessKey.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
-import { NoAnswer, NotProven } from "../ClientErrors.ts"
+import { CredentialsError, NoAnswer } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
-import { trusting } from "./TrustRoots.ts"
+import { withTrustRoots } from "./TrustRoots.ts"
 
-export interface Proof {
+export interface Credentials {
   /**
    * The pin that the node's certificate must have, or the beginning of it, in hex. Null: the certificate must be
    * valid for its host.
@@ -32,21 +32,24 @@ export type KeySource = string | (() => string | PromiseLike<string>)
  * The proofs of clients without a key of their own: usually none. There are several while the cluster changes its
  * key: then the first one counts whose pin the node can show.
  */
-export const Proofs = Context.Reference<Effect.Effect<ReadonlyArray<Proof>, NotProven>>("client/transport/Proofs", {
-  defaultValue: () => Effect.succeed([])
-})
+export const CurrentCredentials = Context.Reference<Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>>(
+  "client/transport/Proofs",
+  {
+    defaultValue: () => Effect.succeed([])
+  }
+)
 
-export const proofBy = (text: string): Result.Result<Proof, string> =>
+export const credentialsFromKey = (text: string): Result.Result<Credentials, string> =>
   Result.map(AccessKey.parse(text), ({ pin }) => ({ pin, key: text.trim(), own: null }))
 
 /** Fails at once if the key is malformed. No message repeats the key. `ca` is the option of the client. */
-export const proofsOf = (
+export const credentialsOf = (
   source: KeySource,
   ca?: string
-): Effect.Effect<Effect.Effect<ReadonlyArray<Proof>, NotProven>, InvalidRequest> => {
+): Effect.Effect<Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>, InvalidRequest> => {
   if (typeof source === "function") return Effect.succeed(asked(source, ca))
-  return Effect.mapBoth(Effect.fromResult(proofBy(String(source))), {
-    onSuccess: (proof) => trusting(proof, ca),
+  return Effect.mapBoth(Effect.fromResult(credentialsFromKey(String(source))), {
+    onSuccess: (proof) => withTrustRoots(proof, ca),
     onFailure: (why) => new InvalidRequest({ field: "key", detail: `\`key\` ${why}.` })
   })
 }
@@ -54,38 +57,43 @@ export const proofsOf = (
 type Nodes = ClientTransport["Service"]
 
 /** The same transport, with these proofs. */
-export const withProofs = (
+export const withCredentials = (
   transport: Layer.Layer<ClientTransport>,
-  proofs: Effect.Effect<ReadonlyArray<Proof>, NotProven>
+  proofs: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
 ): Layer.Layer<ClientTransport> =>
-  Layer.effect(ClientTransport, Effect.map(ClientTransport, (nodes) => proving(nodes, proofs))).pipe(
+  Layer.effect(ClientTransport, Effect.map(ClientTransport, (nodes) => authenticated(nodes, proofs))).pipe(
     Layer.provide(transport)
   )
 
-export const proving = (nodes: Nodes, proofs: Effect.Effect<ReadonlyArray<Proof>, NotProven>): Nodes => ({
+export const authenticated = (
+  nodes: Nodes,
+  proofs: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
+): Nodes => ({
   ...nodes,
   connect: (address, hear) =>
     Effect.gen(function*() {
       const shown = yield* Effect.mapError(proofs, ({ message: why }) => new NoAnswer({ address, why }))
-      const link = yield* Effect.provideService(nodes.connect(address, hear), Proofs, Effect.succeed(shown))
+      const link = yield* Effect.provideService(nodes.connect(address, hear), CurrentCredentials, Effect.succeed(shown))
       return { ...link, hasOtherKey: hasOther(proofs, shown) }
     }),
-  watch: (prefix) => Stream.provideService(nodes.watch(prefix), Proofs, proofs)
+  watch: (prefix) => Stream.provideService(nodes.watch(prefix), CurrentCredentials, proofs)
 })
 
 /** A program that has none at the moment may have one soon, and is asked again for the next link. */
-const hasOther = (proofs: Effect.Effect<ReadonlyArray<Proof>, NotProven>, [shown]: ReadonlyArray<Proof>) =>
-  Effect.match(proofs, { onFailure: () => true, onSuccess: ([present]) => present?.key !== shown?.key })
+const hasOther = (
+  proofs: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
+  [shown]: ReadonlyArray<Credentials>
+) => Effect.match(proofs, { onFailure: () => true, onSuccess: ([present]) => present?.key !== shown?.key })
 
 const asked = (
   source: () => string | PromiseLike<string>,
   ca: string | undefined
-): Effect.Effect<ReadonlyArray<Proof>, NotProven> =>
+): Effect.Effect<ReadonlyArray<Credentials>, CredentialsError> =>
   Effect.tryPromise({
     try: () => new Promise<string>((resolve) => resolve(source())),
-    catch: (error) => new NotProven(`\`key\` failed: ${error instanceof Error ? error.message : String(error)}`)
+    catch: (error) => new CredentialsError(`\`key\` failed: ${error instanceof Error ? error.message : String(error)}`)
   }).pipe(
-    Effect.flatMap((text) => Effect.fromResult(proofBy(String(text)))),
-    Effect.mapError((why) => typeof why === "string" ? new NotProven(`what \`key\` gave ${why}`) : why),
-    Effect.flatMap((proof) => trusting(proof, ca))
+    Effect.flatMap((text) => Effect.fromResult(credentialsFromKey(String(text)))),
+    Effect.mapError((why) => typeof why === "string" ? new CredentialsError(`what \`key\` gave ${why}`) : why),
+    Effect.flatMap((proof) => withTrustRoots(proof, ca))
   )

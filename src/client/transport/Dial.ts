@@ -6,18 +6,18 @@ import { Effect, type Scope, Semaphore } from "effect"
 import { createConnection, type Socket } from "node:net"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import { encodeKey } from "../../api/rpc/Wire.ts"
-import { NotProven } from "../ClientErrors.ts"
-import { Proofs } from "./Credentials.ts"
-import { dialProven, find, type Found, waysTo } from "./TlsDial.ts"
+import { CredentialsError } from "../ClientErrors.ts"
+import { CurrentCredentials } from "./Credentials.ts"
+import { dialVerified, type ResolvedNode, resolveHost, socketOptions } from "./TlsDial.ts"
 
 /** Returns once the host name is resolved. The socket may still be connecting: see `whenConnected`. */
 export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Return<Socket, Error, Scope.Scope> {
-  const [first, ...others] = yield* yield* Proofs
-  const found = yield* find(node)
+  const [first, ...others] = yield* yield* CurrentCredentials
+  const found = yield* resolveHost(node)
   if (first === undefined) return yield* dialPlaintext(found)
-  const dialed = Effect.timeoutOrElse(dialProven(found, [first, ...others]), {
+  const dialed = Effect.timeoutOrElse(dialVerified(found, [first, ...others]), {
     duration: handshakeMillisMax,
-    orElse: () => Effect.fail(new NotProven(`no answer within ${handshakeMillisMax / 1000} s`))
+    orElse: () => Effect.fail(new CredentialsError(`no answer within ${handshakeMillisMax / 1000} s`))
   })
   const { proof, tls } = yield* Effect.acquireRelease(
     throttleOf(node).withPermits(1)(dialed),
@@ -47,9 +47,9 @@ const throttleOf = (node: HostAndPort): Semaphore.Semaphore => {
   return throttle
 }
 
-const dialPlaintext = (found: Found) =>
+const dialPlaintext = (found: ResolvedNode) =>
   Effect.acquireRelease(
-    Effect.sync(() => createConnection({ ...waysTo(found), noDelay: true })),
+    Effect.sync(() => createConnection({ ...socketOptions(found), noDelay: true })),
     (net) => Effect.sync(() => net.destroy())
   )
 

@@ -9,40 +9,44 @@ import { readFile } from "node:fs/promises"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
 import * as ConfigFile from "../../node/config/ConfigFile.ts"
 import { readFault } from "../../node/config/ReadFault.ts"
-import { type NoAnswer, type NoNodeAnswers, NotProven } from "../ClientErrors.ts"
+import { CredentialsError, type NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
-import { notTrusted } from "./HttpErrors.ts"
-import { type Proof, proofBy, Proofs, proving } from "./Credentials.ts"
-import { trusting } from "./TrustRoots.ts"
+import { authenticated, type Credentials, credentialsFromKey, CurrentCredentials } from "./Credentials.ts"
+import { untrustedCertificate } from "./HttpErrors.ts"
+import { withTrustRoots } from "./TrustRoots.ts"
 
-export type Found = Effect.Effect<ReadonlyArray<Proof>, NotProven>
+export type CredentialsLookup = Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
 
 /** Null if neither variable has a value. The file is read anew each time. */
-export const keyIn = (variables: Readonly<Record<string, string | undefined>>, ca?: string): Found | null => {
+export const keyFromEnv = (
+  variables: Readonly<Record<string, string | undefined>>,
+  ca?: string
+): CredentialsLookup | null => {
   const { HOLDFAST_KEY: key = "", HOLDFAST_KEY_FILE: file = "" } = variables
   if (key !== "") return ofKey(key, "HOLDFAST_KEY", ca)
   return file === "" ? null : Effect.flatMap(savedText(file), (text) => ofKey(text, file, ca))
 }
 
-const ofKey = (text: string, place: string, ca: string | undefined): Found =>
-  Effect.fromResult(Result.mapError(proofBy(text), (why) => notProven(place, why))).pipe(
-    Effect.flatMap((proof) => trusting(proof, ca))
+const ofKey = (text: string, place: string, ca: string | undefined): CredentialsLookup =>
+  Effect.fromResult(Result.mapError(credentialsFromKey(text), (why) => credentialsError(place, why))).pipe(
+    Effect.flatMap((proof) => withTrustRoots(proof, ca))
   )
 
 /** `holdfast key new … > worker.key` writes UTF-16 in some versions of PowerShell. */
-const savedText = (path: string): Effect.Effect<string, NotProven> =>
+const savedText = (path: string): Effect.Effect<string, CredentialsError> =>
   Effect.flatMap(
-    contentOf(path),
-    (content) => Effect.fromResult(Result.mapError(ConfigFile.textOf(content), (why) => notProven(path, why)))
+    readKeyFile(path),
+    (content) => Effect.fromResult(Result.mapError(ConfigFile.textOf(content), (why) => credentialsError(path, why)))
   )
 
-export const contentOf = (path: string): Effect.Effect<Buffer, NotProven> =>
+export const readKeyFile = (path: string): Effect.Effect<Buffer, CredentialsError> =>
   Effect.tryPromise({
     try: () => readFile(path),
-    catch: (thrown) => notProven(path, `cannot be read: ${readFault(path, thrown)}`)
+    catch: (thrown) => credentialsError(path, `cannot be read: ${readFault(path, thrown)}`)
   })
 
-export const notProven = (place: string, why: string): NotProven => new NotProven(`${place} ${why}`)
+export const credentialsError = (place: string, why: string): CredentialsError =>
+  new CredentialsError(`${place} ${why}`)
 
 const variable = (name: string) =>
   Effect.map(Effect.orElseSucceed(Config.option(Config.String(name)), Option.none), Option.getOrUndefined)
@@ -56,7 +60,7 @@ const variables = Effect.all({
  * The same transport. When a node asks for a key, the client connects anew with that of the process. `ca` is the option
  * of the client, and counts without a key too.
  */
-export const withKeyWhenAsked = (
+export const withEnvironmentKey = (
   transport: Layer.Layer<ClientTransport>,
   ca?: string
 ): Layer.Layer<ClientTransport> =>
@@ -66,16 +70,16 @@ export const withKeyWhenAsked = (
 
 type Nodes = ClientTransport["Service"]
 
-const nobody: Proof = { pin: null, key: null, own: null }
+const nobody: Credentials = { pin: null, key: null, own: null }
 
 const whenAsked = (nodes: Nodes, ca: string | undefined): Nodes => {
-  const bareNodes = ca === undefined ? nodes : proving(nodes, trusting(nobody, ca))
+  const bareNodes = ca === undefined ? nodes : authenticated(nodes, withTrustRoots(nobody, ca))
   let isAsked = false
   /** With the key; null if there is none, if another proof is used already, or if others could read it on its way. */
   const keyedFor = Effect.fnUntraced(function*(address: string): Effect.fn.Return<Nodes | null> {
-    const shown = yield* Effect.orElseSucceed(yield* Proofs, () => null)
-    const key = shown?.length === 0 && !/^http:/i.test(address) ? keyIn(yield* variables, ca) : null
-    return key === null ? null : proving(nodes, key)
+    const shown = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
+    const key = shown?.length === 0 && !/^http:/i.test(address) ? keyFromEnv(yield* variables, ca) : null
+    return key === null ? null : authenticated(nodes, key)
   })
   return {
     ...nodes,
@@ -107,4 +111,5 @@ const whenAsked = (nodes: Nodes, ca: string | undefined): Nodes => {
 
 /** A node refuses, or it shows a certificate for which only the access key vouches. */
 const asksForKey = (error: NoAnswer | NoNodeAnswers | NotAllowed): boolean =>
-  error._tag === "Unauthenticated" || (error._tag === "NoAnswer" ? error.why : error.message).includes(notTrusted)
+  error._tag === "Unauthenticated" ||
+  (error._tag === "NoAnswer" ? error.why : error.message).includes(untrustedCertificate)

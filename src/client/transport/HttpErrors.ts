@@ -2,23 +2,23 @@
  * Why no node answers at a URL: what is there instead, and what to do about it. The text follows the URL.
  */
 import { HttpClientError } from "effect/http"
-import { codeOf, NotProven, whyUnreachable } from "../ClientErrors.ts"
+import { codeOf, CredentialsError, describeConnectError } from "../ClientErrors.ts"
 import { NoHeaders } from "./HttpNode.ts"
 
 /** Why the node and the client could not prove themselves to each other, or null. Then nothing was sent. */
-export const whyNotProven = (error: unknown): string | null => {
+export const describeCredentialsError = (error: unknown): string | null => {
   const cause = HttpClientError.isHttpClientError(error) ? error.cause : null
   const why = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause
-  return why instanceof NotProven ? why.message : null
+  return why instanceof CredentialsError ? why.message : null
 }
 
-export const whyNoNode = (error: unknown): string => {
+export const describeHttpError = (error: unknown): string => {
   if (!HttpClientError.isHttpClientError(error)) return noNode
   const { cause, response } = error
   if (cause instanceof NoHeaders) return cause.why
   if (response !== undefined) return whyRefused(response.status)
   const why = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause
-  if (why instanceof NotProven) return why.message
+  if (why instanceof CredentialsError) return why.message
   const code = codeOf(why)
   if (code === "UND_ERR_SOCKET") return "ended the connection"
   if (why instanceof Error && why.name === "HTTPParserError") {
@@ -26,13 +26,13 @@ export const whyNoNode = (error: unknown): string => {
   }
   if (/^ERR_SSL_.*ALERT/.test(code)) return `refuses the TLS of this client (${code})`
   if (code.startsWith("ERR_SSL_")) return `speaks no TLS (${code}): its URL may have to begin with http://`
-  if (/CERT|SIGNATURE/.test(code)) return `${notTrusted}: ${code}`
+  if (/CERT|SIGNATURE/.test(code)) return `${untrustedCertificate}: ${code}`
   if (why instanceof Error && why.message === "bad port") return "fetch refuses this port, as browsers do"
-  return whyUnreachable(why)
+  return describeConnectError(why)
 }
 
 /** As of a node that has a cluster key, and shows it to a client that has no access key. */
-export const notTrusted = "its certificate is not trusted"
+export const untrustedCertificate = "its certificate is not trusted"
 
 const noNode = "is no node of this release"
 

@@ -10,11 +10,11 @@ import { defaults } from "../../api/Limits.ts"
 import { type Grant, Waiting } from "../../api/Locks.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import type { Acquire, Free, Group, Operation, Outcome, Problem, Release } from "../../api/rpc/Conversation.ts"
-import { endSession, renewed } from "../../older/client/HttpSessions.ts"
-import { type NodeVersion, telling } from "../../older/client/NodeVersion.ts"
+import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
+import { type NodeVersion, withVersionListener } from "../../older/client/NodeVersion.ts"
 import { tooOld } from "../../older/client/OlderNode.ts"
+import { CurrentCredentials } from "./Credentials.ts"
 import { withKey } from "./HttpNode.ts"
-import { Proofs } from "./Credentials.ts"
 import * as ProvenHttp from "./ProvenHttp.ts"
 
 // The node checks its own limits, so the client checks none.
@@ -40,13 +40,13 @@ export const makeApiClient = Effect.fnUntraced(function*(
   /** What sends the requests where there is nothing to prove. */
   plainHttp: Layer.Layer<HttpClient.HttpClient> = FetchHttpClient.layer
 ) {
-  const [proof, ...others] = yield* yield* Proofs
+  const [proof, ...others] = yield* yield* CurrentCredentials
   const isProven = proof !== undefined && baseUrl.startsWith("https:")
   const key = isProven ? proof.key : null
   const isProxied = [proof, ...others].at(-1)?.pin === null
   const all = key === null ? headers : Effect.map(headers, (own) => withKey(own, key, isProxied))
   const transformClient = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
-    HttpClient.mapRequestEffect(telling(untraced(client)), (request) => withHeaders(request, all))
+    HttpClient.mapRequestEffect(withVersionListener(untraced(client)), (request) => withHeaders(request, all))
   return yield* HttpApiClient.make(api, { baseUrl, transformClient }).pipe(
     Effect.provide(isProven ? ProvenHttp.layer([proof, ...others]) : plainHttp)
   )
@@ -146,7 +146,7 @@ const inSession = (
   const done = seqDone === undefined ? {} : { seqDone }
   switch (operation._tag) {
     case "RenewSession":
-      return renewed(node, { session, ...done }, operation)
+      return renewalOutcome(node, { session, ...done }, operation)
     case "EndSession":
       return Effect.as(endSession(node, session), { _tag: "SessionEnded", id })
     case "Acquire":
@@ -277,7 +277,9 @@ export const problemOf = (error: unknown): Problem | null => {
   if (!(error instanceof Error) || !("_tag" in error)) return null
   if (problems.has(String(error._tag))) return error as Problem
   // The answer comes from a node of another release, or from something between the client and the node.
-  if (isRefusal(error)) return new InvalidRequest({ field: "request", detail: "The server refuses it as a request." })
+  if (isPermanentRejection(error)) {
+    return new InvalidRequest({ field: "request", detail: "The server refuses it as a request." })
+  }
   // The request was refused before its content was read: it is too large, or comes from a forbidden origin.
   if ("type" in error && "status" in error && "detail" in error && Number(error.status) < 500) {
     return new InvalidRequest({ field: "body", detail: String(error.detail) })
@@ -286,7 +288,7 @@ export const problemOf = (error: unknown): Problem | null => {
 }
 
 /** Whether a server refuses for good, with an answer that this release does not know. */
-export const isRefusal = (error: unknown): boolean => {
+export const isPermanentRejection = (error: unknown): boolean => {
   if (!HttpClientError.isHttpClientError(error)) return false
   const status = error.response?.status ?? 500
   return status >= 400 && status < 500 && !notNow.has(status)

@@ -11,12 +11,12 @@ import { isNotAllowed, type NotAllowed } from "../../api/LaterProblems.ts"
 import type { Group, Operation } from "../../api/rpc/Conversation.ts"
 import { CurrentHostNames } from "../../net/HostNames.ts"
 import { NodeVersion } from "../../older/client/NodeVersion.ts"
-import { NoAnswer, noneAnswers, type NoNodeAnswers } from "../ClientErrors.ts"
-import { Heard } from "../WatchCursor.ts"
+import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"
+import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
+import { describeHttpError } from "./HttpErrors.ts"
 import type { HttpNode } from "./HttpNode.ts"
-import { isRefusal, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
-import { whyNoNode } from "./HttpErrors.ts"
+import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 
 /** If a node has not answered within this time, the client gives it up. The look-up of its name does not count. */
 const answerMillisMax = 3_000
@@ -85,7 +85,7 @@ const claimOf = ({ session }: Group, operation: Operation): string | null =>
     : JSON.stringify([Redacted.value(session), operation.owner, operation.lock])
 
 const silenceOf = (address: string, error: unknown) =>
-  new NoAnswer({ address, why: whyNoNode(error), ...(isNotAllowed(error) ? { refusal: error } : {}) })
+  new NoAnswer({ address, why: describeHttpError(error), ...(isNotAllowed(error) ? { refusal: error } : {}) })
 
 const lost = (address: string) => new NoAnswer({ address, why: "ended the connection" })
 
@@ -124,7 +124,7 @@ const tellEvents = Effect.fnUntraced(function*(
   prefix: string,
   queue: Queue.Enqueue<WatchEvent>
 ): Effect.fn.Return<never, NoNodeAnswers | NotAllowed> {
-  const heard = new Heard()
+  const heard = new WatchCursor()
   let hasBegun = false
   while (true) {
     const silent: Array<NoAnswer> = []
@@ -132,7 +132,7 @@ const tellEvents = Effect.fnUntraced(function*(
       const tell = (event: WatchEvent) => Effect.asVoid(Queue.offerAll(queue, heard.hear(event)))
       const listen = Effect.gen(function*() {
         const failure = yield* listenTo(yield* answering(node), prefix, heard.after, tell)
-        if (isRefusal(failure)) return yield* silenceOf(node.url, failure)
+        if (isPermanentRejection(failure)) return yield* silenceOf(node.url, failure)
         heard.ended()
         hasBegun = true
         if (Schema.isSchemaError(failure) && heard.after !== undefined) {
@@ -141,7 +141,7 @@ const tellEvents = Effect.fnUntraced(function*(
       })
       yield* Effect.catchTag(listen, "NoAnswer", (error) => Effect.sync(() => silent.push(error)))
     }
-    if (!hasBegun || silent.some(({ refusal }) => refusal !== undefined)) return yield* noneAnswers(silent)
+    if (!hasBegun || silent.some(({ refusal }) => refusal !== undefined)) return yield* unreachableError(silent)
     yield* Effect.sleep(pauseMillis)
   }
 })

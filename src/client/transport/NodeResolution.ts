@@ -9,7 +9,7 @@ import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import * as HostNames from "../../net/HostNames.ts"
 
 /** Each node once, in the order of the names. */
-export const nodesBehind = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<ReadonlyArray<HostAndPort>> =>
+export const expandNodes = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<ReadonlyArray<HostAndPort>> =>
   Effect.map(Effect.forEach(nodes, behind, { concurrency: "unbounded" }), (found) => [
     ...new Map(found.flat().map((node) => [formatAddress(node), node])).values()
   ])

@@ -4,11 +4,15 @@
 import { Effect, type Layer } from "effect"
 import { HttpClient } from "effect/http"
 import { make } from "../../net/ProvenHttp.ts"
-import type { Proof } from "./Credentials.ts"
-import { dialProven, find } from "./TlsDial.ts"
+import type { Credentials } from "./Credentials.ts"
+import { dialVerified, resolveHost } from "./TlsDial.ts"
 
 /** Idle connections end by themselves. */
-export const layer = (proofs: readonly [Proof, ...ReadonlyArray<Proof>]): Layer.Layer<HttpClient.HttpClient> =>
+export const layer = (
+  proofs: readonly [Credentials, ...ReadonlyArray<Credentials>]
+): Layer.Layer<HttpClient.HttpClient> =>
   HttpClient.layerMergedContext(
-    make((to) => Effect.flatMap(find(to), (found) => Effect.map(dialProven(found, proofs, "1.2"), ({ tls }) => tls)))
+    make((to) =>
+      Effect.flatMap(resolveHost(to), (found) => Effect.map(dialVerified(found, proofs, "1.2"), ({ tls }) => tls))
+    )
   )

@@ -5,12 +5,12 @@ import { Effect, Layer, Option, Queue, Stream } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
-import { inOlderWords } from "../../older/client/OlderNode.ts"
+import { toLegacyBatch } from "../../older/client/OlderNode.ts"
 import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
-import { type Watched, watchEvents } from "../RpcWatch.ts"
+import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import * as ConversationLink from "./ConversationLink.ts"
-import { nodesBehind } from "./NodeResolution.ts"
+import { expandNodes } from "./NodeResolution.ts"
 
 /** The timeout for a node's first response. */
 const responseMillisMax = 3_000
@@ -21,7 +21,7 @@ export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTran
     let found: ReadonlyMap<string, HostAndPort> = new Map()
     return {
       nodes: nodes.map(formatAddress),
-      nodesNow: Effect.map(nodesBehind(nodes), (now) => {
+      nodesNow: Effect.map(expandNodes(nodes), (now) => {
         found = new Map(now.map((node) => [formatAddress(node), node]))
         return [...found.keys()]
       }),
@@ -38,10 +38,10 @@ const watch = (nodes: ReadonlyArray<HostAndPort>, prefix: string) =>
       nodes,
       prefix,
       // A slow consumer applies backpressure to the connection, and the node eventually ends the watch.
-      tell: (watched) => isConnectionEvent(watched) ? Effect.void : Effect.asVoid(Queue.offer(queue, watched))
+      onUpdate: (watched) => isConnectionEvent(watched) ? Effect.void : Effect.asVoid(Queue.offer(queue, watched))
     }), { bufferSize: 256 })
 
-const isConnectionEvent = (watched: Watched): watched is Exclude<Watched, WatchEvent> =>
+const isConnectionEvent = (watched: WatchUpdate): watched is Exclude<WatchUpdate, WatchEvent> =>
   watched.event === "watching" || watched.event === "lost"
 
 type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
@@ -59,7 +59,7 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: str
   const older = yield* Effect.mapError(ConversationLink.open(to, onOutcomes, 1), noAnswer)
   yield* Effect.mapError(awaitReady(older), noAnswer)
   const link = toLink(older, address, noAnswer)
-  return { ...link, send: (groups) => Effect.suspend(() => link.send(inOlderWords(groups, address, onOutcomes))) }
+  return { ...link, send: (groups) => Effect.suspend(() => link.send(toLegacyBatch(groups, address, onOutcomes))) }
 })
 
 /** A node's first frame reports the leader. */

@@ -9,21 +9,21 @@ import { anyName, nameOf, protocolsOfOperator } from "../../net/Greeting.ts"
 import * as HostNames from "../../net/HostNames.ts"
 import { contextWithout, type MinVersion } from "../../net/SecureContexts.ts"
 import * as Tls from "../../net/Tls.ts"
-import { codeOf, NotProven } from "../ClientErrors.ts"
-import { notTrusted } from "./HttpErrors.ts"
-import type { Proof } from "./Credentials.ts"
+import { codeOf, CredentialsError } from "../ClientErrors.ts"
+import type { Credentials } from "./Credentials.ts"
+import { untrustedCertificate } from "./HttpErrors.ts"
 
 /** A node, and the addresses at which it may be. */
-export interface Found extends HostAndPort {
+export interface ResolvedNode extends HostAndPort {
   readonly addresses: ReadonlyArray<string>
 }
 
 /** The time for a connection begins when the node is found. */
-export const find = (node: HostAndPort): Effect.Effect<Found, Error> =>
+export const resolveHost = (node: HostAndPort): Effect.Effect<ResolvedNode, Error> =>
   Effect.map(HostNames.find(node.host), (addresses) => ({ ...node, addresses }))
 
 /** Options for a socket. */
-export const waysTo = ({ addresses, host, port }: Found) => ({
+export const socketOptions = ({ addresses, host, port }: ResolvedNode) => ({
   host,
   port,
   ...HostNames.ways(addresses, attemptMillis)
@@ -34,31 +34,31 @@ const attemptMillis = 250
 
 interface Dialed {
   readonly tls: Tls.TLSSocket
-  readonly proof: Proof
+  readonly proof: Credentials
 }
 
 /**
  * Connects with the first of these proofs whose pin the node can show. Nodes speak TLS 1.3; `ofOthers` is the oldest
  * TLS of those whom an authority vouches for, such as a proxy.
  */
-export const dialProven = (
-  to: Found,
-  [proof, next, ...others]: readonly [Proof, ...ReadonlyArray<Proof>],
+export const dialVerified = (
+  to: ResolvedNode,
+  [proof, next, ...others]: readonly [Credentials, ...ReadonlyArray<Credentials>],
   ofOthers: MinVersion = "1.3"
 ): Effect.Effect<Dialed, Error> =>
   Effect.matchEffect(dialWith(to, proof, ofOthers), {
     onSuccess: (tls) => Effect.succeed({ tls, proof }),
     onFailure: (error) =>
-      next !== undefined && error instanceof NotProven
-        ? dialProven(to, [next, ...others], ofOthers)
+      next !== undefined && error instanceof CredentialsError
+        ? dialVerified(to, [next, ...others], ofOthers)
         : Effect.fail(error)
   })
 
-const dialWith = (to: Found, { besides, ca, own, pin }: Proof, ofOthers: MinVersion) => {
+const dialWith = (to: ResolvedNode, { besides, ca, own, pin }: Credentials, ofOthers: MinVersion) => {
   const { name = to.host } = to
   const minVersion = pin === null && own === null ? ofOthers : "1.3"
   const options: Tls.ConnectionOptions = {
-    ...waysTo(to),
+    ...socketOptions(to),
     ...ca === undefined && own === null
       ? { secureContext: contextWithout(minVersion) }
       : { minVersion: `TLSv${minVersion}` },
@@ -74,8 +74,8 @@ const dialWith = (to: Found, { besides, ca, own, pin }: Proof, ofOthers: MinVers
     Effect.map((tls) => tls.setNoDelay(true)),
     Effect.mapError((cause) => {
       const error = whyNot(cause, name)
-      const isHint = error instanceof NotProven && besides !== undefined
-      return isHint ? new NotProven(`${error.message}; ${besides}`) : error
+      const isHint = error instanceof CredentialsError && besides !== undefined
+      return isHint ? new CredentialsError(`${error.message}; ${besides}`) : error
     })
   )
 }
@@ -91,27 +91,27 @@ const identity = (name: string, address: string, isOperator: boolean): Tls.Conne
   return isOperator ? { servername: anyName, checkServerIdentity } : {}
 }
 
-const mismatch = (tls: Tls.TLSSocket, expected: string): NotProven | null => {
+const mismatch = (tls: Tls.TLSSocket, expected: string): CredentialsError | null => {
   const certificate = tls.getPeerX509Certificate()
   const shown = certificate === undefined ? "" : pinOf(certificate)
-  return shown.startsWith(expected) ? null : new NotProven(
+  return shown.startsWith(expected) ? null : new CredentialsError(
     `is not the cluster of this key: the key expects ${expected.slice(0, 4)}…, it shows ${shown.slice(0, 4)}…`
   )
 }
 
 const whyNot = (cause: Error & { readonly cert?: Certificate }, name: string): Error => {
   const code = codeOf(cause)
-  if (code === "") return new NotProven(cause.message)
+  if (code === "") return new CredentialsError(cause.message)
   // TLS reports these when the answer is not TLS.
-  if (/^ERR_SSL_(WRONG_VERSION|PACKET_LENGTH)/.test(code)) return new NotProven(notEncrypted)
-  if (/^ERR_SSL_.*PROTOCOL/.test(code)) return new NotProven(tooOld)
-  if (code.startsWith("ERR_SSL_")) return new NotProven(`refuses the handshake (${code})`)
+  if (/^ERR_SSL_(WRONG_VERSION|PACKET_LENGTH)/.test(code)) return new CredentialsError(notEncrypted)
+  if (/^ERR_SSL_.*PROTOCOL/.test(code)) return new CredentialsError(tooOld)
+  if (code.startsWith("ERR_SSL_")) return new CredentialsError(`refuses the handshake (${code})`)
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
-    return new NotProven(`shows a certificate that does not name ${name}, but ${namesOf(cause.cert)}`)
+    return new CredentialsError(`shows a certificate that does not name ${name}, but ${namesOf(cause.cert)}`)
   }
   if (!/CERT|SIGNATURE/.test(code)) return cause
-  return new NotProven(
-    `${notTrusted} (${code}): \`ca\` or HOLDFAST_CA_FILE names whom to trust`
+  return new CredentialsError(
+    `${untrustedCertificate} (${code}): \`ca\` or HOLDFAST_CA_FILE names whom to trust`
   )
 }
 

@@ -7,8 +7,8 @@ import { Config, Effect, Option } from "effect"
 import { readFile } from "node:fs/promises"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { pemOf } from "../../node/config/ConfigFile.ts"
-import { NotProven } from "../ClientErrors.ts"
-import type { Proof } from "./Credentials.ts"
+import { CredentialsError } from "../ClientErrors.ts"
+import type { Credentials } from "./Credentials.ts"
 
 const variable = "HOLDFAST_CA_FILE"
 
@@ -16,7 +16,10 @@ const variable = "HOLDFAST_CA_FILE"
 const nodes = "default"
 
 /** The same proof for each way in which the other side may be trusted. `ca` is the option of the client. */
-export const trusting = (proof: Proof, ca?: string): Effect.Effect<ReadonlyArray<Proof>, NotProven> => {
+export const withTrustRoots = (
+  proof: Credentials,
+  ca?: string
+): Effect.Effect<ReadonlyArray<Credentials>, CredentialsError> => {
   if (ca !== undefined) return Effect.succeed(ways(proof, ca === nodes ? {} : { ca }))
   const path = Effect.orElseSucceed(Config.option(Config.String(variable)), Option.none)
   return Effect.flatMap(path, (found) => {
@@ -30,26 +33,27 @@ export const trusting = (proof: Proof, ca?: string): Effect.Effect<ReadonlyArray
   })
 }
 
-const ways = (proof: Proof, authorities: { readonly ca?: string }): ReadonlyArray<Proof> => {
+const ways = (proof: Credentials, authorities: { readonly ca?: string }): ReadonlyArray<Credentials> => {
   const byAuthority = { ...proof, pin: null, ...authorities }
   return proof.pin === null ? [byAuthority] : [proof, byAuthority]
 }
 
-const textOf = (path: string): Effect.Effect<string, NotProven> =>
+const textOf = (path: string): Effect.Effect<string, CredentialsError> =>
   Effect.tryPromise({
     try: () => readFile(path).then(pemOf),
     catch: (thrown) =>
-      new NotProven(`${variable} cannot be read: ${thrown instanceof Error ? thrown.message : "no error"}`)
+      new CredentialsError(`${variable} cannot be read: ${thrown instanceof Error ? thrown.message : "no error"}`)
   }).pipe(
     // Without one, TLS would trust all authorities that Node trusts.
-    Effect.filterOrFail(hasCertificate, () => new NotProven(`${variable} names a file without a certificate in PEM`))
+    Effect.filterOrFail(hasCertificate, () =>
+      new CredentialsError(`${variable} names a file without a certificate in PEM`))
   )
 
 const hasCertificate = (text: unknown): boolean =>
   typeof text === "string" && /-----BEGIN (TRUSTED )?CERTIFICATE-----/.test(text)
 
 /** Fails at once if the option names no authority. */
-export const checkAuthorities = (ca: string | undefined): Effect.Effect<void, InvalidRequest> =>
+export const checkCa = (ca: string | undefined): Effect.Effect<void, InvalidRequest> =>
   ca === undefined || ca === nodes || hasCertificate(ca) ? Effect.void : Effect.fail(
     new InvalidRequest({
       field: "ca",

@@ -16,7 +16,7 @@ export const renewSession = ({ client, version }: NodeClient, session: SessionId
   )
 
 /** With `ttlMs` the session gets another TTL, and the answer says which one counts. */
-export const renewed = (
+export const renewalOutcome = (
   node: NodeClient,
   inSession: InSession,
   { _tag, id, ...asked }: Renewal
@@ -44,7 +44,7 @@ export const endSession = ({ client, version }: NodeClient, session: SessionId) 
 type Renewal = Extract<Operation, { readonly _tag: "RenewSession" }>
 
 /** First asks the node something that each release knows, to find out what it understands. */
-export const meet = (client: ApiClient): Effect.Effect<NodeClient, unknown> => {
+export const probeVersion = (client: ApiClient): Effect.Effect<NodeClient, unknown> => {
   const version = new NodeVersion()
   return Effect.as(version.note(client.health.alive()), { client, version })
 }

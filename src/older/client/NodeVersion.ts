@@ -19,7 +19,7 @@ const Listener = Context.Reference<(answer: Answered) => void>("client/transport
 })
 
 /** The same client, which also reports each answer to the listener. */
-export const telling = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
+export const withVersionListener = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
   HttpClient.transform(
     client,
     (answered) =>

@@ -5,7 +5,7 @@
 import { NodeTooOld } from "../../api/Problems.ts"
 import { type Group, laterFields, type Operation, type Outcome } from "../../api/rpc/Conversation.ts"
 
-export const inOlderWords = (
+export const toLegacyBatch = (
   groups: ReadonlyArray<Group>,
   address: string,
   hear: (outcomes: ReadonlyArray<Outcome>) => void

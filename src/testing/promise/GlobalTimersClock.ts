@@ -4,12 +4,12 @@
  */
 import { Clock, Effect } from "effect"
 import * as timers from "node:timers"
-import { sleepBy } from "../../client/promise/Environment.ts"
+import { sleepWith } from "../../client/promise/Environment.ts"
 
 const real = { setTimeout: timers.setTimeout, now: performance.now }
 
 /** Keeps the timers that are there now, whatever the test puts in their place later. */
-export const clockOfTest = (): Clock.Clock => {
+export const globalTimersClock = (): Clock.Clock => {
   const { clearTimeout, Date, performance, setTimeout } = globalThis
   const { now } = performance
   // Some replace the timers and `Date`, and nothing else.
@@ -25,6 +25,6 @@ export const clockOfTest = (): Clock.Clock => {
     currentTimeNanos: Effect.sync(currentTimeNanosUnsafe),
     monotonicTimeNanosUnsafe,
     monotonicTimeNanos: Effect.sync(monotonicTimeNanosUnsafe),
-    sleep: sleepBy({ clearTimeout, setTimeout })
+    sleep: sleepWith({ clearTimeout, setTimeout })
   }
 }

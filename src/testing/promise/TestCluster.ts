@@ -6,15 +6,15 @@
  */
 /// <reference lib="esnext.disposable" />
 import { Clock, Context, Effect, Layer, ManagedRuntime } from "effect"
-import { ofClient, unless, wrongOptions } from "../../client/promise/ArgumentChecks.ts"
+import { checkOptions, clientOptionNames, ifValid } from "../../client/promise/ArgumentChecks.ts"
+import { defaultEnvironment } from "../../client/promise/Environment.ts"
 import { clientOver } from "../../client/promise/PromiseClient.ts"
 import type { ClientOptions } from "../../client/promise/PromiseClientOptions.ts"
-import { run } from "../../client/promise/RunPromise.ts"
-import { surroundings } from "../../client/promise/Environment.ts"
 import type { LockInfo } from "../../client/promise/ReadTypes.ts"
+import { run } from "../../client/promise/RunPromise.ts"
 import type { Client, LockMode } from "../../client/promise/Types.ts"
 import { MemoryCluster, type Seat } from "../MemoryCluster.ts"
-import { clockOfTest } from "./GlobalTimersClock.ts"
+import { globalTimersClock } from "./GlobalTimersClock.ts"
 
 /**
  * A client of a cluster in memory. The program uses it as any other client, and the test disturbs it.
@@ -125,7 +125,7 @@ export interface TestCluster extends AsyncDisposable {
  * ```
  */
 export const createTestCluster = (): TestCluster => {
-  const around = Context.add(surroundings, Clock.Clock, clockOfTest())
+  const around = Context.add(defaultEnvironment, Clock.Clock, globalTimersClock())
   const runtime = ManagedRuntime.make(Layer.provideMerge(MemoryCluster.layer, Layer.succeedContext(around)))
   // Within it from the start: fibers keep the scheduler that they begin with.
   Effect.runSyncWith(around)(runtime.contextEffect)
@@ -146,7 +146,10 @@ export const createTestCluster = (): TestCluster => {
     Promise.all([...clients].map(closeNow)).then(() => Effect.runPromiseWith(around)(runtime.disposeEffect))
   return {
     createClient: (options = {}) =>
-      unless(wrongOptions(options, ofClient), () => ask(({ seat }) => Effect.sync(() => seat(options))).then(join)),
+      ifValid(
+        checkOptions(options, clientOptionNames),
+        () => ask(({ seat }) => Effect.sync(() => seat(options))).then(join)
+      ),
     look: (name) => ask(({ explain }) => explain(name)),
     until: (name, condition) => ask(({ until }) => until(name, condition)),
     close,

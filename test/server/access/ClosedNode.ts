@@ -9,8 +9,8 @@ import { join } from "node:path"
 import { format as formatKey, make as makeKey } from "../../../src/access/AccessKey.ts"
 import { type HostAndPort, parseAddress } from "../../../src/api/Address.ts"
 import { newKey } from "../../../src/cli/NewKey.ts"
+import { type Credentials, CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import { type ApiClient, makeApiClient } from "../../../src/client/transport/HttpOperations.ts"
-import { type Proof, Proofs } from "../../../src/client/transport/Credentials.ts"
 import { format } from "../../../src/net/ClusterKey.ts"
 import type { Operation, Right } from "../../../src/server/access/Required.ts"
 import { directory } from "../../cli/support/Directory.ts"
@@ -60,8 +60,12 @@ const make = Effect.gen(function*() {
   writeFileSync(clusterKeyFile, format([key]))
   const at = yield* RealNode.start(yield* directory, { clusterKeyFile })
   const own = { key: key.privateKey, cert: key.certificate }
-  const clientWith = (proof: Omit<Proof, "pin">) =>
-    Effect.provideService(makeApiClient(`https://${at.http}`), Proofs, Effect.succeed([{ pin: key.pin, ...proof }]))
+  const clientWith = (proof: Omit<Credentials, "pin">) =>
+    Effect.provideService(
+      makeApiClient(`https://${at.http}`),
+      CurrentCredentials,
+      Effect.succeed([{ pin: key.pin, ...proof }])
+    )
   const operator = yield* clientWith({ key: null, own })
   const keyFor = (account: string, ...may: ReadonlyArray<string>) =>
     Effect.map(operator.access.makeKey({ payload: { account, may } }), (made) => made.key)
@@ -96,7 +100,7 @@ const make = Effect.gen(function*() {
 
 /** Does something as a client of ours that has this key, or none. */
 export const proofsBy = ({ pin }: ClosedNode["Service"], key: string | null) =>
-  Effect.provideService(Proofs, Effect.succeed(key === null ? [] : [{ pin, key, own: null }]))
+  Effect.provideService(CurrentCredentials, Effect.succeed(key === null ? [] : [{ pin, key, own: null }]))
 
 /** The keys of one kind for an operation that needs this right. Undefined if there can be none. */
 export const kinds: Readonly<

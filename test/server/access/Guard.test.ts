@@ -118,7 +118,7 @@ describe("A refusal says", () => {
       const words =
         "looker may not acquire any lock: it has look:jobs/*. To allow it: holdfast key may looker 'look:jobs/*' "
       assert.strictEqual(detail, `${words}acquire:NAME`)
-      const refusal = errorOf({ name: "deploy/prod", wish: {} }, new Forbidden({ detail }))
+      const refusal = errorOf({ name: "deploy/prod", params: {} }, new Forbidden({ detail }))
       assert.strictEqual("detail" in refusal && refusal.detail, `${words}acquire:deploy/prod`)
     }).pipe(Effect.provide(live)))
 

@@ -8,7 +8,7 @@ import { answerTo, type ClosedNode, proofsBy, type Questions } from "./ClosedNod
 
 type Call = RpcGroup.Rpcs<typeof NodeRpcs>["_tag"]
 
-type Asked = readonly [does: Operation, ask: (node: RpcNode["ask"]) => Effect.Effect<unknown, unknown>]
+type Asked = readonly [does: Operation, ask: (node: RpcNode["rpc"]) => Effect.Effect<unknown, unknown>]
 
 const absent = { nodeId: "absent" } as never
 const lock = { name: "jobs/a", consistency: "linearizable" } as const
