@@ -15,7 +15,7 @@ export interface Said {
 const sayers = new Set(["logWarning", "logError", "lost", "wrong", "unknown"])
 
 /** Constants and functions that hold or make what is said. */
-const sentences = new Set(["sentences", "messageOf", "warningsOf", "unheldWords"])
+const sentences = new Set(["sentences", "messageOf", "warningsOf", "notHeldMessage"])
 
 export const saidIn = (path: string, text: string): ReadonlyArray<Said> => {
   const { program } = parse(path, text)

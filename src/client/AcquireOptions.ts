@@ -2,7 +2,7 @@
  * The options of an acquire, the same for Effect programs and for promises. Only the type of durations differs.
  */
 import type { LockMode } from "../api/Fields.ts"
-import type { LockRef } from "./EnclosingLocks.ts"
+import type { LockRef } from "./engine/AcquireRequest.ts"
 
 export interface AcquireOptions<Duration> {
   /** How long the lock stays held after its holder has died, 1 second to 1 day. Default: the client's `ttl`. */

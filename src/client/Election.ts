@@ -64,7 +64,7 @@ export const lead = <A, E, R>(
 export const observe = (client: Engine, name: string): Stream.Stream<Leader | null, AskError | NoNodeAnswers> =>
   client.watch(name).pipe(
     Stream.filter((event) => isAbout(event, name)),
-    Stream.mapEffect(() => Effect.map(client.look(name), ({ holders }) => leaderOf(holders[0]))),
+    Stream.mapEffect(() => Effect.map(client.get(name), ({ holders }) => leaderOf(holders[0]))),
     Stream.changesWith((one, other) => one?.token === other?.token)
   )
 

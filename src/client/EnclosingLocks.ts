@@ -4,16 +4,8 @@
  */
 import { Context, Effect } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
+import type { GetHeldLocks } from "./engine/AcquireRequest.ts"
 import type { HeldLock } from "./engine/HeldLock.ts"
-
-/** A lock and its fencing token. */
-export interface LockRef {
-  readonly name: string
-  readonly token: number
-}
-
-/** Returns the locks that are kept at the moment of the call. */
-export type GetHeldLocks = () => ReadonlyArray<LockRef>
 
 const storage = Symbol.for("holdfast/keeping")
 
@@ -29,7 +21,7 @@ export const addLocks = (
 ): GetHeldLocks =>
 () => {
   const kept = isOver() ? [] : locks.filter(({ loss }) => loss === null)
-  return [...outer(), ...kept.map(({ facts: { name, token } }) => ({ name, token }))]
+  return [...outer(), ...kept.map(({ grant: { name, token } }) => ({ name, token }))]
 }
 
 /** Runs an effect as the work of these locks. */

@@ -74,7 +74,7 @@ export const forceRelease = (
     const asked = yield* read(options)
     if (asked.token !== undefined) return yield* client.free(name, asked)
     // The request may be sent twice. With its token the second copy cannot take the lock from the next holder.
-    const { holders: [holder, ...others] } = yield* client.look(name)
+    const { holders: [holder, ...others] } = yield* client.get(name)
     const isOne = holder !== undefined && others.length === 0
     return yield* client.free(name, isOne ? { ...asked, token: holder.token } : asked)
   }).pipe(

@@ -132,14 +132,14 @@ const assertHeld = (held: HeldLock): Effect.Effect<void, LockLost> =>
 
 /** A lock that its holder released is not lost. */
 const assertNotLost = (held: HeldLock): Effect.Effect<void, LockLost> =>
-  Effect.suspend(() => held.unwantedLoss === null ? Effect.void : Effect.fail(held.unwantedLoss))
+  Effect.suspend(() => held.unexpectedLoss === null ? Effect.void : Effect.fail(held.unexpectedLoss))
 
 const lost = (held: HeldLock): Effect.Effect<never, LockLost> =>
   Effect.callback((resume) => Effect.sync(held.onLost((loss) => resume(Effect.fail(loss)))))
 
 export const lockOf = (client: Engine, held: HeldLock): Lock => ({
   name: held.name,
-  token: Effect.as(assertNotLost(held), held.facts.token),
+  token: Effect.as(assertNotLost(held), held.grant.token),
   state: Effect.sync(() => held.state),
   leftMillis: Effect.sync(() => held.leftMillis),
   get signal() {

@@ -183,7 +183,7 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
       observe: Election.observe(client, name)
     }),
     watch: (prefix = "") => Stream.filter(client.watch(prefix), isOfLocks),
-    get: (name) => client.look(name),
+    get: (name) => client.get(name),
     free: (name, options) => forceRelease(client, name, options),
     check: (name, token) => client.check(name, token)
   }

@@ -7,8 +7,7 @@ import { defaults as limits } from "../api/Limits.ts"
 import { InvalidRequest } from "../api/Problems.ts"
 import type { AcquireOptions, BaseWorkOptions } from "./AcquireOptions.ts"
 import { parseMillis, type ShortDuration } from "./Durations.ts"
-import type { GetHeldLocks } from "./EnclosingLocks.ts"
-import type { AcquireRequest } from "./engine/AcquireRequest.ts"
+import type { AcquireRequest, GetHeldLocks } from "./engine/AcquireRequest.ts"
 
 /** Milliseconds, text such as `"15 seconds"` or `"15s"`, or any other duration of Effect's. */
 export type DurationInput = Duration.Input | ShortDuration

@@ -40,7 +40,7 @@ export class HeldLocks {
   /** The client loses the lock before the cluster can grant it to another client. Returns whether it held the lock. */
   lose(name: string): boolean {
     const held = this.of(name)
-    for (const { facts: { session } } of held) {
+    for (const { grant: { session } } of held) {
       const { id } = session
       session.expired()
       if (id !== null) this.#endSession(id)

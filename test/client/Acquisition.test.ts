@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { NoLeader } from "../../src/api/Problems.ts"
-import { ask } from "../../src/client/engine/Question.ts"
+import { callWithoutSession } from "../../src/client/engine/Client.ts"
 import { makeByHand } from "./ByHand.ts"
 
 describe("An acquire", () => {
@@ -16,12 +16,12 @@ describe("An acquire", () => {
     const waiting = client.acquire("a", { waitMillis: 5000 })
     client.refuse(client.take()[0]!, new NoLeader({}))
     client.pass(200)
-    client.engine.tend()
+    client.dispatcher.tick()
     client.settle()
     client.pass(4790)
-    client.engine.tend()
+    client.dispatcher.tick()
     client.pass(20)
-    client.engine.tend()
+    client.dispatcher.tick()
     client.settle()
     assert.strictEqual(waiting.refusal, "WaitTimeout")
   })
@@ -33,9 +33,9 @@ describe("An acquire", () => {
     const asked = client.acquire("b", { params: { maxHoldMs: 1000 }, waitMillis: 10_000 })
     client.take().forEach(client.perform)
     client.lose()
-    client.engine.unlinked()
+    client.dispatcher.disconnected()
     client.pass(1600)
-    client.engine.linked()
+    client.dispatcher.connected()
     client.settle()
     assert.strictEqual(held.lock?.state, "held")
     assert.strictEqual(asked.lock?.state, "held")
@@ -56,7 +56,7 @@ describe("An acquire", () => {
     assert.strictEqual(question?.operation._tag, "Acquire")
     for (let waited = 0; waited < 1500; waited += 50) {
       client.pass(50)
-      client.engine.tend()
+      client.dispatcher.tick()
     }
     assert.strictEqual(asked.refusal, "Unavailable")
     client.settle()
@@ -84,16 +84,16 @@ describe("A client that waits for as much as a node takes of it", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
-    const question = { session: null, deadline: Infinity, waits: true, settle: () => {} }
+    const question = { session: null, deadline: Infinity, isBlocking: true, settle: () => {} }
     const calls = Array.from(
       { length: 130_000 },
-      () => client.engine.submit({ ...question, operation: (id) => ({ _tag: "Ping", id }) })
+      () => client.dispatcher.submit({ ...question, operation: (id) => ({ _tag: "Ping", id }) })
     )
     assert.strictEqual(client.acquire("b").refusal, "Overloaded")
     assert.strictEqual(client.acquire("b", { waitMillis: null }).refusal, "Overloaded")
-    const looking = ask(client.engine, "b", (id) => ({ _tag: "Look", id, lock: "b" }), "Seen")
+    const looking = callWithoutSession(client.dispatcher, "b", (id) => ({ _tag: "Look", id, lock: "b" }), "Seen")
     assert.strictEqual(Effect.runSync(Effect.flip(looking))._tag, "Overloaded")
-    calls.forEach((call) => client.engine.drop(call))
+    calls.forEach((call) => client.dispatcher.drop(call))
     const again = client.acquire("b")
     client.settle()
     assert.deepStrictEqual([held.lock?.state, again.lock?.state], ["held", "held"])
@@ -149,7 +149,7 @@ describe("A grant of which too little is left", () => {
     const second = client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
     assert.strictEqual(second.lock?.state, "held")
-    assert.isAbove(second.lock!.token, first.lock!.facts.token)
+    assert.isAbove(second.lock!.token, first.lock!.grant.token)
     assert.deepStrictEqual(client.holders("a"), [second.lock!.token])
   })
 })
@@ -163,9 +163,9 @@ describe("The handles of one owner", () => {
     const { signal } = two.lock!
     one.lock!.release(() => {})
     assert.strictEqual(two.lock!.state, "lost")
-    assert.strictEqual(two.lock!.unwantedLoss?.reason, "released")
+    assert.strictEqual(two.lock!.unexpectedLoss?.reason, "released")
     assert.isTrue(signal.aborted)
-    assert.isNull(one.lock!.unwantedLoss)
+    assert.isNull(one.lock!.unexpectedLoss)
     const again = client.acquire("a", { owner: "me" })
     const other = client.acquire("a")
     client.settle()
@@ -185,7 +185,7 @@ describe("The handles of one owner", () => {
       if (answer === "lost") client.lose()
       if (answer === "heard") {
         client.hear()
-        second.lock!.takeBack()
+        second.lock!.discard()
       } else second.acquisition.cancel()
       client.settle()
       assert.strictEqual(first.lock?.state, "held")
@@ -218,7 +218,7 @@ describe("The handles of one owner", () => {
     client.refuse(client.take()[0]!, new NoLeader({}))
     const second = client.acquire("a", { owner: "me" })
     client.live(1000)
-    assert.isAbove(second.lock!.token, first.lock!.facts.token)
+    assert.isAbove(second.lock!.token, first.lock!.grant.token)
     assert.deepStrictEqual(client.holders("a"), [second.lock!.token])
   })
 

@@ -142,13 +142,13 @@ describe("A lock that is taken for at least an hour", () => {
 
 describe("A node of release 0.1", () => {
   it("is asked for no lock that it could not keep", () => {
-    const { acquire, engine, hear, perform, take } = makeByHand()
+    const { acquire, dispatcher, hear, perform, take } = makeByHand()
     const asked = acquire("report", { atLeastMillis: hour })
     take().forEach(perform)
     hear()
     const renewal = take()
     assert.deepStrictEqual(renewal.map(({ operation }) => operation._tag), ["RenewSession"])
-    engine.hear(renewal.map(({ operation: { id } }) => ({ _tag: "SessionRenewed", id })))
+    dispatcher.receive(renewal.map(({ operation: { id } }) => ({ _tag: "SessionRenewed", id })))
     assert.strictEqual(asked.refusal, "NodeTooOld")
     assert.deepStrictEqual(take().map(({ operation }) => operation._tag), ["EndSession"])
   })
@@ -193,17 +193,17 @@ describe("A lock that stays taken", () => {
   })
 
   it("is not ended by its client if that does not hear whether the cluster keeps it", () => {
-    const { acquire, engine, holders, live, lose, pass, perform, settle, take } = makeByHand()
+    const { acquire, dispatcher, holders, live, lose, pass, perform, settle, take } = makeByHand()
     const asked = acquire("report", { atLeastMillis: hour })
     settle()
     let isDone = false
     asked.lock!.finish(() => (isDone = true))
     take().forEach(perform)
     lose()
-    engine.unlinked()
+    dispatcher.disconnected()
     pass(14_000)
-    asked.lock!.look()
-    engine.linked()
+    asked.lock!.checkExpiry()
+    dispatcher.connected()
     live(1_000)
     assert.isTrue(isDone)
     assert.lengthOf(holders("report"), 1)

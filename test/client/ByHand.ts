@@ -7,12 +7,11 @@ import { SessionId } from "../../src/api/Fields.ts"
 import type { Group, Operation, Outcome, Problem } from "../../src/api/rpc/Conversation.ts"
 import type { AcquireError } from "../../src/client/ClientErrors.ts"
 import type { AcquireRequest } from "../../src/client/engine/AcquireRequest.ts"
-import { Acquisition, type Ground } from "../../src/client/engine/Acquisition.ts"
+import { Acquisition } from "../../src/client/engine/Acquisition.ts"
 import type { Call } from "../../src/client/engine/Call.ts"
-import { Engine } from "../../src/client/engine/Dispatcher.ts"
+import { Dispatcher } from "../../src/client/engine/Dispatcher.ts"
 import type { HeldLock } from "../../src/client/engine/HeldLock.ts"
-import { packed } from "../../src/client/engine/Packing.ts"
-import { Sessions } from "../../src/client/engine/SessionPool.ts"
+import { SessionPool } from "../../src/client/engine/SessionPool.ts"
 import { LockName, RequestId } from "../../src/lock/Identifiers.ts"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
 import type { RaftNode } from "../../src/node/RaftNode.ts"
@@ -109,13 +108,13 @@ const requestOf = (name: string, options: Partial<AcquireRequest>): AcquireReque
   ...options
 })
 
-const ask = (ground: Ground, request: AcquireRequest): Asked => {
+const ask = (dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest): Asked => {
   const asked: { -readonly [Key in keyof Asked]: Asked[Key] } = {
     acquisition: undefined as never,
     lock: null,
     refusal: null
   }
-  asked.acquisition = new Acquisition(ground, request, {
+  asked.acquisition = new Acquisition(dispatcher, sessions, request, {
     granted: (lock) => void (asked.lock = lock),
     rejected: ({ _tag }) => void (asked.refusal = _tag)
   })
@@ -137,23 +136,23 @@ const makeSleepers = () => {
 }
 
 /** Ignores all requests to look for a leader or to send. */
-const deaf = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRefused() {} }
+const deaf = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRejected() {} }
 
 export const makeByHand = () => {
   let now = 0
   const outbox = Effect.runSync(Queue.unbounded<Call>())
   const clock = { now: () => now, atLeast: () => now }
   const sleepers = makeSleepers()
-  const engine = new Engine({ ...deaf, clock, random: () => 0.5, outbox })
-  const sessions = new Sessions({ engine, label: "", fork: sleepers.fork })
+  const dispatcher = new Dispatcher({ ...deaf, clock, random: () => 0.5, outbox })
+  const sessions = new SessionPool({ dispatcher, label: "", fork: sleepers.fork })
   const told: Array<Outcome> = []
   const node = makeNode(() => now, (outcome) => told.push(outcome))
   const take = (): ReadonlyArray<Sent> => {
     if (Queue.sizeUnsafe(outbox) === 0) return []
-    const calls = engine.sendable(Effect.runSync(Queue.takeAll(outbox)))
-    return packed(calls, now).flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
+    const batches = dispatcher.toBatches(Effect.runSync(Queue.takeAll(outbox)))
+    return batches.flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
   }
-  const hear = () => engine.hear(told.splice(0))
+  const hear = () => dispatcher.receive(told.splice(0))
   /** Everything is done and heard, and all that follows from it. */
   const settle = () => {
     for (let sent = take(); sent.length > 0 || told.length > 0; sent = take()) {
@@ -161,15 +160,15 @@ export const makeByHand = () => {
       hear()
     }
   }
-  engine.linked()
+  dispatcher.connected()
   return {
-    engine,
+    dispatcher,
     /** Begins an acquire, which waits for ever unless it is said otherwise. */
     acquire: (name: string, options: Partial<AcquireRequest> = {}) =>
-      ask({ engine, sessions, answerMillis: 10_000 }, requestOf(name, options)),
+      ask(dispatcher, sessions, requestOf(name, options)),
     close: (done = () => {}) => {
       sessions.close()
-      if (!sessions.cleanup.await(done)) done()
+      if (!sessions.cleanup.wait(done)) done()
     },
     /** What the client sends now, in its order. */
     take,
@@ -179,7 +178,7 @@ export const makeByHand = () => {
     /** What was done and not heard is never heard. */
     lose: () => void (told.length = 0),
     /** The node answers that it was not done. */
-    refuse: ({ operation: { id } }: Sent, problem: Problem) => engine.hear([{ _tag: "Failed", id, problem }]),
+    refuse: ({ operation: { id } }: Sent, problem: Problem) => dispatcher.receive([{ _tag: "Failed", id, problem }]),
     settle,
     /** Time passes, and nothing is sent or heard meanwhile. */
     pass: (millis: number) => {
@@ -191,7 +190,7 @@ export const makeByHand = () => {
       for (const end = now + millis; now < end;) {
         now += 50
         node.tick()
-        engine.tend()
+        dispatcher.tick()
         settle()
       }
     },

@@ -6,7 +6,7 @@ import { Effect, Queue } from "effect"
 import { TestClock } from "effect/testing"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
 import { NoAnswer } from "../../src/client/ClientErrors.ts"
-import { makeWishes, run } from "../../src/client/engine/Connector.ts"
+import { Connector } from "../../src/client/engine/Connector.ts"
 import { makeByHand } from "./ByHand.ts"
 
 /** How long a client bears the silence of a node that owes it an answer, and how often it asks meanwhile. */
@@ -20,7 +20,7 @@ const patience = (ttlMillis: number) => {
   let questions = 0
   for (let isLeft = false; !isLeft && millis < 10_000; millis += 50) {
     client.pass(50)
-    isLeft = client.engine.tend()
+    isLeft = client.dispatcher.tick()
     questions += client.take().filter(({ operation }) => operation._tag === "Ping").length
   }
   return { millis, questions }
@@ -42,11 +42,11 @@ describe("A node that is silent", () => {
     client.take()
     for (let millis = 0; millis < 700; millis += 50) {
       client.pass(50)
-      assert.isFalse(client.engine.tend())
+      assert.isFalse(client.dispatcher.tick())
     }
     client.acquire("b", { ttlMillis: 1000 })
     client.take()
-    assert.isFalse(client.engine.tend())
+    assert.isFalse(client.dispatcher.tick())
   })
 })
 
@@ -57,9 +57,9 @@ describe("A session that no node opens", () => {
       const client = makeByHand()
       const asked = client.acquire("a", { waitMillis: 2000 })
       client.refuse(client.take()[0]!, problem)
-      assert.strictEqual(client.engine.problem, problem)
+      assert.strictEqual(client.dispatcher.problem, problem)
       client.pass(2050)
-      client.engine.tend()
+      client.dispatcher.tick()
       assert.strictEqual(asked.refusal, problem === unknown ? "Unavailable" : problem._tag)
     }
   })
@@ -74,14 +74,14 @@ describe("A client without a node", () => {
     client.settle()
     held.lock!.release(() => {})
     client.take()
-    client.engine.unlinked()
+    client.dispatcher.disconnected()
     for (let millis = 0; millis < 300_000; millis += 50) {
       if (millis % 200 === 0) client.acquire("b", { ttlMillis }).acquisition.cancel()
       client.pass(50)
-      client.engine.tend()
+      client.dispatcher.tick()
     }
-    assert.strictEqual(Queue.sizeUnsafe(client.engine.options.outbox), 0)
-    client.engine.linked()
+    assert.strictEqual(Queue.sizeUnsafe(client.dispatcher.options.outbox), 0)
+    client.dispatcher.connected()
     assert.deepStrictEqual(client.take().map(({ operation }) => operation._tag).toSorted(), ["Acquire", "Release"])
   })
 })
@@ -90,7 +90,7 @@ describe("A node that ends each connection at once", () => {
   it.effect("is tried again after ever longer pauses", () =>
     Effect.gen(function*() {
       let connections = 0
-      const { engine } = makeByHand()
+      const { dispatcher } = makeByHand()
       const transport = {
         nodes: ["n"],
         followsLeader: false,
@@ -102,7 +102,7 @@ describe("A node that ends each connection at once", () => {
             return { address, send: () => Effect.void, ended }
           })
       }
-      yield* Effect.forkChild(run(engine, transport, makeWishes()))
+      yield* Effect.forkChild(new Connector(dispatcher, transport).run)
       yield* Effect.replicateEffect(TestClock.adjust(50), 200, { discard: true })
       assert.isAtLeast(connections, 10)
       assert.isAtMost(connections, 30)

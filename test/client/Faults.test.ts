@@ -100,7 +100,10 @@ describe("A client without any node", () => {
     assert.deepStrictEqual(told, [])
     yield* pass(10_000)
     assert.lengthOf(told, 1)
-    assert.match(told[0]!, /^no node .* answers at .*127\.0\.0\.1:7081 \(connection refused\).* keeps trying$/)
+    assert.match(
+      told[0]!,
+      /^no Holdfast node is reachable at .*127\.0\.0\.1:7081 \(connection refused\).* keeps retrying$/
+    )
     faults.refusing.clear()
     yield* during(Fiber.join(waiting))
   })

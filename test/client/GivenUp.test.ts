@@ -8,9 +8,9 @@ import { makeByHand } from "./ByHand.ts"
 
 /** Nothing is renewed until the client takes its locks for lost, and no longer: the cluster has a while to go. */
 const lost = (client: ReturnType<typeof makeByHand>) => {
-  client.engine.unlinked()
+  client.dispatcher.disconnected()
   client.pass(13_600)
-  client.engine.linked()
+  client.dispatcher.connected()
 }
 
 describe("A session that the client gave up", () => {

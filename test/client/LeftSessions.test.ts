@@ -75,7 +75,7 @@ describe("A client that has closed", () => {
 
   it("waits for nothing when no node was asked to open one", () => {
     const client = makeByHand()
-    client.engine.unlinked()
+    client.dispatcher.disconnected()
     client.acquire("a")
     let isClosed = false
     client.close(() => (isClosed = true))

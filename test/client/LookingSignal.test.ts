@@ -2,12 +2,12 @@
  * A signal that looks first: however it is asked whether it has aborted, no timer need have run.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { looking } from "../../src/client/engine/LookingSignal.ts"
+import { checkOnRead } from "../../src/client/engine/HeldLock.ts"
 
 describe("A signal that looks first", () => {
   const late = () => {
     const controller = new AbortController()
-    return looking(controller.signal, () => controller.abort(new Error("late")))
+    return checkOnRead(controller.signal, () => controller.abort(new Error("late")))
   }
 
   it("has aborted by the time that it is asked", () => {
@@ -17,7 +17,7 @@ describe("A signal that looks first", () => {
   })
 
   it("says no while there is nothing to see", () => {
-    const signal = looking(new AbortController().signal, () => {})
+    const signal = checkOnRead(new AbortController().signal, () => {})
     assert.isFalse(signal.aborted)
     assert.isUndefined(signal.reason)
     signal.throwIfAborted()

@@ -10,11 +10,11 @@ import { makeByHand } from "./ByHand.ts"
 describe("The claim of an owner", () => {
   it("has no grant from before a released one, in any order of the outcomes", () => {
     const claim = new OwnedClaim(() => {})
-    assert.isFalse(claim.hasGivenBack(1))
+    assert.isFalse(claim.hasReleased(1))
     for (const token of [7, 5]) {
-      claim.releasing(token)
-      claim.released()
-      assert.deepStrictEqual([5, 6, 7, 8].map((one) => claim.hasGivenBack(one)), [true, true, true, false])
+      claim.beginRelease(token)
+      claim.endRelease()
+      assert.deepStrictEqual([5, 6, 7, 8].map((one) => claim.hasReleased(one)), [true, true, true, false])
     }
   })
 })

@@ -16,7 +16,7 @@ describe("A client of promises", () => {
     vi.useFakeTimers()
     await using client = await createClient({ nodes: [`127.0.0.1:${port}`] })
     const error: unknown = await client.acquire("a", { wait: 1000 }).catch((error: unknown) => error)
-    assert.match(String(error), /no node has answered in time at .* \(connection refused\)/)
+    assert.match(String(error), /no node responded in time at .* \(connection refused\)/)
   })
 
   it("warns by a warning of the process", async () => {

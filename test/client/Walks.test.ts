@@ -51,8 +51,8 @@ class Walk {
   /** Locks that the client believes to hold but does not hold. */
   get lies(): ReadonlyArray<string> {
     return this.#held.filter(({ asked: { lock }, name }) =>
-      lock!.state !== "lost" && !this.#client.holders(name).includes(lock!.facts.token)
-    ).map(({ asked, name }) => `${name} ${asked.lock!.facts.token}`)
+      lock!.state !== "lost" && !this.#client.holders(name).includes(lock!.grant.token)
+    ).map(({ asked, name }) => `${name} ${asked.lock!.grant.token}`)
   }
 
   /** All callers give up, and the cluster can be reached again. */
@@ -105,7 +105,7 @@ class Walk {
 
   #letGo(one: Wanted, then: () => void = () => {}): void {
     one.isOver = true
-    if (this.#rng.chance(0.2)) one.asked.lock!.takeBack()
+    if (this.#rng.chance(0.2)) one.asked.lock!.discard()
     else one.asked.lock!.release(then)
   }
 
@@ -129,7 +129,7 @@ class Walk {
 
   /** What has not been heard by then is lost, and what was under way may be, or comes late. */
   #unlink(): void {
-    if (this.#isLinked) this.#client.engine.unlinked()
+    if (this.#isLinked) this.#client.dispatcher.disconnected()
     this.#isLinked = false
     if (this.#rng.chance(0.5)) this.#client.hear()
     this.#client.lose()
@@ -138,12 +138,12 @@ class Walk {
 
   #link(): void {
     this.#isLinked = true
-    this.#client.engine.linked()
+    this.#client.dispatcher.connected()
   }
 
   #pass(millis: number): void {
     this.#client.pass(millis)
-    this.#client.engine.tend()
+    this.#client.dispatcher.tick()
     this.#client.wake()
   }
 }

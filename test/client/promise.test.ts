@@ -95,8 +95,8 @@ for (const transport of ["rpc", "http"] as const) {
             : "speaks no HTTP: the HTTP port is another, 8081 unless it is set"
           assert.strictEqual(
             error.message,
-            `"report": no node has answered in time at ${nodes[0]} (${why}); nothing is held, and whatever was ` +
-              "asked is withdrawn"
+            `"report": no node responded in time at ${nodes[0]} (${why}); the request was canceled and ` +
+              "holds no lock"
           )
         })))
 

@@ -63,9 +63,9 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a client waits for the end of a lock that is over",
-    file: "client/engine/Notices.ts",
-    from: "if (notice !== undefined) grant",
-    to: "if (notice !== undefined && notice.endsInMs > 0) grant",
+    file: "client/engine/ClientSession.ts",
+    from: "if (notice !== undefined) handle",
+    to: "if (notice !== undefined && notice.endsInMs > 0) handle",
     drive: "node",
     needsTaking: true
   },

@@ -113,18 +113,18 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
     name: "a lease counts from when the answer came",
     file: "client/engine/ClientSession.ts",
     from: "this.#renewedAt = Math.max(this.#renewedAt, call.sentAt)",
-    to: "this.#renewedAt = this.options.engine.now"
+    to: "this.#renewedAt = this.dispatcher.now"
   },
   {
     name: "a client believes in its lease to the very end of its TTL and beyond",
     file: "client/engine/ClientSession.ts",
-    from: "this.#renewedAt + this.options.ttlMillis * lostPart",
-    to: "this.#renewedAt + this.options.ttlMillis * 1.2"
+    from: "this.#renewedAt + this.ttlMillis * lostFraction",
+    to: "this.#renewedAt + this.ttlMillis * 1.2"
   },
   {
     name: "a lock is held on when its session is lost",
     file: "client/engine/ClientSession.ts",
-    from: "    for (const grant of this.grants.keys()) grant.lose(reason)\n",
+    from: "    for (const handle of this.#held.keys()) handle.lose(reason)\n",
     to: ""
   }
 ]

@@ -14,7 +14,7 @@ import type { SessionId } from "../../api/Fields.ts"
 import { NoLeader, SessionExpired } from "../../api/Problems.ts"
 import { connectToAny } from "../../client/AdminClient.ts"
 import type { CredentialsError } from "../../client/ClientErrors.ts"
-import { isName, wrongName } from "../../client/LockOptions.ts"
+import { invalidName, isName } from "../../client/LockOptions.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { describeCredentialsError } from "../../client/transport/HttpErrors.ts"
 import { makeApiClient, problemOf } from "../../client/transport/HttpOperations.ts"
@@ -69,7 +69,7 @@ export const askHttp = Effect.fnUntraced(function*<A>(
   name: string | null,
   use: (ask: Ask) => Effect.Effect<A, unknown>
 ) {
-  if (name !== null && !isName(name)) return yield* Effect.fail(wrongName)
+  if (name !== null && !isName(name)) return yield* Effect.fail(invalidName)
   const addresses = yield* expandNodes(yield* resolveNodes(nodes, process.env))
   const ask = yield* makeAsk(addresses, firstOverHttp)
   return yield* checkForRestore(addresses, Effect.mapError(use(ask), (error) => failureOf(name ?? "", error)))

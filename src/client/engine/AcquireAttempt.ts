@@ -1,220 +1,267 @@
 /**
- * One question for a lock, from its first attempt until it is decided or withdrawn. Several acquires of one named
- * owner that want the same share it, and the grant.
+ * One acquire request to the cluster, from its first transmission until it is decided or withdrawn. Acquires with the
+ * same explicit owner and parameters share one attempt and its grant.
  *
- * If nobody wants the answer any more, nothing stays behind: the waiter leaves the queue, and a grant that is on its
- * way is released. This goes on in the background while the session lives. The end of the session ends the rest.
+ * When the last caller leaves, the attempt cleans up in the background: the waiter leaves the queue, and a grant in
+ * transit is released. The end of the session removes whatever remains.
  */
 import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
-import type { Operation, Outcome, Problem } from "../../api/rpc/Conversation.ts"
-import type { AcquireRequest } from "./AcquireRequest.ts"
-import type { Acquisition } from "./Acquisition.ts"
-import type { Call, Settled, TimedOut } from "./Call.ts"
-import { type ClientSession, lostPart } from "./ClientSession.ts"
-import { type Engine, graceMillis } from "./Dispatcher.ts"
-import { giveBack, leaving } from "./GivingBack.ts"
-import { type GrantFacts, HeldLock } from "./HeldLock.ts"
-import { keptBy, operationOf, soonMillis, waitOf } from "./Operations.ts"
+import type { Acquire, Outcome, Problem } from "../../api/rpc/Conversation.ts"
+import { type AcquireRequest, waitMillisMax } from "./AcquireRequest.ts"
+import type { Call, CallResult, TimedOut } from "./Call.ts"
+import { type ClientSession, lostFraction } from "./ClientSession.ts"
+import { graceMillis } from "./Dispatcher.ts"
+import { type Grant, HeldLock } from "./HeldLock.ts"
 import type { OwnedClaim } from "./OwnedClaim.ts"
-import type { Seqs } from "./SequenceWindow.ts"
+import type { Waiter } from "./SequenceWindow.ts"
+
+/** An acquire that waits for the result of an attempt. */
+export interface AttemptCaller {
+  readonly request: AcquireRequest
+  readonly startedAt: number
+  readonly deadline: number
+  readonly granted: (lock: HeldLock) => void
+  /** The grant ended, by its `maxHold` or by a release, before the response arrived. The session may still be live. */
+  readonly missed: () => void
+  /** `isFresh` is false if the rejection may predate this caller. */
+  readonly failed: (problem: Problem, isFresh: boolean) => void
+  /** `problem` is null if no node has reported a reason. */
+  readonly timedOut: (problem: Problem | null) => void
+}
 
 type Granted = Extract<Outcome, { readonly _tag: "Granted" }>
 
-export class Asking {
-  readonly #request: AcquireRequest
-  /** What a grant will have in common with this question. The claim is set if the caller named the owner. */
-  readonly #facts: Pick<GrantFacts, "session" | "name" | "owner" | "claim">
-  readonly #callers = new Set<Acquisition>()
+/** Most locks are granted sooner. After this wait, the client also sends the caller's locks for deadlock detection. */
+const deadlockCheckMillis = 1_000
+
+/** The most held locks that a node accepts in one acquire. */
+const heldLocksMax = 64
+
+/** Excludes `Forbidden`: a node that denies an account a lock removes the account's waiter itself. */
+const withdrawalRetryOn: ReadonlySet<Problem["_tag"]> = new Set(["Unauthenticated"])
+
+export class AcquireAttempt implements Waiter {
   seq: number
+  readonly #session: ClientSession
+  readonly #request: AcquireRequest
+  readonly #owner: string
+  /** Set if the caller specified the owner. */
+  readonly #claim: OwnedClaim | null
+  readonly #callers = new Set<AttemptCaller>()
   #call: Call | null = null
   #isSent = false
-  /** Until when the node was asked to let it wait. */
-  #askedUntil = 0
-  /** The cluster has granted the lock, even if the client still asks about the rest of its hold. */
+  /** The end of the wait that was requested from the node. */
+  #waitsUntil = 0
+  /** The cluster has granted the lock, and the client is only confirming the remaining `maxHold`. */
   #isGranted = false
   #isOver = false
 
   constructor(session: ClientSession, request: AcquireRequest, claim: OwnedClaim | null) {
+    this.#session = session
     this.#request = request
-    this.#facts = { session, name: request.name, owner: request.owner ?? session.nextOwner(), claim }
-    this.seq = session.nextSeq()
-    if (this.isWaiting) session.waiters.set(this, true)
+    this.#owner = request.owner ?? session.nextOwner()
+    this.#claim = claim
+    this.seq = session.seqs.next()
+    if (this.isWaiting) session.seqs.addWaiter(this)
   }
 
-  /** Whether it waits in the queue, or will. */
+  /** Whether the attempt is in the lock's queue or about to join it. */
   get isWaiting(): boolean {
     return this.#request.waitMillis !== null && !this.#isOver
   }
 
-  /** Whether the answer is also one to that request. */
-  answers({ waitMillis, params }: AcquireRequest): boolean {
+  /** Whether the result of this attempt is also a valid result for the given request. */
+  satisfies({ params, waitMillis }: AcquireRequest): boolean {
     return waitMillis !== null && this.isWaiting && JSON.stringify(params) === JSON.stringify(this.#request.params)
   }
 
-  join(caller: Acquisition): void {
+  join(caller: AttemptCaller): void {
     this.#callers.add(caller)
     if (this.#call === null) {
-      this.#ask()
-      this.#facts.claim?.enter(this)
-    } else if (caller.deadline < this.#call.deadline) this.#ask()
-    else if (this.#isSent && caller.deadline > this.#askedUntil) this.proceed()
+      this.#submit()
+      this.#claim?.addAttempt(this)
+    } else if (caller.deadline < this.#call.deadline) this.#submit()
+    else if (this.#isSent && caller.deadline > this.#waitsUntil) this.resend()
   }
 
-  /** The caller does not want the lock any more. */
-  leave(caller: Acquisition): void {
+  /** Removes a caller that no longer wants the lock. */
+  leave(caller: AttemptCaller): void {
     this.#callers.delete(caller)
     if (this.#callers.size === 0 && !this.#isOver) this.#withdraw()
   }
 
-  /** Sends it, if it may go and has no answer yet. */
-  proceed(): void {
-    if (this.#call !== null) this.#engine.again(this.#call)
+  resend(): void {
+    if (this.#call !== null) this.#session.dispatcher.resend(this.#call)
   }
 
-  renumber(seqs: Seqs): void {
-    const before = this.seq
-    this.seq = seqs.next()
-    seqs.done(before)
-    this.proceed()
+  renumber(seq: number): void {
+    this.seq = seq
+    this.resend()
   }
 
-  get #engine(): Engine {
-    return this.#facts.session.options.engine
+  get #isCurrent(): boolean {
+    return this.#claim?.isCurrent(this) !== false
   }
 
-  get #isItsTurn(): boolean {
-    return this.#facts.claim?.isTurnOf(this) !== false
-  }
-
-  /** Asks until the first of the callers gives up. The others then go on. */
-  #ask(): void {
-    const { session } = this.#facts
-    const waits = this.isWaiting && !this.#isGranted
+  /** Submits a call with the earliest deadline of all callers. When it times out, the others continue. */
+  #submit(): void {
+    const session = this.#session
+    const { dispatcher } = session
+    const isBlocking = this.isWaiting && !this.#isGranted
     const [first] = this.#callers
     let deadline = Infinity
     for (const caller of this.#callers) deadline = Math.min(deadline, caller.deadline)
-    if (this.#call !== null) this.#engine.drop(this.#call)
-    this.#call = this.#engine.submit({
+    if (this.#call !== null) dispatcher.drop(this.#call)
+    this.#call = dispatcher.submit({
       session,
       operation: (id, now) => this.#operation(id, now),
-      deadline: this.#isGranted ? Math.max(deadline, this.#engine.now) + graceMillis : deadline,
-      waits,
-      ...(waits && first?.request.heldLocks?.().length ? { moreAt: first.since + soonMillis } : undefined),
-      mayGo: () => session.isReady && this.#isItsTurn,
-      outlasts: () => this.#askedUntil > deadline || !this.#isItsTurn,
-      settle: (settled) => this.#settle(settled)
+      deadline: this.#isGranted ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
+      isBlocking,
+      ...(isBlocking && first?.request.heldLocks?.().length
+        ? { updateAt: first.startedAt + deadlockCheckMillis }
+        : undefined),
+      canSend: () => session.isReady && this.#isCurrent,
+      hasLocalDeadline: () => this.#waitsUntil > deadline || !this.#isCurrent,
+      settle: (result) => this.#settle(result)
     })
   }
 
-  #operation(id: number, now: number): Operation {
+  #operation(id: number, now: number): Acquire {
     this.#isSent = true
     const [first] = this.#callers
-    const asked = { id, owner: this.#facts.owner, seq: this.seq }
-    for (const { deadline } of this.#callers) this.#askedUntil = Math.max(this.#askedUntil, deadline)
-    if (first === undefined || !this.isWaiting || this.#isGranted) {
-      return operationOf(this.#request, { ...asked, waitMs: 0 })
+    for (const { deadline } of this.#callers) this.#waitsUntil = Math.max(this.#waitsUntil, deadline)
+    const waits = first !== undefined && this.isWaiting && !this.#isGranted
+    const { name: lock, params, traceparent } = this.#request
+    return {
+      _tag: "Acquire",
+      lock,
+      id,
+      owner: this.#owner,
+      seq: this.seq,
+      waitMs: waits ? Math.ceil(Math.max(1, Math.min(this.#waitsUntil - now, waitMillisMax))) : 0,
+      ...(waits ? holdingOf(first, now) : undefined),
+      ...params,
+      ...(traceparent === undefined ? undefined : { traceparent })
     }
-    const kept = keptBy(first.request, now - first.since)
-    return operationOf(this.#request, { ...asked, waitMs: waitOf(this.#askedUntil - now), ...kept })
   }
 
-  #settle(settled: Settled): void {
-    if (settled._tag === "TimedOut") return this.#timedOut(settled)
-    if (settled._tag === "Granted" && !this.#isGranted && this.#isToConfirm(settled)) {
+  #settle(result: CallResult): void {
+    if (result._tag === "TimedOut") return this.#timedOut(result)
+    if (result._tag === "Granted" && !this.#isGranted && this.#needsConfirmation(result)) {
       this.#isGranted = true
-      return this.#ask()
+      return this.#submit()
     }
     this.#end()
-    if (settled._tag === "Granted") this.#grant(settled)
-    else if (settled._tag === "Failed") this.#fail(settled.problem)
-    else throw new Error(`broken invariant: ${settled._tag} settles no acquire`)
-    return this.#facts.claim?.leave(this)
+    if (result._tag === "Granted") this.#grant(result)
+    else if (result._tag === "Failed") this.#fail(result.problem)
+    else throw new Error(`broken invariant: Acquire returned ${result._tag}`)
+    return this.#claim?.removeAttempt(this)
   }
 
-  #timedOut({ isLinked, problem }: TimedOut): void {
-    const { isClosed, now } = this.#engine
-    const late = [...this.#callers].filter(({ deadline }) => deadline <= now || isClosed)
-    const isItsTurn = this.#isItsTurn
-    for (const caller of late) this.#callers.delete(caller)
+  #timedOut({ isConnected, problem }: TimedOut): void {
+    const { isClosed, now } = this.#session.dispatcher
+    const expired = [...this.#callers].filter(({ deadline }) => deadline <= now || isClosed)
+    const isCurrent = this.#isCurrent
+    for (const caller of expired) this.#callers.delete(caller)
     if (this.#callers.size === 0) this.#withdraw()
-    else this.#ask()
-    for (const caller of late) {
-      // If others go on, or were before it, no node says that the time of this one is over.
-      const isAlone = this.#askedUntil <= caller.deadline && isItsTurn
-      caller.timedOut(problem ?? (isAlone || !isLinked ? null : new WaitTimeout({})))
+    else this.#submit()
+    for (const caller of expired) {
+      // No node reports this caller's timeout if other callers wait longer or another attempt was ahead of this one.
+      const wasNodeDue = this.#waitsUntil <= caller.deadline && isCurrent
+      caller.timedOut(problem ?? (wasNodeDue || !isConnected ? null : new WaitTimeout({})))
     }
   }
 
-  /** Nobody can join any more. */
+  /** From now on no caller can join. */
   #end(): void {
     this.#isOver = true
-    this.#facts.session.waiters.delete(this)
+    this.#session.seqs.removeWaiter(this)
   }
 
-  // A caller that got the grant may have released it already when the next one hears of it.
+  // One caller may release the grant before the next caller is notified of it.
   #grant(granted: Granted): void {
-    const { claim, session } = this.#facts
+    const session = this.#session
     session.seqs.done(this.seq)
-    if (session.hasEnded && this.#isInTheWay) giveBack({ ...this.#facts, token: granted.token })
+    if (session.isKnownOver && this.#needsCleanup) session.releaseInBackground(this.#grantOf(granted))
     for (const caller of this.#callers) {
-      if (session.hasEnded) caller.failed(new SessionExpired({}))
-      else if (granted.expiresInMs === 0 || claim?.hasGivenBack(granted.token) === true) caller.missed()
-      else caller.granted(this.#lockOf(granted))
+      if (session.isKnownOver) caller.failed(new SessionExpired({}), true)
+      else if (granted.expiresInMs === 0 || this.#claim?.hasReleased(granted.token) === true) caller.missed()
+      else caller.granted(new HeldLock(this.#grantOf(granted)))
     }
   }
 
-  // Each caller but the first may have come after the refusal, and asks for itself.
+  // Every caller but the first may have joined after the node rejected the request, and makes its own attempt.
   #fail(problem: Problem): void {
-    const { session } = this.#facts
-    if (this.#isInTheWay) this.#withdraw()
-    else session.seqs.done(this.seq)
-    if (problem._tag === "SessionExpired") session.expired()
+    if (this.#needsCleanup) this.#withdraw()
+    else this.#session.seqs.done(this.seq)
+    if (problem._tag === "SessionExpired") this.#session.expired()
     const [first] = this.#callers
     for (const caller of this.#callers) caller.failed(problem, caller === first)
   }
 
-  /** Whether what is left in the session blocks the client itself. */
-  get #isInTheWay(): boolean {
-    return this.#facts.claim === null && this.#facts.session.isInTheWay
+  /** Whether this attempt's claim would stay in an abandoned session and block other acquires, even this client's. */
+  get #needsCleanup(): boolean {
+    return this.#claim === null && this.#session.isLingering
   }
 
-  // The answer gives the rest of the hold as of some moment after the question was sent. If the lock took long to
-  // come, a second question gives a more precise rest. Over a slow link no answer is precise, so there is no third.
-  #isToConfirm({ holdEndsInMs }: Granted): boolean {
+  // The response reports the remaining `maxHold` as of some time after the request was sent. After a long wait, a
+  // second request gives a tighter bound. On a slow link no response is precise, so there is never a third.
+  #needsConfirmation({ holdEndsInMs }: Granted): boolean {
     if (holdEndsInMs === undefined) return false
-    return this.#engine.now - this.#call!.sentAt > this.#marginOf(holdEndsInMs) / 2
+    return this.#session.dispatcher.now - this.#call!.sentAt > this.#marginOf(holdEndsInMs) / 2
   }
 
-  // The acquire that got this grant first may have had a longer maxHold than this one.
+  // The acquire that first obtained this grant may have had a longer `maxHold` than this one.
   #marginOf(holdEndsInMs: number): number {
-    return Math.max(holdEndsInMs, this.#request.params.maxHoldMs ?? 0) * (1 - lostPart)
+    return Math.max(holdEndsInMs, this.#request.params.maxHoldMs ?? 0) * (1 - lostFraction)
   }
 
-  #lockOf({ holdEndsInMs: left, token }: Granted): HeldLock {
+  #grantOf({ holdEndsInMs: left, token }: Granted): Grant {
     const holdLostAt = left === undefined ? Infinity : this.#call!.sentAt + left - this.#marginOf(left)
-    return new HeldLock({ ...this.#facts, token, holdLostAt })
+    return {
+      session: this.#session,
+      name: this.#request.name,
+      owner: this.#owner,
+      claim: this.#claim,
+      token,
+      holdLostAt
+    }
   }
 
-  /** An acquire that does not wait takes the waiter out of the queue, and its answer shows a grant that came first. */
+  /** A non-blocking acquire removes the waiter from the queue, and its response reveals a grant that won the race. */
   #withdraw(): void {
-    const { claim, session } = this.#facts
+    const session = this.#session
+    const claim = this.#claim
     this.#end()
-    if (this.#call !== null) this.#engine.drop(this.#call)
+    if (this.#call !== null) session.dispatcher.drop(this.#call)
     if (!this.#isSent) {
       session.seqs.done(this.seq)
-      return claim?.leave(this)
+      return claim?.removeAttempt(this)
     }
-    this.#call = this.#engine.submit({
-      ...leaving(session),
+    this.#call = session.dispatcher.submit({
+      session,
       operation: (id, now) => this.#operation(id, now),
-      settle: (settled) => {
+      deadline: session.cleanupDeadline,
+      isBlocking: false,
+      retryOn: withdrawalRetryOn,
+      isCleanup: true,
+      settle: (result) => {
         session.seqs.done(this.seq)
-        const isHeld = settled._tag === "Granted" && settled.expiresInMs > 0
-        if (isHeld && this.#isInTheWay) giveBack({ ...this.#facts, token: settled.token })
-        else if (isHeld && claim?.hasGivenBack(settled.token) !== true) this.#lockOf(settled).takeBack()
-        claim?.leave(this)
+        if (result._tag === "Granted" && result.expiresInMs > 0) this.#discardGrant(this.#grantOf(result))
+        claim?.removeAttempt(this)
       }
     })
     return undefined
   }
+
+  #discardGrant(grant: Grant): void {
+    if (this.#needsCleanup) this.#session.releaseInBackground(grant)
+    else if (this.#claim?.hasReleased(grant.token) !== true) new HeldLock(grant).discard()
+  }
+}
+
+const holdingOf = ({ request, startedAt }: AttemptCaller, now: number): Pick<Acquire, "holding"> | undefined => {
+  if (request.heldLocks === undefined || now - startedAt < deadlockCheckMillis) return undefined
+  const holding = request.heldLocks().slice(0, heldLocksMax)
+  return holding.length === 0 ? undefined : { holding }
 }

@@ -1,21 +1,30 @@
 /**
- * What one acquire asks for, with its options checked.
+ * The validated parameters of one acquire.
  */
 import type { Wish } from "../../api/rpc/Conversation.ts"
-import type { GetHeldLocks } from "../EnclosingLocks.ts"
+
+/** A lock and its fencing token. */
+export interface LockRef {
+  readonly name: string
+  readonly token: number
+}
+
+/** Returns the locks that the caller holds at the time of the call. */
+export type GetHeldLocks = () => ReadonlyArray<LockRef>
 
 export interface AcquireRequest {
   readonly name: string
   readonly ttlMillis: number
-  /** How long to wait. With null it fails at once; with `Infinity` it waits for ever. */
+  /** How long to wait for the lock. Null fails at once if the lock is taken; `Infinity` waits forever. */
   readonly waitMillis: number | null
   readonly owner: string | null
+  /** The parameters that are sent to the node unchanged. */
   readonly params: Wish
-  /** The lock has a session of its own, which is renewed only while its work calls `beat` this often. */
+  /** The progress timeout. The lock gets a dedicated session, which is renewed only while the work calls `beat`. */
   readonly progressMillis?: number | undefined
-  /** The lock has a session of its own, and stays taken for so long from its grant when its work has ended. */
+  /** The minimum hold, measured from the grant. The lock gets a dedicated session. */
   readonly atLeastMillis?: number | undefined
-  /** Returns the locks that the caller keeps while it waits. */
+  /** The locks that the caller holds while it waits, for deadlock detection. */
   readonly heldLocks?: GetHeldLocks | undefined
   /** Describes an option that probably does not do what the caller expects. */
   readonly warning?: string | undefined

@@ -1,89 +1,54 @@
 /**
- * One acquire, from its beginning to its grant, its refusal, or its end by the caller. It asks the cluster, and asks
- * again if an answer decides nothing: see `Asking.ts`.
+ * One caller's acquire, from its start until it is granted, rejected or canceled. It makes a new `AcquireAttempt`
+ * whenever the previous one ends without a decision, for example because its session expired.
  */
 import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/Conversation.ts"
 import type { AcquireError, Unavailable } from "../ClientErrors.ts"
-import { Asking } from "./AcquireAttempt.ts"
+import { AcquireAttempt, type AttemptCaller } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
-import { closed, errorOf, full, unavailable } from "./CallErrors.ts"
-import type { Engine } from "./Dispatcher.ts"
+import { closedError, errorOf, overloadedError, unavailableError } from "./CallErrors.ts"
+import { type Dispatcher, requestTimeoutMillis } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
 import type { OwnedClaim } from "./OwnedClaim.ts"
-import type { Sessions } from "./SessionPool.ts"
+import type { SessionPool } from "./SessionPool.ts"
 
-export interface Listener {
+export interface AcquireListener {
   readonly granted: (lock: HeldLock) => void
-  readonly rejected: (refusal: AcquireError) => void
+  readonly rejected: (error: AcquireError) => void
 }
 
-export interface Ground {
-  readonly engine: Engine
-  readonly sessions: Sessions
-  /** How long an acquire that does not wait is tried. */
-  readonly answerMillis: number
-}
-
-export class Acquisition {
+export class Acquisition implements AttemptCaller {
   readonly request: AcquireRequest
+  readonly startedAt: number
   readonly deadline: number
-  readonly since: number
-  readonly #ground: Ground
-  readonly #listener: Listener
-  #asking: Asking | null = null
+  readonly #dispatcher: Dispatcher
+  readonly #sessions: SessionPool
+  readonly #listener: AcquireListener
+  #attempt: AcquireAttempt | null = null
   #isOver = false
 
-  constructor(ground: Ground, request: AcquireRequest, listener: Listener) {
-    this.#ground = ground
+  constructor(dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest, listener: AcquireListener) {
+    this.#dispatcher = dispatcher
+    this.#sessions = sessions
     this.request = request
     this.#listener = listener
-    this.since = ground.engine.now
-    this.deadline = this.since + (request.waitMillis ?? ground.answerMillis)
-    if (ground.engine.isFull) this.#refuse(full())
-    else this.begin()
+    this.startedAt = dispatcher.now
+    this.deadline = this.startedAt + (request.waitMillis ?? requestTimeoutMillis)
+    if (dispatcher.isFull) this.#reject(overloadedError())
+    else this.#start()
   }
 
-  /** Stops the acquire. Does nothing if it is decided already. */
+  /** Stops the acquire. Does nothing if it is already decided. */
   cancel(): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#asking?.leave(this)
-  }
-
-  begin(): void {
-    const { sessions } = this.#ground
-    const { name, owner, waitMillis } = this.request
-    if (sessions.isClosed) return this.#refuse(closed())
-    const session = sessions.of(this.request)
-    const claim = owner === null ? null : session.claims.of(name, owner)
-    if (claim?.isWaiting === true && waitMillis === null && !claim.isHeld) return this.#look(claim)
-    this.#asking = claim?.questionFor(this.request) ?? new Asking(session, this.request, claim)
-    return this.#asking.join(this)
-  }
-
-  // If an owner that waits sent an acquire without a wait, the cluster would remove it from the queue. So the client
-  // reads the lock instead.
-  #look(claim: OwnedClaim): void {
-    const { name: lock } = this.request
-    this.#asking = null
-    this.#ground.engine.submit({
-      session: null,
-      operation: (id) => ({ _tag: "Look", id, lock }),
-      deadline: this.deadline,
-      waits: false,
-      settle: (settled) => {
-        if (this.#isOver) return undefined
-        if (claim.isHeld) return this.begin()
-        if (settled._tag === "Seen") return this.#refuse(new LockHeld(settled.lock))
-        return this.timedOut(settled._tag === "Failed" || settled._tag === "TimedOut" ? settled.problem : null)
-      }
-    })
+    this.#attempt?.leave(this)
   }
 
   granted(lock: HeldLock): void {
     if (lock.loss !== null) {
-      // Too little of its hold was left to be useful.
+      // Too little of its `maxHold` was left to be useful.
       lock.release(() => {})
       return this.missed()
     }
@@ -91,45 +56,69 @@ export class Acquisition {
     return this.#listener.granted(lock)
   }
 
-  /** The grant ended before its answer arrived, by its maxHold or by a release. The session may still live. */
   missed(): void {
-    if (!this.#isPastDeadline) return this.begin()
+    if (!this.#isPastDeadline) return this.#start()
     return this.timedOut(this.request.waitMillis === null ? null : new WaitTimeout({}))
   }
 
-  /** `isOwn` is false if the refusal may be older than this acquire. */
-  failed(problem: Problem, isOwn = true): void {
-    const { sessions } = this.#ground
-    if (sessions.isClosed) return this.#refuse(closed())
-    const isPassing = problem._tag === "SessionExpired" || problem._tag === "RequestStale" ||
+  failed(problem: Problem, isFresh: boolean): void {
+    if (this.#sessions.isClosed) return this.#reject(closedError())
+    const isRetryable = problem._tag === "SessionExpired" || problem._tag === "RequestStale" ||
       problem._tag === "WaitTimeout"
-    if ((isPassing || !isOwn) && !this.#isPastDeadline) return this.begin()
-    if (problem._tag === "LockHeld" && sessions.endings.await(() => this.#askAnew(problem))) return undefined
-    // An acquire with a bounded wait fails with `WaitTimeout` in both cases.
+    if ((isRetryable || !isFresh) && !this.#isPastDeadline) return this.#start()
+    // The holder may be an abandoned session of this client that is about to end.
+    if (problem._tag === "LockHeld" && this.#sessions.endRequests.wait(() => this.#retry(problem))) return undefined
+    // A bounded wait fails with `WaitTimeout` whether or not it was part of a deadlock.
     const isBounded = problem._tag === "Deadlock" && this.request.waitMillis !== Infinity
-    return this.#refuse(isBounded ? new WaitTimeout({ circle: problem.circle }) : problem)
+    return this.#reject(isBounded ? new WaitTimeout({ circle: problem.circle }) : problem)
   }
 
-  // The lock may have been held by an older session of this client, which has ended by now.
-  #askAnew(problem: Problem): void {
-    if (this.#isOver) return undefined
-    return this.#isPastDeadline ? this.#refuse(problem) : this.begin()
+  timedOut(problem: Problem | null): void {
+    if (problem !== null) return this.#reject(problem)
+    if (this.#sessions.isClosed) return this.#reject(closedError())
+    return this.#reject(unavailableError(this.request.name, this.#dispatcher.nodeErrors))
   }
 
   get #isPastDeadline(): boolean {
-    return this.#ground.engine.now >= this.deadline - 1
+    return this.#dispatcher.now >= this.deadline - 1
   }
 
-  /** Its time is over. Without a problem no node has said why. */
-  timedOut(problem: Problem | null): void {
-    const { engine, sessions } = this.#ground
-    if (problem !== null) return this.#refuse(problem)
-    return this.#refuse(sessions.isClosed ? closed() : unavailable(this.request.name, engine.tried))
+  #start(): void {
+    const { name, owner, waitMillis } = this.request
+    if (this.#sessions.isClosed) return this.#reject(closedError())
+    const session = this.#sessions.sessionFor(this.request)
+    const claim = owner === null ? null : session.claims.getOrCreate(name, owner)
+    if (claim?.isWaiting === true && waitMillis === null && !claim.isHeld) return this.#readInstead(claim)
+    this.#attempt = claim?.attemptFor(this.request) ?? new AcquireAttempt(session, this.request, claim)
+    return this.#attempt.join(this)
   }
 
-  #refuse(refusal: Problem | Unavailable): void {
+  // A non-blocking acquire by an owner that is waiting would remove it from the queue, so the client reads the lock.
+  #readInstead(claim: OwnedClaim): void {
+    const { name: lock } = this.request
+    this.#attempt = null
+    this.#dispatcher.submit({
+      session: null,
+      operation: (id) => ({ _tag: "Look", id, lock }),
+      deadline: this.deadline,
+      isBlocking: false,
+      settle: (result) => {
+        if (this.#isOver) return undefined
+        if (claim.isHeld) return this.#start()
+        if (result._tag === "Seen") return this.#reject(new LockHeld(result.lock))
+        return this.timedOut(result._tag === "Failed" || result._tag === "TimedOut" ? result.problem : null)
+      }
+    })
+  }
+
+  #retry(problem: Problem): void {
+    if (this.#isOver) return undefined
+    return this.#isPastDeadline ? this.#reject(problem) : this.#start()
+  }
+
+  #reject(problem: Problem | Unavailable): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#listener.rejected(errorOf(this.request, refusal))
+    this.#listener.rejected(errorOf(this.request, problem))
   }
 }

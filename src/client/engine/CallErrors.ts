@@ -1,5 +1,5 @@
 /**
- * Turns the refusal of an acquire into the error that its caller gets.
+ * The errors and warnings that the client reports when a call fails.
  */
 import { forLock } from "../../access/Proposing.ts"
 import { Forbidden } from "../../api/LaterProblems.ts"
@@ -17,23 +17,23 @@ import { type AcquireError, Unavailable } from "../ClientErrors.ts"
 import { deadlockMessage, heldMessage, modeConflictMessage } from "../LockMessages.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 
-/** The node's refusal, in the terms of the client's options. */
+/** Restates a node's rejection of an acquire in terms of the client's options. */
 export const errorOf = (
-  { atLeastMillis = 0, name: lock, ttlMillis = 0, params }:
+  { atLeastMillis = 0, name: lock, params, ttlMillis = 0 }:
     & Partial<AcquireRequest>
     & Pick<AcquireRequest, "name" | "params">,
-  refusal: Problem | Unavailable
+  problem: Problem | Unavailable
 ): AcquireError => {
-  switch (refusal._tag) {
+  switch (problem._tag) {
     case "LockHeld":
-      return new LockHeld({ ...refusal, detail: heldMessage(lock, refusal) })
+      return new LockHeld({ ...problem, detail: heldMessage(lock, problem) })
     case "ModeConflict":
-      return new ModeConflict({ ...refusal, detail: modeConflictMessage(lock, refusal, params) })
+      return new ModeConflict({ ...problem, detail: modeConflictMessage(lock, problem, params) })
     case "Deadlock":
-      return new Deadlock({ circle: refusal.circle, detail: deadlockMessage(lock, refusal.circle) })
+      return new Deadlock({ circle: problem.circle, detail: deadlockMessage(lock, problem.circle) })
     case "WaitTimeout":
-      if (refusal.circle !== undefined) {
-        return new WaitTimeout({ circle: refusal.circle, detail: deadlockMessage(lock, refusal.circle) })
+      if (problem.circle !== undefined) {
+        return new WaitTimeout({ circle: problem.circle, detail: deadlockMessage(lock, problem.circle) })
       }
       return new WaitTimeout({
         detail: `${JSON.stringify(lock)} was not granted within \`wait\`, and this acquire has left the queue`
@@ -42,39 +42,40 @@ export const errorOf = (
     case "RequestStale":
       return new OutcomeUnknown({})
     case "InvalidRequest": {
-      const { detail, field } = refusal
-      // The session is asked to last for the longer of the two.
+      const { detail, field } = problem
+      // The TTL that the node rejected is the longer of `ttl` and `atLeast`.
       const option = field === "ttlMs" && atLeastMillis > ttlMillis ? "atLeast" : field.replace(/Ms$/, "")
       return new InvalidRequest({ field: option, detail: detail.replace(`\`${field}\``, `\`${option}\``) })
     }
     case "Forbidden":
-      return new Forbidden({ detail: forLock(refusal.detail, lock) })
+      return new Forbidden({ detail: forLock(problem.detail, lock) })
     default:
-      return refusal
+      return problem
   }
 }
 
-export const full = () =>
-  new Overloaded({ detail: "This client has reached a node's limit of unanswered requests. Nothing was sent." })
+export const overloadedError = (): Overloaded =>
+  new Overloaded({ detail: "This client has reached a node's limit on pending requests. Nothing was sent." })
 
-export const closed = () => new Unavailable({ message: "the client has been closed" })
+export const closedError = (): Unavailable => new Unavailable({ message: "the client has been closed" })
 
-const whereOf = (tried: ReadonlyMap<string, string>): string =>
-  tried.size === 0 ? "" : ` at ${[...tried].map(([address, why]) => `${address} (${why})`).join(", ")}`
+/** For each address that was tried, why that node has not responded. */
+type NodeErrors = ReadonlyMap<string, string>
 
-/** A line for the log, because the program would otherwise wait without a sign. */
-export const silenceWords = (tried: ReadonlyMap<string, string>): string =>
-  `no node of the lock service answers${whereOf(tried)}; this client keeps trying`
+const listNodes = (errors: NodeErrors): string =>
+  errors.size === 0 ? "" : ` at ${[...errors].map(([address, why]) => `${address} (${why})`).join(", ")}`
 
-/** A line for the log, because others may do the same work once more. */
-export const notKeptWords = (lock: string): string =>
-  `the work under ${JSON.stringify(lock)} is done, but the cluster has not agreed to keep the lock: it may soon be free`
-
-/** The error for a lock after all these nodes were tried, with the reason of each. */
-export const unavailable = (lock: string, tried: ReadonlyMap<string, string>) => {
-  const where = whereOf(tried)
-  return new Unavailable({
-    message: `${JSON.stringify(lock)}: no node has answered in time${where}; nothing is held, and whatever was asked ` +
-      "is withdrawn"
+export const unavailableError = (lock: string, errors: NodeErrors): Unavailable =>
+  new Unavailable({
+    message: `${JSON.stringify(lock)}: no node responded in time${listNodes(errors)}; the request was canceled and ` +
+      "holds no lock"
   })
-}
+
+/** Logged because the program would otherwise appear to hang. */
+export const unreachableMessage = (errors: NodeErrors): string =>
+  `no Holdfast node is reachable${listNodes(errors)}; the client keeps retrying`
+
+/** Logged because another client may repeat the work. */
+export const notKeptMessage = (lock: string): string =>
+  `the work under ${JSON.stringify(lock)} has finished, but the cluster did not confirm the minimum hold, so the ` +
+  "lock may be released early"

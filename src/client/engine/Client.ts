@@ -1,68 +1,79 @@
 /**
- * A running client: its calls, sessions and link, which all end with the scope. A closing client waits for the work
- * under its locks and then ends its sessions, both for a bounded time, so that other clients need not wait for the TTL.
+ * The engine behind the Effect and promise clients. It assembles the dispatcher, the connector and the session pool,
+ * which all end with the scope.
+ *
+ * A closing client waits for the work under its locks and then ends its sessions, both for a bounded time, so that
+ * other clients need not wait for the TTL.
  */
-import { Clock, Context, Effect, FiberSet, Latch, Layer, Queue, Random, type Stream } from "effect"
+import { Clock, Context, Effect, FiberSet, Latch, Layer, Queue, Random, type Stream, Tracer } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
 import type { LockView } from "../../api/Locks.ts"
 import type { InvalidRequest } from "../../api/Problems.ts"
-import type { Problem } from "../../api/rpc/Conversation.ts"
+import type { Operation, Outcome, Problem } from "../../api/rpc/Conversation.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "../ClientErrors.ts"
 import type { EngineOptions } from "../ClientOptions.ts"
 import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"
 import { LeaseClock } from "../LeaseClock.ts"
-import { invalidField, isSendableString, isToken, millisOf, ttlMillisDefault } from "../LockOptions.ts"
+import {
+  invalidField,
+  invalidName,
+  isName,
+  isSendableString,
+  isToken,
+  millisOf,
+  ttlMillisDefault
+} from "../LockOptions.ts"
 import { ClientTransport } from "../transport/ClientTransport.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
-import { Acquisition, type Ground, type Listener } from "./Acquisition.ts"
-import type { Call } from "./Call.ts"
-import * as Connecting from "./Connector.ts"
-import { Engine, tendMillis } from "./Dispatcher.ts"
+import { type AcquireListener, Acquisition } from "./Acquisition.ts"
+import type { Call, CallResult } from "./Call.ts"
+import { closedError, overloadedError, unavailableError } from "./CallErrors.ts"
+import type { Fork } from "./ClientSession.ts"
+import { Connector } from "./Connector.ts"
+import { Dispatcher, requestTimeoutMillis, tickMillis } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
-import { answerMillis, ask } from "./Question.ts"
-import { Sessions } from "./SessionPool.ts"
-import { traced } from "./Traced.ts"
+import { SessionPool } from "./SessionPool.ts"
 
-/** Makes an effect interruptible if the caller was interruptible. */
+/** Restores the caller's interruptibility, as in `Effect.uninterruptibleMask`. */
 type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 
 export class Client extends Context.Service<Client, {
-  /** The TTL of locks that are acquired without one. */
+  /** The default TTL. */
   readonly ttlMillis: number
   /**
-   * Acquires a lock. Only what `restore` wraps can be interrupted. After an interruption nothing stays behind: the
-   * waiter leaves the queue, or the grant is released. If it succeeds, the caller has to release the lock.
+   * Acquires a lock, which the caller must release. Only the part wrapped in `restore` is interruptible. An
+   * interruption leaves nothing behind: the waiter leaves the queue, or the grant is released.
    */
   readonly acquire: (request: AcquireRequest, restore: Restore) => Effect.Effect<HeldLock, AcquireError>
-  /** The same with callbacks, without a fiber for each acquire, for callers that make very many. */
-  readonly begin: (request: AcquireRequest, listener: Listener) => void
+  /** The callback form of `acquire`, which needs no fiber, for callers that make very many acquires. */
+  readonly begin: (request: AcquireRequest, listener: AcquireListener) => void
   /**
-   * Succeeds when the lock is released or has ended. After a while it succeeds anyway, and the release goes on in the
-   * background.
+   * Succeeds when the lock is released or has ended. If the cluster is slow or rejects the request, it succeeds anyway
+   * and the release continues in the background.
    */
   readonly release: (lock: HeldLock) => Effect.Effect<void>
-  /** Succeeds as `release` does, when the work has ended that the lock was for: see `atLeast`. */
+  /** Like `release`, for the end of the work under a lock. Honors the minimum hold. */
   readonly finish: (lock: HeldLock) => Effect.Effect<void>
-  /** Why a node does not do what it was asked for, if it has said so. The client goes on asking. */
+  /** The transient problem for which a request is being retried, if there is one. */
   readonly problem: () => Problem | null
-  /** The present state of the lock. */
-  readonly look: (name: string) => Effect.Effect<LockView, AskError>
-  /** Whether the token belongs to a present holder. */
+  /** Reads the current state of a lock. */
+  readonly get: (name: string) => Effect.Effect<LockView, AskError>
+  /** Whether the token belongs to a current holder. */
   readonly check: (name: string, token: number) => Effect.Effect<boolean, AskError>
-  readonly free: (name: string, asked: FreeRequest) => Effect.Effect<Freed, FreeError>
+  readonly free: (name: string, request: FreeRequest) => Effect.Effect<Freed, FreeError>
   readonly watch: (prefix: string) => Stream.Stream<WatchEvent, NoNodeAnswers | NotAllowed>
   /** The first step of closing: reports all locks as lost, stops renewing them, and rejects further acquires. */
   readonly stop: () => void
-  /** Whether work is running under one of these locks, and the lock belongs to this client. */
+  /** Whether one of these locks belongs to this client and has work running under it. */
   readonly isWorking: (locks: ReadonlyArray<HeldLock>) => boolean
   /**
    * Calls `stop`, then waits until the work under all locks has ended or their leases have expired. Inside such work
-   * it does not wait, which would deadlock.
+   * it returns immediately, because waiting would deadlock.
    */
   readonly drain: Effect.Effect<void>
 }>()("client/engine/Client") {
-  /** A client over the transport in the context. */
+  /** A client that uses the transport in the context. */
   static readonly layer = (
     options: EngineOptions
   ): Layer.Layer<Client, InvalidRequest, ClientTransport | LeaseClock> => Layer.effect(Client, make(options))
@@ -77,62 +88,77 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
   if (!isSendableString(label)) return yield* Effect.fail(invalidField("label"))
   const transport = yield* ClientTransport
-  const clock = yield* LeaseClock
-  const random = yield* Random.Random
-  const wishes = Connecting.makeWishes()
-  const busy = Latch.makeUnsafe(false)
-  const engine = new Engine({
-    clock,
-    random: () => random.nextDoubleUnsafe(),
-    outbox: yield* Queue.unbounded<Call>(),
-    onBusy: () => busy.openUnsafe(),
-    onNoLeader: () => wishes.leave.openUnsafe(),
-    onLeader: (address) => {
-      wishes.leader = address
-      wishes.leaderTold.openUnsafe()
-    },
-    onRenewNow: () => sessions.renewNow(),
-    onKeyRefused: () => wishes.keyRefused.openUnsafe()
-  })
-  const runFork = yield* FiberSet.makeRuntime()
-  const fork = (effect: Effect.Effect<void>) => {
-    const fiber = runFork(effect)
-    return () => fiber.interruptUnsafe()
-  }
-  const sessions: Sessions = new Sessions({ engine, label, fork })
-  fork(Connecting.run(engine, transport, wishes))
-  fork(tend(engine, busy, wishes))
-  const shutdown = makeShutdown(engine, sessions, yield* Clock.Clock)
-  yield* Effect.addFinalizer(() => close(shutdown.drain, engine, sessions))
+  const { dispatcher, fork, sessions } = yield* start(transport, label)
+  const shutdown = makeShutdown(dispatcher, sessions, yield* Clock.Clock)
+  yield* Effect.addFinalizer(() => Effect.andThen(shutdown.drain, close(dispatcher, sessions)))
   const warn = warnOnce(fork)
-  const ground: Ground = { engine, sessions, answerMillis }
   return Client.of({
     ttlMillis,
     ...shutdown,
-    acquire: (request, restore) => traced(warn(request), (asked) => acquire(ground, asked, restore)),
-    begin: (request, listener) => void new Acquisition(ground, request, listener),
-    release,
-    finish,
-    problem: () => engine.problem,
-    look: (name) =>
-      Effect.map(ask(engine, name, (id) => ({ _tag: "Look", id, lock: name }), "Seen"), ({ lock }) => lock),
-    check: (name, token) =>
+    acquire: (request, restore) => traced(warn(request), (request) => acquire(dispatcher, sessions, request, restore)),
+    begin: (request, listener) => void new Acquisition(dispatcher, sessions, request, listener),
+    release: (lock) => Effect.callback((resume) => lock.release(() => resume(Effect.void))),
+    finish: (lock) => Effect.callback((resume) => lock.finish(() => resume(Effect.void))),
+    problem: () => dispatcher.problem,
+    get: (lock) =>
+      Effect.map(
+        callWithoutSession(dispatcher, lock, (id) => ({ _tag: "Look", id, lock }), "Seen"),
+        ({ lock }) => lock
+      ),
+    check: (lock, token) =>
       isToken(token)
         ? Effect.map(
-          ask(engine, name, (id) => ({ _tag: "Check", id, lock: name, token }), "Checked"),
+          callWithoutSession(dispatcher, lock, (id) => ({ _tag: "Check", id, lock, token }), "Checked"),
           ({ valid }) => valid
         )
         : Effect.fail(invalidField("token")),
-    free: (name, asked) =>
+    free: (lock, request) =>
       Effect.map(
-        ask(engine, name, (id) => ({ _tag: "Free", id, lock: name, label, ...asked }), "Freed"),
+        callWithoutSession(dispatcher, lock, (id) => ({ _tag: "Free", id, lock, label, ...request }), "Freed"),
         ({ alsoEnds, endsInMs }) => ({ endsInMs, alsoEnds })
       ),
     watch: transport.watch
   })
 })
 
-const acquire = (ground: Ground, request: AcquireRequest, restore: Restore): Effect.Effect<HeldLock, AcquireError> =>
+/** Wires the parts together and starts their two fibers: one runs the connector, the other ticks the dispatcher. */
+const start = Effect.fnUntraced(function*(transport: ClientTransport["Service"], label: string) {
+  const random = yield* Random.Random
+  const busy = Latch.makeUnsafe(false)
+  const dispatcher = new Dispatcher({
+    clock: yield* LeaseClock,
+    random: () => random.nextDoubleUnsafe(),
+    outbox: yield* Queue.unbounded<Call>(),
+    onBusy: () => busy.openUnsafe(),
+    onNoLeader: () => connector.switchNode(),
+    onLeader: (address) => connector.setLeader(address),
+    onRenewNow: () => sessions.renewNow(),
+    onKeyRejected: () => connector.keyRejected()
+  })
+  const runFork = yield* FiberSet.makeRuntime()
+  const fork: Fork = (effect) => {
+    const fiber = runFork(effect)
+    return () => fiber.interruptUnsafe()
+  }
+  const connector: Connector = new Connector(dispatcher, transport)
+  const sessions: SessionPool = new SessionPool({ dispatcher, fork, label })
+  const tick = Effect.gen(function*() {
+    yield* busy.await
+    yield* Effect.sleep(tickMillis)
+    if (dispatcher.tick()) connector.switchNode()
+    if (dispatcher.isIdle) busy.closeUnsafe()
+  })
+  fork(connector.run)
+  fork(Effect.forever(tick))
+  return { dispatcher, sessions, fork }
+})
+
+const acquire = (
+  dispatcher: Dispatcher,
+  sessions: SessionPool,
+  request: AcquireRequest,
+  restore: Restore
+): Effect.Effect<HeldLock, AcquireError> =>
   Effect.suspend(() => {
     let lock: HeldLock | null = null
     let acquisition: Acquisition | null = null
@@ -141,32 +167,66 @@ const acquire = (ground: Ground, request: AcquireRequest, restore: Restore): Eff
         lock = held
         resume(Effect.succeed(held))
       }
-      const rejected = (refusal: AcquireError) => resume(Effect.fail(refusal))
-      acquisition = new Acquisition(ground, request, { granted, rejected })
+      const rejected = (error: AcquireError) => resume(Effect.fail(error))
+      acquisition = new Acquisition(dispatcher, sessions, request, { granted, rejected })
     })
-    // A grant and an interruption may come in one turn.
-    const takeBack = Effect.sync(() => lock === null ? acquisition?.cancel() : lock.takeBack())
-    return Effect.onInterrupt(restore(decided), () => takeBack)
+    // The grant and the interruption may arrive in the same turn.
+    const cancel = Effect.sync(() => lock === null ? acquisition?.cancel() : lock.discard())
+    return Effect.onInterrupt(restore(decided), () => cancel)
   })
 
-const release = (lock: HeldLock): Effect.Effect<void> =>
-  Effect.callback((resume) => lock.release(() => resume(Effect.void)))
+type OutcomeOf<Tag> = Extract<Outcome, { readonly _tag: Tag }>
 
-const finish = (lock: HeldLock): Effect.Effect<void> =>
-  Effect.callback((resume) => lock.finish(() => resume(Effect.void)))
+/**
+ * Sends a request about a lock, and retries it for a bounded time. Fails with the node's rejection, with the last
+ * transient problem, or with `Unavailable` if no node responded.
+ */
+export const callWithoutSession = <Tag extends Outcome["_tag"]>(
+  dispatcher: Dispatcher,
+  name: string,
+  operation: (id: number) => Operation,
+  tag: Tag
+): Effect.Effect<OutcomeOf<Tag>, AskError> =>
+  Effect.callback((resume) => {
+    if (!isName(name)) return resume(Effect.fail(invalidName))
+    if (dispatcher.isClosed) return resume(Effect.fail(closedError()))
+    if (dispatcher.isFull) return resume(Effect.fail(overloadedError()))
+    const settle = (result: CallResult) => {
+      if (result._tag === tag) return resume(Effect.succeed(result as OutcomeOf<Tag>))
+      if (dispatcher.isClosed) return resume(Effect.fail(closedError()))
+      const problem = result._tag === "Failed" || result._tag === "TimedOut" ? result.problem : null
+      return resume(Effect.fail((problem ?? unavailableError(name, dispatcher.nodeErrors)) as AskError))
+    }
+    const deadline = dispatcher.now + requestTimeoutMillis
+    const call = dispatcher.submit({ session: null, operation, deadline, isBlocking: false, settle })
+    return Effect.sync(() => dispatcher.drop(call))
+  })
 
-const tend = (engine: Engine, busy: Latch.Latch, wishes: Connecting.Wishes) =>
-  Effect.gen(function*() {
-    yield* busy.await
-    yield* Effect.sleep(tendMillis)
-    if (engine.tend()) wishes.leave.openUnsafe()
-    if (engine.isIdle) busy.closeUnsafe()
-  }).pipe(Effect.forever)
+/** Wraps an acquire in a child span of the caller's. Without a tracer there is no span and no trace context. */
+const traced = <A, E, R>(
+  request: AcquireRequest,
+  acquire: (request: AcquireRequest) => Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.contextWith((context: Context.Context<R>) => {
+    if (!context.mapUnsafe.has(Tracer.Tracer.key)) return acquire(request)
+    const attributes = { "holdfast.lock": request.name }
+    return Effect.useSpan("holdfast.acquire", { kind: "client", attributes }, (span) => {
+      const propagates = !Context.get(span.annotations, Tracer.DisablePropagation)
+      return acquire(propagates ? { ...request, traceparent: traceparentOf(span) } : request)
+    })
+  })
 
-/** Logs the first warning of a client's requests. */
-const warnOnce = (fork: (effect: Effect.Effect<void>) => void) => {
+/**
+ * Formats a span as W3C Trace Context, which pads 64-bit trace IDs. The value is sent even if the trace is not sampled;
+ * otherwise the node would start a trace of its own.
+ */
+const traceparentOf = ({ sampled, spanId, traceId }: Tracer.Span): string =>
+  `00-${traceId.padStart(32, "0")}-${spanId}-${sampled ? "01" : "00"}`
+
+/** Logs the first warning among a client's requests. */
+const warnOnce = (fork: Fork): (request: AcquireRequest) => AcquireRequest => {
   let isLogged = false
-  return (request: AcquireRequest): AcquireRequest => {
+  return (request) => {
     if (request.warning === undefined || isLogged) return request
     isLogged = true
     fork(Effect.logWarning(request.warning))
@@ -176,9 +236,9 @@ const warnOnce = (fork: (effect: Effect.Effect<void>) => void) => {
 
 type Shutdown = Pick<Client["Service"], "stop" | "isWorking" | "drain">
 
-const makeShutdown = (engine: Engine, sessions: Sessions, clock: Clock.Clock): Shutdown => {
+const makeShutdown = (dispatcher: Dispatcher, sessions: SessionPool, clock: Clock.Clock): Shutdown => {
   const isWorking = (locks: ReadonlyArray<HeldLock>) =>
-    locks.some((lock) => lock.facts.session.options.engine === engine && lock.isWorking)
+    locks.some((lock) => lock.grant.session.dispatcher === dispatcher && lock.isWorking)
   const drain = Effect.flatMap(EnclosingWork, (locks) => {
     sessions.close()
     return isWorking(locks) ? Effect.void : Effect.provideService(sessions.drained, Clock.Clock, clock)
@@ -186,14 +246,12 @@ const makeShutdown = (engine: Engine, sessions: Sessions, clock: Clock.Clock): S
   return { stop: () => sessions.close(), isWorking, drain }
 }
 
-const close = (drain: Effect.Effect<void>, engine: Engine, { cleanup }: Sessions): Effect.Effect<void> => {
-  const ended = Effect.callback<void>((resume) => {
-    if (!cleanup.await(() => resume(Effect.void))) resume(Effect.void)
-  })
-  return drain.pipe(
-    Effect.andThen(Effect.timeoutOption(ended, closeMillisMax)),
-    Effect.andThen(Effect.sync(() => engine.close()))
-  )
-}
+/** How long a closing client waits for the responses to its last releases and `EndSession` requests. */
+const cleanupMillisMax = 1_000
 
-const closeMillisMax = 1_000
+const close = (dispatcher: Dispatcher, { cleanup }: SessionPool): Effect.Effect<void> => {
+  const cleanedUp = Effect.callback<void>((resume) => {
+    if (!cleanup.wait(() => resume(Effect.void))) resume(Effect.void)
+  })
+  return Effect.andThen(Effect.timeoutOption(cleanedUp, cleanupMillisMax), Effect.sync(() => dispatcher.close()))
+}

@@ -1,331 +1,535 @@
 /**
- * One session of a client. It is opened when it is first needed, and renewed for all its locks at once. By the
- * client's own clock it is lost before the cluster can end it.
+ * One session of a client: its lease, the grants held under it, and their revocation notices. The session is opened on
+ * first use, and one renewal covers all of its locks.
  *
- * Its deadline counts from before the renewal was sent. Once lost, it stays lost: later answers change nothing.
+ * The lease is measured from the time a renewal was sent, so by the client's clock it expires before the cluster can
+ * end it. Expiry is final: later responses change nothing. The client then abandons the session. Its holders are
+ * notified, and it is ended in the cluster once they have all stopped.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
 import { SessionExpired } from "../../api/Problems.ts"
-import type { Problem } from "../../api/rpc/Conversation.ts"
+import type { Notice, Operation, Problem } from "../../api/rpc/Conversation.ts"
 import { BriefMap } from "../../data/BriefMap.ts"
+import type { WaitGroup } from "../../data/WaitGroup.ts"
+import { unsupportedField } from "../../older/client/OlderNode.ts"
 import type { LossReason } from "../ClientErrors.ts"
-import { Beats } from "./Beats.ts"
-import type { Call, Settled } from "./Call.ts"
-import { Claims } from "./Claims.ts"
-import { endInCluster } from "./EndInCluster.ts"
-import type { Endings } from "./Endings.ts"
-import { type Noticed, Notices } from "./Notices.ts"
-import { makeRoom, type Waiter, windowMax } from "./Renumbering.ts"
-import { Seqs } from "./SequenceWindow.ts"
-import type { SessionOptions } from "./SessionOptions.ts"
-import { type Asked, askToKeep, renewAs } from "./Staying.ts"
-import { notOfSession } from "./Undecided.ts"
+import type { Call, CallResult, CallSession } from "./Call.ts"
+import type { Dispatcher } from "./Dispatcher.ts"
+import { OwnedClaims } from "./OwnedClaim.ts"
+import { SequenceWindow } from "./SequenceWindow.ts"
 
-/** A grant in the session. `lose` is called when the session is over. */
-export interface Grant extends Noticed {
-  readonly lose: (reason: LossReason) => void
-  /** Checks the clock. */
-  readonly look: () => void
-  readonly release: (done: () => void) => void
+/** Runs an effect until the client closes or the returned function is called. */
+export type Fork = (effect: Effect.Effect<void>) => () => void
+
+export interface SessionOptions {
+  readonly dispatcher: Dispatcher
+  readonly fork: Fork
+  readonly ttlMillis: number
+  readonly label: string
+  /** Set if the session is dedicated to one lock with this progress timeout. */
+  readonly progressMillis?: number | undefined
+  /** Set if the session is dedicated to one lock with this minimum hold. */
+  readonly atLeastMillis?: number | undefined
+  /** Counts the requests that end abandoned sessions. */
+  readonly endRequests: WaitGroup
+  /** Called when the last work or handle of an abandoned session has ended. */
+  readonly onDrained: () => void
 }
 
-export class ClientSession {
+/** Identifies a grant in a release request. */
+export interface GrantId {
+  readonly name: string
+  readonly owner: string
+  readonly token: number
+}
+
+/** What a session needs from a handle for one of its grants. */
+export interface Handle {
+  readonly grant: GrantId
+  readonly lose: (reason: LossReason) => void
+  /** Checks the clock, and reports the lock as lost if its time is up. */
+  readonly checkExpiry: () => void
+  readonly release: (done: () => void) => void
+  /** Delivers a revocation notice, with the send time of the renewal whose response contained it. */
+  readonly notify: (notice: Notice, sentAt: number) => void
+}
+
+/** The fraction of the TTL after which a lock is lost. The rest allows for clock drift and for the holder to stop. */
+export const lostFraction = 0.9
+const jeopardyFraction = 2 / 3
+const renewFraction = 1 / 3
+
+/** The longest interval between checks of the clock. Timers do not advance while the system is suspended. */
+const checkMillisMax = 250
+
+/** How long a caller waits for the response to an `EndSession`. The request continues in the background. */
+const endMillisMax = 5_000
+
+/** The shortest TTL that nodes accept by default. */
+const ttlMillisMin = 1_000
+
+/** The sequence number of the minimum-hold probe. It is marked done in advance, so the probe changes nothing. */
+const probeSeq = 1
+
+type ProblemTags = ReadonlySet<Problem["_tag"]>
+
+/**
+ * These rejections of a release or `EndSession` mean that a node or proxy did not process the request. Nothing has
+ * been released, so the request is retried until it gets another response or its session is over.
+ */
+const releaseRetryOn: ProblemTags = new Set(["Unauthenticated", "Forbidden", "InvalidRequest"])
+
+/** Excludes `Unauthenticated`: without a valid key the client can neither renew nor observe the session. */
+const renewalRetryOn: ProblemTags = new Set(["Forbidden", "InvalidRequest"])
+
+const ttlChangeRetryOn: ProblemTags = new Set(["Forbidden"])
+
+type TtlChange = Pick<Extract<Operation, { readonly _tag: "RenewSession" }>, "leaves" | "seq"> & {
+  readonly ttlMs: number
+}
+
+export class ClientSession implements CallSession {
+  readonly dispatcher: Dispatcher
+  readonly ttlMillis: number
   readonly options: SessionOptions
-  readonly seqs = new Seqs()
-  readonly grants = new BriefMap<Grant, true>()
-  /** Grants that may end before the session does. */
-  readonly holds = new BriefMap<Grant, true>()
-  /** Grants whose `withLock`, `withLocks` or `lead` work is running, including lost ones. */
-  readonly working = new Set<Grant>()
-  /** Ordered by their numbers. */
-  readonly waiters = new BriefMap<Waiter, true>()
-  readonly claims = new Claims()
-  readonly notices = new Notices()
-  readonly #beats: Beats
-  /** Null until the session is open. */
-  id: SessionId | null = null
-  /** Whether anything may be asked in it. */
-  isReady = false
-  /** The call that opens the session. */
-  #opening: Call | null = null
-  /** Set by `close`: counts the requests that its caller waits for. */
-  #cleanup: Endings | null = null
-  /** Set if the session was closed while it was being opened: called when it has ended. */
-  #closing: (() => void) | null = null
+  readonly seqs = new SequenceWindow()
+  readonly claims = new OwnedClaims()
+  readonly notices = new RevocationNotices()
+  /** The handles whose locks are still held. */
+  readonly #held = new BriefMap<Handle, true>()
+  /** The held locks that may end before the session does. */
+  readonly #expiring = new BriefMap<Handle, true>()
+  /** The handles whose `withLock`, `withLocks` or `lead` work is running, including lost ones. */
+  readonly #working = new Set<Handle>()
+  /** The number of unreleased handles, including lost ones, under which work may still be running. */
+  #unreleased = 0
+  #id: SessionId | null = null
+  #isReady = false
+  #isOver = false
+  /** The client has given up the session, but the cluster may still keep it. */
+  #isAbandoned = false
+  #openCall: Call | null = null
+  #renewal: Call | null = null
   /** When the last accepted renewal was sent. */
   #renewedAt = 0
-  /** When the client checks the clock next. If that comes much too late, the machine has slept. */
-  #lookAt = Infinity
-  readonly #ownerPart: string
-  #owners = 0
-  #isOver = false
-  #renewal: Call | null = null
-  /** Handles that were not released yet. Work may still go on under those that are lost. */
-  #inHand = 0
-  /** The session is lost by the client's own clock. The cluster may still keep it. */
-  #isGivenUp = false
+  /** When the next check of the clock is due. If it runs much later, the system was suspended. */
+  #checkAt = Infinity
+  /** The time of the last heartbeat. The grant counts as the first, so a waiting acquire needs none. */
+  #beatAt = Infinity
+  /** Set by `close`: counts the requests that its caller waits for. */
+  #cleanup: WaitGroup | null = null
+  /** Set if the session was closed while it was being opened: called when it has ended. */
+  #onEnded: (() => void) | null = null
+  readonly #ownerPrefix: string
+  #ownerCount = 0
 
   constructor(options: SessionOptions) {
     this.options = options
-    this.#beats = new Beats(() => options.engine.now, options.progressMillis ?? Infinity)
+    this.dispatcher = options.dispatcher
+    this.ttlMillis = options.ttlMillis
     if (options.atLeastMillis !== undefined) this.seqs.done(this.seqs.next())
-    this.#ownerPart = Math.floor(options.engine.options.random() * ownerParts).toString(36)
+    this.#ownerPrefix = Math.floor(this.dispatcher.options.random() * 36 ** 5).toString(36)
     this.#open()
   }
 
-  /** Why the session is not open yet. Calls that wait for it were not sent, so their outcome is never unknown. */
-  get problem(): Problem | null {
-    const problem = this.id === null ? this.#opening?.problem ?? null : null
+  get id(): SessionId | null {
+    return this.#id
+  }
+
+  get seqDone(): number {
+    return this.seqs.doneThrough
+  }
+
+  // Calls that wait for the session have not been sent, so their outcome is never unknown.
+  get openProblem(): Problem | null {
+    const problem = this.#id === null ? this.#openCall?.problem ?? null : null
     return problem?._tag === "OutcomeUnknown" ? null : problem
   }
 
-  /** Whether an attempt to open the session has failed, and none has succeeded yet. */
-  get isRetrying(): boolean {
-    return this.id === null && Boolean(this.#opening?.problem)
+  get isRetryingOpen(): boolean {
+    return this.#id === null && Boolean(this.#openCall?.problem)
   }
 
-  /** Whether new acquires may use it. */
-  get isUsable(): boolean {
-    return !this.#isOver && !this.isForOne && this.seqs.window < windowMax
+  /** Whether acquires may be sent. */
+  get isReady(): boolean {
+    return this.#isReady
   }
 
-  get isForOne(): boolean {
+  /** Whether new acquires may be assigned to this session. */
+  get acceptsAcquires(): boolean {
+    return !this.#isOver && !this.isDedicated && !this.seqs.isFull
+  }
+
+  get isDedicated(): boolean {
     return this.options.progressMillis !== undefined || this.options.atLeastMillis !== undefined
   }
 
-  /** When the client takes it for lost, unless it is renewed before. */
+  /** When the client considers the session lost unless it is renewed first. */
   get lostAt(): number {
-    return this.id === null ? Infinity : this.#renewedAt + this.options.ttlMillis * lostPart
+    return this.#id === null ? Infinity : this.#renewedAt + this.ttlMillis * lostFraction
   }
 
   /** Whether a renewal is overdue. */
   get isInJeopardy(): boolean {
-    return this.options.engine.nowForCertain >= this.#renewedAt + this.options.ttlMillis * jeopardyPart
-  }
-
-  /** A quick form of `isOver`, which may lag after the machine slept. Before you rely on a lock, ask `isOver`. */
-  get hasEnded(): boolean {
-    return this.#isOverAt(this.options.engine.now)
+    return this.dispatcher.exactNow >= this.#renewedAt + this.ttlMillis * jeopardyFraction
   }
 
   get isOver(): boolean {
-    return this.#isOverAt(this.options.engine.nowForCertain)
+    return this.#isOverAt(this.dispatcher.exactNow)
   }
 
-  #isOverAt(now: number): boolean {
-    if (!this.#isOver && now >= this.lostAt) {
-      this.#end(this.#beats.isMissing ? "no-progress" : "expired", new SessionExpired({}))
-    }
-    return this.#isOver
+  /** A cheap form of `isOver` that may lag after a system suspend. Use `isOver` before relying on a lock. */
+  get isKnownOver(): boolean {
+    return this.#isOverAt(this.dispatcher.now)
+  }
+
+  /** Whether the session is abandoned but stays in the cluster, because some holder has not released its lock. */
+  get isLingering(): boolean {
+    return this.#isAbandoned && this.#unreleased > 0
+  }
+
+  /** How much longer running work can delay the end of the session: at most until its lease expires. */
+  get drainMillis(): number {
+    return this.#isAbandoned ? Math.max(0, this.#renewedAt + this.ttlMillis - this.dispatcher.now) : 0
+  }
+
+  /** The deadline for a background cleanup call: the time by which the cluster will have expired the session. */
+  get cleanupDeadline(): number {
+    return this.isKnownOver ? this.dispatcher.now + this.ttlMillis : Infinity
+  }
+
+  /** Returns a new owner ID. The random prefix keeps it distinct from owners that callers specify. */
+  nextOwner(): string {
+    this.#ownerCount += 1
+    return `${this.#ownerPrefix}-${this.#ownerCount.toString(36)}`
+  }
+
+  addHandle(handle: Handle): void {
+    this.#held.set(handle, true)
+    this.#unreleased += 1
+    this.#beatAt = this.dispatcher.now
+  }
+
+  /** Has the handle's own expiry checked after a system suspend. */
+  trackExpiry(handle: Handle): void {
+    this.#expiring.set(handle, true)
+  }
+
+  handleLost(handle: Handle): void {
+    this.#held.delete(handle)
+    this.#expiring.delete(handle)
+  }
+
+  handleReleased(handle: Handle): void {
+    this.#working.delete(handle)
+    this.#unreleased -= 1
+    this.#endIfUnused()
+  }
+
+  beginWork(handle: Handle): void {
+    this.#working.add(handle)
+  }
+
+  endWork(handle: Handle): void {
+    this.#working.delete(handle)
+  }
+
+  isWorking(handle: Handle): boolean {
+    return this.#working.has(handle)
+  }
+
+  /** Records a heartbeat of the work, and sends a renewal that was held back for lack of one. */
+  beat(): void {
+    const wasStalled = this.#isStalled
+    this.#beatAt = this.dispatcher.now
+    if (wasStalled && this.#renewal !== null) this.dispatcher.resend(this.#renewal)
+  }
+
+  /** Renews ahead of schedule, to fetch a revocation notice. */
+  renewNow(): void {
+    if (this.#id === null || this.isKnownOver) return
+    if (this.#renewal === null) this.#renew()
+    else this.dispatcher.resend(this.#renewal)
+  }
+
+  /** Sends a release. The end of the session also settles it. */
+  submitRelease(
+    { name: lock, owner, token }: GrantId,
+    seq: number,
+    deadline: number,
+    settle: (result: CallResult) => void,
+    onRejected: () => void = ignore
+  ): void {
+    this.dispatcher.submit({
+      session: this,
+      operation: (id) => ({ _tag: "Release", id, seq, lock, owner, token }),
+      deadline,
+      isBlocking: false,
+      retryOn: releaseRetryOn,
+      isCleanup: true,
+      onRejected,
+      settle
+    })
+  }
+
+  /** Releases a grant that no caller is going to release. */
+  releaseInBackground(grant: GrantId): void {
+    const seq = this.seqs.next()
+    this.submitRelease(grant, seq, this.cleanupDeadline, () => this.seqs.done(seq))
+  }
+
+  /**
+   * Asks the cluster to keep the session's lock until the given time on the lease clock, without further renewals.
+   * Calls `done` with null if the cluster agrees, and with the reason otherwise.
+   */
+  keepUntil(until: number, done: (problem: Problem | null) => void, leastMillis = ttlMillisMin): void {
+    this.#changeTtl((now) => ({ ttlMs: Math.ceil(Math.max(until - now, leastMillis)), leaves: true }), (problem) => {
+      // The nodes may be configured with a longer minimum TTL. They have already accepted the session's own.
+      const isTooShort = problem?._tag === "InvalidRequest" && leastMillis < this.ttlMillis
+      return isTooShort ? this.keepUntil(until, done, this.ttlMillis) : done(problem)
+    })
+  }
+
+  /** Stops using the session without ending it, so that the cluster may keep its lock. */
+  detach(problem: Problem | null): void {
+    this.#isAbandoned = false
+    if (problem === null) this.#isOver = true
+    else this.#end("session-ended", problem)
+  }
+
+  /** Called when the cluster no longer has this session. */
+  expired(): void {
+    this.#end("session-ended", new SessionExpired({}))
   }
 
   /**
    * Stops renewing and reports all locks as lost. The session ends in the cluster once no work is running under its
    * locks. Until then each lock is released separately: at once, or when its work ends.
    */
-  close(cleanup: Endings): void {
-    if (this.#cleanup !== null || (this.isOver && !this.#isGivenUp)) return
-    const inUse = new Set([...this.working].map(({ facts }) => facts.token))
-    const idle = [...this.grants.keys()].filter(({ facts }) => !inUse.has(facts.token))
+  close(cleanup: WaitGroup): void {
+    if (this.#cleanup !== null || (this.isOver && !this.#isAbandoned)) return
+    const inUse = new Set([...this.#working].map(({ grant }) => grant.token))
+    const idle = [...this.#held.keys()].filter(({ grant }) => !inUse.has(grant.token))
     this.#cleanup = cleanup
-    // A pending request may still open the session, which then has to be ended.
-    if (this.id === null && this.#opening !== null && this.#opening.sentAt >= 0) {
-      cleanup.begun()
-      this.#closing = () => cleanup.done()
-    }
+    // A request in flight may still open the session, which then has to be ended.
+    if (this.#id === null && this.#openCall !== null && this.#openCall.sentAt >= 0) this.#onEnded = cleanup.add()
     this.#end("closed", new SessionExpired({}))
     this.#endIfUnused()
-    if (!this.#isGivenUp) return
-    for (const grant of idle) {
-      cleanup.begun()
-      grant.release(() => cleanup.done())
+    if (!this.#isAbandoned) return
+    for (const handle of idle) handle.release(cleanup.add())
+  }
+
+  /** Whether the progress timeout has passed. A stalled session is not renewed, and ends as if the process had died. */
+  get #isStalled(): boolean {
+    return this.dispatcher.now - this.#beatAt >= (this.options.progressMillis ?? Infinity)
+  }
+
+  #isOverAt(now: number): boolean {
+    if (!this.#isOver && now >= this.lostAt) {
+      this.#end(this.#isStalled ? "no-progress" : "expired", new SessionExpired({}))
     }
-  }
-
-  /** How much longer running work keeps the session from being ended: until its lease expires, at most. */
-  get drainMillis(): number {
-    const { engine, ttlMillis } = this.options
-    return this.#isGivenUp ? Math.max(0, this.#renewedAt + ttlMillis - engine.now) : 0
-  }
-
-  /** Given up by the client, while some holder has not released its lock yet. */
-  get isInTheWay(): boolean {
-    return this.#isGivenUp && this.#inHand > 0
-  }
-
-  /** A handle for a grant was made. */
-  taken(): void {
-    this.#inHand += 1
-    this.#beats.beat()
-  }
-
-  /** The work under its lock has made progress. */
-  beat(): void {
-    const isLate = this.#beats.isMissing
-    this.#beats.beat()
-    if (isLate && this.#renewal !== null) this.options.engine.again(this.#renewal)
-  }
-
-  /** A handle was released. */
-  letGo(grant: Grant): void {
-    this.working.delete(grant)
-    this.#inHand -= 1
-    this.#endIfUnused()
-  }
-
-  // Holders learn of the loss while the cluster still keeps the lock for them, so that they have time to stop. When
-  // all of them have stopped, the session would only block others, so the client ends it.
-  #endIfUnused(): void {
-    if (!this.#isGivenUp || (this.#cleanup === null ? this.#inHand : this.working.size) > 0) return
-    this.#isGivenUp = false
-    const endings = this.#cleanup ?? this.options.endings
-    endings.begun()
-    endInCluster(this, () => endings.done())
-    this.options.onDrained()
-  }
-
-  /** The cluster has no such session any more. */
-  expired(): void {
-    this.#end("session-ended", new SessionExpired({}))
-  }
-
-  /** An owner that is unique in this session, also among the owners that callers named. */
-  nextOwner(): string {
-    this.#owners += 1
-    return `${this.#ownerPart}-${this.#owners.toString(36)}`
-  }
-
-  /** A number for a new request. */
-  nextSeq(): number {
-    if (this.seqs.window >= windowMax / 2) makeRoom(this.seqs, this.waiters)
-    return this.seqs.next()
+    return this.#isOver
   }
 
   #open(): void {
-    const { engine, label, ttlMillis: ttlMs } = this.options
-    const call: Call = engine.submit({
+    const { label, ttlMillis: ttlMs } = this.options
+    const call: Call = this.dispatcher.submit({
       session: null,
       operation: (id) => ({ _tag: "OpenSession", id, ttlMs, label, notices: true }),
       deadline: Infinity,
-      waits: false,
-      opens: true,
-      settle: (settled) => this.#opened(call, settled)
+      isBlocking: false,
+      opensSession: true,
+      settle: (result) => this.#isOver ? this.#openedAfterClose(result) : this.#opened(call, result)
     })
-    this.#opening = call
+    this.#openCall = call
   }
 
-  #opened(call: Call, settled: Settled): void {
-    if (this.#isOver) return this.#openedTooLate(settled)
-    if (settled._tag === "Failed") return this.leave(settled.problem)
-    if (settled._tag !== "SessionOpened") throw new Error(`broken invariant: ${settled._tag} opens no session`)
-    const { atLeastMillis, engine, fork, ttlMillis } = this.options
-    // The answer took too long: too little of the TTL is left.
-    if (engine.now >= call.sentAt + ttlMillis * lostPart) return this.#open()
-    this.id = settled.session
+  #opened(call: Call, result: CallResult): void {
+    if (result._tag === "Failed") return this.detach(result.problem)
+    if (result._tag !== "SessionOpened") throw new Error(`broken invariant: OpenSession returned ${result._tag}`)
+    // The response took so long that the lease is already over.
+    if (this.dispatcher.now >= call.sentAt + this.ttlMillis * lostFraction) return this.#open()
+    this.#id = result.session
     this.#renewedAt = call.sentAt
-    fork(this.#keep)
-    if (atLeastMillis === undefined) return this.#ready()
-    return askToKeep(this, atLeastMillis, (problem, sentAt) => {
+    const { atLeastMillis, fork } = this.options
+    fork(this.#keepAlive)
+    return atLeastMillis === undefined ? this.#becomeReady() : this.#probeMinimumHold(atLeastMillis)
+  }
+
+  #openedAfterClose(result: CallResult): void {
+    const done = this.#onEnded ?? ignore
+    if (result._tag !== "SessionOpened") return done()
+    this.#id = result.session
+    return this.#endInCluster(done)
+  }
+
+  /**
+   * Checks that the cluster would accept the minimum hold as a TTL, so that an unsupported value fails before the work
+   * starts. The session keeps its own TTL: until the work ends, the lock still expires soon after a crash.
+   */
+  #probeMinimumHold(millis: number): void {
+    this.#changeTtl(() => ({ ttlMs: Math.max(this.ttlMillis, millis), seq: probeSeq }), (problem, sentAt) => {
       if (this.isOver) return
       this.#renewedAt = sentAt
-      if (problem === null) return this.#ready()
-      this.leave(problem)
-      endInCluster(this, () => {})
+      if (problem === null) return this.#becomeReady()
+      this.detach(problem)
+      this.#endInCluster(ignore)
     })
   }
 
-  #ready(): void {
-    this.isReady = true
-    this.options.engine.againFor(this)
+  #becomeReady(): void {
+    this.#isReady = true
+    this.dispatcher.resendCallsOf(this)
   }
 
-  /** Renews the session and asks for more, in place of any other renewal. */
-  renewAs(askedAt: (now: number) => Asked, settle: (problem: Problem | null, sentAt: number) => void): void {
-    if (this.#renewal !== null) this.options.engine.drop(this.#renewal)
-    this.#renewal = renewAs(this, askedAt, (problem, sentAt) => {
-      this.#renewal = null
-      settle(problem, sentAt)
-    })
-  }
-
-  /** The client has no more to do with the session, and does not end it: the cluster may keep its lock. */
-  leave(problem: Problem | null): void {
-    this.#isGivenUp = false
-    if (problem === null) this.#isOver = true
-    else this.#end("session-ended", problem)
-  }
-
-  #openedTooLate(settled: Settled): void {
-    const done = this.#closing ?? (() => {})
-    if (settled._tag !== "SessionOpened") return done()
-    this.id = settled.session
-    return endInCluster(this, done)
-  }
-
-  /** Renews the session each third of its TTL, and notices when it is lost. */
-  readonly #keep: Effect.Effect<void> = Effect.suspend(() => {
+  /** Renews the session every third of its TTL, and detects its expiry. */
+  readonly #keepAlive: Effect.Effect<void> = Effect.suspend(() => {
     if (this.isOver) return Effect.void
-    if (this.isForOne && this.#inHand === 0 && this.seqs.window === 0) {
-      return Effect.sync(() => this.close(this.options.endings))
+    if (this.isDedicated && this.#unreleased === 0 && this.seqs.size === 0) {
+      return Effect.sync(() => this.close(this.options.endRequests))
     }
-    const { engine, ttlMillis } = this.options
-    const { now } = engine
-    if (now >= this.#lookAt + lookMillisMax) { for (const hold of this.holds.keys()) hold.look() }
-    const renewAt = this.#renewedAt + ttlMillis * renewPart
-    if (now >= renewAt && this.#renewal === null && !this.#beats.isMissing) this.#renew()
+    const { now } = this.dispatcher
+    if (now >= this.#checkAt + checkMillisMax) { for (const handle of this.#expiring.keys()) handle.checkExpiry() }
+    const renewAt = this.#renewedAt + this.ttlMillis * renewFraction
+    if (now >= renewAt && this.#renewal === null && !this.#isStalled) this.#renew()
     const next = now >= renewAt ? this.lostAt : Math.min(renewAt, this.lostAt)
-    const millis = Math.ceil(Math.max(1, Math.min(next - now, lookMillisMax)))
-    this.#lookAt = now + millis
-    return Effect.andThen(Effect.sleep(millis), this.#keep)
+    const millis = Math.ceil(Math.max(1, Math.min(next - now, checkMillisMax)))
+    this.#checkAt = now + millis
+    return Effect.andThen(Effect.sleep(millis), this.#keepAlive)
   })
 
-  /** The cluster has a notice, which it sends with the answer to a renewal. */
-  renewNow(): void {
-    if (this.id === null || this.hasEnded) return
-    if (this.#renewal === null) this.#renew()
-    else this.options.engine.again(this.#renewal)
-  }
-
   #renew(): void {
-    const call: Call = this.options.engine.submit({
+    const call: Call = this.dispatcher.submit({
       session: this,
       operation: (id) => ({ _tag: "RenewSession", id }),
       deadline: Infinity,
-      waits: false,
-      undecided: notOfSession,
-      mayGo: () => !this.#beats.isMissing,
-      settle: (settled) => this.#renewed(call, settled)
+      isBlocking: false,
+      retryOn: renewalRetryOn,
+      canSend: () => !this.#isStalled,
+      settle: (result) => this.#renewed(call, result)
     })
     this.#renewal = call
   }
 
-  #renewed(call: Call, settled: Settled): void {
+  #renewed(call: Call, result: CallResult): void {
     this.#renewal = null
     if (this.isOver) return
-    if (settled._tag === "SessionRenewed") {
+    if (result._tag === "SessionRenewed") {
       this.#renewedAt = Math.max(this.#renewedAt, call.sentAt)
-      this.notices.hear(settled.notices ?? [], call.sentAt, this.grants.keys())
-    } else if (settled._tag === "Failed") this.#end("session-ended", settled.problem)
+      this.notices.receive(result.notices ?? [], call.sentAt, this.#held.keys())
+    } else if (result._tag === "Failed") this.#end("session-ended", result.problem)
+  }
+
+  /** Replaces any pending renewal with one that specifies a TTL. `done` gets null if the cluster accepts it. */
+  #changeTtl(changeAt: (now: number) => TtlChange, done: (problem: Problem | null, sentAt: number) => void): void {
+    const problemOf = (result: CallResult): Problem | null => {
+      if (result._tag !== "SessionRenewed") return result._tag === "Failed" ? result.problem : new SessionExpired({})
+      this.notices.receive(result.notices ?? [], call.sentAt, this.#held.keys())
+      if (result.ttlMs !== undefined) return null
+      // An older node ignores the TTL and omits it from its response.
+      const [node = "the other end"] = this.dispatcher.nodeErrors.keys()
+      return unsupportedField("atLeast", node)
+    }
+    if (this.#renewal !== null) this.dispatcher.drop(this.#renewal)
+    const call: Call = this.dispatcher.submit({
+      session: this,
+      operation: (id, now) => ({ _tag: "RenewSession", id, ...changeAt(now) }),
+      deadline: Infinity,
+      isBlocking: false,
+      retryOn: ttlChangeRetryOn,
+      settle: (result) => {
+        const problem = problemOf(result)
+        this.#renewal = null
+        done(problem, call.sentAt)
+      }
+    })
+    this.#renewal = call
   }
 
   #end(reason: LossReason, problem: Problem): void {
     if (this.#isOver) return
     this.#isOver = true
-    for (const grant of this.grants.keys()) grant.lose(reason)
-    // Set only now, because some holders release their locks as soon as they learn of the loss.
-    this.#isGivenUp = reason !== "session-ended" && this.id !== null
-    this.options.engine.endCallsOf(this, problem, reason === "closed")
+    for (const handle of this.#held.keys()) handle.lose(reason)
+    // Set only after the loop, because some holders release their locks from within the notification.
+    this.#isAbandoned = reason !== "session-ended" && this.#id !== null
+    this.dispatcher.failCallsOf(this, problem, reason === "closed")
     this.#endIfUnused()
+  }
+
+  // Holders are notified of the loss while the cluster still keeps their locks, which gives them time to stop. Once
+  // they have all stopped, the session would only block other clients.
+  #endIfUnused(): void {
+    if (!this.#isAbandoned || (this.#cleanup === null ? this.#unreleased : this.#working.size) > 0) return
+    this.#isAbandoned = false
+    this.#endInCluster((this.#cleanup ?? this.options.endRequests).add())
+    this.options.onDrained()
+  }
+
+  /**
+   * Ends the session in the cluster, so that other clients need not wait for its TTL. Calls `done` once: on the first
+   * response, or after `endMillisMax`.
+   */
+  #endInCluster(done: () => void): void {
+    const { dispatcher } = this
+    const expiresAt = dispatcher.now + this.ttlMillis
+    const operation = (id: number): Operation => ({ _tag: "EndSession", id })
+    const call = { session: this, isBlocking: false, retryOn: releaseRetryOn, operation }
+    let isDone = false
+    const finish = () => {
+      if (!isDone) done()
+      isDone = true
+    }
+    const settle = (result: CallResult) => {
+      finish()
+      if (result._tag === "TimedOut") dispatcher.submit({ ...call, deadline: expiresAt, settle: ignore })
+    }
+    const deadline = Math.min(expiresAt, dispatcher.now + endMillisMax)
+    dispatcher.submit({ ...call, deadline, settle, onRejected: finish })
   }
 }
 
-const ownerParts = 36 ** 5
-const renewPart = 1 / 3
-const jeopardyPart = 2 / 3
+const ignore = (): void => {}
 
-/** A part of the TTL. The rest is a margin for clocks with different rates, and for the holder to stop. */
-export const lostPart = 0.9
+/**
+ * The revocation notices of one session, as listed in the response to its latest renewal. A grant that arrives after
+ * that response also gets its notice, because the renewal did not extend it.
+ */
+class RevocationNotices {
+  /** By token, the pending acknowledgment of each revoked grant that its holder has not released. */
+  readonly #acknowledgments = new Map<number, () => void>()
+  #latest: ReadonlyArray<Notice> = []
+  #sentAt = 0
 
-/** The longest time between two checks of the clock: timers stop while the machine sleeps. */
-const lookMillisMax = 250
+  /** Takes the notices from the response to a renewal that was sent at `sentAt`. */
+  receive(notices: ReadonlyArray<Notice>, sentAt: number, handles: Iterable<Handle>): void {
+    this.#latest = notices
+    this.#sentAt = sentAt
+    for (const { endsInMs, token } of notices) if (endsInMs === 0) this.#acknowledge(token)
+    if (notices.length > 0) { for (const handle of handles) this.deliverTo(handle) }
+  }
+
+  deliverTo(handle: Handle): void {
+    const notice = this.#latest.find(({ token }) => token === handle.grant.token)
+    if (notice !== undefined) handle.notify(notice, this.#sentAt)
+  }
+
+  /**
+   * Records that a grant was lost to a force-release. The cluster repeats the notice until a release acknowledges it,
+   * and ends a session with too many unacknowledged notices. Programs need not release lost locks, so the client calls
+   * `acknowledge` when the notice is repeated.
+   */
+  revoked(token: number, acknowledge: () => void): void {
+    this.#acknowledgments.set(token, acknowledge)
+  }
+
+  released(token: number): void {
+    this.#acknowledgments.delete(token)
+  }
+
+  #acknowledge(token: number): void {
+    const acknowledge = this.#acknowledgments.get(token)
+    this.#acknowledgments.delete(token)
+    acknowledge?.()
+  }
+}

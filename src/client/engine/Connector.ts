@@ -1,255 +1,278 @@
 /**
- * Keeps a client connected: to the leader if it can be reached, else to any node. It tries the nodes side by side,
- * each a little later than the one before, and opens the next link before it leaves the present one.
+ * Keeps a client connected: to the leader if it is reachable, otherwise to any node. Nodes are dialed concurrently
+ * with staggered starts, and the next link is opened before the current one is closed.
  */
-import { Effect, Exit, Latch, Queue, Random, Scope } from "effect"
+import { Effect, Exit, type Fiber, Latch, Queue, Random, Scope } from "effect"
 import type { Outcome } from "../../api/rpc/Conversation.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
 import type { ClientTransport, Link } from "../transport/ClientTransport.ts"
-import { silenceWords } from "./CallErrors.ts"
-import type { Engine } from "./Dispatcher.ts"
-import { LeftLinks, type OpenLink } from "./LeftLinks.ts"
-import { packed } from "./Packing.ts"
+import { unreachableMessage } from "./CallErrors.ts"
+import type { Dispatcher } from "./Dispatcher.ts"
 
-export interface Wishes {
-  /** Where the leader is, as the present node has reported it. */
-  leader: string | null
-  /** Opened when a node reports the leader, so that the search for the leader continues. */
-  readonly leaderTold: Latch.Latch
-  /** Opened to leave the present node. */
-  readonly leave: Latch.Latch
-  /** Opened when the node refuses the key of the link. */
-  readonly keyRefused: Latch.Latch
+interface OpenLink {
+  readonly link: Link
+  readonly close: Effect.Effect<void>
+  /** Set when another link has taken over. Later responses on this link are stale. */
+  isSuperseded: boolean
 }
 
-export const makeWishes = (): Wishes => ({
-  leader: null,
-  leaderTold: Latch.makeUnsafe(false),
-  leave: Latch.makeUnsafe(false),
-  keyRefused: Latch.makeUnsafe(false)
-})
-
-type Transport = ClientTransport["Service"]
-
-/** Connects again and again, until the client closes. */
-export const run = (engine: Engine, transport: Transport, wishes: Wishes): Effect.Effect<never> =>
-  Effect.suspend(() => {
-    const leftLinks = new LeftLinks()
-    const connecting = connectForever({ engine, transport, wishes, left: makeLeft(engine), leftLinks })
-    return Effect.ensuring(connecting, leftLinks.closeAll)
-  })
-
-interface Ground {
-  readonly engine: Engine
-  readonly transport: Transport
-  readonly wishes: Wishes
-  readonly left: ReturnType<typeof makeLeft>
-  readonly leftLinks: LeftLinks
-}
-
-const connectForever = Effect.fnUntraced(function*(ground: Ground): Effect.fn.Return<never> {
-  const { engine, left, leftLinks, transport, wishes } = ground
-  let failures = 0
-  const silence = makeSilence(engine)
-  let connected: OpenLink | null = null
-  while (true) {
-    connected ??= yield* firstOf(ground, yield* order(transport, wishes, left.address)).pipe(
-      Effect.orElseSucceed(() => null)
-    )
-    if (connected === null) {
-      failures += 1
-      yield* silence.tell
-      yield* pause(failures)
-      continue
-    }
-    const present: OpenLink = connected
-    wishes.leave.closeUnsafe()
-    const from = engine.now
-    leftLinks.replaced()
-    engine.linked()
-    engine.tried.clear()
-    engine.tried.set(present.link.address, "connected, and owes the answer")
-    connected = yield* Effect.ensuring(
-      serve(ground, present),
-      Effect.suspend(() => {
-        engine.unlinked()
-        return leftLinks.add(present)
-      })
-    )
-    silence.begins()
-    // The client changes to the leader. The present node has done nothing wrong.
-    if (connected !== null) continue
-    left.note(present.link.address)
-    failures = engine.now - from < linkMillisMin ? failures + 1 : 0
-    if (failures > 0) yield* pause(failures)
-  }
-})
-
-/** Logs that no node answers, once each time. */
-const makeSilence = (engine: Engine) => {
-  let from = engine.now
-  let isTold = false
-  return {
-    begins: () => {
-      from = engine.now
-      isTold = false
-    },
-    tell: Effect.suspend(() => {
-      if (isTold || engine.now - from < silenceMillis) return Effect.void
-      isTold = true
-      return Effect.logWarning(silenceWords(engine.tried))
-    })
-  }
-}
-
-const silenceMillis = 3_000
-
-/** A link that ended sooner counts as a failure: all calls would be sent over and over. */
-const linkMillisMin = 1_000
-
-/** The node that the client left last because of a problem. For a while the client prefers other nodes. */
-const makeLeft = (engine: Engine) => {
-  let address: string | null = null
-  let until = 0
-  return {
-    get address() {
-      return engine.now < until ? address : null
-    },
-    note: (node: string) => {
-      address = node
-      until = engine.now + avoidMillis
-    }
-  }
-}
-
-const avoidMillis = 10_000
-
-/**
- * The leader first, and last the node that the client left; the others at random, so that clients spread over the
- * nodes.
- */
-const order = (transport: Transport, { leader }: Wishes, left: string | null) =>
-  Effect.map(Effect.flatMap(transport.nodesNow ?? Effect.succeed(transport.nodes), Random.shuffle), (nodes) => {
-    const isTold = transport.followsLeader && leader !== null
-    const all = new Set(isTold ? [leader, ...nodes] : nodes)
-    if (left !== null && all.delete(left)) all.add(left)
-    return [...all]
-  })
-
-const firstOf = (ground: Ground, addresses: ReadonlyArray<string>) =>
-  Effect.suspend(() => {
-    let first: OpenLink | null = null
-    const take = (connected: OpenLink) => {
-      if (first !== null) return Effect.andThen(connected.close, Effect.succeed(first))
-      first = connected
-      return Effect.succeed(connected)
-    }
-    const tries = addresses.map((address, at) => Effect.delay(open(ground, address, take), at * staggerMillis))
-    return Effect.raceAll(tries)
-  })
+/** Takes ownership of a new link, uninterruptibly, and returns the link to use. */
+type Adopt = (opened: OpenLink) => Effect.Effect<OpenLink>
 
 const staggerMillis = 100
 
-/** The link lives until it is closed, also after the fiber that has opened it. */
-const open = (
-  { engine, transport }: Ground,
-  address: string,
-  take: (connected: OpenLink) => Effect.Effect<OpenLink>
-): Effect.Effect<OpenLink, NoAnswer> =>
-  Effect.uninterruptibleMask((restore) =>
-    Effect.gen(function*() {
-      const scope = yield* Scope.make()
-      const state = { close: Scope.close(scope, Exit.void), isPast: false }
-      const hear = (outcomes: ReadonlyArray<Outcome>) => {
-        if (!state.isPast) engine.hear(outcomes)
+/** A link that ends sooner counts as a failure. Otherwise all calls would be resent in a tight loop. */
+const linkMillisMin = 1_000
+
+/** How long the client prefers other nodes after it has left a node because of a problem. */
+const avoidMillis = 10_000
+
+const leaderRetryMillis = 5_000
+
+/** How long the client may be without a link before it logs a warning. */
+const warnAfterMillis = 3_000
+
+export class Connector {
+  readonly #dispatcher: Dispatcher
+  readonly #transport: ClientTransport["Service"]
+  readonly #draining = new DrainingLinks()
+  /** The leader's address, as reported by the current node. */
+  #leader: string | null = null
+  readonly #leaderReported = Latch.makeUnsafe(false)
+  readonly #switchRequested = Latch.makeUnsafe(false)
+  readonly #keyRejected = Latch.makeUnsafe(false)
+  #avoided = { address: "", until: -Infinity }
+  /** When to warn that no node is reachable; `Infinity` once the current outage has been logged. */
+  #warnAt = Infinity
+
+  constructor(dispatcher: Dispatcher, transport: ClientTransport["Service"]) {
+    this.#dispatcher = dispatcher
+    this.#transport = transport
+  }
+
+  setLeader(address: string | null): void {
+    this.#leader = address
+    this.#leaderReported.openUnsafe()
+  }
+
+  /** Leaves the current node for another. */
+  switchNode(): void {
+    this.#switchRequested.openUnsafe()
+  }
+
+  /** Reconnects with the program's newer access key, or fails the rejected calls if there is none. */
+  keyRejected(): void {
+    this.#keyRejected.openUnsafe()
+  }
+
+  /** Connects and reconnects until it is interrupted. */
+  readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function*() {
+    const dispatcher = this.#dispatcher
+    let failures = 0
+    let next: OpenLink | null = null
+    this.#warnAt = dispatcher.now + warnAfterMillis
+    while (true) {
+      next ??= yield* Effect.orElseSucceed(this.#connectToAny(yield* this.#candidates()), () => null)
+      if (next === null) {
+        failures += 1
+        yield* this.#warnIfUnreachable()
+        yield* backOff(failures)
+        continue
       }
-      const link = yield* restore(transport.connect(address, hear)).pipe(
-        Scope.provide(scope),
-        Effect.tapError(({ address, why }) => Effect.sync(() => engine.tried.set(address, why))),
-        Effect.onError(() => state.close)
-      )
-      return yield* take(Object.assign(state, { link }))
+      const { address } = next.link
+      const connectedAt = dispatcher.now
+      next = yield* this.#use(next)
+      this.#warnAt = dispatcher.now + warnAfterMillis
+      // The client is moving to the leader or to a new key, so the node it leaves is not at fault.
+      if (next !== null) continue
+      this.#avoided = { address, until: dispatcher.now + avoidMillis }
+      failures = dispatcher.now - connectedAt < linkMillisMin ? failures + 1 : 0
+      if (failures > 0) yield* backOff(failures)
+    }
+  }).pipe(Effect.ensuring(this.#draining.closeAll))
+
+  get #avoidedAddress(): string | null {
+    return this.#dispatcher.now < this.#avoided.until ? this.#avoided.address : null
+  }
+
+  #warnIfUnreachable(): Effect.Effect<void> {
+    if (this.#dispatcher.now < this.#warnAt) return Effect.void
+    this.#warnAt = Infinity
+    return Effect.logWarning(unreachableMessage(this.#dispatcher.nodeErrors))
+  }
+
+  /** The leader comes first and the avoided node last. The rest are shuffled to spread clients across the nodes. */
+  #candidates(): Effect.Effect<ReadonlyArray<string>> {
+    const transport = this.#transport
+    const leader = transport.followsLeader ? this.#leader : null
+    const avoided = this.#avoidedAddress
+    const shuffled = Effect.flatMap(transport.nodesNow ?? Effect.succeed(transport.nodes), Random.shuffle)
+    return Effect.map(shuffled, (nodes) => {
+      const all = new Set(leader === null ? nodes : [leader, ...nodes])
+      if (avoided !== null && all.delete(avoided)) all.add(avoided)
+      return [...all]
     })
-  )
+  }
 
-/** Serves the link until it ends or the client leaves it. If a better link was found, it returns that one. */
-const serve = (ground: Ground, { link }: OpenLink) =>
-  Effect.suspend(() => {
-    const { engine, transport, wishes } = ground
-    let better: OpenLink | null = null
-    const take = (connected: OpenLink) => Effect.sync(() => (better = connected))
-    const tell = (why: string) => Effect.sync(() => engine.tried.set(link.address, why))
-    const ended = Effect.flatMap(Effect.flip(link.ended), ({ why }) => tell(why))
-    const leave = Effect.andThen(wishes.leave.await, tell("silent, or without a leader"))
-    const moved = transport.followsLeader ? moveToLeader(ground, link, take) : Effect.never
-    const rekeyed = untilOtherKey(ground, link, take)
-    const until = Effect.raceAllFirst([Effect.asVoid(ended), Effect.asVoid(leave), send(engine, link), moved, rekeyed])
-    return Effect.map(until, () => better)
-  })
+  #connectToAny(addresses: ReadonlyArray<string>): Effect.Effect<OpenLink, NoAnswer> {
+    let first: OpenLink | null = null
+    const adopt: Adopt = (opened) => {
+      if (first !== null) return Effect.andThen(opened.close, Effect.succeed(first))
+      first = opened
+      return Effect.succeed(opened)
+    }
+    return Effect.raceAll(addresses.map((address, at) => Effect.delay(this.#open(address, adopt), at * staggerMillis)))
+  }
 
-/** Sends the calls in the outbox, all of them at once. */
-const send = (engine: Engine, link: Link): Effect.Effect<void> =>
+  /** The link outlives the fiber that opens it, and stays open until it is closed explicitly. */
+  #open(address: string, adopt: Adopt): Effect.Effect<OpenLink, NoAnswer> {
+    const dispatcher = this.#dispatcher
+    return Effect.uninterruptibleMask((restore) =>
+      Effect.gen({ self: this }, function*() {
+        const scope = yield* Scope.make()
+        const state = { close: Scope.close(scope, Exit.void), isSuperseded: false }
+        const onOutcomes = (outcomes: ReadonlyArray<Outcome>) => {
+          if (!state.isSuperseded) dispatcher.receive(outcomes)
+        }
+        const link = yield* restore(this.#transport.connect(address, onOutcomes)).pipe(
+          Scope.provide(scope),
+          Effect.tapError(({ address, why }) => Effect.sync(() => dispatcher.nodeErrors.set(address, why))),
+          Effect.onError(() => state.close)
+        )
+        return yield* adopt(Object.assign(state, { link }))
+      })
+    )
+  }
+
+  /** Makes this the current link until it ends or the client leaves it. Returns its replacement, if one is open. */
+  #use(current: OpenLink): Effect.Effect<OpenLink | null> {
+    const dispatcher = this.#dispatcher
+    this.#switchRequested.closeUnsafe()
+    this.#draining.supersedeAll()
+    dispatcher.connected()
+    dispatcher.nodeErrors.clear()
+    dispatcher.nodeErrors.set(current.link.address, "connected, awaiting a response")
+    return Effect.ensuring(
+      this.#serve(current.link),
+      Effect.suspend(() => {
+        dispatcher.disconnected()
+        return this.#draining.add(current)
+      })
+    )
+  }
+
+  #serve(link: Link): Effect.Effect<OpenLink | null> {
+    let replacement: OpenLink | null = null
+    const adopt: Adopt = (opened) => Effect.sync(() => (replacement = opened))
+    const record = (why: string) => Effect.sync(() => void this.#dispatcher.nodeErrors.set(link.address, why))
+    const untilDone = Effect.raceAllFirst([
+      Effect.flatMap(Effect.flip(link.ended), ({ why }) => record(why)),
+      Effect.andThen(this.#switchRequested.await, record("unresponsive or without a leader")),
+      sendCalls(this.#dispatcher, link),
+      this.#transport.followsLeader ? this.#moveToLeader(link, adopt) : Effect.never,
+      this.#rotateKey(link, adopt)
+    ])
+    return Effect.map(untilDone, () => replacement)
+  }
+
+  /** Succeeds when a link to the leader is open. */
+  #moveToLeader(link: Link, adopt: Adopt): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      while (true) {
+        this.#leaderReported.closeUnsafe()
+        const leader = this.#leader
+        const isElsewhere = leader !== null && leader !== link.address
+        if (isElsewhere && leader !== this.#avoidedAddress) {
+          const isOpen = yield* Effect.isSuccess(this.#open(leader, adopt))
+          if (isOpen) return yield* awaitOpeningSessions(this.#dispatcher)
+        }
+        // While the leader is unreachable from here, or has stepped down, the current node forwards the requests.
+        const retry = isElsewhere ? Effect.sleep(leaderRetryMillis) : Effect.never
+        yield* Effect.raceFirst(retry, this.#leaderReported.await)
+      }
+    })
+  }
+
+  /**
+   * Handles rejections of the link's access key. If the program has a newer key, the client reconnects with it and
+   * resends its calls, so key rotation loses nothing. Otherwise the rejected calls fail at once.
+   */
+  #rotateKey({ address, hasOtherKey = Effect.succeed(false) }: Link, adopt: Adopt): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      while (true) {
+        yield* this.#keyRejected.await
+        this.#keyRejected.closeUnsafe()
+        if (yield* hasOtherKey) return yield* Effect.ignore(this.#open(address, adopt))
+        this.#dispatcher.failUnauthenticated()
+      }
+    })
+  }
+}
+
+/** Drains the outbox into the link. Succeeds when the link fails. */
+const sendCalls = (dispatcher: Dispatcher, link: Link): Effect.Effect<void> =>
   Effect.gen(function*() {
-    const calls = engine.sendable(yield* Queue.takeAll(engine.options.outbox))
-    for (const groups of packed(calls, engine.now)) yield* link.send(groups)
+    const calls = yield* Queue.takeAll(dispatcher.options.outbox)
+    for (const batch of dispatcher.toBatches(calls)) yield* link.send(batch)
   }).pipe(Effect.forever, Effect.catch(() => Effect.void))
 
-const moveToLeader = Effect.fnUntraced(function*(
-  ground: Ground,
-  link: Link,
-  take: (connected: OpenLink) => Effect.Effect<OpenLink>
-): Effect.fn.Return<void> {
-  const { left, wishes } = ground
-  while (true) {
-    wishes.leaderTold.closeUnsafe()
-    const { leader } = wishes
-    const isElsewhere = leader !== null && leader !== link.address
-    if (isElsewhere && leader !== left.address) {
-      const isMoved = yield* Effect.isSuccess(open(ground, leader, take))
-      if (isMoved) return yield* sessionsOpened(ground.engine)
-    }
-    // If the leader cannot be reached from here, or has stepped down, the present node forwards the requests.
-    const again = isElsewhere ? Effect.sleep(lookAgainMillis) : Effect.never
-    yield* Effect.raceFirst(again, wishes.leaderTold.await)
-  }
-})
+const openingPollMillis = 5
+const openingMillisMax = 1_000
 
-/**
- * A node refuses the key of the link. If the program has another one by now, the client goes on with that, and sends
- * its calls again: so a program that changes its key loses nothing. Otherwise the callers hear at once that the key is
- * wrong.
- */
-const untilOtherKey = Effect.fnUntraced(function*(
-  ground: Ground,
-  { address, hasOtherKey = Effect.succeed(false) }: Link,
-  take: (connected: OpenLink) => Effect.Effect<OpenLink>
-): Effect.fn.Return<void> {
-  const { engine, wishes: { keyRefused } } = ground
-  while (true) {
-    yield* keyRefused.await
-    keyRefused.closeUnsafe()
-    if (yield* hasOtherKey) return yield* Effect.ignore(open(ground, address, take))
-    engine.refusalsStand()
-  }
-})
-
-const lookAgainMillis = 5_000
-
-// A session that is being opened would be opened again over the next link, and the first one would be left over. So
-// the client waits for the answer.
-const sessionsOpened = (engine: Engine): Effect.Effect<void> =>
+/** Resending an `OpenSession` over the next link would leak the first session, so the client awaits the response. */
+const awaitOpeningSessions = (dispatcher: Dispatcher): Effect.Effect<void> =>
   Effect.gen(function*() {
-    while (engine.isOpening) yield* Effect.sleep(openedLookMillis)
-  }).pipe(Effect.timeoutOption(openedMillisMax), Effect.asVoid)
+    while (dispatcher.isOpeningSession) yield* Effect.sleep(openingPollMillis)
+  }).pipe(Effect.timeoutOption(openingMillisMax), Effect.asVoid)
 
-const openedLookMillis = 5
-const openedMillisMax = 1_000
+const backoffMillisMin = 50
+const backoffMillisMax = 1_000
 
-const pause = (failures: number) =>
-  Effect.flatMap(Random.next, (chance) => {
-    const millis = Math.min(pauseMillisMax, pauseMillisMin * 2 ** Math.min(failures, 8))
-    return Effect.sleep(Math.ceil(millis * (0.5 + chance / 2)))
+const backOff = (failures: number): Effect.Effect<void> =>
+  Effect.flatMap(Random.next, (jitter) => {
+    const millis = Math.min(backoffMillisMax, backoffMillisMin * 2 ** Math.min(failures, 8))
+    return Effect.sleep(Math.ceil(millis * (0.5 + jitter / 2)))
   })
 
-const pauseMillisMin = 50
-const pauseMillisMax = 1_000
+const drainingLinksMax = 8
+
+/**
+ * Links that the client has left but whose nodes may still be alive. Closing such a link may make its node remove the
+ * link's waiters from their queues, unless they have been resent. So the link stays open until nothing is pending on
+ * it: the cluster ends a wait on the old link when the same wait arrives over another.
+ */
+class DrainingLinks {
+  readonly #fibers = new Map<OpenLink, Fiber.Fiber<void>>()
+
+  /** Responses on the link remain valid until the next link is open. Closes the oldest link if there are too many. */
+  add(old: OpenLink): Effect.Effect<void> {
+    const { close, link: { drained } } = old
+    if (drained === undefined) return close
+    const closeWhenDrained = Effect.andThen(
+      drained,
+      Effect.suspend(() => {
+        this.#fibers.delete(old)
+        return close
+      })
+    )
+    return Effect.gen({ self: this }, function*() {
+      const [oldest] = this.#fibers
+      this.#fibers.set(old, yield* Effect.forkDetach(closeWhenDrained))
+      if (oldest !== undefined && this.#fibers.size > drainingLinksMax) yield* this.#closeNow(...oldest)
+    })
+  }
+
+  supersedeAll(): void {
+    for (const old of this.#fibers.keys()) old.isSuperseded = true
+  }
+
+  readonly closeAll: Effect.Effect<void> = Effect.suspend(() =>
+    Effect.forEach([...this.#fibers], ([old, fiber]) => this.#closeNow(old, fiber), { discard: true })
+  )
+
+  #closeNow(old: OpenLink, fiber: Fiber.Fiber<void>): Effect.Effect<void> {
+    this.#fibers.delete(old)
+    fiber.interruptUnsafe()
+    return old.close
+  }
+}

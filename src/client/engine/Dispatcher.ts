@@ -1,144 +1,178 @@
 /**
- * The calls of one client, independent of links and nodes. All calls of one turn leave in one batch. Each call is
- * sent again over the next link, until it is settled or its deadline has passed.
+ * Tracks the pending calls of one client, independently of links and nodes. All calls submitted in one turn are sent
+ * in one batch. Each call is resent over every new link until it is settled or its deadline passes.
  *
- * A call costs no fiber and no timer. It is safe to send a call again: acquires, releases and renewals with another TTL
- * carry a `seq`, other renewals may be repeated, and a session that was opened twice ends by its TTL.
+ * A call costs no fiber and no timer. Retries are safe: acquires, releases and renewals that change the TTL carry a
+ * sequence number, other renewals are idempotent, and a session that was opened twice expires with its TTL.
  */
 import { Queue } from "effect"
-import type { Outcome, Problem } from "../../api/rpc/Conversation.ts"
+import type { Group, Operation, Outcome, Problem } from "../../api/rpc/Conversation.ts"
 import { BriefMap } from "../../data/BriefMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
-import * as Call from "./Call.ts"
-import type { ClientSession } from "./ClientSession.ts"
-import { answerMillisMax, isToSendAgain, leaveMillis, patienceFor } from "./Patience.ts"
+import type { Call, CallOptions, CallSession } from "./Call.ts"
 
-export interface EngineOptions {
+export interface DispatcherOptions {
   readonly clock: LeaseClock["Service"]
-  /** A number from 0 to 1. */
+  /** Returns a number from 0 to 1. */
   readonly random: () => number
-  readonly outbox: Queue.Queue<Call.Call>
-  /** Called when a call waits: from then on `tend` has to be called. */
+  readonly outbox: Queue.Queue<Call>
+  /** Called when a call becomes pending. From then on `tick` must be called until the dispatcher is idle. */
   readonly onBusy: () => void
-  /** Called when the node reports that it finds no leader. */
+  /** Called when the node reports that it cannot reach a leader. */
   readonly onNoLeader: () => void
   /** Called when the node reports the leader's address. */
   readonly onLeader: (address: string | null) => void
-  /** Called when the node has a notice, which it sends with the answer to a renewal. */
+  /** Called when the node has a revocation notice, which it delivers in the response to a renewal. */
   readonly onRenewNow: () => void
   /**
-   * Called when the node refuses the key of the link. If the program has another key by now, a link with that key has
-   * to follow; if not, `refusalsStand` has to be called.
+   * Called when the node rejects the link's access key. The callee must either open a link with a newer key or call
+   * `failUnauthenticated`.
    */
-  readonly onKeyRefused: () => void
+  readonly onKeyRejected: () => void
 }
 
-export class Engine {
-  readonly options: EngineOptions
-  /** For each address that was tried, why that node does not answer. */
-  readonly tried = new Map<string, string>()
-  /** All calls that are not settled, by the id of their latest attempt. */
-  readonly #pending = new BriefMap<number, Call.Call>()
-  #lastId = 0
-  #isLinked = false
-  #isClosed = false
-  /** For how many calls of `tend` the node has owed an answer. */
-  #silentLooks = 0
-  /** How long it may owe one, as of the last call of `tend`. */
-  #patience = Infinity
+type Batch = ReadonlyArray<Group>
 
-  constructor(options: EngineOptions) {
+/** How often `tick` is called while any call is pending. */
+export const tickMillis = 50
+
+/** How long after its deadline a blocking call may get its response: the node measures the wait from arrival. */
+export const graceMillis = 1_000
+
+/** How long a non-blocking request is retried before it fails with `Unavailable`. */
+export const requestTimeoutMillis = 10_000
+
+/** A node allows 131,072 pending calls per connection. The remainder is reserved for releases and renewals. */
+const callsMax = 130_000
+
+const transientRetryMillis = 100
+const rejectedRetryMillis = 1_000
+
+/** The longest time for which the client stays with an unresponsive node. */
+const unresponsiveMillisMax = 3_000
+
+/** Longer than a node's own request timeout. After this time, the response to a non-blocking call is presumed lost. */
+const responseMillisMax = 15_000
+
+/**
+ * A blocking acquire is resent at this interval and keeps its place in the queue. A node limits a wait to one hour,
+ * and Node's `fetch` to five minutes.
+ */
+const blockingResendMillis = 120_000
+
+export class Dispatcher {
+  readonly options: DispatcherOptions
+  /** For each address that was tried, why that node has not responded. */
+  readonly nodeErrors = new Map<string, string>()
+  /** All unsettled calls, by the ID of their latest attempt. */
+  readonly #pending = new BriefMap<number, Call>()
+  #lastId = 0
+  #isConnected = false
+  #isClosed = false
+  /** For how many ticks a call has been in flight without any message from the node. */
+  #silentTicks = 0
+  /** How long the node may stay silent, as of the last tick. */
+  #nodeTimeout = Infinity
+
+  constructor(options: DispatcherOptions) {
     this.options = options
   }
 
-  /** For send times and scheduling. May lag after the machine slept; judge a lease by `nowForCertain`. */
+  /** The time for timestamps and scheduling. It may lag after a system suspend, so leases use `exactNow`. */
   get now(): number {
     return this.options.clock.atLeast()
   }
 
-  /** For judging whether a lease is over. */
-  get nowForCertain(): number {
+  /** The time for deciding whether a lease has expired. */
+  get exactNow(): number {
     return this.options.clock.now()
   }
 
-  /** Whether the unanswered calls are close to what a node allows one connection. */
+  /** Whether the number of pending calls is close to a node's limit for one connection. */
   get isFull(): boolean {
     return this.#pending.size >= callsMax
   }
 
-  /** Whether a node was asked to open a session and has not answered yet. */
-  get isOpening(): boolean {
-    return this.#calls().some(({ opens, retryAt, sentAt }) => opens === true && sentAt >= 0 && retryAt === Infinity)
+  /** Whether a request to open a session is in flight. */
+  get isOpeningSession(): boolean {
+    return this.#calls().some((call) => call.opensSession === true && isInFlight(call))
   }
 
   get isIdle(): boolean {
     return this.#pending.size === 0
   }
 
-  /** Why a node does not do what it was asked for, if it has said so. The client goes on asking. */
+  /** The transient problem for which a pending call is being retried, if there is one. */
   get problem(): Problem | null {
-    const whys = this.#calls().map(({ problem, session }) => problem ?? session?.problem ?? null)
-    return whys.find((why) => why !== null) ?? null
+    return this.#calls().map(problemOf).find((problem) => problem !== null) ?? null
   }
 
-  /** Whether the engine is closed. Then it sends nothing. */
+  /** A closed dispatcher sends nothing. */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
-  /** If the engine is closed, the call is dropped without an outcome. */
-  submit(options: Call.CallOptions): Call.Call {
-    const call = Call.make(options)
+  /** If the dispatcher is closed, the call is dropped and never settled. */
+  submit(options: CallOptions): Call {
+    const call = {
+      ...options,
+      id: -1,
+      sentAt: -1,
+      retryAt: Infinity,
+      isUpdated: false,
+      problem: null,
+      authFailure: null
+    }
     if (!this.#isClosed) this.#enqueue(call)
     return call
   }
 
-  /** The outcome of the call is of no interest any more. */
-  drop(call: Call.Call): void {
+  /** Forgets the call without settling it. */
+  drop(call: Call): void {
     this.#pending.delete(call.id)
   }
 
-  /** Sends the call once more if it is not settled: it has something new to ask for, or its session is open now. */
-  again(call: Call.Call): void {
+  /** Sends a new attempt of the call, unless it is settled. */
+  resend(call: Call): void {
     if (this.#pending.delete(call.id)) this.#enqueue(call)
   }
 
-  /** Called when the session is open: sends the calls that waited for it. */
-  againFor(session: ClientSession): void {
-    for (const call of this.#calls()) if (call.session === session) this.again(call)
+  /** Sends the calls that were waiting for this session to open. */
+  resendCallsOf(session: CallSession): void {
+    for (const call of this.#calls()) if (call.session === session) this.resend(call)
   }
 
-  /** There is a new link: sends all calls that are not settled. */
-  linked(): void {
-    this.#isLinked = true
-    this.#silentLooks = 0
-    for (const call of this.#calls()) this.again(call)
+  /** Resends all pending calls over a new link. */
+  connected(): void {
+    this.#isConnected = true
+    this.#silentTicks = 0
+    for (const call of this.#calls()) this.resend(call)
   }
 
-  unlinked(): void {
-    this.#isLinked = false
+  disconnected(): void {
+    this.#isConnected = false
   }
 
-  /** Gives up all calls that are not settled. */
+  /** Times out all pending calls. */
   close(): void {
     this.#isClosed = true
-    for (const call of this.#calls()) if (this.#isPending(call)) this.#giveUp(call)
+    for (const call of this.#calls()) if (this.#isPending(call)) this.#timeOut(call)
   }
 
-  /** Which of the calls from the outbox are still to be sent. Some may be settled by now, or were sent again. */
-  sendable(calls: ReadonlyArray<Call.Call>): ReadonlyArray<Call.Call> {
-    const sendable = new Set<Call.Call>()
+  /** Batches calls taken from the outbox and marks them as sent. Skips those that are settled or not ready. */
+  toBatches(calls: ReadonlyArray<Call>): ReadonlyArray<Batch> {
+    // A call that was resent appears in the outbox more than once.
+    const sendable = new Set<Call>()
     for (const call of calls) {
-      const isReady = (call.session === null || call.session.id !== null) && call.mayGo?.() !== false
+      const isReady = (call.session === null || call.session.id !== null) && call.canSend?.() !== false
       if (isReady && this.#isPending(call)) sendable.add(call)
     }
-    return [...sendable]
+    return packBatches(sendable, this.now)
   }
 
-  hear(outcomes: ReadonlyArray<Outcome>): void {
-    this.#silentLooks = 0
-    // Reads the machine's clock once for all outcomes: if the machine slept past the end of a lease, a grant is
-    // worthless.
+  receive(outcomes: ReadonlyArray<Outcome>): void {
+    this.#silentTicks = 0
+    // Updates the clock once for all outcomes: a grant is void if the system was suspended past the end of its lease.
     this.options.clock.now()
     for (const outcome of outcomes) {
       if (outcome._tag === "Leader") this.options.onLeader(outcome.address)
@@ -147,15 +181,15 @@ export class Engine {
     }
   }
 
-  /** The program has no other key than the one that was refused. */
-  refusalsStand(): void {
+  /** Fails the calls whose access key was rejected, because the program has no other key. */
+  failUnauthenticated(): void {
     for (const call of this.#calls()) {
-      if (call.refusal !== null && this.#isPending(call)) this.#fail(call, call.refusal)
+      if (call.authFailure !== null && this.#isPending(call)) this.#fail(call, call.authFailure)
     }
   }
 
-  /** The session is over: its calls fail, except for cleanup calls if `keepCleanup` is set. */
-  endCallsOf(session: ClientSession, problem: Problem, keepCleanup = false): void {
+  /** Fails the calls of a session that has ended, except for cleanup calls if `keepCleanup` is set. */
+  failCallsOf(session: CallSession, problem: Problem, keepCleanup: boolean): void {
     for (const call of this.#calls()) {
       if (call.session !== session || !this.#isPending(call) || (keepCleanup && call.isCleanup === true)) continue
       this.#pending.delete(call.id)
@@ -164,89 +198,92 @@ export class Engine {
   }
 
   /**
-   * Gives up calls that are past their deadlines, and sends those again that are due. If the node owes an answer and
-   * is silent, asks whether it is still there. Returns true if the client should leave the node.
+   * Times out expired calls, resends those that are due, and pings a silent node. Returns true if the node is
+   * unresponsive and the client should switch to another.
    */
-  tend(): boolean {
+  tick(): boolean {
     const now = this.now
-    let leaveAfter = Infinity
+    let nodeTimeout = Infinity
     for (const call of this.#calls()) {
       if (!this.#isPending(call)) continue
-      // This includes an acquire that is about to be sent, or a short wait would fail even for a free lock.
-      const isQueued = this.#isLinked && call.waits && call.retryAt === Infinity && call.session?.isRetrying !== true
-      const grace = isQueued && call.outlasts?.() !== true ? graceMillis : 0
-      if (call.deadline + grace <= now) this.#giveUp(call)
-      else if (!call.isMoreSaid && call.moreAt !== undefined && call.moreAt <= now) this.#sayMore(call)
-      else if (call.retryAt <= now || isToSendAgain(call, now)) this.again(call)
-      else if (call.sentAt >= 0 && call.retryAt === Infinity) leaveAfter = Math.min(leaveAfter, patienceFor(call))
+      if (call.deadline + this.#graceFor(call) <= now) this.#timeOut(call)
+      else if (!call.isUpdated && call.updateAt !== undefined && call.updateAt <= now) this.#update(call)
+      else if (call.retryAt <= now || isOverdue(call, now)) this.resend(call)
+      else if (isInFlight(call)) nodeTimeout = Math.min(nodeTimeout, nodeTimeoutFor(call))
     }
-    // A call with a shorter TTL was just sent: start counting the node's silence anew.
-    const isShorter = leaveAfter < this.#patience
-    this.#patience = leaveAfter
-    if (!this.#isLinked || leaveAfter === Infinity || isShorter) this.#silentLooks = 0
-    else this.#silentLooks += 1
-    const silentMillis = this.#silentLooks * tendMillis
-    if (silentMillis >= leaveAfter) return true
-    const looksToAsk = Math.max(1, Math.round(leaveAfter / 3 / tendMillis))
-    if (this.#silentLooks > 0 && this.#silentLooks % looksToAsk === 0) this.#ping()
+    // If a call with a shorter TTL was just sent, the earlier silence does not count against its timeout.
+    const isShorter = nodeTimeout < this.#nodeTimeout
+    this.#nodeTimeout = nodeTimeout
+    if (!this.#isConnected || nodeTimeout === Infinity || isShorter) this.#silentTicks = 0
+    else this.#silentTicks += 1
+    if (this.#silentTicks * tickMillis >= nodeTimeout) return true
+    const ticksPerPing = Math.max(1, Math.round(nodeTimeout / 3 / tickMillis))
+    if (this.#silentTicks > 0 && this.#silentTicks % ticksPerPing === 0) this.#ping()
     return false
   }
 
-  /** A copy, because the outcome of one call may drop others in the same turn: see `#isPending`. */
-  #calls(): ReadonlyArray<Call.Call> {
+  // This includes an acquire that is about to be sent; otherwise a short wait would fail even for a free lock.
+  #graceFor(call: Call): number {
+    const isQueued = this.#isConnected && call.isBlocking && call.retryAt === Infinity &&
+      call.session?.isRetryingOpen !== true
+    return isQueued && call.hasLocalDeadline?.() !== true ? graceMillis : 0
+  }
+
+  /** Returns a copy. Settling one call may drop others, so check `#isPending` while iterating. */
+  #calls(): ReadonlyArray<Call> {
     return [...this.#pending.values()]
   }
 
-  #isPending(call: Call.Call): boolean {
+  #isPending(call: Call): boolean {
     return this.#pending.get(call.id) === call
   }
 
-  #sayMore(call: Call.Call): void {
-    call.isMoreSaid = true
-    this.again(call)
+  #update(call: Call): void {
+    call.isUpdated = true
+    this.resend(call)
   }
 
   #ping(): void {
     this.submit({
       session: null,
       operation: (id) => ({ _tag: "Ping", id }),
-      deadline: this.now + leaveMillis,
-      waits: false,
+      deadline: this.now + unresponsiveMillisMax,
+      isBlocking: false,
       settle: () => {}
     })
   }
 
-  #enqueue(call: Call.Call): void {
+  #enqueue(call: Call): void {
     this.#lastId += 1
     call.id = this.#lastId
     call.retryAt = Infinity
-    call.refusal = null
+    call.authFailure = null
     this.#pending.set(call.id, call)
-    // Without a link nothing empties the outbox. The next link sends all pending calls anyway.
-    if (this.#isLinked) Queue.offerUnsafe(this.options.outbox, call)
+    // Nothing drains the outbox while there is no link, and the next link resends all pending calls anyway.
+    if (this.#isConnected) Queue.offerUnsafe(this.options.outbox, call)
     this.options.onBusy()
   }
 
   #settle(outcome: Exclude<Outcome, { readonly _tag: "Leader" | "RenewNow" }>): void {
     const call = this.#pending.get(outcome.id)
-    // The answer to an attempt that a newer one has replaced.
+    // The response belongs to a superseded attempt.
     if (call === undefined) return
     if (outcome._tag !== "Failed") {
       this.#pending.delete(call.id)
       return call.settle(outcome)
     }
     const { problem } = outcome
-    if (isPassing(problem)) return this.#retry(call, problem)
+    if (isTransient(problem)) return this.#scheduleRetry(call, problem)
     if (problem._tag !== "Unauthenticated") return this.#fail(call, problem)
-    call.refusal = problem
-    call.retryAt = this.now + answerMillisMax
-    return this.options.onKeyRefused()
+    call.authFailure = problem
+    call.retryAt = this.now + responseMillisMax
+    return this.options.onKeyRejected()
   }
 
-  #fail(call: Call.Call, problem: Problem): void {
-    if (call.undecided?.has(problem._tag) === true) {
-      call.refusal = null
-      call.retryAt = this.now + undecidedMillis
+  #fail(call: Call, problem: Problem): void {
+    if (call.retryOn?.has(problem._tag) === true) {
+      call.authFailure = null
+      call.retryAt = this.now + rejectedRetryMillis
       call.onRejected?.()
       return
     }
@@ -254,34 +291,76 @@ export class Engine {
     call.settle({ _tag: "Failed", id: call.id, problem })
   }
 
-  #retry(call: Call.Call, problem: Passing): void {
+  #scheduleRetry(call: Call, problem: TransientProblem): void {
     call.problem = problem
-    const millis = "retryAfterMs" in problem && problem._tag === "Overloaded" ? problem.retryAfterMs : retryMillis
-    call.retryAt = this.now + millis * (0.5 + this.options.random())
+    const hasDelay = "retryAfterMs" in problem && problem._tag === "Overloaded"
+    call.retryAt = this.now + (hasDelay ? problem.retryAfterMs : transientRetryMillis) * (0.5 + this.options.random())
     if (problem._tag === "NoLeader") this.options.onNoLeader()
   }
 
-  #giveUp(call: Call.Call): void {
+  #timeOut(call: Call): void {
     this.#pending.delete(call.id)
-    const problem = call.problem ?? call.session?.problem ?? null
-    call.settle({ _tag: "TimedOut", problem, isLinked: this.#isLinked })
+    call.settle({ _tag: "TimedOut", problem: problemOf(call), isConnected: this.#isConnected })
   }
 }
 
-/** A node allows 131,072 unanswered calls on one connection. The rest is for releases and renewals. */
-const callsMax = 130_000
+type TransientProblem = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeUnknown" | "Overloaded" }>
 
-/** How often `tend` is called while any call waits. */
-export const tendMillis = 50
-
-/** How far past its deadline the answer to a wait may come: the node counts the wait from the arrival of the call. */
-export const graceMillis = 1_000
-
-const retryMillis = 100
-
-const undecidedMillis = 1_000
-
-type Passing = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeUnknown" | "Overloaded" }>
-
-const isPassing = (problem: Problem): problem is Passing =>
+const isTransient = (problem: Problem): problem is TransientProblem =>
   problem._tag === "NoLeader" || problem._tag === "OutcomeUnknown" || problem._tag === "Overloaded"
+
+const problemOf = ({ problem, session }: Call): Problem | null => problem ?? session?.openProblem ?? null
+
+const isInFlight = ({ retryAt, sentAt }: Call): boolean => sentAt >= 0 && retryAt === Infinity
+
+const isOverdue = (call: Call, now: number): boolean =>
+  isInFlight(call) && now - call.sentAt >= (call.isBlocking ? blockingResendMillis : responseMillisMax)
+
+/**
+ * The client pings a silent node twice and leaves it after at most a quarter of the TTL. Renewals are sent at a third
+ * of the TTL, so the next node has about as much time again before the lease is lost.
+ */
+const nodeTimeoutFor = ({ session }: Call): number =>
+  session === null ? unresponsiveMillisMax : Math.min(unresponsiveMillisMax, session.ttlMillis / 4)
+
+/** A node accepts frames of up to 1 MiB. */
+const batchBytesMax = 512 * 1024
+
+/** Splits calls into batches that fit in a frame. Within a batch, sessions are ordered by their first call. */
+const packBatches = (calls: Iterable<Call>, now: number): ReadonlyArray<Batch> => {
+  const batches: Array<Batch> = []
+  let bySession = new Map<CallSession | null, Array<Operation>>()
+  let bytes = 0
+  for (const call of calls) {
+    const operation = call.operation(call.id, now)
+    bytes += estimateBytes(operation)
+    if (bytes > batchBytesMax && bySession.size > 0) {
+      batches.push(batchOf(bySession))
+      bySession = new Map()
+      bytes = estimateBytes(operation)
+    }
+    const operations = bySession.get(call.session)
+    if (operations === undefined) bySession.set(call.session, [operation])
+    else operations.push(operation)
+    call.sentAt = now
+  }
+  if (bySession.size > 0) batches.push(batchOf(bySession))
+  return batches
+}
+
+const batchOf = (bySession: ReadonlyMap<CallSession | null, ReadonlyArray<Operation>>): Batch =>
+  Array.from(bySession, ([session, operations]) =>
+    session === null || session.id === null
+      ? { operations }
+      : { session: session.id, seqDone: session.seqDone, operations })
+
+const operationOverheadBytes = 96
+
+/** An upper bound: a UTF-16 code unit takes at most three bytes in UTF-8. */
+const estimateBytes = (operation: Operation): number => {
+  const lock = "lock" in operation ? operation.lock.length : 0
+  const owner = "owner" in operation ? operation.owner.length : 0
+  const label = operation._tag === "OpenSession" ? operation.label?.length ?? 0 : 0
+  const value = operation._tag === "Acquire" ? operation.value?.length ?? 0 : 0
+  return operationOverheadBytes + 3 * (lock + owner + label + value)
+}

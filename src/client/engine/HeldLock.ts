@@ -1,127 +1,142 @@
 /**
- * A grant as its holder sees it: held, in jeopardy while a renewal is overdue, and at last lost. It is lost for the
- * holder before the cluster can grant the lock to another client.
+ * A handle for a grant: held, in jeopardy while a renewal is overdue, and finally lost. The holder sees the lock as
+ * lost before the cluster can grant it to another client.
  *
- * Every use checks the clock, and no timer decides. So a process that was paused finds the lock lost at once.
+ * Every access checks the clock instead of relying on a timer, so a process that was paused sees the loss at once.
  */
 import { Effect } from "effect"
-import type { Notice as ToldNotice } from "../../api/rpc/Conversation.ts"
+import type { Notice as NoticeMessage } from "../../api/rpc/Conversation.ts"
 import { LockLost, type LossReason } from "../ClientErrors.ts"
 import type { Notice } from "../Notice.ts"
-import { notKeptWords } from "./CallErrors.ts"
-import { type ClientSession, lostPart } from "./ClientSession.ts"
-import { endOf, giveBack } from "./GivingBack.ts"
-import { looking } from "./LookingSignal.ts"
+import type { CallResult } from "./Call.ts"
+import { notKeptMessage } from "./CallErrors.ts"
+import { type ClientSession, type GrantId, type Handle, lostFraction } from "./ClientSession.ts"
 import type { OwnedClaim } from "./OwnedClaim.ts"
-import { leaveUntil } from "./Staying.ts"
-import { unlooked } from "./Undecided.ts"
 
 /**
- * `"held"`; `"jeopardy"` while a renewal is overdue, from two thirds of the TTL on; `"lost"` from nine tenths on.
+ * The state of a lock. Without a successful renewal, it changes from `"held"` to `"jeopardy"` after two thirds of the
+ * TTL, and to `"lost"` after 90%.
  *
  * @example
  * ```ts
  * import type { LockState } from "holdfast/promise"
  *
- * const mayBeginSomethingLong = (state: LockState): boolean => state === "held"
- * console.log(mayBeginSomethingLong("jeopardy"))
+ * const canStartLongTask = (state: LockState): boolean => state === "held"
+ * console.log(canStartLongTask("jeopardy"))
  * ```
  */
 export type LockState = "held" | "jeopardy" | "lost"
 
-export interface GrantFacts {
+export interface Grant extends GrantId {
   readonly session: ClientSession
-  readonly name: string
-  readonly owner: string
-  readonly token: number
-  /** When its `maxHold` is nearly over, on the lease clock; `Infinity` without one. */
+  /** When the lock is lost because of its `maxHold`, on the lease clock; `Infinity` without one. */
   readonly holdLostAt: number
-  /** Set if the caller named the owner: then other handles may share the grant. */
+  /** Set if the caller specified the owner, in which case other handles may share the grant. */
   readonly claim: OwnedClaim | null
 }
 
-export class HeldLock {
-  readonly facts: GrantFacts
-  #over: LossReason | null = null
+/** After a loss for one of these reasons, the cluster may still keep the session and the grant. */
+const needsRelease: ReadonlySet<LossReason> = new Set(["max-hold", "freed", "released", "closed"])
+
+/** How long a caller waits for the response to a release. The request continues in the background. */
+const releaseMillisMax = 5_000
+
+export class HeldLock implements Handle {
+  readonly grant: Grant
+  readonly #session: ClientSession
+  #lossReason: LossReason | null = null
   #loss: LockLost | null = null
+  readonly #lossListeners = new Set<(lost: LockLost) => void>()
   #signal: AbortSignal | null = null
-  readonly #listeners = new Set<(lost: LockLost) => void>()
-  #released: "no" | "asked" | "yes" = "no"
-  /** Whether its own holder released it. For other handles of the same grant a release is a loss. */
-  #isGivenBack = false
-  readonly #onReleased: Array<() => void> = []
-  /** When the lock is lost even if its session is renewed, and why. */
-  #endsAt: number
-  #endsFor: LossReason = "max-hold"
-  #forgetEnd: () => void = () => {}
-  /** Until when it stays taken after its work. */
-  readonly #takenUntil: number
+  #releaseState: "none" | "pending" | "done" = "none"
+  readonly #releaseCallbacks: Array<() => void> = []
+  /** Whether the lock was released through this handle. For other handles of the same grant, a release is a loss. */
+  #isReleasedByHolder = false
+  /** When and why the lock is lost even if its session is renewed. */
+  #expiresAt: number
+  #expiryReason: LossReason = "max-hold"
+  #cancelTimer: () => void = () => {}
+  /** The end of the minimum hold. */
+  readonly #keepUntil: number
   #isKept = false
   #notice: Notice | null = null
-  #noticeSignal: AbortController | null = null
+  #noticeController: AbortController | null = null
 
-  constructor(facts: GrantFacts) {
-    this.facts = facts
-    const { claim, holdLostAt, session } = facts
-    session.grants.set(this, true)
-    session.taken()
-    claim?.add(this)
-    this.#endsAt = holdLostAt
-    this.#takenUntil = session.options.engine.now + (session.options.atLeastMillis ?? 0)
-    if (holdLostAt < Infinity) this.#watchEnd()
-    session.notices.tell(this)
+  constructor(grant: Grant) {
+    const { claim, holdLostAt, session } = grant
+    this.grant = grant
+    this.#session = session
+    session.addHandle(this)
+    claim?.addHandle(this)
+    this.#expiresAt = holdLostAt
+    this.#keepUntil = session.dispatcher.now + (session.options.atLeastMillis ?? 0)
+    if (holdLostAt < Infinity) this.#startTimer()
+    session.notices.deliverTo(this)
   }
-
-  #watchEnd(): void {
-    const { session } = this.facts
-    session.holds.set(this, true)
-    this.#forgetEnd()
-    this.#forgetEnd = session.options.fork(this.#awaitEnd)
-  }
-
-  // A timer may fire a moment too early.
-  readonly #awaitEnd: Effect.Effect<void> = Effect.suspend(() => {
-    const left = Math.max(1, this.#endsAt - this.facts.session.options.engine.now)
-    const look = Effect.suspend(() => this.loss === null ? this.#awaitEnd : Effect.void)
-    return Effect.andThen(Effect.sleep(Math.ceil(left)), look)
-  })
 
   get name(): string {
-    return this.facts.name
+    return this.grant.name
   }
 
   get state(): LockState {
     if (this.loss !== null) return "lost"
-    return this.facts.session.isInJeopardy ? "jeopardy" : "held"
+    return this.#session.isInJeopardy ? "jeopardy" : "held"
   }
 
-  /** Milliseconds until the lock is lost if no renewal succeeds any more; 0 once it is lost. */
+  /** Milliseconds until the lock is lost if no further renewal succeeds; 0 once it is lost. */
   get leftMillis(): number {
     if (this.loss !== null) return 0
-    const { session } = this.facts
-    return Math.max(0, Math.min(session.lostAt, this.#endsAt) - session.options.engine.nowForCertain)
+    return Math.max(0, Math.min(this.#session.lostAt, this.#expiresAt) - this.#session.dispatcher.exactNow)
   }
 
-  /** Null while the lock is held. */
+  /** Why the lock is no longer held; null while it is. */
   get loss(): LockLost | null {
-    const { name, session, token } = this.facts
-    if (this.#over === null && !session.isOver && session.options.engine.now >= this.#endsAt) this.lose(this.#endsFor)
-    if (this.#over === null) return null
-    this.#loss ??= LockLost.of(name, token, this.#over)
+    const session = this.#session
+    if (this.#lossReason === null && !session.isOver && session.dispatcher.now >= this.#expiresAt) {
+      this.lose(this.#expiryReason)
+    }
+    if (this.#lossReason === null) return null
+    this.#loss ??= LockLost.of(this.grant.name, this.grant.token, this.#lossReason)
     return this.#loss
   }
 
-  /** Why the lock is lost; null while it is held, and after its holder released it. */
-  get unwantedLoss(): LockLost | null {
+  /** Like `loss`, but null if the holder released the lock itself. */
+  get unexpectedLoss(): LockLost | null {
     const { loss } = this
-    return this.#isGivenBack ? null : loss
+    return this.#isReleasedByHolder ? null : loss
   }
 
-  /** The fencing token, also after the holder has released the lock. Throws `LockLost` once the lock is lost. */
+  /** The fencing token, which remains readable after a release. Throws `LockLost` once the lock is lost. */
   get token(): number {
-    const { unwantedLoss } = this
-    if (unwantedLoss !== null) throw unwantedLoss
-    return this.facts.token
+    const { unexpectedLoss } = this
+    if (unexpectedLoss !== null) throw unexpectedLoss
+    return this.grant.token
+  }
+
+  /** Aborts with a `LockLost` when the lock is lost, but not when its holder releases it. */
+  get signal(): AbortSignal {
+    if (this.#signal === null) {
+      const controller = new AbortController()
+      this.onLost((lost) => controller.abort(lost))
+      this.#signal = checkOnRead(controller.signal, () => this.checkExpiry())
+    }
+    return this.#signal
+  }
+
+  /** Aborts with a `Notice` when a force-release is announced. The lock is still held at that point. */
+  get notice(): AbortSignal {
+    this.#noticeController ??= new AbortController()
+    if (this.#notice !== null) this.#noticeController.abort(this.#notice)
+    return this.#noticeController.signal
+  }
+
+  /** Whether the cluster keeps the lock for the rest of its minimum hold. */
+  get isKept(): boolean {
+    return this.#isKept
+  }
+
+  get isWorking(): boolean {
+    return this.#session.isWorking(this)
   }
 
   /**
@@ -129,40 +144,15 @@ export class HeldLock {
    * closes meanwhile does not release the lock.
    */
   beginWork(): void {
-    if (this.loss === null) this.facts.session.working.add(this)
+    if (this.loss === null) this.#session.beginWork(this)
   }
 
-  get isWorking(): boolean {
-    return this.facts.session.working.has(this)
-  }
-
-  /** The work under the lock has made progress. */
+  /** Reports that the work under the lock has made progress. */
   beat(): void {
-    this.facts.session.beat()
+    this.#session.beat()
   }
 
-  /** Aborts when the lock is taken back, with a `Notice` as its reason. The lock is still held. */
-  get notice(): AbortSignal {
-    this.#noticeSignal ??= new AbortController()
-    if (this.#notice !== null) this.#noticeSignal.abort(this.#notice)
-    return this.#noticeSignal.signal
-  }
-
-  /** The lock is taken back. Its end counts from the accepted renewal, and later renewals do not move it. */
-  notify({ by, endsInMs, reason }: ToldNotice, sentAt: number): void {
-    const endsAt = sentAt + endsInMs * lostPart
-    if (endsAt < this.#endsAt) {
-      this.#endsAt = endsAt
-      this.#endsFor = "freed"
-      this.#watchEnd()
-    }
-    this.#notice ??= { by, reason: reason ?? null, endsInMs }
-    this.#noticeSignal?.abort(this.#notice)
-    // If it was taken at once, it is lost by now.
-    this.look()
-  }
-
-  look(): void {
+  checkExpiry(): void {
     void this.loss
   }
 
@@ -171,148 +161,157 @@ export class HeldLock {
     if (loss !== null) throw loss
   }
 
-  /** Aborts when the lock is lost, with the `LockLost` as its reason; not when its holder releases it. */
-  get signal(): AbortSignal {
-    this.#signal ??= this.#makeSignal()
-    return this.#signal
-  }
-
   /**
-   * Calls the listener once when the lock is lost, or at once if it is lost already. It is not called for a release
-   * by the holder. Returns a function that removes the listener.
+   * Calls the listener once when the lock is lost, or immediately if it is already lost, but not for a release by the
+   * holder. Returns a function that removes the listener.
    */
   onLost(listener: (lost: LockLost) => void): () => void {
     if (this.loss !== null) {
-      if (this.unwantedLoss !== null) listener(this.unwantedLoss)
+      if (this.unexpectedLoss !== null) listener(this.unexpectedLoss)
       return () => {}
     }
-    this.#listeners.add(listener)
-    return () => void this.#listeners.delete(listener)
+    this.#lossListeners.add(listener)
+    return () => void this.#lossListeners.delete(listener)
+  }
+
+  // The remaining time is measured from when the renewal was sent, and later renewals do not extend it.
+  notify({ by, endsInMs, reason }: NoticeMessage, sentAt: number): void {
+    const expiresAt = sentAt + endsInMs * lostFraction
+    if (expiresAt < this.#expiresAt) {
+      this.#expiresAt = expiresAt
+      this.#expiryReason = "freed"
+      this.#startTimer()
+    }
+    this.#notice ??= { by, reason: reason ?? null, endsInMs }
+    this.#noticeController?.abort(this.#notice)
+    // After an immediate force-release, the lock is already lost.
+    this.checkExpiry()
   }
 
   lose(reason: LossReason): void {
-    if (this.#over !== null) return
-    this.#over = reason
-    if (reason === "freed") this.facts.session.notices.lost(this.facts.token, () => giveBack(this.facts))
-    this.facts.session.grants.delete(this)
-    this.facts.session.holds.delete(this)
-    this.facts.claim?.remove(this)
-    this.#forgetEnd()
-    const listeners = [...this.#listeners]
-    this.#listeners.clear()
-    if (this.#isGivenBack) return
+    if (this.#lossReason !== null) return
+    this.#lossReason = reason
+    const session = this.#session
+    if (reason === "freed") session.notices.revoked(this.grant.token, () => session.releaseInBackground(this.grant))
+    session.handleLost(this)
+    this.grant.claim?.handleLost(this)
+    this.#cancelTimer()
+    const listeners = [...this.#lossListeners]
+    this.#lossListeners.clear()
+    if (this.#isReleasedByHolder) return
     for (const listener of listeners) listener(this.loss!)
   }
 
-  /**
-   * Releases the lock, even if it seems lost, because the cluster may still keep it. Calls `done` when the lock is
-   * released.
-   */
+  /** Releases the lock and then calls `done`. A lost lock is released too if the cluster may still keep it. */
   release(done: () => void): void {
-    if (this.#released === "yes") return done()
-    this.#onReleased.push(done)
-    if (this.#released === "no") this.#askRelease()
+    if (this.#releaseState === "done") return done()
+    this.#releaseCallbacks.push(done)
+    if (this.#releaseState === "none") this.#startRelease()
     return undefined
   }
 
   /**
-   * The work under the lock has ended. Releases the lock, unless it is to stay taken for longer: then the cluster keeps
-   * it for the rest of that time. Calls `done` when that is settled. It is no loss if the cluster does not agree,
-   * because the work was done under the lock.
+   * Ends the work under the lock and then calls `done`. Releases the lock, or asks the cluster to keep it for the rest
+   * of its minimum hold. A rejection of that request is not a loss, because the work completed under the lock.
    */
   finish(done: () => void): void {
-    const { session } = this.facts
-    const isToStay = session.options.engine.now < this.#takenUntil && this.#notice === null && this.loss === null
-    if (!isToStay || this.#released !== "no" || session.options.engine.isClosed) return this.release(done)
-    this.#onReleased.push(done)
-    this.#released = "asked"
-    this.#isGivenBack = true
-    session.working.delete(this)
-    return leaveUntil(session, this.#takenUntil, (problem) => {
-      // Somebody has asked for it meanwhile.
-      if (problem === null && this.#notice !== null && this.#over === null) return this.#askRelease()
+    const session = this.#session
+    const shouldKeep = session.dispatcher.now < this.#keepUntil && this.#notice === null && this.loss === null
+    if (!shouldKeep || this.#releaseState !== "none" || session.dispatcher.isClosed) return this.release(done)
+    this.#releaseCallbacks.push(done)
+    this.#releaseState = "pending"
+    this.#isReleasedByHolder = true
+    session.endWork(this)
+    return session.keepUntil(this.#keepUntil, (problem) => {
+      // The response contained a revocation notice.
+      if (problem === null && this.#notice !== null && this.#lossReason === null) return this.#startRelease()
       this.#isKept = problem === null
-      if (problem !== null) session.options.fork(Effect.logWarning(notKeptWords(this.name)))
+      if (problem !== null) session.options.fork(Effect.logWarning(notKeptMessage(this.name)))
       this.lose("released")
-      session.leave(problem)
-      this.#settle()
-      return this.#letGo()
+      session.detach(problem)
+      this.#completeRelease()
+      return this.#unregister()
     })
   }
 
-  /** Whether the cluster keeps the lock after its work. */
-  get isKept(): boolean {
-    return this.#isKept
-  }
-
-  /** No caller got this handle. Releases the grant, unless its owner has another handle for it. */
-  takeBack(): void {
-    if (this.facts.claim?.isHeldBeside(this) !== true) return this.release(() => {})
-    this.#isGivenBack = true
-    this.#released = "yes"
+  /** Disposes of a handle that no caller received. Releases the grant unless another handle shares it. */
+  discard(): void {
+    if (this.grant.claim?.isShared(this) !== true) return this.release(() => {})
+    this.#isReleasedByHolder = true
+    this.#releaseState = "done"
     this.lose("released")
-    return this.#letGo()
+    return this.#unregister()
   }
 
-  #askRelease(): void {
-    this.#released = "asked"
+  #startTimer(): void {
+    this.#session.trackExpiry(this)
+    this.#cancelTimer()
+    this.#cancelTimer = this.#session.options.fork(this.#awaitExpiry)
+  }
+
+  // Loops because a timer may fire slightly early.
+  readonly #awaitExpiry: Effect.Effect<void> = Effect.suspend(() => {
+    const millis = Math.max(1, this.#expiresAt - this.#session.dispatcher.now)
+    const check = Effect.suspend(() => this.loss === null ? this.#awaitExpiry : Effect.void)
+    return Effect.andThen(Effect.sleep(Math.ceil(millis)), check)
+  })
+
+  #startRelease(): void {
+    this.#releaseState = "pending"
     const { loss } = this
-    this.#isGivenBack = loss === null
-    const { claim, session, token } = this.facts
-    claim?.releasing(token)
+    this.#isReleasedByHolder = loss === null
+    const { claim, session, token } = this.grant
+    claim?.beginRelease(token)
     session.notices.released(token)
     this.lose("released")
-    const isGone = loss !== null && !needsRelease.has(loss.reason)
-    if (isGone || session.id === null || session.options.engine.isClosed) {
-      claim?.released()
-      this.#settle()
-    } else this.#submitRelease(session.nextSeq(), true)
-    this.#letGo()
+    const endsWithSession = loss !== null && !needsRelease.has(loss.reason)
+    if (endsWithSession || session.id === null || session.dispatcher.isClosed) {
+      claim?.endRelease()
+      this.#completeRelease()
+    } else this.#submitRelease(session.seqs.next(), true)
+    this.#unregister()
   }
 
-  #letGo(): void {
-    this.facts.claim?.letGo()
-    this.facts.session.letGo(this)
-  }
-
-  // The end of the session settles the release as well.
   #submitRelease(seq: number, isAwaited: boolean): void {
-    const { claim, name: lock, owner, session, token } = this.facts
-    session.options.engine.submit({
-      session,
-      operation: (id) => ({ _tag: "Release", id, seq, lock, owner, token }),
-      deadline: isAwaited ? session.options.engine.now + releaseMillisMax : endOf(session),
-      waits: false,
-      undecided: unlooked,
-      isCleanup: true,
-      onRejected: () => this.#settle(),
-      settle: (settled) => {
-        // The caller waits no longer, and the release goes on.
-        if (settled._tag === "TimedOut" && isAwaited) this.#submitRelease(seq, false)
-        else {
-          session.seqs.done(seq)
-          claim?.released()
-        }
-        this.#settle()
+    const { claim, session } = this.grant
+    const deadline = isAwaited ? session.dispatcher.now + releaseMillisMax : session.cleanupDeadline
+    const settle = ({ _tag }: CallResult) => {
+      if (_tag === "TimedOut" && isAwaited) this.#submitRelease(seq, false)
+      else {
+        session.seqs.done(seq)
+        claim?.endRelease()
       }
-    })
+      this.#completeRelease()
+    }
+    session.submitRelease(this.grant, seq, deadline, settle, () => this.#completeRelease())
   }
 
-  // With each answer that settles a release, the lock is no longer held: it is released now, or had ended before.
-  #settle(): void {
-    this.#released = "yes"
-    for (const done of this.#onReleased.splice(0)) done()
+  // Any outcome completes a release for its caller: the grant has ended, or the request is retried in the background.
+  #completeRelease(): void {
+    this.#releaseState = "done"
+    for (const done of this.#releaseCallbacks.splice(0)) done()
   }
 
-  #makeSignal(): AbortSignal {
-    const controller = new AbortController()
-    this.onLost((lost) => controller.abort(lost))
-    return looking(controller.signal, () => void this.loss)
+  #unregister(): void {
+    this.grant.claim?.handleReleased()
+    this.#session.handleReleased(this)
   }
 }
 
-/** After these losses the session may live on in the cluster, and the grant with it. */
-const needsRelease: ReadonlySet<LossReason> = new Set(["max-hold", "freed", "released", "closed"])
+/** Makes a signal call `check` before every read of its state, so that the state never depends on a late timer. */
+export const checkOnRead = (signal: AbortSignal, check: () => void): AbortSignal => {
+  const checked = <A>(read: (this: AbortSignal) => A) => () => {
+    check()
+    return read.call(signal)
+  }
+  return Object.defineProperties(signal, {
+    aborted: { get: checked(nativeAborted) },
+    reason: { get: checked(nativeReason) },
+    throwIfAborted: { value: checked(nativeThrowIfAborted) }
+  })
+}
 
-/** How long a release waits for the answer of the cluster. */
-const releaseMillisMax = 5_000
+const nativeGetter = (name: "aborted" | "reason") => Object.getOwnPropertyDescriptor(AbortSignal.prototype, name)!.get!
+const nativeAborted: () => boolean = nativeGetter("aborted")
+const nativeReason: () => unknown = nativeGetter("reason")
+const { throwIfAborted: nativeThrowIfAborted } = AbortSignal.prototype

@@ -1,112 +1,128 @@
 /**
- * The acquires and grants of one named owner for one lock in one session. For the cluster they are a single claim. So
- * the client asks one question at a time, and all handles share one grant, which ends when the first of them is
- * released.
+ * Serializes the acquires and releases of one explicit owner for one lock in one session. The cluster treats them as a
+ * single claim, so the client sends one attempt at a time, and all handles share one grant, which ends when the first
+ * of them is released.
  *
- * If the caller names no owner, each acquire has its own, and needs none of this.
+ * An acquire without an explicit owner gets a unique one and needs none of this.
  */
-import type { LossReason } from "../ClientErrors.ts"
-import type { Asking } from "./AcquireAttempt.ts"
+import { BriefMap } from "../../data/BriefMap.ts"
+import type { AcquireAttempt } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
+import type { Handle } from "./ClientSession.ts"
 
-interface Handle {
-  readonly facts: { readonly token: number }
-  readonly lose: (reason: LossReason) => void
+/** The claims of one session, by lock and owner. A claim is removed when it has no attempts and no handles left. */
+export class OwnedClaims {
+  readonly #claims = new BriefMap<string, OwnedClaim>()
+
+  has(name: string, owner: string): boolean {
+    return this.#claims.has(keyOf(name, owner))
+  }
+
+  getOrCreate(name: string, owner: string): OwnedClaim {
+    const key = keyOf(name, owner)
+    const existing = this.#claims.get(key)
+    if (existing !== undefined) return existing
+    const claim = new OwnedClaim(() => this.#claims.delete(key))
+    this.#claims.set(key, claim)
+    return claim
+  }
 }
+
+const keyOf = (name: string, owner: string): string => JSON.stringify([name, owner])
 
 export class OwnedClaim {
   readonly #onEmpty: () => void
-  readonly #next = new Set<Asking>()
-  readonly #handles = new Set<Handle>()
-  /** The latest token that was released. An older answer may still bring it, or an earlier one. */
-  #givenBack = 0
-  #current: Asking | null = null
-  #releases = 0
-  /** Handles that were not released yet, lost ones included. */
-  #inHand = 0
+  #current: AcquireAttempt | null = null
+  readonly #queued = new Set<AcquireAttempt>()
+  /** The handles whose lock is still held. */
+  readonly #held = new Set<Handle>()
+  /** The number of unreleased handles, including lost ones. */
+  #unreleased = 0
+  #releasesInFlight = 0
+  /** The highest token released so far. A delayed response may still report it, or a lower one, as granted. */
+  #releasedToken = 0
 
   constructor(onEmpty: () => void) {
     this.#onEmpty = onEmpty
   }
 
-  /** A question that is not decided, and whose answer is also one to this request. */
-  questionFor(request: AcquireRequest): Asking | undefined {
-    if (this.#current?.answers(request) === true) return this.#current
-    for (const next of this.#next) if (next.answers(request)) return next
-    return undefined
-  }
-
-  enter(question: Asking): void {
-    this.#next.add(question)
-    this.#proceed()
-  }
-
-  /** The question is decided, and no request of it is pending. */
-  leave(question: Asking): void {
-    this.#next.delete(question)
-    if (this.#current === question) this.#current = null
-    this.#proceed()
-  }
-
-  isTurnOf(question: Asking): boolean {
-    return this.#current === question
-  }
-
-  /** Whether this owner is waiting. An acquire without a wait would take it out of the queue. */
+  /** Whether this owner is in the lock's queue. A non-blocking acquire would remove it. */
   get isWaiting(): boolean {
     return this.#current?.isWaiting === true
   }
 
   get isHeld(): boolean {
-    return this.#handles.size > 0
+    return this.#held.size > 0
   }
 
-  /** Whether another handle has the same grant. */
-  isHeldBeside(one: Handle): boolean {
-    for (const handle of this.#handles) if (handle !== one && handle.facts.token === one.facts.token) return true
+  /** Finds an undecided attempt that this request can share. */
+  attemptFor(request: AcquireRequest): AcquireAttempt | undefined {
+    if (this.#current?.satisfies(request) === true) return this.#current
+    for (const attempt of this.#queued) if (attempt.satisfies(request)) return attempt
+    return undefined
+  }
+
+  addAttempt(attempt: AcquireAttempt): void {
+    this.#queued.add(attempt)
+    this.#advance()
+  }
+
+  /** Called when the attempt is decided and has no request in flight. */
+  removeAttempt(attempt: AcquireAttempt): void {
+    this.#queued.delete(attempt)
+    if (this.#current === attempt) this.#current = null
+    this.#advance()
+  }
+
+  isCurrent(attempt: AcquireAttempt): boolean {
+    return this.#current === attempt
+  }
+
+  /** Whether another handle holds the same grant. */
+  isShared(handle: Handle): boolean {
+    for (const other of this.#held) if (other !== handle && other.grant.token === handle.grant.token) return true
     return false
   }
 
-  hasGivenBack(token: number): boolean {
-    return token <= this.#givenBack
+  hasReleased(token: number): boolean {
+    return token <= this.#releasedToken
   }
 
-  add(handle: Handle): void {
-    this.#handles.add(handle)
-    this.#inHand += 1
+  addHandle(handle: Handle): void {
+    this.#held.add(handle)
+    this.#unreleased += 1
   }
 
-  /** A handle was released. For a lost one that matters too: its release may still end the grant in the cluster. */
-  letGo(): void {
-    this.#inHand -= 1
-    this.#proceed()
+  handleLost(handle: Handle): void {
+    this.#held.delete(handle)
+    this.#advance()
   }
 
-  remove(handle: Handle): void {
-    this.#handles.delete(handle)
-    this.#proceed()
+  /** Lost handles count too, because releasing one may still end the grant in the cluster. */
+  handleReleased(): void {
+    this.#unreleased -= 1
+    this.#advance()
   }
 
-  /** One handle releases the grant. From now on it is lost for all handles, even before the cluster has answered. */
-  releasing(token: number): void {
-    this.#releases += 1
-    this.#givenBack = Math.max(this.#givenBack, token)
-    for (const handle of this.#handles) if (handle.facts.token === token) handle.lose("released")
+  /** Reports the grant as lost to all of its handles, before the cluster has responded to the release. */
+  beginRelease(token: number): void {
+    this.#releasesInFlight += 1
+    this.#releasedToken = Math.max(this.#releasedToken, token)
+    for (const handle of this.#held) if (handle.grant.token === token) handle.lose("released")
   }
 
-  /** The cluster has answered the release. */
-  released(): void {
-    this.#releases -= 1
-    this.#proceed()
+  endRelease(): void {
+    this.#releasesInFlight -= 1
+    this.#advance()
   }
 
-  // An acquire waits for pending releases: if it overtook one, it would get the grant that is about to end.
-  #proceed(): void {
-    if (this.#current !== null || this.#releases > 0) return
-    const [next] = this.#next
-    if (next === undefined) return this.#inHand === 0 ? this.#onEmpty() : undefined
-    this.#next.delete(next)
+  // An attempt waits for releases in flight. If it overtook one, it would get the grant that is about to end.
+  #advance(): void {
+    if (this.#current !== null || this.#releasesInFlight > 0) return
+    const [next] = this.#queued
+    if (next === undefined) return this.#unreleased === 0 ? this.#onEmpty() : undefined
+    this.#queued.delete(next)
     this.#current = next
-    next.proceed()
+    next.resend()
   }
 }

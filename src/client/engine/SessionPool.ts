@@ -1,66 +1,65 @@
 /**
- * The sessions of one client. There is one for each TTL in use, and more only while thousands of acquires wait at
- * once, because the cluster keeps a bounded number of outcomes for each session. A lock with `progress` or `atLeast`
- * has a session of its own.
+ * The sessions of one client. There is one for each TTL in use. More are opened only while thousands of acquires wait
+ * at once, because the cluster retains a bounded number of outcomes per session. A lock with `progress` or `atLeast`
+ * gets a dedicated session.
  */
 import { Effect, Latch } from "effect"
+import { WaitGroup } from "../../data/WaitGroup.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
-import { ClientSession } from "./ClientSession.ts"
-import type { Engine } from "./Dispatcher.ts"
-import { Endings } from "./Endings.ts"
+import { ClientSession, type SessionOptions } from "./ClientSession.ts"
 
-export interface SessionsOptions {
-  readonly engine: Engine
-  readonly label: string
-  readonly fork: (effect: Effect.Effect<void>) => () => void
-}
+type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label">
 
-export class Sessions {
-  readonly #options: SessionsOptions
+export class SessionPool {
+  /** The requests that end abandoned sessions. Until they succeed, those sessions' locks may block this client. */
+  readonly endRequests = new WaitGroup()
+  /** The requests caused by `close`. */
+  readonly cleanup = new WaitGroup()
+  readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Array<ClientSession>>()
-
-  /** Sessions that the client has given up. The cluster may still keep them. */
-  #ended: Array<ClientSession> = []
-  readonly endings = new Endings()
-  /** The requests that `close` has caused. */
-  readonly cleanup = new Endings()
-
-  isClosed = false
+  /** Abandoned sessions that the cluster may still keep. */
+  #lingering: Array<ClientSession> = []
   readonly #drained = Latch.makeUnsafe(false)
+  #isClosed = false
 
-  constructor(options: SessionsOptions) {
+  constructor(options: PoolOptions) {
     this.#options = options
   }
 
-  /**
-   * A session that can take this acquire. For a named owner it is the one in which that owner holds the lock or waits
-   * for it.
-   */
-  of({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest): ClientSession {
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Finds or opens a session for an acquire. An explicit owner stays in the session where it has a claim. */
+  sessionFor({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest): ClientSession {
     const all = this.#byTtl.get(ttlMillis) ?? []
-    const living = all.filter(({ hasEnded }) => !hasEnded)
-    const isForOne = progressMillis !== undefined || atLeastMillis !== undefined
-    const shared = !isForOne ? living.filter(({ isForOne }) => !isForOne) : []
-    const own = owner === null ? undefined : shared.find(({ claims }) => claims.has(name, owner))
-    const usable = own ?? shared.find(({ isUsable }) => isUsable)
-    if (usable !== undefined) return usable
-    this.#ended = [...this.#ended, ...all].filter(({ isInTheWay }) => isInTheWay)
-    const { endings } = this
-    const onDrained = () => void this.#drained.openUnsafe()
-    const options = { ...this.#options, endings, onDrained, ttlMillis, progressMillis, atLeastMillis }
-    const session = new ClientSession(options)
-    this.#byTtl.set(ttlMillis, [...living, session])
+    const live = all.filter(({ isKnownOver }) => !isKnownOver)
+    const needsDedicated = progressMillis !== undefined || atLeastMillis !== undefined
+    const shared = needsDedicated ? [] : live.filter(({ isDedicated }) => !isDedicated)
+    const ofOwner = owner === null ? undefined : shared.find(({ claims }) => claims.has(name, owner))
+    const existing = ofOwner ?? shared.find(({ acceptsAcquires }) => acceptsAcquires)
+    if (existing !== undefined) return existing
+    this.#lingering = [...this.#lingering, ...all].filter(({ isLingering }) => isLingering)
+    const session = new ClientSession({
+      ...this.#options,
+      ttlMillis,
+      progressMillis,
+      atLeastMillis,
+      endRequests: this.endRequests,
+      onDrained: () => void this.#drained.openUnsafe()
+    })
+    this.#byTtl.set(ttlMillis, [...live, session])
     return session
   }
 
-  /** The cluster has a notice, which it sends with the answer to a renewal. */
+  /** Renews all sessions ahead of schedule, to fetch a revocation notice. */
   renewNow(): void {
     for (const session of [...this.#byTtl.values()].flat()) session.renewNow()
   }
 
   /** Closes all sessions, and rejects further acquires. */
   close(): void {
-    this.isClosed = true
+    this.#isClosed = true
     for (const session of this.#all) session.close(this.cleanup)
   }
 
@@ -73,6 +72,6 @@ export class Sessions {
   })
 
   get #all(): ReadonlyArray<ClientSession> {
-    return [...this.#byTtl.values(), this.#ended].flat()
+    return [...this.#byTtl.values(), this.#lingering].flat()
   }
 }

@@ -7,7 +7,7 @@ import type { InvalidRequest } from "../../api/Problems.ts"
 import { engineOf } from "../ClientOptions.ts"
 import * as Election from "../Election.ts"
 import { addLocks, enclosingLocks, enclosingWork } from "../EnclosingLocks.ts"
-import { closed } from "../engine/CallErrors.ts"
+import { closedError } from "../engine/CallErrors.ts"
 import { Client as Engine } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
 import { forceRelease, type Freed } from "../ForceRelease.ts"
@@ -144,7 +144,7 @@ class PromiseClient implements Types.Client {
   }
 
   get(name: string): Promise<LockInfo> {
-    return this.#run(this.#engine.look(name), undefined)
+    return this.#run(this.#engine.get(name), undefined)
   }
 
   free(name: string, options: Types.FreeOptions = {}): Promise<Freed> {
@@ -173,7 +173,7 @@ class PromiseClient implements Types.Client {
   }
 
   #run<A, E>(effect: Effect.Effect<A, E>, signal: AbortSignal | undefined): Promise<A> {
-    return this.#isClosed ? Promise.reject(closed()) : run(this.#runtime, effect, signal)
+    return this.#isClosed ? Promise.reject(closedError()) : run(this.#runtime, effect, signal)
   }
 
   #lock(name: string, options: Types.LockOptions, waits: boolean): Promise<Types.Lock> {
@@ -198,7 +198,7 @@ class PromiseClient implements Types.Client {
       )
     )
     return this.#run(hold, options.signal).catch((error: unknown) => {
-      held?.takeBack()
+      held?.discard()
       throw error
     })
   }
@@ -252,7 +252,7 @@ class PromiseClient implements Types.Client {
     return this.#hold(name, options, true).then((held) =>
       this.#do(held, options.signal, work).catch((error: unknown) => {
         // The work may fail with the loss of a lock of its own.
-        if (error !== held.unwantedLoss) throw error
+        if (error !== held.unexpectedLoss) throw error
         return this.#lead(name, options, work)
       })
     )

@@ -4,8 +4,7 @@
  * Work cannot be interrupted. Its signal aborts, and the caller gets the result when the work has ended.
  */
 import { runWhileHolding } from "../EnclosingLocks.ts"
-import type { HeldLock } from "../engine/HeldLock.ts"
-import { looking } from "../engine/LookingSignal.ts"
+import { checkOnRead, type HeldLock } from "../engine/HeldLock.ts"
 import type { Lock } from "./Types.ts"
 
 export type Release = (held: HeldLock) => Promise<void>
@@ -35,8 +34,8 @@ export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | und
   const signals = all.map((held) => held.signal)
   const [first] = signals
   if (first !== undefined && signals.length === 1 && signal === undefined) return first
-  return looking(AbortSignal.any(signal === undefined ? signals : [...signals, signal]), () => {
-    for (const one of all) void one.loss
+  return checkOnRead(AbortSignal.any(signal === undefined ? signals : [...signals, signal]), () => {
+    for (const one of all) one.checkExpiry()
   })
 }
 
@@ -48,7 +47,7 @@ export const doWhileHeld = <A>(
   work: (signal: AbortSignal) => PromiseLike<A> | A
 ): Promise<A> => {
   const finishAll = (): Promise<unknown> => Promise.all(all.map(finish))
-  const lossOf = () => all.map((held) => held.unwantedLoss).find((loss) => loss !== null)
+  const lossOf = () => all.map((held) => held.unexpectedLoss).find((loss) => loss !== null)
   const begin = (): PromiseLike<A> | A => {
     const loss = lossOf()
     if (loss !== undefined) throw loss

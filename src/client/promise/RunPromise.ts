@@ -3,7 +3,7 @@
  * reason of the signal.
  */
 import { Cause, Effect, type ManagedRuntime, Option, Stream } from "effect"
-import { closed } from "../engine/CallErrors.ts"
+import { closedError } from "../engine/CallErrors.ts"
 
 export type Runtime<R, E> = ManagedRuntime.ManagedRuntime<R, E>
 
@@ -23,7 +23,7 @@ const whyOf = (cause: Cause.Cause<unknown>, signal: AbortSignal | undefined): un
   const error = Option.getOrUndefined(Cause.findErrorOption(cause))
   if (error !== undefined) return fromCaller(error)
   if (!Cause.hasInterruptsOnly(cause)) return Cause.squash(cause)
-  return signal?.aborted === true ? signal.reason : closed()
+  return signal?.aborted === true ? signal.reason : closedError()
 }
 
 /** With the lines of the program that wait for the promise in its stack, in place of those of the client. */

@@ -7,7 +7,7 @@ import type { SessionId } from "../../api/Fields.ts"
 import type { Operation, Outcome } from "../../api/rpc/Conversation.ts"
 import type { ApiClient, InSession, NodeClient } from "../../client/transport/HttpOperations.ts"
 import { NodeVersion } from "./NodeVersion.ts"
-import { unknown } from "./OlderNode.ts"
+import { unsupportedField } from "./OlderNode.ts"
 
 export const renewSession = ({ client, version }: NodeClient, session: SessionId) =>
   version.either(
@@ -24,7 +24,7 @@ export const renewalOutcome = (
   Effect.map(
     asked.ttlMs === undefined ? renewSession(node, inSession.session) : node.version.either(
       node.client.sessions.renewGiven({ payload: { ...inSession, ...asked } }),
-      Effect.suspend(() => Effect.fail(unknown("ttlMs"))),
+      Effect.suspend(() => Effect.fail(unsupportedField("ttlMs"))),
       3
     ),
     ({ notices, ttlMs }) => ({

@@ -30,10 +30,10 @@ const hint = "holding"
 /** Null if such a node can do it. */
 export const tooOld = (operation: Operation, node?: string): NodeTooOld | null => {
   const field = unknownTo(operation)
-  return field === null ? null : unknown(field, node)
+  return field === null ? null : unsupportedField(field, node)
 }
 
-export const unknown = (field: string, node = "the URL"): NodeTooOld =>
+export const unsupportedField = (field: string, node = "the URL"): NodeTooOld =>
   new NodeTooOld({
     node,
     detail: `The node at ${node} runs release 0.1, which does not know \`${field}\`. Nothing was done.`

@@ -74,6 +74,6 @@ describe("A job with --at-least whose cluster goes away before it ends", () => {
       yield* Scope.close(scope, Exit.void)
       writeFileSync(end, "")
       assert.strictEqual((yield* runs.ended).code, 5)
-      assert.match(runs.stderr(), /^holdfast: the work under "lock" is done, but .* may soon be free$/m)
+      assert.match(runs.stderr(), /^holdfast: the work under "lock" has finished, but .* may be released early$/m)
     }), slow)
 })
