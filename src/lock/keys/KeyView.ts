@@ -55,7 +55,7 @@ export const imageOf = (claim: Claim): ClaimImage => {
 }
 
 /** Shown instead of a lease that the caller may not know. 0 would mean that the key never expires. */
-export const hiddenLease = "-1"
+const hiddenLease = "-1"
 
 /** The name of the account that all callers without a key share: see `AccessState.ts`. */
 const anonymous = "anonymous"

@@ -10,10 +10,8 @@
  *
  * Each later format is written from the first use of a feature that came with it, so that until then a node can go back
  * to an earlier release. Formats from 3 on have `Additions` after the moment.
- * - Format 3 has room for what came after the first release.
- * - Format 4 has the same layout. It came with TTLs that change, with grants without an end, and with sessions that
- *   their clients have left.
- * - Format 5 adds whether revisions are on, and the keys of claims. It came with `Transact` and `KeyTxn`.
+ * Format 3 has room for what came after the first release. Format 4 adds TTLs that change, grants without an end, and
+ * sessions that their clients have left. Format 5 adds whether revisions are on, and the keys of claims.
  */
 import { Schema } from "effect"
 import { bySchema } from "../../data/BySchema.ts"

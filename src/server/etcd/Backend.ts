@@ -9,24 +9,20 @@ import type { Problem } from "../../api/rpc/Conversation.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
-import type { RaftNode } from "../../node/RaftNode.ts"
-import { accountOf, type Caller, CurrentCaller } from "../access/Caller.ts"
+import { type Caller, CurrentCaller } from "../access/Caller.ts"
 import type { Guard } from "../access/Guard.ts"
-import { answered } from "../cluster/Changing.ts"
 import type { SessionOperation } from "../cluster/Performing.ts"
+import type { LocalNode } from "../LocalNode.ts"
 import type { Locks } from "../Locks.ts"
-import { makeForChosen } from "../rpc/OperationCheck.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
 import { sessionOf } from "./Leases.ts"
 
 export interface Backend {
   readonly locks: Locks["Service"]
-  readonly node: RaftNode["Service"]
+  readonly node: LocalNode["Service"]
   /** Null if every client may do everything. */
   readonly guard: Guard["Service"] | null
   readonly limits: Limits
-  /** Checks a lock's name and value against the limits. */
-  readonly checkLock: ReturnType<typeof makeForChosen>
   readonly random: SecureRandom.SecureRandom["Service"]
   /** Limits the expensive requests in flight, because the leader evaluates a whole batch of them without a pause. */
   readonly scans: Semaphore.Semaphore
@@ -34,9 +30,8 @@ export interface Backend {
 
 const scansMax = 32
 
-export const makeBackend = (services: Omit<Backend, "checkLock" | "scans">): Backend => ({
+export const makeBackend = (services: Omit<Backend, "scans">): Backend => ({
   ...services,
-  checkLock: makeForChosen(services.limits),
   scans: Semaphore.makeUnsafe(scansMax)
 })
 
@@ -55,23 +50,20 @@ export interface Client {
 }
 
 export const leaseSession = ({ node }: Backend, { caller }: Client, lease: bigint): SessionHash =>
-  sessionOf(lease, accountOf(node.access(), caller))
+  sessionOf(lease, node.accountOf(caller))
 
 /** An interruption stops the wait for the reply. It never withdraws the operation. */
 export const perform = <Tag extends LockReply["_tag"]>(
   { locks }: Backend,
-  { caller }: Client,
+  client: Client,
   session: SessionHash,
   operation: SessionOperation
 ): Effect.Effect<Extract<LockReply, { readonly _tag: Tag }>, Problem | NotAllowed> =>
-  answered<Tag, Problem>((settle, parent) => {
-    const forget = locks.perform(operation, { session, seqDone: undefined, caller, parent }, settle)
-    return () => forget()
-  })
+  asClient(client, locks.execute<Tag>(operation, { session }))
 
-/** Runs a read of the lock service with the client's permissions. */
-export const asClient = <A, E>({ caller }: Client, read: Effect.Effect<A, E>): Effect.Effect<A, E> =>
-  Effect.provideService(read, CurrentCaller, caller)
+/** Runs an operation of the lock service with the client's permissions. */
+export const asClient = <A, E>({ caller }: Client, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.provideService(effect, CurrentCaller, caller)
 
 /** Answers from what this node has applied, without a permission check. */
 export const queryLocal = <Query extends LockQuery>(

@@ -4,7 +4,6 @@
 import { Effect } from "effect"
 import { hash } from "node:crypto"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
-import { orUnreadable } from "../cluster/Answers.ts"
 import { type Backend, type Client, localHeader } from "./Backend.ts"
 import { fromProblem, unsupported } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
@@ -36,7 +35,7 @@ const status = Effect.fnUntraced(function*(backend: Backend) {
 
 /** A member has no client URL if it has no etcd port, or has not been connected to this node yet. */
 const memberList = Effect.fnUntraced(function*(backend: Backend, client: Client, isLinearizable: boolean) {
-  if (isLinearizable) yield* Effect.mapError(orUnreadable(backend.node.accessChanges), fromProblem)
+  if (isLinearizable) yield* Effect.mapError(backend.node.confirmLeader, fromProblem)
   const own = yield* backend.node.status
   const members = backend.node.compatPorts().map(({ etcd, nodeId }) => ({
     id: memberId(nodeId),

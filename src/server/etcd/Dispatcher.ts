@@ -9,10 +9,10 @@ import { Limits } from "../../api/Limits.ts"
 import type { Proven } from "../../net/Proven.ts"
 import type { TakeTurn } from "../../net/Turns.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
-import { RaftNode } from "../../node/RaftNode.ts"
 import { makeCallerOf } from "../access/Caller.ts"
 import { Guard } from "../access/Guard.ts"
 import { noUser } from "../access/Words.ts"
+import { LocalNode } from "../LocalNode.ts"
 import { Locks } from "../Locks.ts"
 import { Traffic } from "../metrics/Traffic.ts"
 import { makeRejectionLog } from "../Rejections.ts"
@@ -64,7 +64,7 @@ interface Connection {
 type Dispatch = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void
 
 export const make = Effect.fnUntraced(function*(takeTurn: TakeTurn) {
-  const [node, guard, limits, traffic] = [yield* RaftNode, yield* Guard, yield* Limits, yield* Traffic]
+  const [node, guard, limits, traffic] = [yield* LocalNode, yield* Guard, yield* Limits, yield* Traffic]
   const callerOf = yield* makeCallerOf
   const logRejection = yield* makeRejectionLog("etcd", traffic.etcdRefusals)
   const run = yield* FiberSet.makeRuntime<never, void, never>()
@@ -118,7 +118,7 @@ const makeMethods = Effect.fnUntraced(function*(
   fork: (effect: Effect.Effect<void>) => void
 ) {
   const guard = yield* Guard
-  const services = { locks: yield* Locks, node: yield* RaftNode, limits: yield* Limits }
+  const services = { locks: yield* Locks, node: yield* LocalNode, limits: yield* Limits }
   const backend = makeBackend({ ...services, guard, random: yield* SecureRandom.SecureRandom })
   return new Map(Object.entries({
     ...lockCalls({ ...backend, hub: new WatchHub(backend, takeTurn) }, fork),
@@ -147,7 +147,7 @@ const tooManyCalls = (): GrpcError =>
 
 /** While the node looks a key up, the client can fill the stream's unread buffer. */
 const authenticated = (guard: Guard["Service"], { caller }: Client, connection: Connection, buffers: Budget) => {
-  if (guard.letsPass(caller)) return Effect.void
+  if (guard.letsPass(caller)) return Effect.sync(() => connection.setUnauthenticated(false))
   return Effect.suspend(() => {
     if (!buffers.take(unreadBytesMax)) return Effect.fail(buffersFull())
     return authenticate(guard, caller).pipe(

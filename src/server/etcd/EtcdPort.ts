@@ -42,6 +42,8 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, places: Places) 
   const serveHttp2 = (socket: Socket): void => {
     const onSession = (session: Http2Session): void => {
       const setUnauthenticated = (isSo: boolean) => places.setStranger(socket, isSo)
+      // Until a call is authenticated, the connection may be evicted near the connection limit.
+      setUnauthenticated(true)
       const dispatch = dispatcherFor({ proven: provenBy(socket), setUnauthenticated })
       const inTurn = Turns.inTurns(takeTurn, callsPerTurn)
       session.on("stream", (stream: ServerHttp2Stream, headers) => {

@@ -82,7 +82,9 @@ const toOperation = (backend: Backend, client: Client, operation: Messages.Reque
   if (deleteRange !== undefined) {
     return { _tag: "Delete", range: toRange(backend, client, deleteRange.key, deleteRange.rangeEnd) }
   }
-  if (txn !== undefined) return { _tag: "Unsupported", message: "Nested transactions are not supported." }
+  if (txn !== undefined) {
+    return { _tag: "Unsupported", message: "Nested transactions are not supported: use separate requests." }
+  }
   throw invalid("etcdserver: key not found")
 }
 
@@ -118,7 +120,7 @@ const toPut = (backend: Backend, client: Client, put: Messages.PutRequest): KeyO
   if (put.ignoreValue && put.value.length > 0) throw invalid("etcdserver: value is provided")
   if (put.ignoreLease && put.lease !== 0n) throw invalid("etcdserver: lease is provided")
   if (put.lease === 0n && !put.ignoreLease) {
-    return { _tag: "Unsupported", message: "Holdfast stores locks, not data: every key needs a lease." }
+    return { _tag: "Unsupported", message: "Holdfast stores locks, not data: give the key a lease." }
   }
   const value = put.ignoreValue ? undefined : { value: textFor(put.value) }
   const [parent, segment = ""] = splitKey(range.start) ?? []
@@ -132,8 +134,8 @@ const toPut = (backend: Backend, client: Client, put: Messages.PutRequest): KeyO
   return { _tag: "Put", range, ...value, lease, ...(!mayAcquire(backend, client, lock) && { updateOnly: true }) }
 }
 
-const checkLimits = ({ checkLock, limits }: Backend, lock: string, value: string | undefined): void => {
-  const field = checkLock({ lock, value: value || undefined })?.field
+const checkLimits = ({ limits, locks }: Backend, lock: string, value: string | undefined): void => {
+  const field = locks.checkLimits({ lock, value: value || undefined })?.field
   if (field === "name") throw invalidName(limits.nameBytesMax)
   if (field === undefined) return
   throw unsupported(

@@ -11,7 +11,6 @@ import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { KeyGet, KeyOutcome, KeysDone, KeyTxn, KeyValue } from "../../lock/keys/KeySchema.ts"
 import { isWrite } from "../../lock/keys/KeyTxnRules.ts"
 import * as LegacyKv from "../../older/server/etcd/LegacyKv.ts"
-import { recordedFor } from "../cluster/SessionIds.ts"
 import { asClient, type Backend, type Client, perform } from "./Backend.ts"
 import { fromProblem, fromRejection, leaseNotFound, validate } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
@@ -141,7 +140,7 @@ const submit = (backend: Backend, client: Client, keyTxn: KeyTxn) => {
   const write = (txn: KeyTxn) =>
     Effect.map(perform<"KeyTxnDone">(backend, client, noSession, { _tag: "KeyTxn", txn }), ({ outcome }) => outcome)
   if (keyTxn.success.some(isWrite) || keyTxn.failure.some(isWrite)) return write(keyTxn)
-  const read = asClient(client, backend.locks.readKeys({ ...keyTxn, ...recordedFor(backend.node, client.caller) }))
+  const read = asClient(client, backend.locks.readKeys({ ...keyTxn, ...backend.node.sessionAccount(client.caller) }))
   return Effect.flatMap(read, (outcome): ReturnType<typeof write> => {
     const isOff = outcome._tag === "Rejected" && outcome.reason === "revisions-off"
     return isOff ? Effect.andThen(write(empty), read) : Effect.succeed<KeyOutcome>(outcome)

@@ -7,7 +7,6 @@
 import { Data, Effect } from "effect"
 import type { KeyEvent, KeyRange } from "../../lock/keys/KeySchema.ts"
 import * as Turns from "../../net/Turns.ts"
-import { recordedFor } from "../cluster/SessionIds.ts"
 import { type Backend, type Client, queryLocal } from "./Backend.ts"
 import { hiddenLock, validate } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
@@ -64,7 +63,7 @@ export class WatchHub {
     const backend = this.#backend
     const { visible: _, ...bare } = range
     const step = Effect.gen({ self: this }, function*() {
-      const account = recordedFor(backend.node, client.caller)
+      const account = backend.node.sessionAccount(client.caller)
       const allowed = yield* validate(() => authorizeRange(backend, client, bare))
       follower.changedAt = Infinity
       const page = yield* queryLocal(backend, { _tag: "KeyEvents", range: allowed, from: follower.next, ...account })

@@ -11,6 +11,7 @@ import * as Kv from "../../server/etcd/Kv.ts"
 import { grantLease, renewLease } from "../../server/etcd/LeaseCalls.ts"
 import { queueKey } from "../../server/etcd/Leases.ts"
 import * as Messages from "../../server/etcd/Messages.ts"
+import { localNodeOf } from "../../server/LocalNode.ts"
 import { pickAt } from "../Fault.ts"
 import type { Holding } from "../Holdings.ts"
 import { callerOf } from "./Doorway.ts"
@@ -100,7 +101,13 @@ const callAnyNode = Effect.fnUntraced(function*<A>(
   const { cluster: { up }, host, keyring, rng, scenario: { clients } } = context
   if (up.length === 0) return null
   const { doorway: { guard, locks }, node } = pickAt(up, rng.next())
-  const backend = makeBackend({ locks, node, guard, limits, random: SecureRandom.make(bytesFrom(rng)) })
+  const backend = makeBackend({
+    locks,
+    node: localNodeOf(node),
+    guard,
+    limits,
+    random: SecureRandom.make(bytesFrom(rng))
+  })
   const client: Client = {
     caller: callerOf(keyring, host),
     label: host.name,

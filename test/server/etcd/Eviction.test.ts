@@ -7,6 +7,7 @@ import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import * as EtcdPort from "../../../src/server/etcd/EtcdPort.ts"
 import { statuses } from "../../../src/server/etcd/grpc/GrpcError.ts"
 import * as Messages from "../../../src/server/etcd/Messages.ts"
+import { LocalNode } from "../../../src/server/LocalNode.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
@@ -23,6 +24,7 @@ it.live("Connections of unauthenticated clients are evicted near the connection 
       Layer.provide(Layer.effect(Locks, GuardedLocks.make)),
       Layer.provide(LocksCluster.layer),
       Layer.provide(FakeGuard.layer(new Unauthenticated({ detail: "no key" }))),
+      Layer.provide(LocalNode.layer),
       Layer.provide(MemoryNode.layer),
       Layer.provide([SecureRandom.layerWebCrypto, tlsDefaults])
     ))

@@ -3,65 +3,32 @@
  * real; until `upgrade` is called, the new commands fail as they do in a mixed cluster.
  */
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Layer } from "effect"
-import { SecureRandom } from "effect/crypto"
+import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { defaults } from "../../../src/api/Limits.ts"
-import * as Turns from "../../../src/net/Turns.ts"
-import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { nobody } from "../../../src/server/access/Caller.ts"
 import { nodeTooOld } from "../../../src/server/cluster/Answers.ts"
-import { type Client, makeBackend } from "../../../src/server/etcd/Backend.ts"
 import * as Kv from "../../../src/server/etcd/Kv.ts"
-import { grantLease } from "../../../src/server/etcd/LeaseCalls.ts"
 import { queueKey } from "../../../src/server/etcd/Leases.ts"
 import * as Messages from "../../../src/server/etcd/Messages.ts"
 import * as Recipes from "../../../src/server/etcd/Recipes.ts"
 import { openWatch } from "../../../src/server/etcd/Watch.ts"
-import { WatchHub } from "../../../src/server/etcd/WatchHub.ts"
-import { Locks } from "../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
-import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
+import { Locks, makeLocks } from "../../../src/server/Locks.ts"
+import { client, memoryCluster, memoryPort } from "./support/MemoryPort.ts"
 import { aheadRequest, enqueueRequest, queueOf } from "./support/Mutex.ts"
-
-const cluster = LocksCluster.layer.pipe(
-  Layer.provideMerge(MemoryNode.layer),
-  Layer.provideMerge(SecureRandom.layerWebCrypto)
-)
-
-const client: Client = {
-  caller: nobody,
-  label: "",
-  timeoutMillis: Infinity,
-  isEncrypted: false,
-  reserveWatch: () => null,
-  onRejected: () => {}
-}
 
 const mixedCluster = Effect.gen(function*() {
   const real = yield* Locks
   let isMixed = true
-  const tooOld = nodeTooOld({ node: "old" })
-  const locks: typeof real = {
+  const locks = makeLocks({
     ...real,
     perform: (operation, inSession, settle) => {
       if (!isMixed || operation._tag !== "KeyTxn") return real.perform(operation, inSession, settle)
-      settle(tooOld)
+      settle(nodeTooOld({ node: "old" }))
       return () => {}
     }
-  }
-  const random = yield* SecureRandom.SecureRandom
-  const backend = makeBackend({ locks, node: yield* RaftNode, guard: null, limits: defaults, random })
-  const context = { ...backend, hub: new WatchHub(backend, yield* Turns.make) }
+  })
   return {
-    context,
+    ...yield* Effect.provideService(memoryPort, Locks, locks),
     upgrade: () => isMixed = false,
-    lease: Effect.map(grantLease(backend, client, 600), ({ id }) => id),
-    txn: (request: Parameters<typeof Messages.TxnRequest.make>[0]) =>
-      Kv.txn(backend, client, Messages.TxnRequest.make(request)),
-    range: (request: Parameters<typeof Messages.RangeRequest.make>[0]) =>
-      Kv.range(backend, client, Messages.RangeRequest.make(request)),
-    remove: (key: Buffer) => Kv.deleteRange(backend, client, Messages.DeleteRangeRequest.make({ key })),
     view: Effect.map(real.get("l", "stale"), ({ holders, queueLength }) => ({ ...holders[0], queueLength }))
   }
 })
@@ -90,7 +57,7 @@ it.effect("A holder and a waiter from before the upgrade keep their order ahead 
     assert.isUndefined(last.pollUnsafe())
     assert.isTrue((yield* txn({ compare, success: [{ deleteRange: { key } }] })).succeeded)
     assert.strictEqual((yield* Fiber.join(last)).token, BigInt((yield* view).token!))
-  }).pipe(Effect.provide(cluster)))
+  }).pipe(Effect.provide(memoryCluster)))
 
 it.effect("A waiter that watches its placeholder key across the upgrade is notified of its grant", () =>
   Effect.gen(function*() {
@@ -108,7 +75,7 @@ it.effect("A waiter that watches its placeholder key across the upgrade is notif
     assert.isUndefined(events.pollUnsafe())
     yield* remove(queueKey("l", holder))
     assert.deepStrictEqual(yield* Fiber.join(events), [{ type: 1, kv: { key: kvs![0]!.key, modRevision: 1n } }])
-  }).pipe(Effect.provide(cluster)))
+  }).pipe(Effect.provide(memoryCluster)))
 
 it.effect("A plain key from before the upgrade excludes others and can be deleted after it", () =>
   Effect.gen(function*() {
@@ -128,7 +95,7 @@ it.effect("A plain key from before the upgrade excludes others and can be delete
       success: [{ deleteRange: { key } }]
     })
     assert.deepStrictEqual([(yield* release).succeeded, (yield* create).succeeded], [true, true])
-  }).pipe(Effect.provide(cluster)))
+  }).pipe(Effect.provide(memoryCluster)))
 
 it.effect("A mixed cluster serves the Lock service, and removes a canceled waiter but not a grant", () =>
   Effect.gen(function*() {
@@ -142,7 +109,7 @@ it.effect("A mixed cluster serves the Lock service, and removes a canceled waite
     yield* Fiber.interrupt(waiting)
     yield* Kv.leaveQueue(context, client, queueKey("l", holder))
     assert.deepInclude(yield* view, { token: 1, queueLength: 0 })
-  }).pipe(Effect.provide(cluster)))
+  }).pipe(Effect.provide(memoryCluster)))
 
 it.effect("A mixed cluster rejects a prefix that contains other locks instead of reporting it as empty", () =>
   Effect.gen(function*() {
@@ -150,4 +117,4 @@ it.effect("A mixed cluster rejects a prefix that contains other locks instead of
     assert.strictEqual((yield* range(queueOf("l"))).count, 0)
     yield* txn(enqueueRequest("l/part", yield* lease))
     assert.strictEqual((yield* Effect.flip(range(queueOf("l")))).status, "unimplemented")
-  }).pipe(Effect.provide(cluster)))
+  }).pipe(Effect.provide(memoryCluster)))

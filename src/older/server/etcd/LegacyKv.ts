@@ -5,7 +5,6 @@
 import { Effect } from "effect"
 import { LockHeld, NotHolder } from "../../../api/Problems.ts"
 import { isOwnAccount } from "../../../lock/keys/KeyView.ts"
-import { recordedFor } from "../../../server/cluster/SessionIds.ts"
 import { textFor } from "../../../server/cluster/ValueBytes.ts"
 import { asClient, type Backend, type Client, leaseSession, perform } from "../../../server/etcd/Backend.ts"
 import { fromProblem, fromRejection, leaseNotFound, unsupported } from "../../../server/etcd/Errors.ts"
@@ -292,7 +291,7 @@ const remove = Effect.fnUntraced(function*({ backend, client }: View, kv: KeyVal
     BigInt(token) === kv.createRevision
   )
   if (holder === undefined) return false
-  if (isPlainOwner(holder.owner) && isOwnAccount(holder.account, recordedFor(backend.node, client.caller)?.account)) {
+  if (isPlainOwner(holder.owner) && isOwnAccount(holder.account, backend.node.sessionAccount(client.caller)?.account)) {
     return yield* release(holder, kv.createRevision)
   }
   return yield* Effect.fail(fromRejection({ _tag: "Rejected", reason: "other-client", detail: key.lock }))

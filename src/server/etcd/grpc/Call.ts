@@ -1,7 +1,7 @@
 /**
  * One gRPC call on an HTTP/2 stream: its messages in both directions, and its final status.
  *
- * Every byte that the node buffers for the call counts against a budget until it is processed or sent.
+ * What the node buffers for the call counts against a budget, apart from the stream's own small write buffer.
  */
 import { Array as Arr, Cause, Effect, Pull, Result, Semaphore, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
@@ -103,15 +103,19 @@ export class Call {
   /** Sends one of many responses, after the client has read the earlier ones. */
   send(message: Buffer): Effect.Effect<void, GrpcError> {
     const stream = this.#stream
-    const { length } = message
+    const write = Effect.callback<void>((resume) => {
+      const onDrain = (): void => resume(Effect.void)
+      if (this.#write(message)) return onDrain()
+      stream.once("drain", onDrain)
+      return Effect.sync(() => stream.off("drain", onDrain))
+    })
     return Effect.suspend(() => {
       if (stream.destroyed || stream.writableEnded) return Effect.void
-      if (!this.#budget.take(length)) return Effect.fail(buffersFull())
-      const write = Effect.callback<void>((resume) => {
-        if (this.#write(message, () => this.#budget.release(length))) return resume(Effect.void)
-        stream.once("drain", () => resume(Effect.void))
-      })
-      return (this.#writer ??= Semaphore.makeUnsafe(1)).withPermits(1)(write)
+      if (!this.#budget.take(message.length)) return Effect.fail(buffersFull())
+      return Effect.ensuring(
+        (this.#writer ??= Semaphore.makeUnsafe(1)).withPermits(1)(write),
+        Effect.sync(() => this.#budget.release(message.length))
+      )
     })
   }
 
@@ -136,14 +140,14 @@ export class Call {
     else stream.respond({ ...responseHeaders, ...this.#trailers }, { endStream: true })
   }
 
-  #write(message: Buffer, onSent?: () => void): boolean {
+  #write(message: Buffer): boolean {
     const stream = this.#stream
     if (stream.destroyed || stream.writableEnded) return true
     if (!stream.headersSent) {
       stream.once("wantTrailers", () => stream.sendTrailers(this.#trailers))
       stream.respond(responseHeaders, { waitForTrailers: true })
     }
-    return stream.write(framed(message), onSent)
+    return stream.write(framed(message))
   }
 
   #read(countMax: number): Pull.Pull<Arr.NonEmptyReadonlyArray<Buffer>, GrpcError> {

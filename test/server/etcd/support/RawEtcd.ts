@@ -1,4 +1,4 @@
-/** `GrpcClient` for Effect programs. */
+/** Wraps `GrpcClient` for tests and benchmarks that are written as Effect programs. */
 import { Effect } from "effect"
 import type { Message } from "../../../../src/server/etcd/grpc/Message.ts"
 import { GrpcClient, type Metadata } from "./GrpcClient.ts"

@@ -1,0 +1,42 @@
+/** The port's handlers over a real lock table in memory, without gRPC, so that tests can use TestClock. */
+import { Effect, Layer } from "effect"
+import { SecureRandom } from "effect/crypto"
+import { defaults } from "../../../../src/api/Limits.ts"
+import * as Turns from "../../../../src/net/Turns.ts"
+import { nobody } from "../../../../src/server/access/Caller.ts"
+import { type Client, makeBackend } from "../../../../src/server/etcd/Backend.ts"
+import type { Encodable } from "../../../../src/server/etcd/grpc/Message.ts"
+import * as Kv from "../../../../src/server/etcd/Kv.ts"
+import { grantLease } from "../../../../src/server/etcd/LeaseCalls.ts"
+import { DeleteRangeRequest, RangeRequest, TxnRequest } from "../../../../src/server/etcd/Messages.ts"
+import { WatchHub } from "../../../../src/server/etcd/WatchHub.ts"
+import { LocalNode } from "../../../../src/server/LocalNode.ts"
+import { Locks } from "../../../../src/server/Locks.ts"
+import * as LocksCluster from "../../../../src/server/LocksCluster.ts"
+import * as MemoryNode from "../../../../src/testing/MemoryNode.ts"
+
+export const memoryCluster = Layer.merge(LocksCluster.layer, LocalNode.layer).pipe(
+  Layer.provideMerge(MemoryNode.layer),
+  Layer.provideMerge(SecureRandom.layerWebCrypto)
+)
+
+export const client: Client = {
+  caller: nobody,
+  label: "",
+  timeoutMillis: Infinity,
+  isEncrypted: false,
+  reserveWatch: () => null,
+  onRejected: () => {}
+}
+
+export const memoryPort = Effect.gen(function*() {
+  const services = { locks: yield* Locks, node: yield* LocalNode, random: yield* SecureRandom.SecureRandom }
+  const backend = makeBackend({ ...services, guard: null, limits: defaults })
+  return {
+    context: { ...backend, hub: new WatchHub(backend, yield* Turns.make) },
+    lease: Effect.map(grantLease(backend, client, 600), ({ id }) => id),
+    txn: (request: Encodable<typeof TxnRequest>) => Kv.txn(backend, client, TxnRequest.make(request)),
+    range: (request: Encodable<typeof RangeRequest>) => Kv.range(backend, client, RangeRequest.make(request)),
+    remove: (key: Buffer) => Kv.deleteRange(backend, client, DeleteRangeRequest.make({ key }))
+  }
+})
