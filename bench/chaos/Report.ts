@@ -1,7 +1,7 @@
 /**
  * Formats the report of a chaos run: the requests, the injected faults, the checks and the findings.
  */
-import type { Verdict } from "../../src/spec/history/Check.ts"
+import type { Verdict } from "../../test/spec/history/Check.ts"
 import type { Recorder } from "../load/Recorder.ts"
 import { requests } from "../load/Summary.ts"
 import type { Finding } from "../load/Verdict.ts"

@@ -2,8 +2,8 @@
  * What an answer says, as lines of a history. A request that was sent again leaves more than one: an acquire whose
  * client hung up may have been granted and withdrawn before the attempt that was answered.
  */
-import type { Operation } from "../../src/spec/history/Operation.ts"
 import type { Reply } from "../../test/e2e/harness/Http.ts"
+import type { Operation } from "../../test/spec/history/Operation.ts"
 import type { Session } from "./HttpClient.ts"
 import type { Recorder } from "./Recorder.ts"
 

@@ -2,7 +2,7 @@
  * Records what the clients of a load asked and were told: the lines of a history that can be checked afterwards, and
  * those faults that need no search. It knows the contract and nothing of what the cluster did.
  */
-import type { Operation } from "../../src/spec/history/Operation.ts"
+import type { Operation } from "../../test/spec/history/Operation.ts"
 
 /** What no client should ever see. */
 export interface Fault {

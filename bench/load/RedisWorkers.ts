@@ -4,7 +4,7 @@
  */
 import { Effect, Random } from "effect"
 import * as Net from "node:net"
-import type { Operation } from "../../src/spec/history/Operation.ts"
+import type { Operation } from "../../test/spec/history/Operation.ts"
 import type { Door } from "../lib/BenchCluster.ts"
 import { type Answer, nothing, RedisConnection } from "../lib/RedisConnection.ts"
 import type { Ground } from "./HttpClient.ts"

@@ -1,7 +1,7 @@
 /**
  * What was asked in a run and what came of it, as lines for a reader.
  */
-import type { Kind, Operation } from "../../src/spec/history/Operation.ts"
+import type { Kind, Operation } from "../../test/spec/history/Operation.ts"
 import { distribution, formatMillis } from "../lib/Distribution.ts"
 import type { Recorder } from "./Recorder.ts"
 

@@ -3,9 +3,9 @@
  * the operations that cannot all be true. It ends with 1 if one is not, 2 if one could not be read or decided.
  */
 import { readFileSync } from "node:fs"
-import { check } from "../../src/spec/history/Check.ts"
-import { parseHistory } from "../../src/spec/history/Operation.ts"
-import { tell } from "../../src/spec/history/Report.ts"
+import { check } from "../../test/spec/history/Check.ts"
+import { parseHistory } from "../../test/spec/history/Operation.ts"
+import { tell } from "../../test/spec/history/Report.ts"
 import { calledWrongly, optionsOf } from "../CommandLine.ts"
 
 const usage = "npm run check -- history [--lease-ms MILLIS] FILE…"

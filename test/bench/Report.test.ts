@@ -6,7 +6,7 @@ import type { Sample } from "../../bench/chaos/Gauges.ts"
 import { type Chaos, format } from "../../bench/chaos/Report.ts"
 import { rising } from "../../bench/chaos/Rising.ts"
 import { Recorder } from "../../bench/load/Recorder.ts"
-import { check } from "../../src/spec/history/Check.ts"
+import { check } from "../spec/history/Check.ts"
 
 const sample = (second: number, memoryMiB: number, pid = 1): Sample => ({
   node: "node1",

@@ -4,9 +4,9 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { simulateNodes } from "../../src/sim/nodes/NodeSimulation.ts"
-import { NodeTally } from "../../src/sim/nodes/NodeTally.ts"
 import { draw } from "../../src/sim/Scenario.ts"
+import { simulateNodes } from "./nodes/NodeSimulation.ts"
+import { NodeTally } from "./nodes/NodeTally.ts"
 
 /** Short ones with faults of all kinds between them. */
 const seeds = [1, 6, 8, 11, 30, 37]

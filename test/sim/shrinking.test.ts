@@ -7,9 +7,9 @@ import { Effect } from "effect"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { simulate } from "../../src/sim/core/Simulation.ts"
-import { simulateNodes } from "../../src/sim/nodes/NodeSimulation.ts"
 import { draw, type Scenario } from "../../src/sim/Scenario.ts"
-import { type Breaks, shrink } from "../../src/sim/Shrinking.ts"
+import { simulateNodes } from "./nodes/NodeSimulation.ts"
+import { type Breaks, shrink } from "./Shrink.ts"
 
 /** A disk that never keeps a vote: a node gives it, and forgets it when it falls. */
 const forgetful = (scenario: Scenario): string | null => {

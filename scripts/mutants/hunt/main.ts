@@ -13,7 +13,7 @@ plant(mutant)
 
 const { Effect } = await import("effect")
 const { simulate } = await import("../../../src/sim/core/Simulation.ts")
-const { simulateNodes } = await import("../../../src/sim/nodes/NodeSimulation.ts")
+const { simulateNodes } = await import("../../../test/sim/nodes/NodeSimulation.ts")
 const { draw, takesAtOnce } = await import("../../../src/sim/Scenario.ts")
 
 const began = performance.now()

@@ -3,10 +3,10 @@
  */
 import { Cause, Effect, Exit } from "effect"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
-import { simulateNodes } from "../../../src/sim/nodes/NodeSimulation.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimChronicle } from "../../../src/sim/SimChronicle.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
+import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
 
 export const drives = ["core", "node"] as const
 export type Drive = typeof drives[number]

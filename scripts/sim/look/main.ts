@@ -39,7 +39,7 @@ if (values.mutant !== undefined) {
 // After the bug, so that they get it.
 const { run } = await import("./Drive.ts")
 const { draw } = await import("../../../src/sim/Scenario.ts")
-const { shrink } = await import("../../../src/sim/Shrinking.ts")
+const { shrink } = await import("../../../test/sim/Shrink.ts")
 const { Timeline } = await import("../../../src/sim/Timeline.ts")
 
 /** A run of whole nodes takes a second. */

@@ -5,8 +5,8 @@
 import { Effect } from "effect"
 import { parentPort } from "node:worker_threads"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
-import { simulateNodes } from "../../../src/sim/nodes/NodeSimulation.ts"
 import { draw, type Scenario } from "../../../src/sim/Scenario.ts"
+import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
 import type { Chunk, Report } from "../Chunk.ts"
 
 parentPort?.on("message", (chunk: Chunk) => {

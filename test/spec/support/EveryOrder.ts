@@ -2,7 +2,7 @@
  * Whether a short history of one lock has an order, found by trying every order and every thing that may have happened
  * besides: leases that end, requests of unknown outcome that are done. The other opinion for the checker's search.
  */
-import type { Operation } from "../../../src/spec/history/Operation.ts"
+import type { Operation } from "../history/Operation.ts"
 
 interface State {
   readonly time: number

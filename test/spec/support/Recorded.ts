@@ -2,9 +2,9 @@
  * A history as clients of a sound service would record it: clients that ask one thing after another of a `LockSpec`,
  * each request done at some moment while its client waits for the answer, and some answers lost.
  */
-import type { Operation } from "../../../src/spec/history/Operation.ts"
 import { LockSpec } from "../../../src/spec/LockSpec.ts"
 import type { Command, Reply } from "../../../src/spec/Vocabulary.ts"
+import type { Operation } from "../history/Operation.ts"
 import { Numbers } from "./Numbers.ts"
 
 export interface Load {

@@ -1,5 +1,5 @@
 /** Short histories of one lock, made up at random: about half of them are such as no sound service can answer. */
-import type { Operation } from "../../../src/spec/history/Operation.ts"
+import type { Operation } from "../history/Operation.ts"
 import { Numbers } from "./Numbers.ts"
 
 export const scribbled = (seed: number): ReadonlyArray<Operation> => {

@@ -3,9 +3,9 @@
  * rule of the same kind. What is left is what the failure needs.
  */
 import { Effect } from "effect"
-import { unpacedMax } from "../node/requests/RenewalPacer.ts"
-import type { Fault } from "./Fault.ts"
-import type { Scenario } from "./Scenario.ts"
+import { unpacedMax } from "../../src/node/requests/RenewalPacer.ts"
+import type { Fault } from "../../src/sim/Fault.ts"
+import type { Scenario } from "../../src/sim/Scenario.ts"
 
 /** The rule that a scenario breaks; null if it breaks none. */
 export type Breaks = (scenario: Scenario) => Effect.Effect<string | null>

@@ -2,10 +2,10 @@
  * Whole nodes as the rules of both drives see them. Each node has decoded its own copy of an entry, so copies are told
  * by their content.
  */
-import * as Codec from "../../node/codec/Codec.ts"
-import type { Entry, Payload } from "../../raft/Entry.ts"
-import type { Config } from "../../raft/RaftState.ts"
-import { isSame, type World } from "../World.ts"
+import * as Codec from "../../../src/node/codec/Codec.ts"
+import type { Entry, Payload } from "../../../src/raft/Entry.ts"
+import type { Config } from "../../../src/raft/RaftState.ts"
+import { isSame, type World } from "../../../src/sim/World.ts"
 import type { NodeHost } from "./NodeHost.ts"
 
 export class NodeWorld implements World {

@@ -2,9 +2,9 @@
  * The cluster key file of each node. Somebody copies it from machine to machine, so for a while the nodes have
  * different ones. In memory nothing is encrypted, but the nodes name their keys and compare them as over TCP.
  */
-import type { ClusterKey } from "../../net/ClusterKey.ts"
-import { pickAt } from "../Fault.ts"
-import type { Rng } from "../Rng.ts"
+import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
+import { pickAt } from "../../../src/sim/Fault.ts"
+import type { Rng } from "../../../src/sim/Rng.ts"
 import type { NodeHost } from "./NodeHost.ts"
 
 const keyOf = (number: number): ClusterKey => ({

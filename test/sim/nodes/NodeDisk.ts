@@ -3,17 +3,17 @@
  * while it is slow, full or broken, and a crash loses all or a part of what was not synced.
  */
 import { Effect, Layer } from "effect"
-import { type LogStore, LogStoreError } from "../../node/LogStore.ts"
-import * as LogStoreMemory from "../../node/logstore/LogStoreMemory.ts"
-import { SnapshotStoreError } from "../../node/SnapshotStore.ts"
-import { partName } from "../../node/snapshotstore/DiskSnapshotStore.ts"
-import * as SnapshotStoreMemory from "../../node/snapshotstore/SnapshotStoreMemory.ts"
-import type { HardState } from "../../raft/Action.ts"
-import { type Entry, LogIndex } from "../../raft/Entry.ts"
-import { type NodeId, StoreId } from "../../raft/Membership.ts"
-import * as RaftLog from "../../raft/RaftLog.ts"
-import type { Rng } from "../Rng.ts"
-import type { Disk } from "../World.ts"
+import { type LogStore, LogStoreError } from "../../../src/node/LogStore.ts"
+import * as LogStoreMemory from "../../../src/node/logstore/LogStoreMemory.ts"
+import { SnapshotStoreError } from "../../../src/node/SnapshotStore.ts"
+import { partName } from "../../../src/node/snapshotstore/DiskSnapshotStore.ts"
+import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
+import type { HardState } from "../../../src/raft/Action.ts"
+import { type Entry, LogIndex } from "../../../src/raft/Entry.ts"
+import { type NodeId, StoreId } from "../../../src/raft/Membership.ts"
+import * as RaftLog from "../../../src/raft/RaftLog.ts"
+import type { Rng } from "../../../src/sim/Rng.ts"
+import type { Disk } from "../../../src/sim/World.ts"
 
 export class NodeDisk implements Disk {
   readonly #logDisk = LogStoreMemory.makeDisk()

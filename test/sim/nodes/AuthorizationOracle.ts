@@ -6,10 +6,10 @@
  * that the node had applied when it was asked, and for a waiter not long before the grant.
  */
 import { Clock, Effect } from "effect"
-import { isNotAllowed } from "../../api/LaterProblems.ts"
-import { type Caller, nobody } from "../../server/access/Caller.ts"
-import { type Locks, makeLocks } from "../../server/Locks.ts"
-import type { AccountBook } from "./AccountBook.ts"
+import { isNotAllowed } from "../../../src/api/LaterProblems.ts"
+import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
+import { type Locks, makeLocks } from "../../../src/server/Locks.ts"
+import type { AccountBook } from "./AccountModel.ts"
 import type { NodeRules } from "./NodeRules.ts"
 import type { NodeTally } from "./NodeTally.ts"
 

@@ -4,8 +4,8 @@
  * difference.
  */
 import { Effect } from "effect"
-import type { Numbered, Position } from "../../node/EventLog.ts"
-import type { StoredSnapshot } from "../../node/SnapshotStore.ts"
+import type { Numbered, Position } from "../../../src/node/EventLog.ts"
+import type { StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost, Running } from "./NodeHost.ts"
 import type { NodeRules } from "./NodeRules.ts"

@@ -3,10 +3,10 @@
  * nothing that could leave too few disks.
  */
 import { Effect } from "effect"
-import type { AdminAsk } from "../../node/administration/AdminAsk.ts"
-import { pickAt } from "../Fault.ts"
-import type { Rng } from "../Rng.ts"
-import type { Scenario } from "../Scenario.ts"
+import type { AdminAsk } from "../../../src/node/administration/AdminAsk.ts"
+import { pickAt } from "../../../src/sim/Fault.ts"
+import type { Rng } from "../../../src/sim/Rng.ts"
+import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import type { NodeTally } from "./NodeTally.ts"

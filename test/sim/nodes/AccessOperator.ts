@@ -6,12 +6,12 @@
  * new one again and again.
  */
 import { Effect } from "effect"
-import type { AccessCommand } from "../../access/AccessCommand.ts"
-import { close } from "../../server/access/Closing.ts"
-import { pickAt } from "../Fault.ts"
-import type { Rng } from "../Rng.ts"
-import { isPunctual, type Scenario } from "../Scenario.ts"
-import { isFoundedClosed, isSecure, type Keyring } from "./Doorway.ts"
+import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
+import { close } from "../../../src/server/access/Closing.ts"
+import { pickAt } from "../../../src/sim/Fault.ts"
+import type { Rng } from "../../../src/sim/Rng.ts"
+import { isPunctual, type Scenario } from "../../../src/sim/Scenario.ts"
+import { isFoundedClosed, isSecure, type Keyring } from "./ClientAuth.ts"
 import { KeyFiles } from "./KeyFiles.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { Running } from "./NodeHost.ts"

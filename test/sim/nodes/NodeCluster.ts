@@ -3,12 +3,12 @@
  * its disk is mended.
  */
 import { Cause, type Clock, Effect, Exit, type Scope } from "effect"
-import { Network } from "../../node/transport/Network.ts"
-import { NodeId } from "../../raft/Membership.ts"
-import { isWhole, mayLose } from "../losses.ts"
-import { Rng } from "../Rng.ts"
-import { drawRate, type Scenario } from "../Scenario.ts"
-import type { SimChronicle } from "../SimChronicle.ts"
+import { Network } from "../../../src/node/transport/Network.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
+import { isWhole, mayLose } from "../../../src/sim/losses.ts"
+import { Rng } from "../../../src/sim/Rng.ts"
+import { drawRate, type Scenario } from "../../../src/sim/Scenario.ts"
+import type { SimChronicle } from "../../../src/sim/SimChronicle.ts"
 import { NodeDisk } from "./NodeDisk.ts"
 import { NodeHost, type Running } from "./NodeHost.ts"
 import type { NodeRules } from "./NodeRules.ts"
@@ -16,7 +16,7 @@ import type { NodeTally } from "./NodeTally.ts"
 import type { NodeWorld } from "./NodeWorld.ts"
 import type { Oracle } from "./Oracle.ts"
 import { drawWallOff, SimClock } from "./SimClock.ts"
-import type { Turns } from "./Turns.ts"
+import type { Turns } from "./TurnObserver.ts"
 
 export class NodeCluster {
   readonly hosts: ReadonlyArray<NodeHost>

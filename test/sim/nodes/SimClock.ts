@@ -3,7 +3,7 @@
  * machine is paused no sleep ends. Its time of day is months off, which must change nothing.
  */
 import { type Clock, Duration, Effect } from "effect"
-import type { Rng } from "../Rng.ts"
+import type { Rng } from "../../../src/sim/Rng.ts"
 
 export class SimClock {
   readonly clock: Clock.Clock

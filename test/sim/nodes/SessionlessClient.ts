@@ -4,19 +4,19 @@
  * it asked.
  */
 import { Clock, Effect, Option } from "effect"
-import type { Grant } from "../../api/Locks.ts"
-import { CurrentCaller } from "../../server/access/Caller.ts"
-import * as InSession from "../../server/InSession.ts"
-import { drawTtl } from "../core/Powers.ts"
-import { drawWish, type SimWish } from "../core/SimWish.ts"
-import { pickAt } from "../Fault.ts"
-import type { Holding } from "../Holdings.ts"
-import { isPunctual } from "../Scenario.ts"
-import { callerOf } from "./Doorway.ts"
-import { type Loot, misuse } from "./Misuse.ts"
+import type { Grant } from "../../../src/api/Locks.ts"
+import { CurrentCaller } from "../../../src/server/access/Caller.ts"
+import * as InSession from "../../../src/server/InSession.ts"
+import { drawTtl } from "../../../src/sim/core/Powers.ts"
+import { drawWish, type SimWish } from "../../../src/sim/core/SimWish.ts"
+import { pickAt } from "../../../src/sim/Fault.ts"
+import type { Holding } from "../../../src/sim/Holdings.ts"
+import { isPunctual } from "../../../src/sim/Scenario.ts"
+import { callerOf } from "./ClientAuth.ts"
+import type { VisitorContext } from "./LibraryClient.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { Running } from "./NodeHost.ts"
-import type { VisitorContext } from "./Visitor.ts"
+import { type Loot, misuse } from "./StolenSession.ts"
 
 export interface WalkInContext extends VisitorContext {
   readonly cluster: NodeCluster

@@ -6,18 +6,18 @@
  */
 import { Deferred, Effect, Fiber, Logger, Random, type Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { Network } from "../../node/transport/Network.ts"
-import { type Scenario, slowestRate } from "../Scenario.ts"
-import { type SimChronicle, unread } from "../SimChronicle.ts"
-import { Violation } from "../Violation.ts"
+import { Network } from "../../../src/node/transport/Network.ts"
+import { type Scenario, slowestRate } from "../../../src/sim/Scenario.ts"
+import { type SimChronicle, unread } from "../../../src/sim/SimChronicle.ts"
+import { Violation } from "../../../src/sim/Violation.ts"
 import { runMutex } from "./EtcdProgram.ts"
+import { visit } from "./LibraryClient.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { Running } from "./NodeHost.ts"
 import type { NodeTally } from "./NodeTally.ts"
 import { runPolling, runProgram } from "./RedisProgram.ts"
+import { walkIn } from "./SessionlessClient.ts"
 import { setUp, type Stage } from "./Stage.ts"
-import { visit } from "./Visitor.ts"
-import { walkIn } from "./WalkIn.ts"
 
 /** Runs a scenario. Fails with the rule that was broken. */
 export const simulateNodes = (

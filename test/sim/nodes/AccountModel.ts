@@ -2,8 +2,8 @@
  * What the log says of accounts, written down a second time: their rights, keys and limits, and whether the cluster is
  * closed, after each change. With it the oracle knows who is revoked, and `Rightful` who may have a lock.
  */
-import type { AccessCommand, AccessReply } from "../../access/AccessCommand.ts"
-import type { Limits, Revoked } from "../../spec/Vocabulary.ts"
+import type { AccessCommand, AccessReply } from "../../../src/access/AccessCommand.ts"
+import type { Limits, Revoked } from "../../../src/spec/Vocabulary.ts"
 
 interface Account {
   readonly may: ReadonlyArray<string>

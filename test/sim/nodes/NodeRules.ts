@@ -2,7 +2,7 @@
  * What must hold while whole nodes run. A rule may be broken deep inside a node or a client, where a thrown error
  * would look like the node's own. So it is recorded here, and ends the run.
  */
-import { checked } from "../Violation.ts"
+import { checked } from "../../../src/sim/Violation.ts"
 
 export class NodeRules {
   #broken: Error | undefined

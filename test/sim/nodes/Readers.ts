@@ -3,9 +3,9 @@
  * the others, which forwards the read.
  */
 import { Clock, Effect } from "effect"
-import { pickAt } from "../Fault.ts"
-import type { Rng } from "../Rng.ts"
-import type { Scenario } from "../Scenario.ts"
+import { pickAt } from "../../../src/sim/Fault.ts"
+import type { Rng } from "../../../src/sim/Rng.ts"
+import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import type { NodeTally } from "./NodeTally.ts"

@@ -6,8 +6,8 @@
  * A renewal after the end of a grant prolongs no belief in it, whatever has ended it: its answer tells the client. And
  * no client goes on renewing a grant that it has given back.
  */
-import type { LockCommand } from "../../lock/LockCommand.ts"
-import type { Settled } from "../../lock/LockReply.ts"
+import type { LockCommand } from "../../../src/lock/LockCommand.ts"
+import type { Settled } from "../../../src/lock/LockReply.ts"
 import type { NodeRules } from "./NodeRules.ts"
 
 export interface Belief {

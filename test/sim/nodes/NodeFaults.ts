@@ -3,10 +3,10 @@
  * process, so its disk hangs instead, which stops its turns.
  */
 import { Effect } from "effect"
-import { type Fault, pickAt, sideOf } from "../Fault.ts"
-import type { Rng } from "../Rng.ts"
-import type { Scenario } from "../Scenario.ts"
-import type { SimChronicle } from "../SimChronicle.ts"
+import { type Fault, pickAt, sideOf } from "../../../src/sim/Fault.ts"
+import type { Rng } from "../../../src/sim/Rng.ts"
+import type { Scenario } from "../../../src/sim/Scenario.ts"
+import type { SimChronicle } from "../../../src/sim/SimChronicle.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
 

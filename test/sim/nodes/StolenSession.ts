@@ -3,11 +3,11 @@
  * account, or with none. In these hands it must be no session.
  */
 import { Effect } from "effect"
-import type { Grant } from "../../api/Locks.ts"
-import * as InSession from "../../server/InSession.ts"
-import { pickAt } from "../Fault.ts"
+import type { Grant } from "../../../src/api/Locks.ts"
+import * as InSession from "../../../src/server/InSession.ts"
+import { pickAt } from "../../../src/sim/Fault.ts"
+import type { VisitorContext } from "./LibraryClient.ts"
 import type { Running } from "./NodeHost.ts"
-import type { VisitorContext } from "./Visitor.ts"
 
 export interface Loot extends Pick<Grant, "session" | "token"> {
   readonly account: string

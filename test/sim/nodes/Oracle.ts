@@ -6,20 +6,20 @@
  * rely on a grant.
  */
 import { Effect, Layer } from "effect"
-import * as Codec from "../../node/codec/Codec.ts"
-import { founds } from "../../node/keys/FoundedClosed.ts"
-import { type Applied, LockStore } from "../../node/LockStore.ts"
-import type { Entry } from "../../raft/Entry.ts"
-import { withoutReads } from "../../spec/Keys.ts"
-import { LockSpec } from "../../spec/LockSpec.ts"
-import { wrongAnswers } from "../core/LockRules.ts"
-import type { Holdings } from "../Holdings.ts"
-import type { ReplicatedClock } from "../invariants/ReplicatedClock.ts"
-import { isSame, type World } from "../World.ts"
-import { AccountBook } from "./AccountBook.ts"
-import type { Beliefs } from "./Beliefs.ts"
-import { Looks, type Seen } from "./Looks.ts"
+import * as Codec from "../../../src/node/codec/Codec.ts"
+import { founds } from "../../../src/node/keys/FoundedClosed.ts"
+import { type Applied, LockStore } from "../../../src/node/LockStore.ts"
+import type { Entry } from "../../../src/raft/Entry.ts"
+import { wrongAnswers } from "../../../src/sim/core/LockRules.ts"
+import type { Holdings } from "../../../src/sim/Holdings.ts"
+import type { ReplicatedClock } from "../../../src/sim/invariants/ReplicatedClock.ts"
+import { isSame, type World } from "../../../src/sim/World.ts"
+import { withoutReads } from "../../../src/spec/Keys.ts"
+import { LockSpec } from "../../../src/spec/LockSpec.ts"
+import { AccountBook } from "./AccountModel.ts"
+import type { Beliefs } from "./LeaseChecker.ts"
 import type { NodeRules } from "./NodeRules.ts"
+import { Looks, type Seen } from "./ReadChecker.ts"
 
 interface Known {
   readonly settled: Applied["settled"]

@@ -3,7 +3,7 @@
  * one that any node had applied when the read was asked for, and not after the last one when it was answered
  * (dissertation §6.4).
  */
-import type { LockView } from "../../spec/Vocabulary.ts"
+import type { LockView } from "../../../src/spec/Vocabulary.ts"
 
 /** The part of a view that does not change with time alone. */
 export type Seen = Pick<LockView, "mode" | "permits" | "queueLength" | "lastToken"> & {

@@ -3,17 +3,17 @@
  * production stands before the locks, and `Rightful` watches it.
  */
 import { Context, Effect, Exit, Layer } from "effect"
-import { ClusterKeys } from "../../node/keys/ClusterKeys.ts"
-import { RaftNode } from "../../node/RaftNode.ts"
-import { type Caller, nobody } from "../../server/access/Caller.ts"
-import { Guard } from "../../server/access/Guard.ts"
-import * as GuardedLocks from "../../server/access/GuardedLocks.ts"
-import { Locks } from "../../server/Locks.ts"
-import type { Scenario } from "../Scenario.ts"
+import { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
+import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
+import { Guard } from "../../../src/server/access/Guard.ts"
+import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
+import { Locks } from "../../../src/server/Locks.ts"
+import type { Scenario } from "../../../src/sim/Scenario.ts"
+import * as Rightful from "./AuthorizationOracle.ts"
 import type { NodeRules } from "./NodeRules.ts"
 import type { NodeTally } from "./NodeTally.ts"
 import type { Oracle } from "./Oracle.ts"
-import * as Rightful from "./Rightful.ts"
 
 /** Whether the cluster has a key, and its clients have accounts. */
 export const isSecure = ({ seed }: Pick<Scenario, "seed">): boolean => seed % 4 === 2
