@@ -40,7 +40,7 @@ const firstProgram = (folder: string, language: string, cluster: Cluster): strin
 export const install = Effect.fnUntraced(function*(python: string, cluster: Cluster) {
   const directory = yield* tempDir
   const write = (file: string, text: string) => writeFileSync(join(directory, file), text)
-  const run = (...command: ReadonlyArray<string>) => exec(directory, command)
+  const run = (...command: ReadonlyArray<string>) => exec(directory, ["nice", ...command])
   write("work.sh", work)
   write("log", "")
 

@@ -3,7 +3,7 @@
  * calls its client library, and writes events to standard output, one JSON object per line. It exits when its input
  * closes. The conformance suite and `npm run chaos` use the same adapters.
  */
-import { Effect } from "effect"
+import { Effect, Latch } from "effect"
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 
@@ -43,6 +43,8 @@ export type Event =
   | { readonly event: "opened" }
   | { readonly event: "closed" }
   | { readonly event: "leader"; readonly value: string | null }
+  /** In place of `leader`, if the request has failed. */
+  | { readonly event: "failed" }
   /** Optional, before `granted`: the session of the run, for clients whose lock owner is derived from it. */
   | { readonly event: "session"; readonly session: string }
   | { readonly event: "granted"; readonly token: number }
@@ -59,6 +61,11 @@ type EventOf<K extends Kind> = Extract<Event, { readonly event: K }>
 class Inbox {
   readonly #events: Array<Event> = []
   readonly #listeners = new Set<() => void>()
+  readonly #exited: Effect.Effect<unknown>
+
+  constructor(exited: Effect.Effect<unknown>) {
+    this.#exited = exited
+  }
 
   add(event: Event): void {
     this.#events.push(event)
@@ -84,7 +91,8 @@ class Inbox {
       listener()
       return Effect.sync(() => void this.#listeners.delete(listener))
     })
-    return Effect.timeoutOrElse(event, {
+    const crash = Effect.andThen(this.#exited, Effect.die(new Error("the adapter has exited")))
+    return Effect.timeoutOrElse(Effect.raceFirst(event, crash), {
       duration: eventTimeoutMillis,
       orElse: () => Effect.die(new Error(`no "${kinds.join("\" or \"")}" event; got ${JSON.stringify(this.#events)}`))
     })
@@ -126,7 +134,8 @@ export const start = Effect.fnUntraced(function*({ args, command, env }: Program
     ),
     (child) => Effect.sync(() => void child.kill("SIGKILL"))
   )
-  // A write to an adapter that has crashed is reported as a missing event.
+  const exited = Latch.makeUnsafe(false)
+  child.on("close", () => exited.openUnsafe())
   child.stdin.on("error", () => {})
   const inboxes = new Map<number, Inbox>()
   createInterface(child.stdout).on("line", (line) => {
@@ -138,7 +147,7 @@ export const start = Effect.fnUntraced(function*({ args, command, env }: Program
   const channel: Channel = {
     send: (command) => Effect.sync(() => void child.stdin.write(`${JSON.stringify(command)}\n`)),
     register: () => {
-      const events = new Inbox()
+      const events = new Inbox(exited.await)
       inboxes.set(++lastId, events)
       return { id: lastId, events }
     }
@@ -163,7 +172,12 @@ const open = Effect.fnUntraced(function*(channel: Channel, nodes: ReadonlyArray<
     events,
     run: (options) => run(channel, id, options),
     leader: (name) =>
-      Effect.andThen(channel.send({ op: "leader", id, name }), Effect.map(events.next("leader"), ({ value }) => value)),
+      Effect.andThen(channel.send({ op: "leader", id, name }), events.next("leader", "failed")).pipe(
+        Effect.repeat({ while: ({ event }) => event === "failed", times: 5 }),
+        Effect.flatMap((result) =>
+          result.event === "leader" ? Effect.succeed(result.value) : Effect.die(new Error("cannot read the leader"))
+        )
+      ),
     close: channel.send({ op: "close", id })
   }
 })

@@ -59,7 +59,7 @@ export const make = Effect.gen(function*() {
       Effect.orDie(until(
         `${name}: ${what}`,
         Effect.flatMap(inspect(name), (state) =>
-          predicate(state) ? Effect.succeed(state) : Effect.as(Effect.sleep(100), null))
+          predicate(state) ? Effect.succeed(state) : Effect.as(Effect.sleep(250), null))
       )),
     /** Acquires a lock as a competing client, waiting if necessary. */
     acquire: (name: string) =>

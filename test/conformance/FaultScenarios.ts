@@ -5,8 +5,20 @@ import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { newKey } from "../../src/cli/NewKey.ts"
+import { until } from "../e2e/harness/Until.ts"
 import * as Proxy from "./Proxy.ts"
-import { enqueue, failure, finish, granted, handOver, hold, lossReason, type Scenario, shortTtlMs } from "./Scenario.ts"
+import {
+  attempt,
+  enqueue,
+  failure,
+  finish,
+  granted,
+  handOver,
+  hold,
+  lossReason,
+  type Scenario,
+  shortTtlMs
+} from "./Scenario.ts"
 
 export const partition: Scenario = {
   title: "partition: the holder loses the lock before another client gets it",
@@ -19,7 +31,8 @@ export const partition: Scenario = {
     yield* cluster.acquire(name)
     assert.ok(!(yield* checked.isHeld), "the lock is still held after another client got it")
     assert.equal(yield* lossReason(unchecked), "expired")
-    assert.equal(yield* failure(client, { name: `${name}/free`, waitMs: 100 }), "unavailable")
+    const { outcome } = yield* attempt(client, { name: `${name}/free`, waitMs: 100 })
+    assert.deepEqual(outcome, { event: "done", error: "unavailable" })
   })
 }
 
@@ -45,14 +58,12 @@ export const impostor: Scenario = {
     const trusted = yield* Proxy.terminating(cluster.proxy.key, httpPort)
     const untrusted = yield* Proxy.terminating(newKey(["127.0.0.1"]), httpPort)
     const deceived = yield* adapter.open([untrusted.url])
-    const attempt = Effect.gen(function*() {
-      const run = yield* deceived.run({ name: `${name}/impostor`, ttlMs: shortTtlMs, waitMs: 1_000 })
-      return yield* run.events.next("granted", "done")
-    })
-    const outcome = yield* Effect.repeat(attempt, { until: () => untrusted.seen.connections > 0, times: 10 })
-    assert.ok(untrusted.seen.connections > 0)
-    assert.equal(untrusted.seen.bytes, 0, "the client sent a request to the impostor")
-    assert.deepEqual(outcome, { event: "done", error: "unavailable" })
+    const run = yield* deceived.run({ name: `${name}/impostor`, ttlMs: 60_000 })
+    const { seen } = untrusted
+    const hasDecided = Effect.sync(() => seen.bytes > 0 || seen.closed >= 6 ? true : null)
+    yield* Effect.orDie(until("the client hangs up repeatedly", hasDecided))
+    assert.equal(seen.bytes, 0, "the client sent a request to the impostor")
+    assert.equal(yield* run.cancel, "cancelled")
     yield* finish(yield* hold(yield* adapter.open([trusted.url]), { name }))
   })
 }
@@ -116,7 +127,10 @@ export const frozenNode: Scenario = {
     const waiters = [yield* enqueue(cluster, affected, { name }), yield* enqueue(cluster, client, { name })]
     return Effect.gen(function*() {
       yield* Effect.forEach(healthy, ({ refuse }) => refuse(false))
-      const lockOnce = Effect.flatMap(hold(affected, { name: `${name}/other`, waitMs: 0 }), finish)
+      const lockOnce = attempt(affected, { name: `${name}/other`, waitMs: 0 }).pipe(
+        Effect.repeat({ until: ({ outcome }) => outcome.event === "granted", times: 5 }),
+        Effect.flatMap(({ run }) => finish(run))
+      )
       yield* lockOnce
       const before = frozen.connections()
       for (let count = 0; count < laterLocks; count += 1) {
@@ -133,7 +147,8 @@ export const killedLeader: Scenario = {
   title: "killed leader: the holder keeps the lock, and the waiters keep their order",
   fault: (cluster) => cluster.nodes()[0]!.kill("SIGKILL"),
   prepare: Effect.fnUntraced(function*(context) {
-    const { client, cluster, name } = context
+    const { adapter, cluster, name } = context
+    const client = yield* adapter.open(cluster.urls()) // The leader is first in this list.
     const holder = yield* hold(client, { name })
     const waiters = yield* Effect.replicateEffect(enqueue(cluster, client, { name }), 2)
     return handOver(context, holder, waiters)

@@ -31,9 +31,9 @@ export const modes: Scenario = {
   run: Effect.fnUntraced(function*({ client, name }) {
     const readers = yield* Effect.replicateEffect(hold(client, { name, shared: true }), 2)
     assert.equal(yield* failure(client, { name, waitMs: 0 }), "lock-held")
-    const semaphore = { name: `${name}/semaphore`, permits: 2, waitMs: 0 }
+    const semaphore = { name: `${name}/semaphore`, permits: 2 }
     const holders = yield* Effect.replicateEffect(hold(client, semaphore), 2)
-    assert.equal(yield* failure(client, semaphore), "lock-held")
+    assert.equal(yield* failure(client, { ...semaphore, waitMs: 0 }), "lock-held")
     assert.equal(yield* failure(client, { ...semaphore, permits: 3 }), "mode-conflict")
     yield* Effect.forEach([...readers, ...holders], finish)
   })
@@ -43,12 +43,7 @@ export const endedWaits: Scenario = {
   title: "waits: a timeout or a cancellation leaves the queue",
   run: Effect.fnUntraced(function*({ client, cluster, name }) {
     const rival = yield* cluster.acquire(name)
-    // On a stalled machine the node's response comes too late, and the client must report an unknown outcome.
-    const timeout = yield* Effect.repeat(failure(client, { name, waitMs: 500 }), {
-      while: (error) => error === "unavailable",
-      times: 10
-    })
-    assert.equal(timeout, "wait-timeout")
+    assert.equal(yield* failure(client, { name, waitMs: 500 }), "wait-timeout")
     yield* cluster.waitFor(name, "the queue is empty", ({ queueLength }) => queueLength === 0)
     const waiter = yield* enqueue(cluster, client, { name })
     assert.equal(yield* waiter.cancel, "cancelled")
@@ -125,7 +120,8 @@ export const ignoredNotice: Scenario = {
 
 export const shutdown: Scenario = {
   title: "shutdown: close signals the loss, ends waits, and releases a lock only when its work has ended",
-  run: Effect.fnUntraced(function*({ adapter, client, cluster, name }) {
+  run: Effect.fnUntraced(function*({ adapter, client: other, cluster, name }) {
+    const client = yield* adapter.open(cluster.urls())
     const holder = yield* hold(client, { name })
     const waiter = yield* enqueue(cluster, client, { name })
     yield* client.close
@@ -133,7 +129,6 @@ export const shutdown: Scenario = {
     assert.notEqual((yield* waiter.events.next("done")).error, null)
     const returnedEarly = yield* Effect.timeoutOption(client.events.next("closed"), 2_000)
     // However slow the machine is, a premature release would overtake these requests of the same process.
-    const other = yield* adapter.open(cluster.urls())
     yield* Effect.replicateEffect(Effect.flatMap(hold(other, { name: `${name}/other` }), finish), 2)
     const tokens = (yield* cluster.inspect(name)).holders.map(({ token }) => token)
     assert.deepEqual(tokens, [holder.token], "the lock was released while the work was running")
@@ -146,7 +141,8 @@ export const shutdown: Scenario = {
 
 export const stuckShutdown: Scenario = {
   title: "shutdown: if the work does not end, the lock expires and close returns",
-  run: Effect.fnUntraced(function*({ client, cluster, name }) {
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const client = yield* adapter.open(cluster.urls())
     yield* hold(client, { name, ttlMs: shortTtlMs })
     yield* client.close
     yield* client.events.next("closed")

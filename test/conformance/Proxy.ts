@@ -63,12 +63,12 @@ export const faulty = Effect.fnUntraced(function*(port: number) {
   }
 })
 
-/** Terminates TLS with this certificate, and forwards to a node. */
+/** Terminates TLS with this certificate, and forwards to a node. It counts closed connections and request bytes. */
 export const terminating = Effect.fnUntraced(function*({ certificate, privateKey }: ClusterKey, port: number) {
   const server = Tls.createServer({ cert: certificate, key: privateKey })
   const { track, url } = yield* listen(server)
-  const seen = { connections: 0, bytes: 0 }
-  server.on("connection", () => (seen.connections += 1))
+  const seen = { closed: 0, bytes: 0 }
+  server.on("connection", (socket) => socket.on("close", () => (seen.closed += 1)))
   server.on("secureConnection", (client) => {
     const node = track(Tls.connect({ host: "127.0.0.1", port, rejectUnauthorized: false }))
     track(client).on("data", (bytes: Uint8Array) => (seen.bytes += bytes.length)).pipe(node).pipe(client)

@@ -12,7 +12,7 @@ import type { Cluster } from "./Cluster.ts"
 export interface Context {
   readonly cluster: Cluster
   readonly adapter: Adapter
-  /** A new client of all nodes, with the leader first in its list. */
+  /** A client of all nodes, which the subject's scenarios share. */
   readonly client: Client
   /** A lock name that no other scenario or subject uses. */
   readonly name: string
@@ -55,10 +55,19 @@ export const enqueue = Effect.fnUntraced(function*(cluster: Cluster, client: Cli
   return run
 })
 
-/** The error of an acquire that must fail. */
-export const failure = Effect.fnUntraced(function*(client: Client, options: Options) {
+export const attempt = Effect.fnUntraced(function*(client: Client, options: Options) {
   const run = yield* client.run({ ttlMs: longTtlMs, ...options })
-  const outcome = yield* run.events.next("granted", "done")
+  return { run, outcome: yield* run.events.next("granted", "done") }
+})
+
+const unknownOutcomes: ReadonlySet<string | null> = new Set(["unavailable", "outcome-unknown", "no-leader"])
+
+/** The rejection of an acquire. A stalled machine can make the outcome unknown, so that is retried. */
+export const failure = Effect.fnUntraced(function*(client: Client, options: Options) {
+  const { outcome } = yield* Effect.repeat(attempt(client, options), {
+    while: ({ outcome }) => outcome.event === "done" && unknownOutcomes.has(outcome.error),
+    times: 15
+  })
   assert.ok(outcome.event === "done", `${options.name} was granted`)
   return outcome.error
 })

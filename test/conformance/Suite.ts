@@ -9,7 +9,7 @@ import * as Adapter from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
 import * as Faults from "./FaultScenarios.ts"
 import * as Locking from "./LockingScenarios.ts"
-import type { Context, Scenario, Step } from "./Scenario.ts"
+import { type Context, finish, hold, type Scenario, type Step } from "./Scenario.ts"
 
 export interface Subject {
   readonly name: string
@@ -36,7 +36,7 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
   [Faults.killedLeader]
 ]
 
-type Running = Subject & Pick<Context, "adapter" | "account">
+type Running = Subject & Pick<Context, "account" | "adapter" | "client">
 
 const concurrently = { concurrency: "unbounded" } as const
 
@@ -60,14 +60,16 @@ const start = Effect.fnUntraced(function*(cluster: Cluster, subject: Subject, in
   writeFileSync(keyFile, `${key}\n`)
   const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile }
   const adapter = yield* Adapter.start({ ...yield* subject.program, env })
-  const running: Running = { ...subject, adapter, account: { name, keyId, keyFile } }
+  const client = yield* adapter.open(cluster.urls())
+  // The first lock loads code and opens connections. Keep that out of the scenarios.
+  yield* finish(yield* hold(client, { name: `app/${name}` }))
+  const running: Running = { ...subject, adapter, client, account: { name, keyId, keyFile } }
   return running
 })
 
 const play = Effect.fnUntraced(function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
   const subjects = all.filter(({ mustFail }) => mustFail === undefined || mustFail.scenario === scenario)
-  const prepare = Effect.fnUntraced(function*({ account, adapter }: Running) {
-    const client = yield* adapter.open(cluster.urls())
+  const prepare = Effect.fnUntraced(function*({ account, adapter, client }: Running) {
     // The name has spaces, slashes and characters that need escaping.
     const name = `app/${account.name}/é+&%/${scenario.title}`
     const context: Context = { account, adapter, client, cluster, name }

@@ -118,11 +118,14 @@ func main() {
 			go func() { c.emit("closed", "error", errorName(client.Close(context.Background()))) }()
 		case "leader":
 			go func() {
-				var value any
-				if leader := must(client.Leader(context.Background(), c.Name)); leader != nil {
-					value = leader.Value
+				switch leader, err := client.Leader(context.Background(), c.Name); {
+				case err != nil:
+					c.emit("failed", "error", errorName(err))
+				case leader == nil:
+					c.emit("leader", "value", nil)
+				default:
+					c.emit("leader", "value", leader.Value)
 				}
-				c.emit("leader", "value", value)
 			}()
 		case "run":
 			ctx, cancel := context.WithCancel(context.Background())

@@ -6,7 +6,7 @@ import os
 import sys
 from dataclasses import dataclass, field
 
-from holdfast import AsyncClient, AsyncLock
+from holdfast import AsyncClient, AsyncLock, Unavailable
 
 from protocol import Command, emit, error_name, options, report
 
@@ -57,8 +57,11 @@ async def handle(command: Command) -> None:
             await clients[command["id"]].close()
             emit(command, "closed")
         case "leader":
-            leader = await clients[command["id"]].leader(command["name"])
-            emit(command, "leader", value=leader and leader.value)
+            try:
+                leader = await clients[command["id"]].leader(command["name"])
+                emit(command, "leader", value=leader and leader.value)
+            except Unavailable:
+                emit(command, "failed")
         case "run":
             await run(command)
         case "check":

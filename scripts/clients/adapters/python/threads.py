@@ -5,7 +5,7 @@ import sys
 import threading
 from dataclasses import dataclass, field
 
-from holdfast import Client, Lock
+from holdfast import Client, Lock, Unavailable
 
 from protocol import Command, emit, error_name, options, report
 
@@ -53,8 +53,11 @@ def handle(command: Command) -> None:
             clients[command["id"]].close()
             emit(command, "closed")
         case "leader":
-            leader = clients[command["id"]].leader(command["name"])
-            emit(command, "leader", value=leader and leader.value)
+            try:
+                leader = clients[command["id"]].leader(command["name"])
+                emit(command, "leader", value=leader and leader.value)
+            except Unavailable:
+                emit(command, "failed")
         case "run":
             run(command)
         case "check":
