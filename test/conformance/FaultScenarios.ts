@@ -116,15 +116,16 @@ export const frozenNode: Scenario = {
     return Effect.acquireRelease(node.kill("SIGSTOP"), () => node.kill("SIGCONT"))
   },
   prepare: Effect.fnUntraced(function*(context) {
-    const { adapter, client, cluster, name } = context
+    const { adapter, cluster, name } = context
     const proxies = yield* Effect.forEach(cluster.nodes(), ({ httpPort }) => Proxy.faulty(httpPort))
     const frozen = proxies[1]!
     const healthy = proxies.filter((proxy) => proxy !== frozen)
     // Whichever node a client prefers, it settles on the one that is about to freeze.
     yield* Effect.forEach(healthy, ({ refuse }) => refuse(true))
     const affected = yield* adapter.open([frozen, ...healthy].map(({ url }) => url))
+    const unaffected = yield* adapter.open(cluster.urls().toSpliced(1, 1))
     const holder = yield* hold(affected, { name })
-    const waiters = [yield* enqueue(cluster, affected, { name }), yield* enqueue(cluster, client, { name })]
+    const waiters = [yield* enqueue(cluster, affected, { name }), yield* enqueue(cluster, unaffected, { name })]
     return Effect.gen(function*() {
       yield* Effect.forEach(healthy, ({ refuse }) => refuse(false))
       const lockOnce = attempt(affected, { name: `${name}/other`, waitMs: 0 }).pipe(
