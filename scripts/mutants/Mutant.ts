@@ -1,37 +1,37 @@
 /**
- * A planted bug: one text of one file of `src/` becomes another, while that file is loaded and nowhere else. The work
- * tree is never touched. The simulator has to find it, or a file of tests.
+ * A mutant is an injected bug: a text substitution in one file of `src/`, applied when the file is loaded. The work
+ * tree is never modified. The simulator, or a given test file, must detect it.
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 
 export interface Mutant {
-  /** What is wrong then, as a sentence. */
+  /** A description of the bug. */
   readonly name: string
-  /** Below `src/`. */
+  /** Relative to `src/`. */
   readonly file: string
-  /** Stands in there exactly once. */
+  /** Must occur in the file exactly once. */
   readonly from: string
   readonly to: string
-  /** Which drive has the file in it; the core's unless it says otherwise. */
+  /** The harness that runs this file. The default is the core harness. */
   readonly drive?: "core" | "node"
-  /** Only runs whose clients have accounts can show it. */
+  /** Detectable only in runs whose clients have accounts. */
   readonly needsAccounts?: true
-  /** Only runs with clients of Redis can show it. */
+  /** Detectable only in runs with Redis clients. */
   readonly needsRedis?: true
-  /** Only runs with clients of etcd can show it. */
+  /** Detectable only in runs with etcd clients. */
   readonly needsEtcd?: true
-  /** Only runs in which locks are taken at once can show it. */
+  /** Detectable only in runs with immediate force-releases. */
   readonly needsTaking?: true
-  /** The file of tests that finds it, where no simulated client can. */
+  /** The test file that detects the bug, if no simulated client can. */
   readonly test?: string
 }
 
 export const sources = join(import.meta.dirname, "..", "..", "src")
 
-/** The present text of its file with the bug in it. */
+/** The current source of the mutant's file, with the bug injected. */
 export const mutatedFile = ({ file, from, name, to }: Mutant): string => {
   const parts = readFileSync(join(sources, file), "utf8").split(from)
-  if (parts.length !== 2) throw new Error(`mutant "${name}": its text stands ${parts.length - 1} times in ${file}`)
+  if (parts.length !== 2) throw new Error(`mutant "${name}": its text occurs ${parts.length - 1} times in ${file}`)
   return parts.join(to)
 }

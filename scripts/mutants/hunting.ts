@@ -1,5 +1,5 @@
 /**
- * Hunts planted bugs, a few at a time, each in a process of its own.
+ * Tries to detect mutants, several at a time, each in its own process.
  */
 import { execFile } from "node:child_process"
 import { cp, mkdtemp, rm, symlink, writeFile } from "node:fs/promises"
@@ -10,7 +10,7 @@ import { type Mutant, mutatedFile } from "./Mutant.ts"
 
 export interface Hunt {
   readonly mutant: Mutant
-  /** The first seed that shows it, or 0 for a test, and what it breaks; null if none did in time. */
+  /** The first seed that detects the bug (0 for a test) and the violation, or null if the mutant survived. */
   readonly found: { readonly seed: number; readonly message: string } | null
   readonly millis: number
 }
@@ -22,7 +22,7 @@ export const hunt = async (mutant: Mutant, millisMax: number): Promise<Hunt> => 
   if (mutant.test !== undefined) return huntByTest(mutant, mutant.test)
   const env = { ...process.env, HOLDFAST_MUTANT: mutant.name, HOLDFAST_HUNT_MILLIS: String(millisMax) }
   const options = { env, timeout: 2 * millisMax + 30_000 }
-  // A run that stands still ends with an exit code of Node's own, and has said so.
+  // A deadlocked run prints its result, but exits with one of Node's own exit codes.
   const { stdout } = await run(process.execPath, [program], options).catch((error: { readonly stdout?: string }) => {
     if (error.stdout?.startsWith("{") === true) return { stdout: error.stdout }
     throw error
@@ -33,7 +33,7 @@ export const hunt = async (mutant: Mutant, millisMax: number): Promise<Hunt> => 
 const root = join(import.meta.dirname, "..", "..")
 const copied = ["src", "test", "scripts", "package.json", "tsconfig.json", "vitest.config.ts"]
 
-/** Vitest reads the files itself, so the bug is planted in a copy of them. */
+/** Vitest loads files itself, so the bug is injected into a copy of the project. */
 const huntByTest = async (mutant: Mutant, test: string): Promise<Hunt> => {
   const began = performance.now()
   const copy = await mkdtemp(join(tmpdir(), "holdfast-mutant-"))
@@ -61,7 +61,7 @@ export const huntAll = async (
   const work = async (): Promise<void> => {
     for (let mutant = left.shift(); mutant !== undefined; mutant = left.shift()) {
       // One after the other is the point.
-      // oxlint-disable-next-line no-await-in-loop
+      // Each worker runs its mutants sequentially.
       options.ended(await hunt(mutant, options.millisMax))
     }
   }

@@ -1,7 +1,7 @@
 /**
- * `npm run test:mutants [-- WORD]`: plants every known bug (or those whose name has the word in it), one at a time, and
- * demands that the simulator finds it within two minutes. Prints a table of mutant, seed and time, and fails
- * if one survives.
+ * `npm run test:mutants [-- WORD]` injects each bug of the catalog, or those with the word in their name or file, and
+ * requires the simulator to detect it within two minutes. It prints the seed and time for each mutant, and fails if any
+ * survives.
  */
 import { availableParallelism } from "node:os"
 import { calledWrongly } from "../CommandLine.ts"
@@ -12,12 +12,12 @@ const millisMax = 120_000
 const word = process.argv[2] ?? ""
 const wanted = mutants.filter(({ file, name }) => name.includes(word) || file.includes(word))
 if (wanted.length === 0) {
-  calledWrongly("npm run test:mutants [-- WORD]", `no planted bug has ${word} in its name or file`)
+  calledWrongly("npm run test:mutants [-- WORD]", `no mutant has ${word} in its name or file`)
 }
 
 let survivors = 0
 let slowest = 0
-console.log(`${"seed".padStart(6)} ${"seconds".padStart(8)}  planted bug`)
+console.log(`${"seed".padStart(6)} ${"seconds".padStart(8)}  mutant`)
 await huntAll(wanted, {
   millisMax,
   width: Math.min(availableParallelism(), 2),
@@ -30,5 +30,5 @@ await huntAll(wanted, {
   }
 })
 const found = wanted.length - survivors
-console.log(`${found} of ${wanted.length} planted bugs found, the slowest after ${(slowest / 1000).toFixed(1)} s`)
+console.log(`${found} of ${wanted.length} mutants detected, the slowest after ${(slowest / 1000).toFixed(1)} s`)
 if (survivors > 0) process.exitCode = 1

@@ -1,6 +1,6 @@
 /**
- * Plants a bug in this process: modules that import the file from now on get the text with the bug. Import the
- * simulator afterwards, dynamically.
+ * Injects a bug into this process through a module load hook. Import the simulator dynamically afterward, so that it
+ * loads the mutated source.
  */
 import { registerHooks } from "node:module"
 import { join } from "node:path"

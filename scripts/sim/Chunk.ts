@@ -1,8 +1,8 @@
 /**
- * What the workers of `npm run sim` are told, and what they tell: plain data, which is copied from one thread to
- * another.
+ * The messages between `npm run sim` and its worker threads. They are plain data, because they are copied between
+ * threads.
  */
-/** Both included. `core` runs the pure core, `node` whole nodes. */
+/** An inclusive range of seeds, and the harness that runs them. */
 export interface Chunk {
   readonly drive: "core" | "node"
   readonly from: number

@@ -1,13 +1,13 @@
 /**
- * `npm run sim -- --seeds N [--from S] [--drive core|node]`: that many seeds on every core of the machine. Prints what
- * happened in them, and every seed that broke a rule with the command that shows it again; then it fails.
+ * `npm run sim -- --seeds N [--from S] [--harness core|node]` runs N seeds on all CPU cores. It prints the combined
+ * statistics and every seed that violated an invariant, and fails if there is one.
  */
 import { availableParallelism } from "node:os"
 import { Worker } from "node:worker_threads"
 import { calledWrongly, optionsOf } from "../CommandLine.ts"
 import type { Chunk, Report } from "./Chunk.ts"
 
-const usage = "npm run sim -- --seeds N [--from S] [--drive core|node], N and S whole numbers from 1 on"
+const usage = "npm run sim -- --seeds N [--from S] [--harness core|node], where N and S are positive integers"
 
 const { values } = optionsOf(usage, {
   options: {
@@ -45,7 +45,7 @@ const hear = (report: Report): void => {
 
 const work = (): Promise<void> =>
   new Promise((resolve, reject) => {
-    // Nearly everything that a run makes is of no use a moment later.
+    // Nearly all allocations of a run are short-lived.
     const resourceLimits = { maxYoungGenerationSizeMb: 64 }
     const worker = new Worker(new URL("worker/main.ts", import.meta.url), { resourceLimits })
     const end = (): void => {
@@ -55,7 +55,7 @@ const work = (): Promise<void> =>
     const go = (): void => {
       const chunk = take()
       if (chunk === undefined) end()
-      // The rule is about windows in a browser.
+      // The lint rule applies to browser windows.
       // oxlint-disable-next-line unicorn/require-post-message-target-origin
       else worker.postMessage(chunk)
     }
@@ -64,7 +64,7 @@ const work = (): Promise<void> =>
       go()
     })
     worker.on("error", reject)
-    worker.on("exit", () => reject(new Error("a run stands still: all wait for each other")))
+    worker.on("exit", () => reject(new Error("a run is deadlocked: no fiber can make progress")))
     go()
   })
 
@@ -78,10 +78,10 @@ const cpuSeconds = (user + system) / 1e6
 const simulated = Math.round(simulatedMillis / 1000)
 for (const [name, count] of Object.entries(counts)) console.log(`${String(count).padStart(12)} ${name}`)
 console.log(
-  `seeds ${from} to ${to}: ${failures} broke a rule; ${simulated} simulated seconds in ${seconds.toFixed(1)} s ` +
-    `on ${width} cores, ${Math.round(simulated / cpuSeconds)} in a second of CPU`
+  `seeds ${from} to ${to}: ${failures} failed; ${simulated} simulated seconds in ${seconds.toFixed(1)} s ` +
+    `on ${width} cores, ${Math.round(simulated / cpuSeconds)} per CPU second`
 )
 if (failures > 0) {
-  if (drive === "core") console.log("`npm run sim:look -- --seed N --shrink` makes a failing run small and tells it")
+  if (drive === "core") console.log("`npm run sim:look -- --seed N --shrink` shrinks a failing run and prints it")
   process.exitCode = 1
 }

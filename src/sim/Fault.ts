@@ -1,8 +1,8 @@
 /**
- * What goes wrong, and when. The list of faults is drawn before the run and is plain data, so both drives can run the
- * same list, a failing run can be repeated with fewer faults, and a file can keep it.
+ * The fault schedule. It is generated before the run and is plain data, so both harnesses can run the same schedule, a
+ * failing run can be repeated with fewer faults, and a regression file can store it.
  *
- * A fault names its nodes by numbers from 0 to 1, so the same fault fits a cluster of any size.
+ * A fault selects its nodes by fractions from 0 to 1, so it applies to a cluster of any size.
  */
 import type { Rng } from "./Rng.ts"
 
@@ -29,14 +29,14 @@ export type FaultKind = (typeof faultKinds)[number]
 export interface Fault {
   readonly atMillis: number
   readonly kind: FaultKind
-  /** The node that is struck, and a second one for faults between two nodes, as numbers from 0 to 1. */
+  /** The affected node, and the second node of a link fault, as fractions from 0 to 1. */
   readonly node: number
   readonly other: number
   /** How long the fault lasts, if it ends by itself. */
   readonly millis: number
 }
 
-/** Draws one fault after the other, with random gaps, until `untilMillis`. */
+/** Generates faults at random intervals until `untilMillis`. */
 export const drawFaults = (
   rng: Rng,
   options: { readonly kinds: ReadonlyArray<FaultKind>; readonly gapMillisMax: number; readonly untilMillis: number }
@@ -52,17 +52,17 @@ export const drawFaults = (
   }
 }
 
-/** Three digits, so that it is easy to read. */
+/** Three decimal places keep stored scenarios readable. */
 const share = (rng: Rng): number => rng.between(0, 999) / 1000
 
-/** The element that a number from 0 to 1 stands for. */
+/** Selects an element by a fraction from 0 to 1. */
 export const pickAt = <A>(from: ReadonlyArray<A>, at: number): A => {
   const picked = from[Math.min(from.length - 1, Math.floor(at * from.length))]
-  if (picked === undefined) throw new Error("nothing to pick from")
+  if (picked === undefined) throw new Error("cannot pick from an empty list")
   return picked
 }
 
-/** For each of `count` nodes, on which side of a partition it is. */
+/** Assigns each of `count` nodes to one side of a partition. */
 export const sideOf = (count: number, { node, other }: Fault): ReadonlyArray<boolean> => {
   const bits = Math.floor(node * 1000) ^ (Math.floor(other * 1000) << 3)
   return Array.from({ length: count }, (_, at) => ((bits >> at) & 1) === 1)

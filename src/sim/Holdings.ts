@@ -1,8 +1,8 @@
 /**
- * Which client believes that it holds which lock, by the clients' own reckoning: from the time when a client gets its
- * grant until it begins to release it or its own deadline passes. Two holdings that exclude each other never overlap,
- * and of two exclusive ones the later has the greater token. This is checked if all clocks run within the stated
- * bound.
+ * Checks mutual exclusion from the clients' point of view. A client holds a lock from the time it receives the grant
+ * until it starts to release it or its local deadline passes. Conflicting holdings must never overlap, and of two
+ * exclusive holdings the later one must have the greater token. This is checked only if all clocks are within the
+ * documented drift bound.
  */
 import type { LockName } from "../lock/Identifiers.ts"
 import { broken } from "./World.ts"
@@ -15,13 +15,13 @@ export interface Holding {
   readonly permits: number
   readonly token: number
   readonly take?: number
-  /** When the client gives the lock up, in real time. Renewals move it. */
+  /** The client's local deadline, in real time. Renewals extend it. */
   readonly until: () => number
   isOver: boolean
 }
 
 export class Holdings {
-  /** The lock and the token of the newest holding. */
+  /** The lock and token of the most recent holding. */
   latest: readonly [string, number] | readonly [undefined, 0] = [undefined, 0]
   readonly #now: () => number
   readonly #isStrict: boolean
@@ -30,7 +30,7 @@ export class Holdings {
   readonly #highest = new Map<string, number>()
   readonly #ownerOf = new Map<number, string>()
 
-  /** With `permitsMax` the limit of a semaphore may change, up to that number. */
+  /** `permitsMax` is the largest limit to which a semaphore may be resized. */
   constructor(now: () => number, isStrict: boolean, permitsMax = 1) {
     this.#permitsMax = permitsMax
     this.#now = now
@@ -40,13 +40,13 @@ export class Holdings {
   begin(holding: Holding): void {
     const { client, lock, owner, permits, token } = holding
     const first = this.#ownerOf.get(token) ?? `${client} ${owner}`
-    if (first !== `${client} ${owner}`) broken(`token ${token} is given to ${first} and to ${client} ${owner}`)
+    if (first !== `${client} ${owner}`) broken(`token ${token} was granted to both ${first} and ${client} ${owner}`)
     this.#ownerOf.set(token, first)
     this.latest = [lock, token]
     if (!this.#isStrict) return
     const others = (this.#present.get(lock) ?? []).filter(({ isOver, until }) => !isOver && until() > this.#now())
     const rival = others.find((other) => !areCompatible(holding, other))
-    if (rival) broken(`${client} holds ${lock} (token ${token}) while ${rival.client} does (token ${rival.token})`)
+    if (rival) broken(`${client} holds ${lock} (token ${token}) while ${rival.client} holds it (token ${rival.token})`)
     const limit = Math.max(permits, this.#permitsMax)
     const taken = [...others, holding].reduce((sum, { take = 1 }) => sum + take, 0)
     if (permits > 1 && taken > limit) broken(`more than ${limit} permits of ${lock} are held`)
@@ -54,21 +54,18 @@ export class Holdings {
     this.#present.set(lock, [...others, holding])
   }
 
-  /** The clients that believe they hold it. */
+  /** The clients that consider themselves holders of the lock. */
   holdersOf(lock: LockName): ReadonlyArray<string> {
     const holdings = this.#present.get(lock) ?? []
     return holdings.filter(({ isOver, until }) => !isOver && until() > this.#now()).map(({ client }) => client)
   }
 
-  /**
-   * If a client believes that it holds a lock, the committed state must agree: no grant ends while its holder may
-   * rely on it.
-   */
+  /** Checks that the committed state agrees with the clients: no grant ends while its holder may still rely on it. */
   expectHeld(isHeld: (lock: string, token: number) => boolean): void {
     if (!this.#isStrict) return
     for (const { client, isOver, lock, token, until } of [...this.#present.values()].flat()) {
       if (isOver || until() <= this.#now() || isHeld(lock, token)) continue
-      broken(`the grant of ${lock} with token ${token} has ended, and ${client} still believes in it`)
+      broken(`the grant of ${lock} with token ${token} has ended, but ${client} still relies on it`)
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * A small seeded generator (mulberry32). Each part of a simulation forks its own, so that one more draw in one part
- * does not change what the others draw.
+ * A small seeded random number generator (mulberry32). Each component of a simulation forks its own, so that an
+ * additional draw in one component does not affect the others.
  */
 export class Rng {
   #state: number
@@ -9,7 +9,7 @@ export class Rng {
     this.#state = seed >>> 0
   }
 
-  /** From 0 to just below 1. */
+  /** A number in [0, 1). */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0
     let mixed = Math.imul(this.#state ^ (this.#state >>> 15), this.#state | 1)
@@ -17,7 +17,7 @@ export class Rng {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 4294967296
   }
 
-  /** A whole number from `min` to `max`, both included. */
+  /** An integer from `min` to `max`, inclusive. */
   between(min: number, max: number): number {
     return min + Math.floor(this.next() * (max - min + 1))
   }
@@ -28,7 +28,7 @@ export class Rng {
 
   pick<A>(from: ReadonlyArray<A>): A {
     const picked = from[this.between(0, from.length - 1)]
-    if (picked === undefined) throw new Error("nothing to pick from")
+    if (picked === undefined) throw new Error("cannot pick from an empty list")
     return picked
   }
 

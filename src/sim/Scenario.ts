@@ -1,6 +1,9 @@
 /**
- * What one run is like, as plain data: size, network, disks, clocks, clients, and the faults with their times. The
- * seed draws everything. Each kind of fault is absent in some runs, so that none can hide another ("swarm testing").
+ * The parameters of one run, as plain data: cluster size, network, disks, clocks, clients and the fault schedule. All
+ * are derived from the seed. Each kind of fault is disabled in some runs, so that no fault can mask another (swarm
+ * testing).
+ *
+ * The field names are stored in `test/sim/regressions`.
  */
 import { unpacedMax } from "../node/requests/RenewalPacer.ts"
 import { defaultSettings, type Settings } from "../raft/RaftState.ts"
@@ -9,54 +12,54 @@ import { Rng } from "./Rng.ts"
 
 export interface Scenario {
   readonly seed: number
-  /** The founders. */
+  /** The number of nodes that bootstrap the cluster. */
   readonly voters: number
-  /** Nodes that ask to join, and begin as learners. */
+  /** Nodes that request to join, and start as learners. */
   readonly learners: number
   readonly settings: Settings
   readonly timings: Timings
-  /** Nodes that start without a list of members, or with one that is longer than that of the founders. */
+  /** Nodes that start without a member list or, with `hasLongLists`, with a longer one than the initial voters. */
   readonly spares: number
   readonly hasLongLists: boolean
-  /** How often the operator changes the membership or transfers leadership; 0 is never. */
+  /** The interval between membership changes or leadership transfers; 0 disables them. */
   readonly changeMillis: number
   /** Network. */
   readonly lossRate: number
   readonly duplicateRate: number
   readonly delayMillisMax: number
-  /** How often a message is very late. */
+  /** The probability that a message is delayed far longer than usual. */
   readonly lateRate: number
-  /** How often a cut leaves the connection half-open: it stands, and what is sent over it is lost. */
+  /** The probability that a partition leaves a connection half-open: it stays up, but drops everything sent over it. */
   readonly halfOpenRate: number
-  /** Disks: how long a sync takes at most, until everything is mended. */
+  /** The maximum fsync latency during the fault phase. */
   readonly syncMillisMax: number
-  /** How long after the start the last node starts. */
+  /** The maximum delay before a node first starts. */
   readonly startMillisMax: number
   readonly faults: ReadonlyArray<Fault>
-  /** How long a node is down at most. */
+  /** The maximum downtime of a node. */
   readonly restartMillisMax: number
-  /** Whether a new leader is often struck just after its election. */
+  /** Whether new leaders are often crashed or isolated right after their election. */
   readonly huntsLeaders: boolean
-  /** How long faults go on. Then everything is mended, and the cluster must recover. */
+  /** The length of the fault phase. Afterward all faults are healed, and the cluster must recover. */
   readonly faultyMillis: number
-  /** Load beside the clients: empty entries and reads, given to every node that believes it is the leader. */
+  /** Background load: the intervals of empty entries and of reads, sent to every node that considers itself leader. */
   readonly proposeMillis: number
   readonly readMillis: number
   readonly clients: Clients
-  /** How often each node takes a snapshot; 0 is never. */
+  /** The interval between snapshots on each node; 0 disables them. */
   readonly snapshotMillis: number
-  /** The longest that a snapshot is in transit, and how often it is lost. */
+  /** The maximum duration of a snapshot transfer, and the probability that it fails. */
   readonly transferMillisMax: number
   readonly transferLossRate: number
-  /** How often a node is struck just as it installs a snapshot. */
+  /** The probability that a node crashes while it installs a snapshot. */
   readonly installCrashRate: number
-  /** How often a crash ends only the process: the next process still sees what was not synced. */
+  /** The probability that a crash kills only the process, so that unsynced data is still visible after the restart. */
   readonly killRate: number
-  /** How often a node has another address when it is back. Those that are up are not told. */
+  /** The probability that a node restarts at a new address. Running nodes are not notified. */
   readonly moveRate?: number
-  /** How many renewals a node accepts before it delays them to its pace. */
+  /** The number of renewals that a node accepts before it starts pacing them. */
   readonly unpacedMax: number
-  /** How far apart the clocks run: 0.3 is from 0.7 to 1.3 of real time, 1 from half of it to twice. */
+  /** Clock drift: with 0.3, clocks run at 0.7 to 1.3 times real time; with 1, at half to twice real time. */
   readonly clockSpread: number
 }
 
@@ -71,41 +74,42 @@ export interface Timings {
 }
 
 /**
- * The clients. Each waits for locks, holds and releases them, and now and then retries, hangs up, pauses or vanishes.
+ * The client workload. Each client acquires, holds and releases locks, and occasionally retries, cancels, pauses or
+ * crashes.
  */
 export interface Clients {
   readonly count: number
   readonly locks: number
   readonly ttlMillis: number
-  /** The longest that a client does nothing, waits for a lock, and holds one. */
+  /** The maximum time that a client idles, waits for a lock, and holds a lock. */
   readonly thinkMillisMax: number
   readonly waitMillisMax: number
   readonly holdMillisMax: number
-  /** How long a client waits for an answer before it asks again. */
+  /** The timeout after which a client retries a request. */
   readonly patienceMillis: number
-  /** How often a visit ends with a hang-up, a pause, or the end of the client. */
+  /** The probabilities that a client cancels an acquire, pauses, or crashes. */
   readonly cancelRate: number
   readonly pauseRate: number
   readonly vanishRate: number
   /**
-   * How often a client takes a lock back, takes several permits, changes a limit, or asks for a second lock while it
-   * keeps the first; 0 is never.
+   * The probability that a client uses an advanced feature: force-release, several permits, a resize, or a second lock
+   * while it holds the first.
    */
   readonly powerRate: number
-  /** Whether some clients take a lock back at once. Then only its token protects a resource. */
+  /** Whether some clients force-release without a grace period. Then only the fencing token protects a resource. */
   readonly takesAtOnce: boolean
-  /** Between a client and a node, in both directions. */
+  /** These apply between clients and nodes, in both directions. */
   readonly lossRate: number
   readonly duplicateRate: number
 }
 
-/** The faults that a run may lack. Healing is in every run. */
+/** The faults that a run may omit. Every run includes `heal`. */
 const kinds: ReadonlyArray<FaultKind> = faultKinds.filter((kind) => kind !== "heal")
 
-/** When leaders fall one after the other, the logs differ most. */
+/** Logs diverge most when leaders fail in quick succession. */
 const onlyLeaders: ReadonlyArray<FaultKind> = ["crash-leader", "isolate-leader", "isolate-leader", "heal", "heal"]
 
-/** Shorter than in production, so that much happens in little time. */
+/** Shorter than in production, to fit more events into a run. */
 const fast: Timings = {
   electionMillisMin: 120,
   electionMillisMax: 240,
@@ -124,8 +128,8 @@ export const production: Timings = {
 }
 
 /**
- * The promises on time hold if no clock is further from real time than this: a client gives a lock up at 90 % of its
- * TTL by its own clock, and 0.9 / 0.95 is less than 1 / 1.05.
+ * The timing guarantees hold up to this clock drift: a client gives up a lock at 90% of the TTL on its local clock, and
+ * 0.9 / 0.95 is less than 1 / 1.05.
  */
 export const clockSpreadMax = 0.05
 
@@ -139,8 +143,8 @@ export const drawRate = (scenario: Pick<Scenario, "clockSpread">, rng: Rng): num
 }
 
 /**
- * Whether a holder may rely on its lock until it hears otherwise: no other client takes it at once, and the promises on
- * time hold.
+ * Whether a holder may rely on its lock until it is notified: the timing guarantees hold, and no client force-releases
+ * without a grace period.
  */
 export const isReliable = (scenario: Pick<Scenario, "clients" | "clockSpread">): boolean =>
   isPunctual(scenario) && !takesAtOnce(scenario)
@@ -148,12 +152,12 @@ export const isReliable = (scenario: Pick<Scenario, "clients" | "clockSpread">):
 export const takesAtOnce = ({ clients }: Pick<Scenario, "clients">): boolean =>
   clients.powerRate > 0 && clients.takesAtOnce
 
-/** Whether the promises on time hold in this scenario. */
+/** Whether clock drift is within the bound of the timing guarantees. */
 export const isPunctual = ({ clockSpread }: Pick<Scenario, "clockSpread">): boolean => clockSpread <= clockSpreadMax
 
 export const draw = (seed: number): Scenario => {
   const rng = new Rng(seed)
-  // Each part has its own generator, so that one more draw in one part does not change the others.
+  // Each part has its own generator, so that an additional draw in one part does not affect the others.
   const timings = rng.chance(0.6) ? fast : production
   const faultyMillis = timings === fast ? 3_000 : 8_000
   return {
@@ -188,8 +192,7 @@ const drawSize = (rng: Rng) => {
 }
 
 /**
- * A sole voter commits without waiting for anybody. With small messages its learners would never catch up while there
- * is load.
+ * A sole voter commits without waiting for followers. With small batches, its learners would never catch up under load.
  */
 const batchesFor = (voters: number, settings: Settings): Settings => voters === 1 ? many : settings
 
@@ -233,7 +236,7 @@ const drawClients = (rng: Rng, scale: number): Clients =>
     takesAtOnce: rng.chance(0.2)
   })
 
-/** A holder that loses its lock at once hears so with a renewal. So there the holders keep their locks until then. */
+/** A holder learns of an immediate force-release from its next renewal, so it must hold the lock that long. */
 const patient = (clients: Clients): Clients =>
   takesAtOnce({ clients }) ? { ...clients, holdMillisMax: 2 * clients.ttlMillis } : clients
 

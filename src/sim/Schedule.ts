@@ -1,6 +1,5 @@
 /**
- * Virtual time. Tasks run in the order of their times; tasks of the same time run in the order in which they were
- * set.
+ * A virtual-time scheduler. Tasks run in time order, and tasks with equal times in the order they were scheduled.
  */
 interface Task {
   readonly at: number
@@ -11,7 +10,7 @@ interface Task {
 export class Schedule {
   now = 0
   readonly #heap: Array<Task> = []
-  /** Tasks that are due at once wait in this line and need no place in the heap; `#taken` of them have run. */
+  /** Tasks without a delay bypass the heap. The first `#taken` of them have run. */
   readonly #soon: Array<() => void> = []
   #taken = 0
   #count = 0
@@ -26,7 +25,7 @@ export class Schedule {
     this.#up(this.#heap.length - 1)
   }
 
-  /** Runs all tasks that are due until then, and moves `now` there. */
+  /** Runs all tasks that are due by `until`, and advances `now` to that time. */
   run(until: number): void {
     this.#runSoon()
     while (this.#heap.length > 0 && this.#heap[0]!.at <= until) {

@@ -1,6 +1,6 @@
 /**
- * A simulated cluster to look at, which `holdfast simulate` runs: a number of nodes for a number of hours under one
- * fault after the other, told line by line, with every invariant checked after every step.
+ * The demonstration run of `holdfast simulate`: a cluster runs for some simulated hours under a series of faults.
+ * Events are printed as a timeline, and every invariant is checked after every step.
  */
 import { unpacedMax } from "../node/requests/RenewalPacer.ts"
 import { defaultSettings } from "../raft/RaftState.ts"
@@ -18,13 +18,13 @@ export interface ShowOptions {
 }
 
 export interface Shown {
-  /** What was checked and counted, for the end of the output. */
+  /** The closing summary: the checked invariants and the statistics. */
   readonly lines: ReadonlyArray<string>
-  /** The rule that was broken; null if none was. */
+  /** The violated invariant, or null. */
   readonly broken: string | null
 }
 
-/** Runs the simulation, and passes on each line as it happens. */
+/** Runs the simulation, and prints each line as it is produced. */
 export const show = (options: ShowOptions, paint: Paint, say: (line: string) => void): Shown => {
   const scenario = scenarioOf(options)
   const timeline = new Timeline(options.nodes, paint, say)
@@ -46,7 +46,7 @@ export const show = (options: ShowOptions, paint: Paint, say: (line: string) => 
   }
 }
 
-/** Timings as in production, and one fault after the other. Most faults end by themselves after a while. */
+/** Production timings, with one fault at a time. Most faults end on their own. */
 const scenarioOf = ({ hours, nodes, seed }: ShowOptions): Scenario => {
   const faultyMillis = Math.round(hours * 3_600_000)
   return {
@@ -119,7 +119,7 @@ const kinds: ReadonlyArray<FaultKind> = [
 
 const onLinks: ReadonlySet<FaultKind> = new Set(["partition", "isolate-leader", "cut-link", "cut-one-way", "flap"])
 
-/** Some sixty faults an hour, and more of them at first. */
+/** About 60 faults per hour, more frequent at the start. */
 const troubles = (rng: Rng, untilMillis: number): ReadonlyArray<Fault> => {
   const faults: Array<Fault> = []
   let atMillis = 5000
@@ -142,9 +142,9 @@ const troubles = (rng: Rng, untilMillis: number): ReadonlyArray<Fault> => {
 
 const checkedWords = [
   "Checked after every step: election safety, leader append-only, log matching, leader completeness, state machine",
-  "safety, durability before every promise, one server at a time, linearizable reads, snapshots, the replicated clock;",
-  "with every entry, that the locks do what the specification says; with every grant, that no two clients hold a lock",
-  "together by their own clocks. At the end all was mended, every client got its answer, and every lease ended."
+  "safety, durability, single-server membership changes, linearizable reads, snapshots and the replicated clock.",
+  "Every entry was checked against the lock specification, and every grant for mutual exclusion on the clients' clocks.",
+  "After the faults were healed, every client received its response and every lease ended."
 ].join("\n")
 
 const countedWords = (tally: ReturnType<typeof simulate>): string => {
@@ -163,11 +163,12 @@ const countedWords = (tally: ReturnType<typeof simulate>): string => {
     turns
   } = tally
   const count = (number: number) => number.toLocaleString("en-US")
-  return `Counted: ${count(turns)} steps, ${elections} elections, ${crashes} falls, ${cuts} cuts, ${pauses} pauses, ` +
-    `${stuckDisks} disks in trouble,\n${
-      count(grants)
-    } grants, ${losses} leases lost, ${takeBacks} locks taken back, ${deadlocks} deadlocks refused, ` +
-    `${count(reads)} reads,\n${count(snapshots)} snapshots; all was well ${
-      (tally.recoveryMillisMax / 1000).toFixed(1)
-    } s after the end of the faults.`
+  const recoverySeconds = (tally.recoveryMillisMax / 1000).toFixed(1)
+  return [
+    `Totals: ${count(turns)} steps, ${elections} elections, ${crashes} crashes, ${cuts} link failures, ` +
+    `${pauses} pauses, ${stuckDisks} disk faults,`,
+    `${count(grants)} grants, ${losses} leases lost, ${takeBacks} force-releases, ${deadlocks} deadlocks detected, ` +
+    `${count(reads)} reads, ${count(snapshots)} snapshots.`,
+    `The cluster had fully recovered ${recoverySeconds} s after the faults ended.`
+  ].join("\n")
 }

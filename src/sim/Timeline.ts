@@ -1,21 +1,21 @@
 /**
- * Tells a run as lines for people: the time, the term, the state of each node, and what has happened. Grants have a
- * line each while there are few; many are summed up, so that they do not hide the rest.
+ * Prints a run as a timeline: the time, the term, the state of each node, and the event. Long series of grants are
+ * summarized so that they do not hide other events.
  */
 import type { NoteKind } from "./SimChronicle.ts"
 
 export type Color = "bold" | "dim" | "red" | "green" | "yellow" | "magenta" | "cyan" | "blue"
 
-/** Colours a text, or does not. */
+/** Colors a string, or returns it unchanged. */
 export type Paint = (color: Color, text: string) => string
 
-type Mark = "leads" | "follows" | "down" | "still"
+type Mark = "leader" | "follower" | "down" | "paused"
 
 const marks: Readonly<Record<Mark, readonly [string, Color]>> = {
-  leads: ["●", "green"],
-  follows: ["·", "dim"],
+  leader: ["●", "green"],
+  follower: ["·", "dim"],
   down: ["×", "red"],
-  still: ["‖", "yellow"]
+  paused: ["‖", "yellow"]
 }
 
 const colors: Readonly<Record<NoteKind, Color>> = {
@@ -41,7 +41,7 @@ const colors: Readonly<Record<NoteKind, Color>> = {
   broken: "red"
 }
 
-/** The frequent kinds. For a while after any other event they have a line each; then they are summed up. */
+/** Frequent events get their own lines for a short time after any other event, and are summarized otherwise. */
 const many: ReadonlySet<NoteKind> = new Set(["session", "grant", "release", "client", "snapshot", "lost"])
 
 export class Timeline {
@@ -50,12 +50,12 @@ export class Timeline {
   readonly #nodes: Array<Mark>
   readonly #stillUntil: Array<number>
   #term = 0
-  /** Until this time every event has a line, for at most so many more lines. */
+  /** Frequent events are printed individually until this time, up to this number of lines. */
   #wordyUntil = 20_000
   #wordsLeft = 20
   #sum = { grants: 0, lost: 0, first: "", last: "", fromMillis: 0 }
 
-  /** With `isWordy` nothing is summed up. */
+  /** With `isVerbose`, nothing is summarized. */
   constructor(nodes: number, paint: Paint, say: (line: string) => void, isWordy = false) {
     if (isWordy) {
       this.#wordyUntil = Infinity
@@ -63,18 +63,18 @@ export class Timeline {
     }
     this.#paint = paint
     this.#say = say
-    this.#nodes = Array.from({ length: nodes }, () => "follows")
+    this.#nodes = Array.from({ length: nodes }, () => "follower")
     this.#stillUntil = Array.from({ length: nodes }, () => 0)
   }
 
   head(): void {
     const numbers = this.#nodes.map((_, at) => String(at + 1)).join(" ")
-    const legend = (["leads", "follows", "still", "down"] as const).map((mark) => {
+    const legend = (["leader", "follower", "paused", "down"] as const).map((mark) => {
       const [sign, color] = marks[mark]
-      return `${this.#paint(color, sign)} ${mark === "still" ? "stands still" : mark === "down" ? "is down" : mark}`
+      return `${this.#paint(color, sign)} ${mark}`
     })
-    this.#say(`each node ${legend.join(", ")}`)
-    this.#say(this.#paint("bold", `${"time".padStart(11)}  term  ${numbers}  what happens`))
+    this.#say(`node states: ${legend.join(", ")}`)
+    this.#say(this.#paint("bold", `${"time".padStart(11)}  term  ${numbers}  event`))
   }
 
   note(atMillis: number, kind: NoteKind, text: string, node: number | undefined): void {
@@ -88,23 +88,23 @@ export class Timeline {
     this.#line(atMillis, this.#paint(colors[kind], text))
   }
 
-  /** Tells the last sum. */
+  /** Prints the pending summary. */
   end(): void {
     this.#tellSum(Infinity)
   }
 
   #mark(atMillis: number, kind: NoteKind, text: string, node: number | undefined): void {
     for (const [at, mark] of this.#nodes.entries()) {
-      if (mark === "still" && this.#stillUntil[at]! <= atMillis) this.#nodes[at] = "follows"
+      if (mark === "paused" && this.#stillUntil[at]! <= atMillis) this.#nodes[at] = "follower"
     }
     const term = /term (\d+)$/.exec(text)?.[1]
     if (kind === "lead" && term !== undefined) this.#term = Math.max(this.#term, Number(term))
     if (node === undefined || node >= this.#nodes.length) return
-    if (kind === "lead") this.#nodes[node] = "leads"
-    if (kind === "depose" || kind === "start") this.#nodes[node] = "follows"
+    if (kind === "lead") this.#nodes[node] = "leader"
+    if (kind === "depose" || kind === "start") this.#nodes[node] = "follower"
     if (kind === "crash" || kind === "wipe") this.#nodes[node] = "down"
     if (kind !== "pause") return
-    this.#nodes[node] = "still"
+    this.#nodes[node] = "paused"
     this.#stillUntil[node] = atMillis + Number(/(\d+) ms/.exec(text)?.[1] ?? 0)
   }
 

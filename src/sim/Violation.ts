@@ -1,5 +1,5 @@
 /**
- * The error of a run that broke a rule. Its message says how to repeat the run.
+ * The error of a run that violated an invariant. Its message includes the seed that reproduces the run.
  */
 import type { Scenario } from "./Scenario.ts"
 
@@ -18,7 +18,7 @@ export class Violation extends Error {
   }
 }
 
-/** Adds the name of the invariant to an error of its check. */
+/** Runs a check, and prefixes any error with the name of the invariant. */
 export const checked = (name: string, check: () => void): void => {
   try {
     check()
@@ -28,8 +28,8 @@ export const checked = (name: string, check: () => void): void => {
 }
 
 /**
- * Runs the same check on each invariant in turn. One `try` for all: there are more than ten after every step of every
- * node.
+ * Runs the same check on each invariant. A single `try` covers all of them, because more than ten run after every step
+ * of every node.
  */
 export const checkedAll = <I extends { readonly name: string }>(
   all: ReadonlyArray<I>,

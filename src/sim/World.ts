@@ -1,5 +1,6 @@
 /**
- * What the invariants look at, in both drives: every node with its disk, and every entry that was ever committed.
+ * The global state that the invariants inspect in both harnesses: every node with its disk, and every entry that was
+ * ever committed.
  */
 import type { LockCommand } from "../lock/LockCommand.ts"
 import type { Action, HardState } from "../raft/Action.ts"
@@ -10,7 +11,7 @@ import type { RaftMessage } from "../raft/RaftMessage.ts"
 import type { Config, RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/Snapshot.ts"
 
-/** What of a node survives a crash. */
+/** The state of a node that survives a crash. */
 export interface Disk {
   readonly storeId: StoreId
   readonly hardState: HardState
@@ -21,9 +22,9 @@ export interface Disk {
 
 export interface Watched {
   readonly id: NodeId
-  /** Counts the node's lives. */
+  /** The node's incarnation number. */
   readonly life: number
-  /** The members that it was started with. */
+  /** The member list that the node was started with. */
   readonly members: ReadonlyArray<Member>
   readonly disk: Disk
   /** Undefined while the node is down. */
@@ -32,13 +33,13 @@ export interface Watched {
 
 export interface World {
   readonly nodes: ReadonlyArray<Watched>
-  /** The history: entry i + 1 is at place i. An entry is added when the first node knows that it is committed. */
+  /** The committed history, with entry i + 1 at position i. An entry is added when the first node commits it. */
   readonly committed: Array<Entry>
   /** The entries of the history that changed the membership. */
   readonly configs: Array<Config>
   /** Real time. */
   readonly now: () => number
-  /** One object for all copies of an entry, so that the rules can compare entries by identity. */
+  /** Returns one canonical object for all copies of an entry, so that invariants can compare entries by identity. */
   readonly oneOf: (entry: Entry) => Entry
   readonly commandsOf: (entry: Entry) => ReadonlyArray<LockCommand>
 }
@@ -50,20 +51,20 @@ export interface Turn<Node extends Watched = Watched> {
   readonly actions: ReadonlyArray<Action>
 }
 
-/** One property of Raft. It watches a run, and throws when the property is broken. */
+/** One safety property. Its hooks observe a run, and throw if the property is violated. */
 export interface Invariant<Node extends Watched = Watched> {
   readonly name: string
   /** After every step of any node. */
   readonly turned?: (turn: Turn<Node>) => void
   /** When a message leaves its node. */
   readonly sends?: (node: Node, to: NodeId, message: RaftMessage) => void
-  /** When the first node knows that an entry is committed; in the order of the log. */
+  /** When the first node commits an entry, in log order. */
   readonly committed?: (entry: Entry, node: Node) => void
   /** When a node starts from its disk. */
   readonly restarted?: (node: Node) => void
 }
 
-/** The entry at an index. If the log has compacted it away, it comes from the history. */
+/** The entry at an index, taken from the history if the log has compacted it. */
 export const entryIn = ({ committed, oneOf }: World, log: RaftLog.RaftLog, index: number): Entry | undefined => {
   if (index <= log.start.index) return committed[index - 1]
   const entry = RaftLog.entryAt(log, index as LogIndex)
@@ -86,7 +87,7 @@ export const commit = ({ committed, configs }: World, entry: Entry): void => {
 export const majorityOf = ({ members }: Membership): number =>
   Math.floor(members.filter(({ voter }) => voter).length / 2) + 1
 
-/** Whether two values are equal as plain data, in any order of fields. */
+/** Deep equality of plain data, regardless of field order. */
 export const isSame = (one: unknown, other: unknown): boolean => {
   if (typeof one !== "object" || typeof other !== "object" || one === null || other === null) return one === other
   const [ofOne, ofOther] = [Object.entries(one), other as Readonly<Record<string, unknown>>]

@@ -1,13 +1,13 @@
 /**
- * Which disks may be lost. Raft promises nothing to a cluster that loses the disks of a majority, and neither does
- * Holdfast. These are the losses that it must survive.
+ * Decides which disk losses the simulator may inject. Neither Raft nor Holdfast guarantees anything once a majority of
+ * the disks is lost, so only losses that the cluster must survive are allowed.
  */
 import type { Membership, NodeId } from "../raft/Membership.ts"
 import { majorityOf, type Watched, type World } from "./World.ts"
 
 /**
- * A disk that has promised nothing yet may always be lost. Any other may be lost if enough recorded stores remain to
- * elect and commit, in every membership that may count. The node comes back without a list of members, and so founds no
+ * A disk without Raft state may always be lost. Any other disk may be lost if the remaining recorded stores form a
+ * quorum in every membership that may be in effect. The node restarts without a member list, so it cannot bootstrap a
  * cluster.
  */
 export const mayLose = (world: World, node: Watched): boolean => {
@@ -15,16 +15,16 @@ export const mayLose = (world: World, node: Watched): boolean => {
   const memberships = inForce(world)
   const isKept = (membership: Membership): boolean =>
     keepsMajority(membership, others) &&
-    // A paused leader may promote a learner by what it heard before. A node that is no learner is never promoted.
+    // A paused leader may promote a learner based on stale progress. Only learners are ever promoted.
     (!hasIn(membership, node) || keepsMajority(withAllVoting(membership), others))
-  // From the time when a membership names a store, the store counts, though it has promised nothing yet.
+  // A store counts as soon as a membership includes it, even while it is empty.
   const counts = hasPromised(node) || memberships.some((membership) => hasIn(membership, node))
   return !counts || (memberships.length > 0 && memberships.every(isKept))
 }
 
 export const hasPromised = ({ disk }: Watched): boolean => disk.log.lastIndex > 0 || disk.hardState.term > 0
 
-/** Whether all stores that a membership in force names are there, apart from one node's. That node may be removed. */
+/** Whether all stores of the effective memberships still exist, ignoring one node. If so, that node may be removed. */
 export const isWhole = (world: World, but: NodeId): boolean =>
   inForce(world).every(({ members }) =>
     members.every(({ nodeId, storeId }) =>

@@ -1,13 +1,13 @@
 /**
- * Makes a failing scenario small: fewer nodes, clients and faults, and a calmer network, as long as it still breaks a
- * rule of the same kind. What is left is what the failure needs.
+ * Shrinks a failing scenario by removing nodes, clients, faults and network errors for as long as it still violates the
+ * same invariant. What remains is what the failure needs.
  */
 import { Effect } from "effect"
 import { unpacedMax } from "../../src/node/requests/RenewalPacer.ts"
 import type { Fault } from "../../src/sim/Fault.ts"
 import type { Scenario } from "../../src/sim/Scenario.ts"
 
-/** The rule that a scenario breaks; null if it breaks none. */
+/** Returns the violation that a scenario causes, or null. */
 export type Breaks = (scenario: Scenario) => Effect.Effect<string | null>
 
 /** The smallest failing scenario that `triesMax` runs find. */
@@ -30,14 +30,14 @@ export const shrink = Effect.fnUntraced(function*(scenario: Scenario, breaks: Br
   return best
 })
 
-/** The rule's name is the text before the first colon. The node that broke it may change. */
+/** The invariant's name is the text before the first colon. The node that violates it may change. */
 const kindOf = (rule: string): string => (rule.split(":")[0] ?? rule).replaceAll(/\d+/g, "N")
 
 type IsSame = (smaller: Scenario) => Effect.Effect<boolean>
 
 type Step = (scenario: Scenario) => Partial<Scenario>
 
-/** Each step takes something away or makes it simpler. */
+/** Each step removes or simplifies something. */
 const steps: ReadonlyArray<Step> = [
   ({ clients }) => ({ clients: { ...clients, count: 0 } }),
   ({ clients }) => ({ clients: { ...clients, count: Math.floor(clients.count / 2) } }),
@@ -79,13 +79,13 @@ const calmer = Effect.fnUntraced(function*(scenario: Scenario, isSame: IsSame) {
   return best
 })
 
-/** Faults after the end of the faulty phase have no effect. */
+/** Drops faults scheduled after the fault phase, which have no effect. */
 const within = (scenario: Scenario): Scenario => ({
   ...scenario,
   faults: scenario.faults.filter(({ atMillis }) => atMillis < scenario.faultyMillis)
 })
 
-/** Leaves out smaller and smaller groups of faults, down to single ones. */
+/** Removes ever smaller groups of faults, down to single ones. */
 const fewerFaults = Effect.fnUntraced(function*(scenario: Scenario, isSame: IsSame) {
   let best = scenario
   for (let size = Math.ceil(best.faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {

@@ -1,5 +1,5 @@
 /**
- * The core drive of the simulator: three hundred seeds here, any number with `npm run sim -- --seeds N`.
+ * Runs the core harness with 300 seeds. Use `npm run sim -- --seeds N` for more.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { RequestId, SessionHash } from "../../src/lock/Identifiers.ts"
@@ -13,42 +13,42 @@ import { Violation } from "../../src/sim/Violation.ts"
 
 const seeds = 300
 
-describe("Under every fault there is, alone and together", () => {
-  it(`locks and logs keep every promise, and all recovers (${seeds} seeds)`, { timeout: 600_000 }, () => {
+describe("The core harness with all kinds of faults", () => {
+  it(`violates no invariant and always recovers (${seeds} seeds)`, { timeout: 600_000 }, () => {
     const sum = new Tally()
     for (let seed = 1; seed <= seeds; seed++) {
       const run = simulate(draw(seed))
-      assert.deepStrictEqual(run.missing(["elections", "commits"]), [], `seed ${seed} is hollow`)
+      assert.deepStrictEqual(run.missing(["elections", "commits"]), [], `seed ${seed} has no election or no commit`)
       sum.add(run)
     }
-    assert.deepStrictEqual(sum.missing(), [], "these seeds together are hollow")
+    assert.deepStrictEqual(sum.missing(), [], "these events never occurred in any seed")
   })
 
-  it("the same seed gives the same run, and another seed another one", () => {
+  it("produces the same run for the same seed, and a different run for a different seed", () => {
     const hashOf = (seed: number) => simulate(draw(seed)).hash
     assert.strictEqual(hashOf(3), hashOf(3))
     assert.notStrictEqual(hashOf(3), hashOf(4))
   })
 })
 
-describe("The simulation", () => {
-  it("notices a run in which nothing goes wrong", () => {
+describe("The core harness", () => {
+  it("reports the missing fault kinds of a run without faults", () => {
     const calm = { ...draw(2), voters: 3, faults: [], huntsLeaders: false, lossRate: 0, duplicateRate: 0 }
     assert.includeMembers([...simulate(calm).missing()], ["crashes", "wipes", "cuts", "pauses", "repeated"])
   })
 
-  it("names the seed and the rule when a rule is broken", () => {
+  it("names the seed and the invariant in a violation", () => {
     const forgetful: Choices = { spoil: (write) => ({ ...write, hardState: null }) }
     assert.throws(() => simulate(draw(7), forgetful), Violation, /^seed 7 at \d+ ms: durability/)
   })
 
-  it("tells what was asked when the answers are wrong", () => {
+  it("reports the commands and both replies when the lock table differs from the specification", () => {
     const rules = LockRules.make({ reference: { apply: () => [], hash: 0 } } as never)
     const commands = [{ _tag: "EndSession", request: RequestId.make("n1/1"), session: SessionHash.make("s") }] as const
     const payload = Payload.make({ _tag: "Command", bytes: encode(commands) })
     assert.throws(
       () => rules.committed!(Entry.make({ index: 1, term: 1, time: 5, payload } as never), undefined as never),
-      `entry 1 asks for ${JSON.stringify(commands)} and is answered []; ` +
+      `entry 1 has commands ${JSON.stringify(commands)} and replies []; ` +
         `expected [{"request":"n1/1","reply":{"_tag":"SessionEnded"}}]`
     )
   })

@@ -1,5 +1,5 @@
 /**
- * Proves the simulation: it finds bugs when there are some. Here a few of them; `npm run test:mutants` plants all.
+ * Tests the simulator itself by checking that it detects two injected bugs. `npm run test:mutants` injects all of them.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { mutants } from "../../scripts/mutants/catalogue/all.ts"
@@ -11,21 +11,21 @@ const some = [
   "a read does not wait for the opening entry"
 ]
 
-describe("The simulation finds out that", () => {
+describe("The simulator detects the injected bug", () => {
   it.each(some)("%s", { timeout: 300_000 }, async (name) => {
     const mutant = mutants.find((one) => one.name === name)
     assert.isDefined(mutant)
-    assert.isNotNull((await hunt(mutant, 240_000)).found, "no seed shows it")
+    assert.isNotNull((await hunt(mutant, 240_000)).found, "no seed detects the bug")
   })
 })
 
-describe("A planted bug", () => {
-  it.each(mutants)("can be planted: $name", (mutant) => {
+describe("A mutant", () => {
+  it.each(mutants)("applies to the current source: $name", (mutant) => {
     assert.notStrictEqual(mutatedFile(mutant), "")
   })
 
-  it("must name a text that stands once in its file, so that no mutant is silently the product itself", () => {
+  it("is rejected if its text does not occur in its file", () => {
     const nowhere = { name: "nowhere", file: "raft/Quorum.ts", from: "not in there", to: "" }
-    assert.throws(() => mutatedFile(nowhere), `mutant "nowhere": its text stands 0 times in raft/Quorum.ts`)
+    assert.throws(() => mutatedFile(nowhere), `mutant "nowhere": its text occurs 0 times in raft/Quorum.ts`)
   })
 })

@@ -1,6 +1,5 @@
 /**
- * The node drive of the simulator: whole nodes and real clients, a few seeds here, any number with
- * `npm run sim -- --drive node --seeds N`.
+ * Runs the node harness with a few seeds. Use `npm run sim -- --harness node --seeds N` for more.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -8,11 +7,11 @@ import { draw } from "../../src/sim/Scenario.ts"
 import { simulateNodes } from "./nodes/NodeSimulation.ts"
 import { NodeTally } from "./nodes/NodeTally.ts"
 
-/** Short ones with faults of all kinds between them. */
+/** Short runs that together cover all kinds of faults. */
 const seeds = [1, 6, 8, 11, 30, 37]
 
-describe("Whole nodes and real clients under every fault", () => {
-  it.live("keep every promise, and all recovers", () =>
+describe("The node harness with all kinds of faults", () => {
+  it.live("violates no invariant and always recovers", () =>
     Effect.gen(function*() {
       const sum: Record<string, number> = {}
       for (const seed of seeds) {
@@ -22,7 +21,7 @@ describe("Whole nodes and real clients under every fault", () => {
       assert.deepStrictEqual(Object.keys(new NodeTally()).filter((name) => sum[name] === 0 && name !== "losses"), [])
     }), 120_000)
 
-  it.live("the same seed gives the same run, line by line", () =>
+  it.live("records identical events for the same seed", () =>
     Effect.gen(function*() {
       const told = Effect.fnUntraced(function*(seed: number) {
         const lines: Array<string> = []

@@ -1,6 +1,5 @@
 /**
- * What `holdfast simulate` shows: a line for each event, the same lines for the same seed, and at the end what was
- * checked, or the rule that was broken.
+ * The output of `holdfast simulate`: one line per event, identical for the same seed, followed by a summary.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { show } from "../../src/sim/Show.ts"
@@ -11,25 +10,25 @@ const shown = (seed: number, hours = 0.02) => {
   return { broken, end, lines }
 }
 
-describe("A simulation to look at", () => {
-  it("shows which node leads or crashes, and which client gets which lock", () => {
+describe("The output of holdfast simulate", () => {
+  it("shows elections, crashes, grants and totals", () => {
     const { broken, end, lines } = shown(7)
     assert.isNull(broken)
-    assert.include(lines[1], "time  term  1 2 3 4 5  what happens")
+    assert.include(lines[1], "time  term  1 2 3 4 5  event")
     const election = /0:00:00\.\d{3} {5}1 {2}[·●] [·●] [·●] [·●] [·●] {2}node\d becomes leader of term 1\n/
     assert.match(lines.join("\n"), election)
-    assert.match(lines.join("\n"), /client\d gets lock\d with token 1\n/)
+    assert.match(lines.join("\n"), /client\d acquires lock\d with token 1\n/)
     assert.match(lines.join("\n"), / × .*node\d crashes\n/)
-    assert.match(end.join("\n"), /Counted: [\d,]+ steps, \d+ elections/)
+    assert.match(end.join("\n"), /Totals: [\d,]+ steps, \d+ elections/)
   })
 
-  it("shows locks that are taken back, notices, and refused deadlocks", () => {
+  it("shows force-releases, revocation notices and detected deadlocks", () => {
     const unseen = new Set([
-      /client\d+ takes lock\d back from client\d+: \d+ ms are left at most\n/,
-      /client\d+ has \d+ ms to return lock\d \(token \d+\), which client\d+ takes back\n/,
-      /client\d+ is refused lock\d, a deadlock: client\d+ has lock\d/
+      /client\d+ force-releases lock\d from client\d+ within \d+ ms\n/,
+      /client\d+ has \d+ ms to release lock\d \(token \d+\), revoked by client\d+\n/,
+      /client\d+ would deadlock on lock\d: client\d+ holds lock\d/
     ])
-    // All of these are rare, so not each seed has all.
+    // These events are rare, so no single seed needs to have all of them.
     for (let seed = 1; unseen.size > 0 && seed <= 20; seed++) {
       const lines = shown(seed, 0.06).lines.join("\n")
       for (const pattern of unseen) if (pattern.test(lines)) unseen.delete(pattern)

@@ -1,6 +1,6 @@
 /**
- * A failing scenario is made small before it is reported, and then kept. Each regression is a scenario that once
- * broke a rule, because of the product, a planted bug or the simulator itself.
+ * Tests the shrinker, and replays the stored regressions. Each regression is a scenario that once violated an invariant
+ * because of a bug in the product, an injected bug, or a bug in the simulator.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -11,7 +11,7 @@ import { draw, type Scenario } from "../../src/sim/Scenario.ts"
 import { simulateNodes } from "./nodes/NodeSimulation.ts"
 import { type Breaks, shrink } from "./Shrink.ts"
 
-/** A disk that never keeps a vote: a node gives it, and forgets it when it falls. */
+/** Runs the scenario with disks that never persist a vote, and returns the violation. */
 const forgetful = (scenario: Scenario): string | null => {
   try {
     simulate(scenario, { spoil: (write) => ({ ...write, hardState: null }) })
@@ -21,8 +21,8 @@ const forgetful = (scenario: Scenario): string | null => {
   }
 }
 
-describe("A failing scenario", () => {
-  it.effect("is made small, and breaks the same rule", () =>
+describe("shrink", () => {
+  it.effect("reduces a failing scenario to a smaller one that violates the same invariant", () =>
     Effect.gen(function*() {
       const scenario = draw(1)
       const breaks: Breaks = (one) => Effect.sync(() => forgetful(one)?.replace(/^seed \d+ at \d+ ms: /, "") ?? null)
@@ -34,7 +34,7 @@ describe("A failing scenario", () => {
       assert.isBelow(small.faultyMillis, scenario.faultyMillis)
     }))
 
-  it.effect("stays as it is when it does not fail", () =>
+  it.effect("returns a passing scenario unchanged", () =>
     Effect.gen(function*() {
       const scenario = draw(2)
       assert.strictEqual(yield* shrink(scenario, () => Effect.succeed(null)), scenario)
@@ -49,19 +49,19 @@ const names = (directory: string) => readdirSync(directory).map((file) => file.r
 const scenarioOf = (directory: string, name: string) =>
   JSON.parse(readFileSync(join(directory, `${name}.json`), "utf8")) as Scenario
 
-describe("Where a rule was broken once, none is broken now", () => {
-  it.each(names(kept))("%s", (name) => {
+describe("A stored regression", () => {
+  it.each(names(kept))("passes in the core harness: %s", (name) => {
     assert.isAbove(simulate(scenarioOf(kept, name)).turns, 0)
   })
 
-  it.live.each(names(keptOfNodes))("%s, of whole nodes", (name) =>
+  it.live.each(names(keptOfNodes))("passes in the node harness: %s", (name) =>
     Effect.gen(function*() {
       const { elections } = yield* simulateNodes(scenarioOf(keptOfNodes, name))
       assert.isAbove(elections, 0)
     }), 120_000)
 
-  it("and the bug that was planted there would still be found", () => {
-    const scenario = scenarioOf(kept, "a vote that is not persisted")
+  it("still fails when its original bug is injected", () => {
+    const scenario = scenarioOf(kept, "vote-not-persisted")
     assert.match(forgetful(scenario) ?? "", /durability: node\d votes for/)
   })
 })

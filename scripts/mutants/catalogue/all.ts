@@ -1,5 +1,5 @@
 /**
- * Every planted bug there is. Each is one that others really had, or that is one slip away.
+ * All mutants. Each is a bug that other systems have really had, or that a small mistake would introduce.
  */
 import type { Mutant } from "../Mutant.ts"
 import { accessMutants } from "./access.ts"

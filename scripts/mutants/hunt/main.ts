@@ -1,12 +1,12 @@
 /**
- * Hunts one planted bug, which the environment names, in a process of its own: loads the simulator with the bug in it,
- * runs one seed after the other until one breaks a rule, and prints that seed and that rule as JSON.
+ * The child process that runs one mutant, named in the environment. It loads the simulator with the bug injected, runs
+ * seeds until one violates an invariant, and prints the seed and the violation as JSON.
  */
 import { mutants } from "../catalogue/all.ts"
 import { plant } from "../planting.ts"
 
 const mutant = mutants.find(({ name }) => name === process.env["HOLDFAST_MUTANT"])
-if (mutant === undefined) throw new Error(`no such mutant: ${process.env["HOLDFAST_MUTANT"]}`)
+if (mutant === undefined) throw new Error(`unknown mutant: ${process.env["HOLDFAST_MUTANT"]}`)
 const millisMax = Number(process.env["HOLDFAST_HUNT_MILLIS"] ?? 120_000)
 
 plant(mutant)
@@ -28,8 +28,8 @@ let current = 0
 const tell = (found: { readonly seed: number; readonly message: string } | null): void =>
   console.log(JSON.stringify({ found, millis: millis() }))
 
-// Whole nodes that wait for each other for ever leave nothing to do, and the process would end.
-process.once("beforeExit", () => tell({ seed: current, message: "the run stands still: all wait for each other" }))
+// If the nodes deadlock, the event loop empties and the process would exit silently.
+process.once("beforeExit", () => tell({ seed: current, message: "the run is deadlocked: no fiber can make progress" }))
 
 const hunt = async (): Promise<{ readonly seed: number; readonly message: string } | null> => {
   const [first, step] = mutant.needsAccounts ? [2, 4] : mutant.needsRedis ? [1, 4] : mutant.needsEtcd ? [3, 4] : [1, 1]
@@ -37,7 +37,7 @@ const hunt = async (): Promise<{ readonly seed: number; readonly message: string
     if (mutant.needsTaking === true && !takesAtOnce(draw(seed))) continue
     current = seed
     try {
-      // oxlint-disable-next-line no-await-in-loop -- the first that shows it is wanted
+      // oxlint-disable-next-line no-await-in-loop -- the search stops at the first failing seed
       await run(seed)
     } catch (error) {
       return { seed, message: error instanceof Error ? error.message : String(error) }

@@ -1,5 +1,5 @@
 /**
- * The two drives of the simulator with the same interface: each runs a scenario and reports to a listener.
+ * A common interface to the two simulation harnesses: run a scenario and report its events to a listener.
  */
 import { Cause, Effect, Exit } from "effect"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
@@ -13,7 +13,7 @@ export type Drive = typeof drives[number]
 
 type Note = (atMillis: number, ...told: Parameters<SimChronicle["note"]>) => void
 
-/** The rule that it breaks; null if it breaks none. */
+/** Returns the violation, or null if the run passes. */
 export const run = async (drive: Drive, scenario: Scenario, note?: Note): Promise<Violation | null> => {
   const chronicle = (now: () => number): SimChronicle => ({
     isKept: note !== undefined,

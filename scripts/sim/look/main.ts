@@ -1,7 +1,7 @@
 /**
- * `npm run sim:look -- --seed N [--drive core|node] [--shrink] [--keep NAME] [--mutant WORD]`: tells the run of one
- * seed as a timeline, the failing one made small first, and keeps what is left as a regression test. With a word of its
- * name a planted bug is planted first.
+ * `npm run sim:look -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]` prints the run of one
+ * seed as a timeline. `--shrink` first minimizes a failing scenario, `--keep` stores the scenario as a regression test,
+ * and `--mutant` injects the bug whose name contains the word.
  */
 import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
@@ -12,7 +12,7 @@ import { calledWrongly, optionsOf } from "../../CommandLine.ts"
 import { mutants } from "../../mutants/catalogue/all.ts"
 import { plant } from "../../mutants/planting.ts"
 
-const usage = "npm run sim:look -- --seed N [--drive core|node] [--shrink] [--keep NAME] [--mutant WORD]"
+const usage = "npm run sim:look -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]"
 
 const { values } = optionsOf(usage, {
   options: {
@@ -31,18 +31,18 @@ if (!Number.isSafeInteger(seed) || (drive !== "core" && drive !== "node")) {
 if (values.mutant !== undefined) {
   const [mutant, another] = mutants.filter(({ name }) => name.includes(values.mutant!))
   if (mutant === undefined || another !== undefined) {
-    calledWrongly(usage, `none or several of the planted bugs have ${values.mutant} in their names`)
+    calledWrongly(usage, `${values.mutant} must occur in the name of exactly one mutant`)
   }
   plant(mutant)
 }
 
-// After the bug, so that they get it.
+// Imported after the injection, so that they load the mutated source.
 const { run } = await import("./Drive.ts")
 const { draw } = await import("../../../src/sim/Scenario.ts")
 const { shrink } = await import("../../../test/sim/Shrink.ts")
 const { Timeline } = await import("../../../src/sim/Timeline.ts")
 
-/** A run of whole nodes takes a second. */
+/** A run of the node harness takes about a second. */
 const triesMax = drive === "core" ? 400 : 120
 
 const ruleOf = (one: Scenario) => Effect.map(Effect.promise(() => run(drive, one)), (broken) => broken?.rule ?? null)
@@ -63,7 +63,7 @@ const timeline = new Timeline(
 )
 timeline.head()
 const violation = await run(drive, scenario, (...told) => timeline.note(...told))
-if (violation === null) console.log("no rule is broken")
+if (violation === null) console.log("no invariant was violated")
 else {
   timeline.note(violation.atMillis, "broken", violation.rule, undefined)
   process.exitCode = 1
@@ -72,5 +72,5 @@ else {
 if (values.keep !== undefined) {
   const file = join(import.meta.dirname, "../../../test/sim/regressions", drive, `${values.keep}.json`)
   writeFileSync(file, `${JSON.stringify(scenario, null, 2)}\n`)
-  console.log(`kept as ${file}`)
+  console.log(`saved as ${file}`)
 }

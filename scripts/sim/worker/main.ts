@@ -1,6 +1,6 @@
 /**
- * One worker of `npm run sim`. It runs the given seeds and reports the results. A failure is reported as text with
- * its seed; the main thread can then look at it more closely.
+ * A worker thread of `npm run sim`. It runs ranges of seeds and reports the results, with the seed and message of each
+ * failure.
  */
 import { Effect } from "effect"
 import { parentPort } from "node:worker_threads"
@@ -10,7 +10,7 @@ import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
 import type { Chunk, Report } from "../Chunk.ts"
 
 parentPort?.on("message", (chunk: Chunk) => {
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- the rule is about windows in a browser
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- the rule applies to browser windows
   void run(chunk).then((report) => parentPort?.postMessage(report))
 })
 

@@ -1,6 +1,6 @@
 /**
- * Carries requests from clients to nodes, and answers back. Both may be late, lost or doubled. A client that hangs up
- * tells the node that has its request.
+ * The network between clients and nodes. Requests and responses may be delayed or lost, and requests duplicated. A
+ * client that disconnects notifies the node that has its request.
  */
 import type { RequestId } from "../../lock/Identifiers.ts"
 import type { LockCommand } from "../../lock/LockCommand.ts"
@@ -10,11 +10,11 @@ import type { Schedule } from "../Schedule.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { Answer } from "./SimReplica.ts"
 
-/** Makes the command that takes an attempt of this request back. */
+/** Builds the command that cancels one attempt of a request. */
 export type Abandon = (attempt: RequestId) => (request: RequestId) => LockCommand
 
 export interface Call {
-  /** Takes the request back if the node has not answered yet. */
+  /** Cancels the request if the node has not responded yet. */
   readonly hangUp: (abandon: Abandon) => void
 }
 
@@ -55,8 +55,8 @@ export class ClientLink {
   }
 
   /**
-   * Sooner or later the node may notice that it could not write its answer, and takes the attempt back. The client
-   * may have had an answer to another attempt.
+   * A node may eventually notice that it could not send its response, and cancel the attempt. By then the client may
+   * have received a response to another attempt.
    */
   #takeBack(node: SimNode, make: (request: RequestId) => LockCommand): void {
     if (!this.#rng.chance(0.5)) return
@@ -66,7 +66,7 @@ export class ClientLink {
     })
   }
 
-  /** Whether the message arrives. */
+  /** Returns false if the message is lost. */
   #carry(run: () => void): boolean {
     const { clients: { lossRate }, delayMillisMax } = this.#scenario
     if (!this.isPerfect && this.#rng.chance(lossRate)) return false

@@ -1,7 +1,7 @@
 /**
- * Applies the faults of the scenario to the nodes: they crash and restart, lose their disks, and pause; links are
- * cut, disks are slow or full, clocks go back. Two faults wait for an event instead of a time: a leader is struck
- * just after its election, and a node while it installs a snapshot.
+ * Injects the scenario's faults: crashes and restarts, disk loss, pauses, partitions, slow or full disks, and backward
+ * clock steps. Two faults are triggered by events instead of time: one hits a newly elected leader, the other a node
+ * that is installing a snapshot.
  */
 import { type Fault, pickAt, sideOf } from "../Fault.ts"
 import type { Rng } from "../Rng.ts"
@@ -11,7 +11,7 @@ import type { SimChronicle } from "../SimChronicle.ts"
 import type { SimNetwork } from "./SimNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { SimWorld } from "./SimWorld.ts"
-import { mayWipe } from "./wipes.ts"
+import { hasPromised, mayLose } from "../losses.ts"
 
 interface Context {
   readonly world: SimWorld
@@ -48,13 +48,13 @@ export class Faults {
     }
   }
 
-  /** Mends everything. No fault happens after that. */
+  /** Heals all faults and stops injecting new ones. */
   end(): void {
     const { chronicle, network, world } = this.#context
     this.#isOver = true
     network.heal()
     network.isPerfect = true
-    chronicle.note("heal", "everything is mended; no more faults")
+    chronicle.note("heal", "all faults are healed; fault injection stops")
     for (const node of world.nodes) {
       node.syncMillisMax = 1
       node.stuckUntil = 0
@@ -63,7 +63,7 @@ export class Faults {
     }
   }
 
-  /** A leader that crashes just after its election leaves entries on a few disks only. */
+  /** A leader that crashes right after its election leaves entries on only a few disks. */
   elected(node: SimNode): void {
     const { scenario: { delayMillisMax, huntsLeaders }, schedule } = this.#context
     if (!huntsLeaders || this.#isOver || !this.#rng.chance(0.6)) return
@@ -74,9 +74,7 @@ export class Faults {
     })
   }
 
-  /**
-   * A node that crashes while it installs a snapshot leaves the snapshot on its disk, and beside it the old log.
-   */
+  /** A crash during snapshot installation leaves the new snapshot next to the old log. */
   installing(node: SimNode): void {
     if (this.#isOver || !this.#rng.chance(this.#context.scenario.installCrashRate)) return
     this.#context.schedule.after(this.#rng.next() * node.syncMillisMax, () => {
@@ -126,10 +124,10 @@ export class Faults {
       case "flap":
         return this.#flap(one, pickAt(nodes, fault.other), 6, fault.millis / 6)
       case "heal":
-        this.#context.chronicle.note("heal", "all links are mended")
+        this.#context.chronicle.note("heal", "all links are restored")
         return network.heal()
       default:
-        throw new Error(`no such fault: ${fault.kind}`)
+        throw new Error(`unknown fault: ${fault.kind}`)
     }
   }
 
@@ -157,7 +155,7 @@ export class Faults {
 
   #setBack(node: SimNode, millis: number): void {
     this.clockSteps += 1
-    this.#context.chronicle.note("clock", `the clock of ${node.id} goes back by ${millis} ms`, node.at)
+    this.#context.chronicle.note("clock", `the clock of ${node.id} jumps back by ${millis} ms`, node.at)
     node.setClockBack(millis)
   }
 
@@ -167,7 +165,7 @@ export class Faults {
     this.wipes += 1
     chronicle.note("wipe", `${node.id} loses its disk`, node.at)
     node.wipe()
-    // Most of them are started to rejoin, once there is a cluster to rejoin.
+    // Most wiped nodes request to rejoin, provided that a cluster exists.
     node.asks = world.committed.length > 0 && this.#rng.chance(0.8)
     if (node.asks) node.members = []
     network.crashed(node)
@@ -177,7 +175,7 @@ export class Faults {
   #restart(node: SimNode): void {
     const { chronicle, scenario: { restartMillisMax }, schedule } = this.#context
     schedule.after(this.#rng.between(1, restartMillisMax), () => {
-      if (!node.isUp) chronicle.note("start", `${node.id} is up again`, node.at)
+      if (!node.isUp) chronicle.note("start", `${node.id} restarts`, node.at)
       node.start()
     })
   }
@@ -199,7 +197,7 @@ export class Faults {
       }
     }
     const names = (nodes: ReadonlyArray<SimNode>) => nodes.map(({ id }) => id).join(" ")
-    chronicle.note("cut", `${names(some)} ${bothWays ? "|" : "cannot reach"} ${names(others)}`)
+    chronicle.note("cut", `${names(some)} ${bothWays ? "partitioned from" : "cannot reach"} ${names(others)}`)
   }
 
   /** A link that breaks and heals several times. */
@@ -209,8 +207,19 @@ export class Faults {
     if (times % 2 === 0) this.#cut([a], [b], true)
     else {
       network.mend(a, b)
-      this.#context.chronicle.note("heal", `${a.id} and ${b.id} reach each other again`)
+      this.#context.chronicle.note("heal", `the link between ${a.id} and ${b.id} is restored`)
     }
     schedule.after(millis, () => this.#flap(a, b, times - 1, millis))
   }
+}
+
+/** Whether a node's disk may be wiped: the loss must be survivable, and must not enable a second bootstrap. */
+const mayWipe = (world: SimWorld, node: SimNode): boolean =>
+  !world.isShrinking() && mayLose(world, node) && mayFound(world, node)
+
+const mayFound = ({ founders, nodes }: SimWorld, node: SimNode): boolean => {
+  const empty = nodes.slice(0, founders).filter((other) =>
+    other !== node && other.members.length > 0 && other.disk.log.lastIndex === 0
+  )
+  return !hasPromised(node) || empty.length + 1 < founders
 }

@@ -1,28 +1,27 @@
 /**
- * A session as its client knows it: the deadline until which the client relies on it, and the numbers of its
- * requests. The deadline counts from before the renewal was sent, by the client's own clock, and is at 90 % of the
- * TTL.
+ * The client's view of a session: its local deadline and its request sequence numbers. The deadline is 90% of the TTL
+ * on the client's clock, measured from before the renewal was sent.
  */
 import { SessionHash } from "../../lock/Identifiers.ts"
 import type { Notice } from "../../lock/LockReply.ts"
 
-/** The part of a TTL or a hold after which a client gives up. */
+/** The fraction of a TTL or maximum hold time after which a client gives up the lock. */
 const heldPart = 0.9
 
 export class Lease {
   readonly session: SessionHash
-  /** The shortest TTL that the client has asked for: a late copy of that request may still be done. */
+  /** The shortest TTL that the client has requested, because a delayed duplicate of that request may still apply. */
   ttlMillis: number
   /** In real time. */
   deadline: number
-  /** The client has given the session up, or a node has said that it is over. */
+  /** The client has given up the session, or a node has reported it expired. */
   isOver = false
-  /** The client has asked to end the session. */
+  /** The client has requested to end the session. */
   isEnding = false
-  /** Whether the client can get a notice that one of its locks is taken back. */
+  /** Whether the session receives revocation notices. */
   readonly hears: boolean
   readonly #rate: number
-  /** When a grant that is taken back ends, by token. The notice may come before the grant itself. */
+  /** The end of each revoked grant, by token. The notice may arrive before the grant. */
   readonly #ends = new Map<number, number>()
   #seq = 0
   readonly #open = new Set<number>()
@@ -35,12 +34,12 @@ export class Lease {
     this.deadline = this.until(sentAt, ttlMillis)
   }
 
-  /** The client's deadline for a period of `millis` that began when the request was sent, or later. */
+  /** The local deadline for a period of `millis` that started no earlier than `sentAt`. */
   until(sentAt: number, millis: number): number {
     return sentAt + (heldPart * millis) / this.#rate
   }
 
-  /** The TTL that is asked for, if one is. From now on the session may have it. */
+  /** Records a requested TTL, if any, and returns it. The session may have that TTL from now on. */
   asks<Asked extends { readonly ttlMs: number } | undefined>(asked: Asked, now: number): Asked {
     if (asked === undefined || asked.ttlMs >= this.ttlMillis) return asked
     this.ttlMillis = asked.ttlMs
@@ -52,7 +51,7 @@ export class Lease {
     this.deadline = Math.max(this.deadline, this.until(sentAt, this.ttlMillis))
   }
 
-  /** Records a notice. False if the client had it already. */
+  /** Records a revocation notice. Returns false for a duplicate. */
   noticed({ endsInMs, token }: Pick<Notice, "endsInMs" | "token">, sentAt: number): boolean {
     const before = this.#ends.get(token)
     this.#ends.set(token, Math.min(before ?? Infinity, this.until(sentAt, endsInMs)))
@@ -69,7 +68,7 @@ export class Lease {
     return this.#seq
   }
 
-  /** The fields that number a request. */
+  /** The deduplication fields of a request. */
   numbered(seq: number): { readonly session: SessionHash; readonly seq: number; readonly seqDone: number } {
     return { session: this.session, seq, seqDone: Math.min(this.seqDone, seq - 1) }
   }
@@ -78,7 +77,7 @@ export class Lease {
     this.#open.delete(seq)
   }
 
-  /** Every request up to this number has its answer, or needs none any more. */
+  /** Every request up to this sequence number is complete or abandoned. */
   get seqDone(): number {
     let lowest = this.#seq + 1
     for (const seq of this.#open) lowest = Math.min(lowest, seq)

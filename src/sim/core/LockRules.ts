@@ -1,7 +1,7 @@
 /**
- * The lock service does what its specification says, at every node. For every committed entry the lock table must give
- * the answers of the specification, which shares no code with it. That covers mutual exclusion, order, leases, tokens
- * and retries. And each node's state is the one that the history gives, whether it came by entries or by a snapshot.
+ * Checks every node against the lock specification. For each committed entry, the lock table must return the same
+ * replies as the specification, which shares no code with it. That covers mutual exclusion, ordering, leases, tokens
+ * and retries. Each node's state must also match the history, whether it was built from entries or from a snapshot.
  */
 import { LockSpec } from "../../spec/LockSpec.ts"
 import { broken, type Invariant, isSame } from "../World.ts"
@@ -15,12 +15,12 @@ export const make = ({ reference }: SimWorld): Invariant<SimNode> => {
   const history: Array<number> = [new SimMachine().hash]
   const check = ({ disk: { stored }, id, machine }: SimNode): void => {
     if (history[machine.index] !== machine.hash) {
-      broken(`${id} has answered otherwise up to entry ${machine.index} than the history`)
+      broken(`${id} has replies up to entry ${machine.index} that differ from the history`)
     }
     if (stored === null) return
     const { image: { hash, index }, snapshot } = stored
-    if (history[index] !== hash) broken(`${id} has a snapshot of another state after entry ${index} than the history`)
-    if (index !== snapshot.index) broken(`${id} has bytes of another snapshot`)
+    if (history[index] !== hash) broken(`${id} has a snapshot at entry ${index} that differs from the history`)
+    if (index !== snapshot.index) broken(`${id} has snapshot data that does not match its metadata`)
   }
   return {
     name: "the specification",
@@ -36,12 +36,12 @@ export const make = ({ reference }: SimWorld): Invariant<SimNode> => {
       check(node)
       const { disk: { stored }, id, machine } = node
       if (stored && machine.table.digest() !== stored.image.digest) {
-        broken(`${id} makes another state of the snapshot of ${stored.image.index} than it was taken of`)
+        broken(`${id} restores a different state from the snapshot at ${stored.image.index}`)
       }
     }
   }
 }
 
 export const wrongAnswers = (index: number, commands: unknown, given: unknown, expected: unknown): string =>
-  `entry ${index} asks for ${JSON.stringify(commands)} and is answered ${JSON.stringify(given)}; ` +
+  `entry ${index} has commands ${JSON.stringify(commands)} and replies ${JSON.stringify(given)}; ` +
   `expected ${JSON.stringify(expected)}`

@@ -1,6 +1,6 @@
 /**
- * The operator of the cluster: adds and removes nodes and transfers leadership at random. It gives every removed node
- * an empty disk, on which the node may ask to join again.
+ * The simulated operator: adds and removes nodes and transfers leadership at random. Each removed node gets an empty
+ * disk, with which it may request to rejoin.
  */
 import { Event } from "../../raft/Event.ts"
 import { isRemoved } from "../../raft/RaftState.ts"
@@ -49,12 +49,12 @@ export class Operator {
     })
   }
 
-  /** From now on the operator removes no node, and every node that asks to join is to be admitted. */
+  /** Stops removing nodes. From now on, every node that requests to join must be admitted. */
   end(): void {
     this.#isOver = true
   }
 
-  /** Waits until the node has done the actions of this turn. */
+  /** Handles a node's removal after the node has performed the actions of this turn. */
   turned({ id, life, state }: SimNode): void {
     if (!state || !isRemoved(state)) return
     this.#schedule.after(this.#rng.next(), () => {
@@ -63,9 +63,7 @@ export class Operator {
     })
   }
 
-  /**
-   * A removed node stops. It comes back on an empty disk as soon as the cluster can bear the loss of the old one.
-   */
+  /** Stops a removed node and restarts it on an empty disk, once the cluster can tolerate losing the old one. */
   removed(node: SimNode): void {
     if (!node.isUp || !mayLose(this.#world, node)) return
     this.removals += 1
@@ -76,7 +74,7 @@ export class Operator {
     this.#schedule.after(this.#rng.between(1, this.#scenario.restartMillisMax), () => node.start())
   }
 
-  /** A paused leader may take this long to get the request. */
+  /** Whether a removal may be in flight. A paused leader can take this long to receive the request. */
   isRemoving(): boolean {
     return this.#schedule.now < this.#removedAt + 1000
   }
@@ -87,7 +85,7 @@ export class Operator {
       case "add":
         return Event.ChangeRequested({ change: { _tag: "AddLearner", nodeId, raft: `${nodeId}:9081` } })
       case "remove":
-        // One disk may be lost already. To give up another could be too many.
+        // If a disk is already lost, removing another node could cost the quorum.
         if (!isWhole(this.#world, nodeId)) return Event.TransferRequested({ to: nodeId })
         this.#removedAt = this.#schedule.now
         return Event.ChangeRequested({ change: { _tag: "Remove", nodeId } })

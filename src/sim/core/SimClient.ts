@@ -1,26 +1,44 @@
 /**
- * One client. It opens a session, renews it, and visits one lock after the other: it asks, waits, holds and releases.
- * Now and then it hangs up, pauses, ends its session, or vanishes. It obeys its own deadline. Until then the service
- * must keep its promises.
+ * The simulated clients of the core harness. A client opens a session, renews it, and repeatedly acquires, holds and
+ * releases locks. Occasionally it cancels, pauses, force-releases, ends its session, or crashes. It stops relying on
+ * its locks at its local deadline; until then, the service must honor its guarantees.
  */
-import { FencingToken } from "../../lock/Identifiers.ts"
-import type { Granted, LockReply } from "../../lock/LockReply.ts"
+import { FencingToken, type SessionHash, LockName } from "../../lock/Identifiers.ts"
+import type { Granted, LockReply, Deadlock, Notice } from "../../lock/LockReply.ts"
 import { type Wish as Asked, wishOf } from "../../lock/Wish.ts"
-import type { Holding } from "../Holdings.ts"
+import type { Holding, Holdings } from "../Holdings.ts"
 import type { Rng } from "../Rng.ts"
-import { drawRate } from "../Scenario.ts"
+import { drawRate, type Scenario } from "../Scenario.ts"
 import { broken } from "../World.ts"
-import type { ClientContext } from "./ClientContext.ts"
 import { Lease } from "./Lease.ts"
-import { drawTtl, hear, meddling, refused, takingBack } from "./Powers.ts"
 import { type Asker, type Question, SimRequest } from "./SimRequest.ts"
-import { drawWish, type SimWish } from "./SimWish.ts"
+import { drawTtl, drawWish, drawWithin, type SimWish } from "./SimWish.ts"
+import type { Schedule } from "../Schedule.ts"
+import type { SimChronicle } from "../SimChronicle.ts"
+import type { ClientLink } from "./ClientLink.ts"
+import type { SimNode } from "./SimNode.ts"
+import type { Free } from "../../lock/LockCommand.ts"
+
+export interface ClientContext {
+  readonly scenario: Scenario
+  readonly schedule: Schedule
+  readonly nodes: ReadonlyArray<SimNode>
+  readonly link: ClientLink
+  readonly holdings: Holdings
+  readonly counts: Counts
+  readonly chronicle: SimChronicle
+  /** Whether clock drift is within the bound of the timing guarantees. */
+  readonly isPunctual: boolean
+  /** Whether one of the session's locks was force-released. The session may then end before the client's deadline. */
+  readonly isTakenBack: (session: SessionHash) => boolean
+  readonly isClosing: () => boolean
+}
 
 type Kept = NonNullable<Asked["holding"]>
 
 export class SimClient {
   readonly id: string
-  /** The client does nothing more: it has vanished, or has finished. */
+  /** The client has crashed or finished. */
   isGone = false
   readonly #context: ClientContext
   readonly #rng: Rng
@@ -67,13 +85,13 @@ export class SimClient {
     })
   }
 
-  /** Gives the session up when the client's own deadline has passed. */
+  /** Gives up the session when the local deadline passes. */
   #watch(lease: Lease): void {
     const left = lease.deadline - this.#now()
     this.#context.schedule.after(Math.max(0.01, left), () => {
       if (lease.isOver || this.isGone) return
       if (this.#now() < lease.deadline) return this.#watch(lease)
-      this.#lose(lease, "has not renewed in time")
+      this.#lose(lease, "fails to renew in time")
     })
   }
 
@@ -97,15 +115,15 @@ export class SimClient {
     })
   }
 
-  /** If a node says that the session is over before the client's own deadline, the session was ended early. */
+  /** Handles an expired session. Expiry before the client's local deadline is a violation. */
   #expired(lease: Lease, reply: LockReply): boolean {
     if (reply._tag !== "SessionExpired") return false
     const { isPunctual, isTakenBack } = this.#context
     const isEarly = !lease.isOver && !lease.isEnding && this.#now() < lease.deadline
     if (isEarly && isPunctual && !isTakenBack(lease.session)) {
-      broken(`the session of ${this.id} ended ${Math.ceil(lease.deadline - this.#now())} ms before it might give up`)
+      broken(`the session of ${this.id} ended ${Math.ceil(lease.deadline - this.#now())} ms before its deadline`)
     }
-    this.#lose(lease, isEarly && isPunctual ? "has its session taken back" : "learns that its session is over")
+    this.#lose(lease, isEarly && isPunctual ? "has its session revoked" : "finds its session expired")
     return true
   }
 
@@ -114,7 +132,7 @@ export class SimClient {
     const { chronicle, counts } = this.#context
     lease.isOver = true
     counts.losses += 1
-    if (chronicle.isKept) chronicle.note("lost", `${this.id} ${why}${this.#holdings.size > 0 ? "; its locks end" : ""}`)
+    if (chronicle.isKept) chronicle.note("lost", `${this.id} ${why}${this.#holdings.size > 0 ? "; its locks are lost" : ""}`)
     this.#dropAll()
     this.#later(1, () => this.#open())
   }
@@ -159,7 +177,7 @@ export class SimClient {
     })
   }
 
-  /** Asks for a lock. When it asks again, it names the locks that the client keeps, as the library does. */
+  /** Acquires a lock. Like the client library, a retry lists the locks that the client already holds. */
   #visit(lease: Lease, goOn = (): void => this.#think(lease), holding: Kept = []): void {
     const { counts, scenario: { clients } } = this.#context
     const askedAt = this.#now()
@@ -179,7 +197,7 @@ export class SimClient {
         lock,
         owner,
         wish: wishOf(this.#now() - askedAt < clients.patienceMillis / 2 ? asked : { ...asked, holding }),
-        // The rest of the wait: a later attempt does not wait longer.
+        // The remaining wait, so that a retry does not extend the timeout.
         waitMs: Math.max(0, Math.floor(waitsUntil - this.#now())),
         ...lease.numbered(seq)
       }),
@@ -221,11 +239,11 @@ export class SimClient {
     const until = (): number => Math.min(lease.endOf(token), holdEnds)
     counts.grants += 1
     const holding: Holding = { ...wish, client: this.id, token, until, isOver: false }
-    // The grant may be over already. It is still the first outcome of its request.
+    // The grant may have expired already, but it is still the first outcome of its request.
     if (expiresInMs === 0 || until() <= this.#now()) return this.#release(lease, { ...holding, until: () => 0 }, goOn)
     this.#holdings.add(holding)
     holdings.begin(holding)
-    if (chronicle.isKept) chronicle.note("grant", `${this.id} gets ${wish.lock} with token ${token}`)
+    if (chronicle.isKept) chronicle.note("grant", `${this.id} acquires ${wish.lock} with token ${token}`)
     if (this.#rng.chance(clients.vanishRate)) return this.#vanish()
     if (this.#rng.chance(clients.pauseRate)) this.#pause(lease)
     const giveBack = (): void => {
@@ -267,7 +285,7 @@ export class SimClient {
   #vanish(): void {
     const { chronicle, counts } = this.#context
     counts.vanished += 1
-    if (chronicle.isKept) chronicle.note("client", `${this.id} vanishes, and keeps its locks until its lease ends`)
+    if (chronicle.isKept) chronicle.note("client", `${this.id} crashes; its locks remain until its lease expires`)
     this.#leave()
   }
 
@@ -296,5 +314,126 @@ export class SimClient {
   get #asker(): Asker {
     const { link, nodes, scenario: { clients: { patienceMillis } } } = this.#context
     return { nodes, link, rng: this.#rng, patienceMillis, now: this.#now, later: this.#later, awake: this.#awake }
+  }
+}
+
+/**
+ * A release of a lock that the client does not hold: another client's grant, or an expired one. It must have no effect.
+ */
+const meddling = ({ holdings: { latest: [lock, token] } }: ClientContext, { session }: Lease): Question => {
+  let attempts = 0
+  return {
+    make: (request) => ({
+      _tag: "Release",
+      request,
+      session,
+      lock: LockName.make(lock ?? "lock1"),
+      token: FencingToken.make(token)
+    }),
+    isOver: () => lock === undefined || (attempts += 1) > 1,
+    answered: () => {}
+  }
+}
+
+/** A force-release. It is never retried, because a duplicate could revoke the next holder's grant. */
+const takingBack = (context: ClientContext, rng: Rng, by: string, lock: LockName): Question => {
+  const { chronicle, counts, holdings, scenario: { clients } } = context
+  const [latest, token] = holdings.latest
+  const free: Omit<Free, "request"> = {
+    _tag: "Free",
+    lock,
+    withinMs: drawWithin(rng, clients),
+    by,
+    ...(latest === lock && rng.chance(0.5) ? { token: FencingToken.make(token) } : {}),
+    ...(rng.chance(0.3) ? { reason: "it is needed" } : {}),
+    ...(rng.chance(0.2) ? { wholeSession: true } : {}),
+    ...(rng.chance(0.1) ? { dryRun: true } : {})
+  }
+  let attempts = 0
+  return {
+    make: (request) => ({ ...free, request }),
+    isOver: () => (attempts += 1) > 1,
+    answered: (reply) => {
+      if (reply._tag !== "Freed" || free.dryRun === true) return
+      counts.takeBacks += 1
+      if (!chronicle.isKept) return
+      const from = holdings.holdersOf(lock).join(" and ") || "its holders"
+      chronicle.note("notice", `${by} force-releases ${lock} from ${from} within ${reply.endsInMs} ms`)
+    }
+  }
+}
+
+
+/** Records the revocation notices in a renewal response. */
+const hear = (
+  { chronicle, counts }: ClientContext,
+  client: string,
+  lease: Lease,
+  { notices, sentAt }: { readonly notices: ReadonlyArray<Notice>; readonly sentAt: number }
+): void => {
+  for (const notice of notices) {
+    if (!lease.noticed(notice, sentAt)) continue
+    const { by, endsInMs, lock, token } = notice
+    counts.notices += 1
+    const words = `${client} has ${endsInMs} ms to release ${lock} (token ${token}), revoked by ${by}`
+    if (chronicle.isKept) chronicle.note("notice", words)
+  }
+}
+
+const refused = (
+  { chronicle, counts }: ClientContext,
+  client: string,
+  lock: LockName,
+  { circle }: Deadlock
+): void => {
+  counts.deadlocks += 1
+  const steps = circle.map(({ label, name, token }) => `${label} ${token === null ? "waits for" : "holds"} ${name}`)
+  if (chronicle.isKept) chronicle.note("deadlock", `${client} would deadlock on ${lock}: ${steps.join(", ")}`)
+}
+
+export class Counts {
+  sessions = 0
+  grants = 0
+  releases = 0
+  hangUps = 0
+  losses = 0
+  vanished = 0
+  pauses = 0
+  /** Force-releases, revocation notices received, and deadlocks detected. */
+  takeBacks = 0
+  notices = 0
+  deadlocks = 0
+}
+
+/** All clients of a run. A crashed client is replaced. After `close`, each client finishes its work and exits. */
+export class SimClients {
+  readonly #context: ClientContext
+  readonly #rng: Rng
+  #all: ReadonlyArray<SimClient> = []
+  #count = 0
+  #isClosing = false
+
+  constructor(context: Omit<ClientContext, "isClosing">, rng: Rng) {
+    this.#context = { ...context, isClosing: () => this.#isClosing }
+    this.#rng = rng
+  }
+
+  begin(): void {
+    const { count, thinkMillisMax } = this.#context.scenario.clients
+    if (count === 0 || this.#isClosing) return
+    this.#all = this.#all.filter(({ isGone }) => !isGone)
+    while (this.#all.length < count) {
+      this.#count += 1
+      this.#all = [...this.#all, new SimClient(`client${this.#count}`, this.#rng.fork(), this.#context)]
+    }
+    this.#context.schedule.after(thinkMillisMax, () => this.begin())
+  }
+
+  close(): void {
+    this.#isClosing = true
+  }
+
+  get haveLeft(): boolean {
+    return this.#all.every(({ isGone }) => isGone)
   }
 }

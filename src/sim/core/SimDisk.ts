@@ -1,15 +1,16 @@
 /**
- * What of a node survives a crash, and what a crash in the middle of a write leaves of that write. A snapshot is a
- * file of its own: it may be there before the log refers to it.
+ * The simulated disk: the state that survives a crash, and the writes in flight. A snapshot is a separate file, so it
+ * may exist before the log refers to it.
  */
+import * as RaftLog from "../../raft/RaftLog.ts"
 import type { LogWrite } from "../../node/LogStore.ts"
 import type { HardState } from "../../raft/Action.ts"
 import { LogIndex, Term } from "../../raft/Entry.ts"
 import { ClusterId, type Member, type NodeId, type StoreId } from "../../raft/Membership.ts"
-import * as RaftLog from "../../raft/RaftLog.ts"
 import { initial, type RaftState, type Settings } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
 import type { Image } from "./SimMachine.ts"
+import type { Rng } from "../Rng.ts"
 
 /** A snapshot with its bytes. */
 export interface Stored {
@@ -32,10 +33,10 @@ export const emptyDisk = (storeId: StoreId): SimDisk => ({
 })
 
 /**
- * The states that the disk goes through in one turn: first the installed snapshot is written; then term, vote and
- * log, in one transaction. A crash leaves one of these states.
+ * The successive disk states during one turn: first the installed snapshot is written, then the term, vote and log in
+ * one transaction. A crash leaves one of these states.
  */
-export const stages = (disk: SimDisk, stored: Stored | null, write: LogWrite | null): ReadonlyArray<SimDisk> => {
+const stages = (disk: SimDisk, stored: Stored | null, write: LogWrite | null): ReadonlyArray<SimDisk> => {
   const installed = stored === null ? disk : { ...disk, stored }
   const all = write === null ? installed : { ...installed, ...after(disk, write) }
   return stored === null ? [all] : [installed, all]
@@ -52,11 +53,11 @@ const after = (
   return { log, hardState: hardState ?? disk.hardState }
 }
 
-/** Drops a snapshot that is older than the one that the leader sent meanwhile. */
-export const withNewer = (disk: SimDisk, taken: Stored | undefined): SimDisk =>
+/** Keeps a local snapshot only if it is newer than one that the leader sent in the meantime. */
+const withNewer = (disk: SimDisk, taken: Stored | undefined): SimDisk =>
   taken && taken.snapshot.index > (disk.stored?.snapshot.index ?? 0) ? { ...disk, stored: taken } : disk
 
-/** The core's state of a node that starts from this disk. */
+/** The Raft state of a node that starts from this disk. */
 export const stateOn = (
   { hardState, log, storeId, stored }: SimDisk,
   self: NodeId,
@@ -76,8 +77,8 @@ export const stateOn = (
   })
 
 /**
- * What a node makes of its disk when it starts. If the snapshot is ahead of the log, the log starts anew after the
- * snapshot, in its term at least.
+ * Crash recovery. If the snapshot is ahead of the log, the log restarts after the snapshot, and the term is raised to
+ * at least the snapshot's term.
  */
 export const recovered = (disk: SimDisk): SimDisk => {
   const { hardState, log, stored } = disk
@@ -91,3 +92,40 @@ export const recovered = (disk: SimDisk): SimDisk => {
 }
 
 const startingAfter = ({ index, term, time }: Snapshot): RaftLog.RaftLog => RaftLog.empty({ index, term, time })
+
+/** A disk with its writes in flight. Writes complete in order, and a crash leaves any of the intermediate states. */
+export class SimWrites {
+  /** The state that is guaranteed to survive a crash. */
+  disk: SimDisk
+  /** The pending states, and the number of states reached so far. */
+  #toCome: ReadonlyArray<SimDisk> = []
+  #reached = 0
+
+  constructor(disk: SimDisk) {
+    this.disk = disk
+  }
+
+  /** Returns a function to call when the write has reached the disk. */
+  begin(stored: Stored | null, write: LogWrite | null): () => void {
+    this.#toCome = [...this.#toCome, ...stages(this.#toCome.at(-1) ?? this.disk, stored, write)]
+    const end = this.#reached + this.#toCome.length
+    return () => {
+      const count = end - this.#reached
+      if (count <= 0) return
+      this.disk = this.#toCome[count - 1]!
+      this.#toCome = this.#toCome.slice(count)
+      this.#reached = end
+    }
+  }
+
+  /** Stores a snapshot that the node has taken itself. */
+  keep(taken: Stored | undefined): void {
+    this.disk = withNewer(this.disk, taken)
+    this.#toCome = this.#toCome.map((disk) => withNewer(disk, taken))
+  }
+
+  crash(rng: Rng): void {
+    this.disk = rng.pick([this.disk, ...this.#toCome])
+    this.#toCome = []
+  }
+}

@@ -1,6 +1,6 @@
 /**
- * The lock table as the state machine of a simulated node, and a hash of all its answers, which tells two histories
- * apart. An image is the bytes of a real snapshot, which are read while later entries are applied.
+ * The state machine of a simulated node: the lock table, and a hash of all its replies that distinguishes histories. An
+ * image holds the bytes of a real snapshot, which are read while later entries are applied.
  */
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { LockCommand } from "../../lock/LockCommand.ts"
@@ -16,7 +16,7 @@ export interface Image {
   readonly pieces: ReadonlyArray<Uint8Array>
 }
 
-/** The commands of an entry stay objects: the drive of whole nodes tests their encoding. */
+/** Commands are not serialized here. The node harness tests their encoding. */
 const batches = new WeakMap<Uint8Array, ReadonlyArray<LockCommand>>()
 
 export const encode = (commands: ReadonlyArray<LockCommand>): Uint8Array<ArrayBuffer> => {
@@ -32,7 +32,7 @@ export class SimMachine {
   index = 0
   hash = 0x811c9dc5
   table: LockTable = makeLockTable()
-  /** The sessions from which a lock was taken back since this machine began. */
+  /** The sessions that have had a lock force-released since this state machine was created. */
   readonly takenBack = new Set<SessionHash>()
 
   static restored({ hash, index, pieces }: Image): SimMachine {
@@ -57,7 +57,7 @@ export class SimMachine {
     return settled
   }
 
-  /** Begins an image of the present state. Call the returned function later to read its pieces. */
+  /** Starts an image of the current state. Call the returned function later to read its chunks. */
   beginImage(): () => Image {
     const { hash, index } = this
     const digest = this.table.digest()

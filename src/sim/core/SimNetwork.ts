@@ -1,20 +1,20 @@
 /**
- * Links between nodes, and what goes wrong on them: loss, repetition, delay (and with it reordering),
- * cuts in one direction or both, with the connection broken or left half-open.
+ * The simulated network between nodes, with message loss, duplication, delay and reordering, and with one-way or
+ * two-way partitions that close the connection or leave it half-open.
  *
- * It is worse than TCP: it reorders and repeats on one connection, and delivers what an older connection
- * sent. One thing it keeps, as the transport does: nothing of a disk that was replaced arrives once the
- * new one is connected.
+ * It is weaker than TCP: it reorders and duplicates within a connection, and delivers messages of earlier connections.
+ * It keeps one guarantee of the real transport: once a node has connected with a new disk, nothing that it sent with
+ * the old disk arrives.
  */
 import { Event } from "../../raft/Event.ts"
-import type { NodeId, StoreId } from "../../raft/Membership.ts"
+import type { NodeId, StoreId, Membership } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
-import { memberOf, type RaftState } from "../../raft/RaftState.ts"
+import { memberOf, type RaftState, configAt, membersOf } from "../../raft/RaftState.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
 import type { Schedule } from "../Schedule.ts"
-import { joins, judge } from "./SimAdmission.ts"
 import type { SimNode } from "./SimNode.ts"
+import { isVoter } from "../../node/peers/Admission.ts"
 
 type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
 
@@ -26,10 +26,11 @@ interface Pair {
 }
 
 interface Link {
-  /** Which of them asked to be let in. */
+  /** The ends that requested to join. */
   readonly joining: ReadonlySet<SimNode>
   /**
-   * The memberships by which both were members when they were last looked at: as long as they stand, nothing changes.
+   * The memberships under which both ends were last found to be members. Admission is not rechecked until one of them
+   * changes.
    */
   settled: readonly [RaftState["configs"], RaftState["configs"]] | undefined
 }
@@ -49,7 +50,7 @@ export class SimNetwork {
   readonly #rng: Rng
   /** Called when a node learns from a peer that it was removed. */
   readonly #dismissed: (node: SimNode) => void
-  /** What each end knows: its present link, and the store that was last at the other end. */
+  /** Each end's view: its current link, and the peer's last known store. */
   readonly #seen = new Map<number, Link>()
   readonly #stores = new Map<number, StoreId>()
   readonly #cuts = new Set<number>()
@@ -72,9 +73,7 @@ export class SimNetwork {
     this.#dismissed = context.dismissed
   }
 
-  /**
-   * Connects all pairs that are not connected, again and again, and ends links to peers that are no longer admitted.
-   */
+  /** Periodically connects disconnected pairs, and closes links to peers that are no longer admitted. */
   dial(): void {
     for (const pair of this.#pairs) if (!isSettled(pair)) this.#meet(pair)
     this.#schedule.after(25, () => this.dial())
@@ -111,7 +110,7 @@ export class SimNetwork {
     this.#deliver(from, storeId, peer, message)
   }
 
-  /** The bytes of a snapshot take longer than a message. If they do not arrive, the sender learns of it. */
+  /** A snapshot transfer takes longer than a message, and the sender is notified if it fails. */
   sendSnapshot(from: SimNode, to: NodeId, message: InstallSnapshot): void {
     const peer = this.#byId.get(to)!
     const { life } = from
@@ -144,7 +143,7 @@ export class SimNetwork {
     this.#cuts.clear()
   }
 
-  /** The node is down, and its connections with it. */
+  /** Drops the connections of a node that has crashed. */
   crashed(node: SimNode): void {
     for (const peer of this.#nodes) {
       if (peer === node) continue
@@ -162,7 +161,7 @@ export class SimNetwork {
       return
     }
     this.#schedule.after(this.#delay(), () => {
-      // An object literal, because there is one for every message that arrives.
+      // A plain object literal, because this runs for every delivered message.
       if (this.#hearsStore(to, from, storeId)) to.offer({ _tag: "Received", from: from.id, message })
     })
   }
@@ -210,14 +209,14 @@ export class SimNetwork {
     }
   }
 
-  /** A node that joins a cluster names some of its nodes, or it would not find them. */
+  /** The peers that a node advertises. A joining node must list some of the cluster's nodes in order to find them. */
   #listOf({ members }: SimNode): ReadonlyArray<NodeId> {
     const { learners, voters } = this.#scenario
     const cluster = this.#nodes.slice(0, voters + learners).map(({ id }) => id)
     return members.length === 0 ? cluster : members.map(({ nodeId }) => nodeId)
   }
 
-  /** Each end notices the break at its own time. */
+  /** The two ends detect the disconnection at different times. */
   #break(pair: Pair, first: SimNode): void {
     const { link } = pair
     pair.link = undefined
@@ -234,7 +233,7 @@ export class SimNetwork {
   }
 }
 
-/** Long enough for a message to arrive some terms later. */
+/** Long enough for a message to arrive several terms later. */
 const lateMillisMax = 1000
 
 /** Greater than the number of nodes. */
@@ -243,3 +242,28 @@ const isSettled = ({ a, b, link }: Pair): boolean =>
   link?.settled !== undefined && link.settled[0] === a.state?.configs && link.settled[1] === b.state?.configs
 
 const way = (from: SimNode, to: SimNode): number => from.at * stride + to.at
+
+/**
+ * Mirrors the real node's peer admission: it admits members, nodes that request to join, and nodes that a later
+ * membership may include. Unlike the real node, it admits a member with any store.
+ */
+const judge = (self: RaftState, peer: SimNode, isJoining: boolean): "admitted" | "unknown" | "removed" => {
+  const { disk: { storeId }, id, state } = peer
+  if (memberOf(self, id) || membersOf(self).length === 0) return "admitted"
+  // Until the removal is committed, the cluster may need the removed node, and the node has to learn of it.
+  if (isLeading(self, id) || names(configAt(self, self.commitIndex)?.membership, id)) return "admitted"
+  if (isJoining) return self.configs.some(({ membership }) => names(membership, id, storeId)) ? "removed" : "admitted"
+  // The peer has entries that are not known to be committed here, and one of them may add it.
+  const lastIndex = state?.log.lastIndex ?? 0
+  if (lastIndex > self.commitIndex) return "admitted"
+  return lastIndex === 0 ? "unknown" : "removed"
+}
+
+/** Whether a node requests to join. It does so until its log lists it as a voter with its current store. */
+const joins = ({ asks, members, state }: SimNode): boolean =>
+  asks && members.length === 0 && !(state && isVoter(state))
+
+const isLeading = ({ role }: RaftState, id: NodeId): boolean => role._tag === "Leader" && role.progress.has(id)
+
+const names = (membership: Membership | undefined, id: NodeId, store?: StoreId): boolean =>
+  membership?.members.some(({ nodeId, storeId }) => nodeId === id && (store ?? storeId) === storeId) === true

@@ -1,6 +1,6 @@
 /**
- * One simulated node: the product's own turns (`node/Turn.ts`) over a disk, a clock and an inbox of the simulation's.
- * It does the tasks of each turn one after the other, and a write takes its time. A crash loses what was not synced.
+ * One simulated node: the production turn logic (`node/Turn.ts`) with a simulated disk, clock and inbox. It performs
+ * the tasks of each turn in order, and writes take time. A crash loses unsynced data.
  */
 import { Queue } from "effect"
 import { RequestId } from "../../lock/Identifiers.ts"
@@ -18,14 +18,32 @@ import type { RaftMessage } from "../../raft/RaftMessage.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
 import type { Rng } from "../Rng.ts"
-import { drawRate } from "../Scenario.ts"
-import type { NodeContext } from "./NodeContext.ts"
-import { emptyDisk, recovered, type SimDisk, stateOn, type Stored } from "./SimDisk.ts"
+import { drawRate, type Scenario } from "../Scenario.ts"
+import { emptyDisk, recovered, type SimDisk, stateOn, type Stored, SimWrites } from "./SimDisk.ts"
 import { type Image, SimMachine } from "./SimMachine.ts"
 import { type Answer, makeReplica, refuseUnsent, submit, takeAll } from "./SimReplica.ts"
 import { SimTaking } from "./SimTaking.ts"
-import { SimWrites } from "./SimWrites.ts"
 import { Timers } from "./Timers.ts"
+import type { Schedule } from "../Schedule.ts"
+
+/** Receives a node's activity, for the invariants, the statistics and the network. */
+export interface Listener {
+  readonly turned: (node: SimNode, before: RaftState, actions: ReadonlyArray<Action>) => void
+  readonly sends: (node: SimNode, action: Extract<Action, { _tag: "Send" | "SendAfterSync" }>) => void
+  readonly sendsSnapshot: (node: SimNode, action: Extract<Action, { _tag: "SendSnapshot" }>) => void
+  readonly restarted: (node: SimNode) => void
+}
+
+export interface NodeContext {
+  /** Transforms a write before it reaches the disk. This is the identity unless a test injects a fault. */
+  readonly spoil: (write: LogWrite) => LogWrite
+  readonly scenario: Scenario
+  readonly members: ReadonlyArray<Member>
+  readonly asks: boolean
+  readonly schedule: Schedule
+  readonly rng: Rng
+  readonly listener: Listener
+}
 
 type Writing = Extract<Task, { readonly _tag: "Write" }>
 
@@ -39,35 +57,35 @@ export class SimNode {
   /** Undefined while the node is down. */
   state: RaftState | undefined
   wipes = 0
-  /** The members that it starts with. A node that starts with none may ask to join. */
+  /** The initial member list. A node that starts without one may request to join. */
   members: ReadonlyArray<Member>
   asks: boolean
-  /** Starts at which the snapshot was ahead of the log, because a crash came between the two writes. */
+  /** The number of restarts at which the snapshot was ahead of the log, after a crash between the two writes. */
   resets = 0
   pausedUntil = 0
-  /** No write reaches the disk before this time: the disk is full, or hangs. */
+  /** No write completes before this time, because the disk is full or stalled. */
   stuckUntil = 0
   syncMillisMax: number
-  /** Counts lives: what an earlier life has scheduled does nothing. */
+  /** The incarnation number. Tasks scheduled by an earlier incarnation are ignored. */
   life = 0
   readonly #context: NodeContext
   readonly #rng: Rng
   readonly #timers: Timers
   #writes: SimWrites
-  /** The node's milliseconds in one of real time, and how far its clock was set back. */
+  /** The rate of the node's clock relative to real time, and the sum of its backward steps. */
   readonly #clockRate: number
   #clockBack = 0
   #replica: Replica | undefined
-  /** The turn that is under way, and the requests that came with it. */
+  /** The turn in progress, and the requests submitted in it. */
   #tasks: ReturnType<typeof turn> | undefined
   #submitted: ReadonlyArray<Pending> = []
   #requests = 0
-  /** How long this turn has worked so far, by the node's own clock. */
+  /** The processing time of the current turn so far, on the node's clock. */
   #workedMillis = 0
   #isBusy = false
   #isWoken = false
   readonly #taking: SimTaking
-  /** The bytes of snapshots that came with a message. */
+  /** The data of snapshots received from the leader. */
   #received = new WeakMap<Snapshot, Image>()
 
   constructor(id: NodeId, at: number, context: NodeContext) {
@@ -123,7 +141,7 @@ export class SimNode {
     this.#context.listener.restarted(this)
   }
 
-  /** A write that was under way is on the disk in whole, in part, or not at all. */
+  /** A write in flight is persisted completely, partially, or not at all. */
   crash(): void {
     this.#writes.crash(this.#rng)
     this.state = undefined
@@ -145,7 +163,7 @@ export class SimNode {
     this.#inThisLife(millis, () => this.#wake())
   }
 
-  /** Monotonic clocks do not go back. If a broken machine's clock does, that must do no harm either. */
+  /** A monotonic clock should never go backward, but a faulty one must not compromise safety. */
   setClockBack(millis: number): void {
     this.#clockBack += millis
   }
@@ -156,7 +174,7 @@ export class SimNode {
     this.#wake()
   }
 
-  /** A client's request. A node that is down gives no answer. Every copy that arrives is a request of its own. */
+  /** Submits a client request. A node that is down does not respond. Each duplicate gets its own request ID. */
   submit(make: (request: RequestId) => LockCommand, answer: (answer: Answer) => void): RequestId | undefined {
     if (!this.#replica) return undefined
     const request = RequestId.make(`${this.id}-${this.life}/${this.#requests += 1}`)
@@ -165,12 +183,12 @@ export class SimNode {
     return request
   }
 
-  /** The client has hung up: takes the attempt back if it is not answered yet. */
+  /** Cancels an attempt whose client has disconnected, unless it has already completed. */
   hangUp(attempt: RequestId, abandon: (request: RequestId) => LockCommand): void {
     if (this.#replica?.requests.get(attempt)) this.submit(abandon, () => {})
   }
 
-  /** A snapshot with all its bytes. */
+  /** Receives a complete snapshot. */
   receive(from: NodeId, message: InstallSnapshot, image: Image): void {
     this.#received.set(message.snapshot, image)
     this.offer(Event.Received({ from, message }))
@@ -180,7 +198,7 @@ export class SimNode {
     return StoreId.make(`store-${this.id}-${this.wipes}`)
   }
 
-  /** In whole microseconds, as `Timer.monotonicMillis` gives it. */
+  /** The local time, with the microsecond resolution of the real monotonic clock. */
   #now(): number {
     const millis = this.#context.schedule.now * this.#clockRate - this.#clockBack + this.#workedMillis
     return Math.floor(millis * 1000) / 1000
@@ -200,7 +218,7 @@ export class SimNode {
     const [replica, state] = [this.#replica, this.state]
     if (!replica || !state) return
     this.#isBusy = true
-    // The snapshot is on the disk before the core knows of it.
+    // A snapshot must be on disk before the core is notified of it.
     this.#writes.keep(this.#taking.next())
     const batch = dispatch(replica, takeAll(replica.inbox))
     this.#submitted = batch.submitted
@@ -208,7 +226,7 @@ export class SimNode {
     this.#goOn()
   }
 
-  /** Does one task after the other, until one has to wait or the turn is over. */
+  /** Performs tasks until one has to wait or the turn ends. */
   #goOn(): void {
     let endsLater = false
     for (let next = this.#tasks!.next(); next.done !== true; next = this.#tasks!.next(endsLater)) {
@@ -248,10 +266,10 @@ export class SimNode {
     })
   }
 
-  /** The turn goes on, and so do later ones. */
+  /** Writes in the background while this turn and later ones continue. */
   #writeBeside({ write }: Writing): void {
     const { index, term } = write!.entries.at(-1)!
-    // So slow that its followers are often quicker.
+    // Slowed down so that followers often persist the entry first.
     this.#begin(write, null, () => this.offer(Event.Persisted({ term, index })), 4)
   }
 
@@ -278,7 +296,7 @@ export class SimNode {
     this.#wake()
   }
 
-  /** Applying an entry takes no time as a rule, and now and then longer than one turn may spend on it. */
+  /** Applying an entry is usually instantaneous, but occasionally exceeds the time budget of a turn. */
   #work(): void {
     if (this.#rng.chance(0.02)) this.#workedMillis += 11
   }

@@ -1,6 +1,6 @@
 /**
- * A replica of the product without a host around it: no links, no stores, and the simulation's own clock and state
- * machine. A turn needs no more: `SimNode` takes the turns and does their tasks.
+ * A production replica without links or stores, using the simulation's clock and state machine. That is all that a turn
+ * needs: `SimNode` runs the turns and performs their tasks.
  */
 import { Effect, Queue } from "effect"
 import type { RequestId } from "../../lock/Identifiers.ts"
@@ -76,7 +76,7 @@ const lockStoreOf = ({ applied, machine }: Place): LockStore["Service"] => ({
   nextDeadline: () => machine().table.nextDeadline(),
   hasSessions: () => machine().table.hasSessions,
   heldBackMillis: () => machine().table.heldBackMillis,
-  // All nodes are of this release, though no link has said so.
+  // All nodes run the current release, although no handshake has reported that.
   format: () => 4,
   answer: unasked,
   place: unasked,
@@ -89,12 +89,12 @@ const lockStoreOf = ({ applied, machine }: Place): LockStore["Service"] => ({
   restoring: unasked
 })
 
-/** The simulation sends only commands of clients, and takes its snapshots itself. */
+/** The simulation sends only client commands, and takes its own snapshots. */
 const unasked = () => {
-  throw new Error("nobody asks a simulated node for that")
+  throw new Error("not supported by a simulated node")
 }
 
-/** The reply, or the reason why the node did nothing. */
+/** The reply, or the reason why the node rejected the request. */
 export type Answer = LockReply | { readonly _tag: "NotLeader" }
 
 export const submit = (

@@ -1,6 +1,5 @@
 /**
- * One request of a client until it is answered. The client sends it to one node after the other, each time as a new
- * attempt. The first answer counts.
+ * A client request with its retries. Each attempt may go to a different node, and the first response wins.
  */
 import type { RequestId } from "../../lock/Identifiers.ts"
 import type { LockCommand } from "../../lock/LockCommand.ts"
@@ -10,26 +9,26 @@ import type { Abandon, Call, ClientLink } from "./ClientLink.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { Answer } from "./SimReplica.ts"
 
-/** What a request needs of its client. */
+/** What a request needs from its client. */
 export interface Asker {
   readonly nodes: ReadonlyArray<SimNode>
   readonly link: ClientLink
   readonly rng: Rng
   readonly patienceMillis: number
   readonly now: () => number
-  /** Runs it after so long by the client's own clock, and not while the client is paused. */
+  /** Schedules a callback on the client's clock, deferred while the client is paused. */
   readonly later: (millis: number, run: () => void) => void
-  /** Runs it at once, or when the client's pause ends. */
+  /** Runs a callback now, or when the client's pause ends. */
   readonly awake: (run: () => void) => void
 }
 
 export interface Question {
   readonly make: (request: RequestId) => LockCommand
-  /** Called with the first answer and the time at which its attempt was sent. */
+  /** Called with the first response and the time at which its attempt was sent. */
   readonly answered: (reply: LockReply, sentAt: number) => void
-  /** Whether the answer is of no interest any more. */
+  /** Whether the response is no longer needed. */
   readonly isOver: () => boolean
-  /** Takes an attempt back, for requests that allow it. */
+  /** Cancels an attempt, for requests that support it. */
   readonly abandon?: Abandon
 }
 
@@ -38,7 +37,7 @@ export class SimRequest {
   readonly #question: Question
   readonly #calls: Array<Call> = []
   #isAnswered = false
-  /** Counts attempts: a timer of an earlier attempt does nothing. */
+  /** The current attempt number. Timers of earlier attempts are ignored. */
   #attempt = 0
 
   constructor(asker: Asker, question: Question) {
@@ -47,7 +46,7 @@ export class SimRequest {
     this.#send()
   }
 
-  /** Withdraws all attempts. An answer that still comes is ignored. */
+  /** Cancels all attempts, and ignores any later response. */
   hangUp(): void {
     this.#isAnswered = true
     const { abandon } = this.#question
@@ -59,7 +58,7 @@ export class SimRequest {
     const { awake, later, link, nodes, now, patienceMillis, rng } = this.#asker
     const attempt = this.#attempt += 1
     const sentAt = now()
-    // Mostly the client knows the leader.
+    // The client usually knows the leader.
     const leader = rng.chance(0.7) ? nodes.find(({ isLeader }) => isLeader) : undefined
     const again = (): void => {
       if (this.#attempt === attempt) this.#send()
@@ -68,7 +67,7 @@ export class SimRequest {
       awake(() => {
         if (this.#isAnswered) return
         if (answer._tag === "NotLeader") return later(rng.between(5, 40), again)
-        // This answers an older attempt, which a newer one has replaced.
+        // A newer attempt has replaced this one.
         if (answer._tag === "Superseded") return
         this.#isAnswered = true
         this.#question.answered(answer, sentAt)

@@ -1,6 +1,5 @@
 /**
- * The snapshots that a simulated node takes of itself now and then, while it goes on applying entries. The write to the
- * disk takes a while.
+ * Takes periodic snapshots of a simulated node. The write takes time, during which the node keeps applying entries.
  */
 import { snapshotAt } from "../../raft/Compaction.ts"
 import { LogIndex } from "../../raft/Entry.ts"
@@ -23,10 +22,10 @@ export class SimTaking {
   readonly #everyMillis: number
   readonly #rng: Rng
   readonly #later: (millis: number, run: () => void) => void
-  /** A snapshot that is complete, and of which the core does not know yet. */
+  /** A completed snapshot that the core has not been notified of yet. */
   #taken: Stored | undefined
 
-  /** `later` does nothing if the node has crashed meanwhile. With 0 for `everyMillis` no snapshot is taken. */
+  /** `later` must drop its callback if the node crashes. An `everyMillis` of 0 disables snapshots. */
   constructor(node: Node, everyMillis: number, rng: Rng, later: (millis: number, run: () => void) => void) {
     this.#node = node
     this.#everyMillis = everyMillis

@@ -1,10 +1,10 @@
 /**
- * What a client asks for in one visit. Each lock is of one kind: exclusive, for readers and writers, or a semaphore.
+ * Generates the parameters of simulated client requests. Each lock has a fixed kind: exclusive, read-write, or
+ * semaphore.
  */
 import { LockName } from "../../lock/Identifiers.ts"
 import type { Rng } from "../Rng.ts"
 import type { Clients, Scenario } from "../Scenario.ts"
-import { drawWithin } from "./Powers.ts"
 
 export interface SimWish {
   readonly lock: LockName
@@ -40,8 +40,8 @@ const kinds = ["exclusive", "rw", "semaphore"] as const
 export const permitsMax = 4
 
 /**
- * Some wishes take the lock back from its holders, want more than one permit, or change the limit. Some send 0 for a
- * field that their program has not set, and must take nothing back.
+ * Some acquires force-release the current holders, take several permits, or resize the semaphore. Some send 0 for
+ * `takeBackMs`, as a program does for an unset field, which must not revoke anything.
  */
 const drawPowers = (
   rng: Rng,
@@ -52,7 +52,7 @@ const drawPowers = (
   const within = rng.chance(clients.powerRate) ? drawWithin(rng, clients) : undefined
   const takeBack = within === undefined ? {} : { takeBackMs: visit % 3 === 0 ? 0 : within }
   if (kind === "rw") return takeBack
-  // A lock with a limit of 1 refuses another one, unless it is idle.
+  // A lock with a limit of 1 rejects a different limit unless it is idle.
   const wantsOther = rng.chance(kind === "semaphore" ? clients.powerRate : clients.powerRate / 4)
   const resize = wantsOther ? { resize: true, permits: rng.between(2, permitsMax) } : {}
   const most = resize.permits ?? (kind === "semaphore" ? 2 : 1)
@@ -62,3 +62,11 @@ const drawPowers = (
     ...(most > 1 && rng.chance(clients.powerRate) ? { take: rng.between(2, most) } : {})
   }
 }
+
+/** The grace period of a force-release. With 0, the holder may not notice that it has lost the lock. */
+export const drawWithin = (rng: Rng, { takesAtOnce, ttlMillis }: Clients): number =>
+  takesAtOnce && rng.chance(0.3) ? 0 : rng.between(1, Math.floor(1.5 * ttlMillis))
+
+/** Some renewals change the TTL, but never to more than the session's initial TTL. */
+export const drawTtl = (rng: Rng, { powerRate, ttlMillis }: Clients): { readonly ttlMs: number } | undefined =>
+  powerRate > 0 && rng.chance(0.2) ? { ttlMs: rng.pick([Math.ceil(ttlMillis / 2), ttlMillis]) } : undefined

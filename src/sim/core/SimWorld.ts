@@ -1,6 +1,6 @@
 /**
- * The world of the core's drive: its nodes, and what only this drive has to know of them to judge which disks may be
- * lost, and what the history has led to.
+ * The global state of the core harness. It extends `World` with what is needed to decide which disks may be lost, and
+ * with the reference state machine.
  */
 import type { World } from "../World.ts"
 import type { SimMachine } from "./SimMachine.ts"
@@ -8,9 +8,9 @@ import type { SimNode } from "./SimNode.ts"
 
 export interface SimWorld extends World {
   readonly nodes: ReadonlyArray<SimNode>
-  /** How many empty disks found a cluster. */
+  /** The number of empty nodes that bootstrap the cluster. */
   readonly founders: number
-  /** Whether a removal may be under way: then the loss of a disk as well could be one loss too many. */
+  /** Whether a removal may be in flight, in which case losing a disk as well could cost the quorum. */
   readonly isShrinking: () => boolean
   /** A lock table that has applied the whole history. */
   readonly reference: SimMachine

@@ -1,35 +1,32 @@
 /**
- * One run: a cluster of pure cores with lock tables and clients, under the faults of its scenario, with every
- * invariant checked after every step. Then everything is mended, and the cluster must recover and answer every client
- * that still waits.
+ * The core harness: one run of a cluster of Raft cores with lock tables and clients, under the scenario's faults, with
+ * every invariant checked after every step. Then all faults are healed, and the cluster must recover and respond to
+ * every waiting client.
  *
- * The same scenario gives the same run, step by step.
+ * A run is deterministic: the same scenario always produces the same steps.
  */
+import * as LockRules from "./LockRules.ts"
+import * as ReplicatedClock from "../invariants/ReplicatedClock.ts"
 import { identity } from "effect"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import { Event } from "../../raft/Event.ts"
 import { type Member, NodeId } from "../../raft/Membership.ts"
 import { Holdings } from "../Holdings.ts"
 import { rulesOf } from "../invariants/all.ts"
-import * as ReplicatedClock from "../invariants/ReplicatedClock.ts"
 import { Rng } from "../Rng.ts"
 import { isReliable, type Scenario } from "../Scenario.ts"
 import { Schedule } from "../Schedule.ts"
-import { type SimChronicle, unread } from "../SimChronicle.ts"
-import { tell } from "../telling.ts"
+import { type SimChronicle, unread, tell } from "../SimChronicle.ts"
 import { Violation } from "../Violation.ts"
 import type { Turn } from "../World.ts"
-import type { ClientContext } from "./ClientContext.ts"
+import { type ClientContext, Counts, SimClients } from "./SimClient.ts"
 import { ClientLink } from "./ClientLink.ts"
 import { Faults } from "./Faults.ts"
-import * as LockRules from "./LockRules.ts"
-import type { Listener, NodeContext } from "./NodeContext.ts"
+import { type Listener, type NodeContext, SimNode } from "./SimNode.ts"
 import { Operator } from "./Operator.ts"
 import { recover } from "./recovery.ts"
-import { Counts, SimClients } from "./SimClients.ts"
 import { commandsOf, encode, SimMachine } from "./SimMachine.ts"
 import { SimNetwork } from "./SimNetwork.ts"
-import { SimNode } from "./SimNode.ts"
 import { permitsMax } from "./SimWish.ts"
 import type { SimWorld } from "./SimWorld.ts"
 import { Tally } from "./Tally.ts"
@@ -108,7 +105,7 @@ interface Parts {
   operator: Operator
 }
 
-/** Shows every step of every node to all invariants, and to the other parts that follow it. */
+/** Reports every step of every node to the invariants, the statistics, the operator and the fault injector. */
 const watch = (world: SimWorld, scenario: Scenario, tally: Tally, chronicle: SimChronicle, parts: Parts): Listener => {
   const rules = rulesOf<SimNode>(world, [ReplicatedClock.make(world, scenario.clockSpread), LockRules.make(world)])
   return {
@@ -120,7 +117,7 @@ const watch = (world: SimWorld, scenario: Scenario, tally: Tally, chronicle: Sim
       parts.operator.turned(node)
       if (before.role._tag !== "Leader" && node.isLeader) parts.faults.elected(node)
       if (actions.some(({ _tag }) => _tag === "InstallSnapshot")) parts.faults.installing(node)
-      if (parts.network.sent > messagesMax(scenario)) throw new Error("livelock: nodes answer each other without end")
+      if (parts.network.sent > messagesMax(scenario)) throw new Error("livelock: nodes exchange messages endlessly")
     },
     sends: (node, { message, to }) => {
       rules.sends(node, to, message)
@@ -134,7 +131,7 @@ const watch = (world: SimWorld, scenario: Scenario, tally: Tally, chronicle: Sim
   }
 }
 
-/** Many times as many as in the busiest run. */
+/** Far more than the busiest correct run sends. */
 const messagesMax = ({ faultyMillis }: Scenario): number => 40 * (faultyMillis + 10_000)
 
 const clientsOf = (
@@ -166,8 +163,9 @@ const clientsOf = (
 }
 
 /**
- * Only voters found a cluster. Learners start without a list of members, and ask to join. So does half of the spares,
- * unless these have a list of all founders and spares, as after a setting that was changed for them alone.
+ * Only voters bootstrap the cluster. Learners start without a member list and request to join. So do half of the
+ * spares, unless `hasLongLists` gives them a list of all voters and spares, as if only their configuration had been
+ * updated.
  */
 const nodesOf = (context: Omit<NodeContext, "members" | "asks" | "rng">, rng: Rng): ReadonlyArray<SimNode> => {
   const { hasLongLists, learners, spares, voters } = context.scenario
@@ -186,7 +184,7 @@ const nodesOf = (context: Omit<NodeContext, "members" | "asks" | "rng">, rng: Rn
   })
 }
 
-/** Every node that believes it is the leader gets work, deposed or not. */
+/** Sends background load to every node that considers itself leader, even if it has been deposed. */
 const load = ({ nodes }: SimWorld, scenario: Scenario, schedule: Schedule, rng: Rng): void => {
   let count = 0
   const every = (millis: number, event: () => Event): void =>

@@ -1,6 +1,6 @@
 /**
- * Counts what happened in a run, so that an empty one is noticed: a simulation without elections, crashes and commits
- * proves nothing. A hash of all steps tells two runs apart.
+ * The statistics of a run. They expose vacuous runs: a simulation without elections, crashes and commits proves
+ * nothing. A hash of all steps distinguishes runs.
  */
 import type { Action } from "../../raft/Action.ts"
 import type { Entry } from "../../raft/Entry.ts"
@@ -8,7 +8,7 @@ import type { Member } from "../../raft/Membership.ts"
 import { membersOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Turn } from "../World.ts"
 import type { Faults } from "./Faults.ts"
-import type { Counts } from "./SimClients.ts"
+import type { Counts } from "./SimClient.ts"
 import type { SimNetwork } from "./SimNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 
@@ -28,7 +28,7 @@ export class Tally {
   pauses = 0
   stuckDisks = 0
   clockSteps = 0
-  /** What clients did, and how it ended. */
+  /** Client activity and outcomes. */
   sessions = 0
   grants = 0
   releases = 0
@@ -40,7 +40,7 @@ export class Tally {
   notices = 0
   deadlocks = 0
   /**
-   * Changes of the membership by kind; nodes that learned of their removal; transfers, and the elections after them.
+   * Membership changes by kind, nodes that learned of their removal, leadership transfers, and the resulting elections.
    */
   additions = 0
   promotions = 0
@@ -58,7 +58,7 @@ export class Tally {
   installs = 0
   installsKeepingLog = 0
   compactions = 0
-  /** Starts at which the snapshot was ahead of the log. */
+  /** Restarts at which the snapshot was ahead of the log. */
   resets = 0
   recoveryMillisMax = 0
   hash = 0x811c9dc5
@@ -96,7 +96,7 @@ export class Tally {
     this.#mix(actions.length)
   }
 
-  /** A leader has appended an entry: counts how it changes the membership. */
+  /** Counts the membership change, if any, in an entry that a leader has appended. */
   #appended(before: RaftState, { index, payload }: Entry): void {
     if (payload._tag !== "Config" || index === 1) return
     const [was, is] = [membersOf(before), payload.membership.members]
@@ -132,7 +132,7 @@ export class Tally {
     this.#mix(other.hash)
   }
 
-  /** The counts that are still 0. A run, or many together, must have seen all of them to prove anything. */
+  /** The counters that are still 0. A set of runs has full coverage only if there are none. */
   missing(kinds: ReadonlyArray<Counted> = counted): ReadonlyArray<Counted> {
     return kinds.filter((key) => this[key] === 0)
   }

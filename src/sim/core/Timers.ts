@@ -1,20 +1,20 @@
 /**
- * The timers of one node, by its own clock: elections, heartbeats, checks of the quorum, and the tick that moves the
- * replicated clock when no entry does. A timer of an earlier life or role does nothing.
+ * The timers of one node, on its local clock: elections, heartbeats, quorum checks, and the tick that advances the
+ * replicated clock while there are no entries. Timers of an earlier incarnation or role are ignored.
  */
 import type { Term } from "../../raft/Entry.ts"
 import { Event } from "../../raft/Event.ts"
 import type { Rng } from "../Rng.ts"
 import type { Timings } from "../Scenario.ts"
 
-/** What the timers need of their node. */
+/** What the timers need from their node. */
 export interface Ticking {
   readonly offer: (event: Event) => void
   readonly tickDue: () => void
   readonly leads: (term: Term) => boolean
-  /** The node's own clock. It is not set back when the clock of the leases is. */
+  /** The node's local clock. Unlike the lease clock, it never steps backward. */
   readonly now: () => number
-  /** Runs it after so long by the node's clock, unless the node has crashed by then. */
+  /** Schedules a callback on the node's clock. A crash cancels it. */
   readonly later: (millis: number, run: () => void) => void
 }
 
@@ -36,7 +36,7 @@ export class Timers {
     this.#tick = new Alarm(node, () => node.tickDue())
   }
 
-  /** A node starts: drops the timers of its earlier life. */
+  /** Cancels the timers of the previous incarnation. */
   restart(): void {
     for (const alarm of [this.#silent, this.#timeout, this.#tick]) alarm.forget()
   }
@@ -46,7 +46,7 @@ export class Timers {
     const timeout = after === "timeout"
       ? this.#rng.between(electionMillisMin, electionMillisMax)
       : this.#rng.between(lostLeaderMillisMin, lostLeaderMillisMax)
-    // Now and then an older timer fires all the same: the core must ignore it as stale.
+    // Occasionally a superseded timer fires anyway, and the core must ignore it.
     if (this.#rng.chance(0.05)) {
       this.#node.later(electionMillisMin, () => this.#node.offer(Event.ElectionTimedOut({ arming })))
     }
@@ -60,7 +60,7 @@ export class Timers {
     this.#every(term, this.#timings.electionMillisMin, Event.QuorumCheckDue({ term }))
   }
 
-  /** Sets the tick; Infinity is never. */
+  /** Schedules the tick. Infinity cancels it. */
   setTick(millis: number): void {
     this.#tick.set(millis)
   }
@@ -75,14 +75,14 @@ export class Timers {
 }
 
 /**
- * A timer that is set anew far more often than it fires. A new setting only moves `#dueAt`; the timer checks it when
- * an earlier setting is due.
+ * A timer that is reset far more often than it fires. A reset only moves `#dueAt`, which is checked when the earlier
+ * deadline arrives.
  */
 class Alarm {
   readonly #node: Ticking
   readonly #fire: () => void
   #dueAt = Infinity
-  /** When it checks next. A newer check voids the earlier ones. */
+  /** The time of the next check. Scheduling a check cancels the earlier ones. */
   #looksAt = Infinity
   #looks = 0
 

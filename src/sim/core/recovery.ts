@@ -1,16 +1,16 @@
 /**
- * The second phase of a run. Nothing goes wrong any more, and within a bounded time a leader commits, every node is
- * up to date, and every client has its answer and has left. The leases of vanished clients have ended, so no lock is
- * held.
+ * The recovery phase of a run, which checks liveness. Within a bounded time after the last fault, a leader must commit,
+ * every node must catch up, and every client must receive its response and exit. The leases of crashed clients must
+ * expire, leaving no lock held.
  */
 import type { Member } from "../../raft/Membership.ts"
 import { type Scenario, slowestRate } from "../Scenario.ts"
 import type { Schedule } from "../Schedule.ts"
-import type { SimClients } from "./SimClients.ts"
+import type { SimClients } from "./SimClient.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { SimWorld } from "./SimWorld.ts"
 
-/** The longest that a mended cluster may take to elect a leader, commit, and bring every node up to date. */
+/** The time allowed for a healed cluster to elect a leader, commit, and bring every node up to date. */
 const recoveryMillisMax = 6000
 
 /** Waits until the cluster has recovered, and returns how long that took. */
@@ -21,12 +21,12 @@ export const recover = (world: SimWorld, scenario: Scenario, schedule: Schedule,
   if (!wait(schedule, recoveryMillisMax, settled)) throw new Error(`no recovery: ${nodes.map(describe).join("; ")}`)
   clients.close()
   const served = () => clients.haveLeft && nodes.every((node) => node.isUp)
-  if (!wait(schedule, servedMillisMax(scenario), served)) throw new Error("a client waits for ever, and all is mended")
+  if (!wait(schedule, servedMillisMax(scenario), served)) throw new Error("a client still waits after recovery")
   const { table } = world.reference
   const locks = () => table.locks({ limit: 1 }, table.time).locks
   if (!wait(schedule, leaseMillisMax(scenario), () => !table.hasSessions && locks().length === 0)) {
     const [sessions, held] = [table.sessions({ limit: 1 }, table.time), locks()].map((one) => JSON.stringify(one))
-    throw new Error(`a lease does not end: ${sessions} ${held}`)
+    throw new Error(`a lease never expires: ${sessions} ${held}`)
   }
   return schedule.now - scenario.faultyMillis
 }
@@ -41,8 +41,8 @@ const wait = (schedule: Schedule, millisMax: number, isDone: () => boolean): boo
 }
 
 /**
- * The longest wait: a queue of all clients, each of which holds as long as it may, behind a lease of a client that
- * has just vanished.
+ * The worst-case wait: all clients are queued behind the lease of a client that has just crashed, and each holds the
+ * lock for the maximum time.
  */
 const servedMillisMax = (scenario: Scenario): number => {
   const { count, holdMillisMax, patienceMillis, powerRate, thinkMillisMax, ttlMillis, waitMillisMax } = scenario.clients
@@ -52,13 +52,13 @@ const servedMillisMax = (scenario: Scenario): number => {
   return longest / slowestRate(scenario) + 1000
 }
 
-/** A TTL by the slowest clock, a tick, an election, and a lock-delay on top. */
+/** One TTL on the slowest clock, plus a tick, an election and a lock-delay. */
 const leaseMillisMax = (scenario: Scenario): number => {
   const { clients: { ttlMillis }, timings } = scenario
   return ttlMillis / slowestRate(scenario) + 2 * timings.clockTickMillis + timings.electionMillisMax + 500
 }
 
-/** A member has all entries committed since. A node that asked to join is a voter, if the cluster can risk that. */
+/** Whether a member has committed past the healing, and a joining node has become a voter unless that is unsafe. */
 const isSettled = (world: SimWorld, { asks, disk, id, members, state }: SimNode, mended: number): boolean => {
   const known = world.configs.at(-1)?.membership.members ?? []
   const member = known.find(({ nodeId }) => nodeId === id)
@@ -67,7 +67,7 @@ const isSettled = (world: SimWorld, { asks, disk, id, members, state }: SimNode,
   return !member || (state?.commitIndex ?? 0) > mended
 }
 
-/** With one more voter, the voters whose disks are still there would be no majority without the new one. */
+/** Whether, with one more voter, the existing voters that still have their disks would not form a majority. */
 const isTooMany = ({ nodes }: SimWorld, members: ReadonlyArray<Member>): boolean => {
   const voters = members.filter(({ voter }) => voter)
   const here = voters.filter(({ nodeId, storeId }) =>

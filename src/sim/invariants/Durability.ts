@@ -1,7 +1,6 @@
 /**
- * What a message promises to keep is on the disk before the message leaves (figure 2; dissertation §10.2.1): a vote,
- * the candidate's own vote, a leader's term, and the entries of an acknowledgement. And one store votes once in a
- * term.
+ * State is durable before a message that depends on it is sent (figure 2; dissertation §10.2.1): a vote, the
+ * candidate's own vote, a leader's term, and acknowledged entries. In addition, a store votes at most once per term.
  */
 import type { NodeId } from "../../raft/Membership.ts"
 import type * as RaftLog from "../../raft/RaftLog.ts"
@@ -16,7 +15,7 @@ export const make = (world: World): Invariant => {
   const voted = ({ disk, id }: Watched, term: number, candidate: NodeId): void => {
     const { hardState, storeId } = disk
     if (hardState.term < term || (hardState.term === term && hardState.votedFor !== candidate)) {
-      broken(`${id} votes for ${candidate} in term ${term}; its disk says ${JSON.stringify(hardState)}`)
+      broken(`${id} votes for ${candidate} in term ${term}, but its disk has ${JSON.stringify(hardState)}`)
     }
     const key = `${storeId} ${term}`
     const first = votes.get(key) ?? candidate
@@ -29,7 +28,7 @@ export const make = (world: World): Invariant => {
     // If a leader appended and stepped down in one batch, the entry may not be in this log.
     const entry = leaderLog && entryIn(world, leaderLog, matchIndex)
     if (entry && !isOnDisk(world, disk, entry)) {
-      broken(`${id} acknowledges entry ${matchIndex} of term ${term}'s leader, and its disk lacks it`)
+      broken(`${id} acknowledges entry ${matchIndex} of term ${term}'s leader, but the entry is not on its disk`)
     }
   }
 
@@ -42,7 +41,7 @@ export const make = (world: World): Invariant => {
       if (message._tag === "Vote" && message.granted && !message.preVote) voted(node, message.term, to)
       if (message._tag === "RequestVote" && !message.preVote) voted(node, message.term, node.id)
       if (message._tag === "AppendEntries" && node.disk.hardState.term < message.term) {
-        broken(`${node.id} speaks as leader of term ${message.term}, which is not on its disk`)
+        broken(`${node.id} sends as leader of term ${message.term}, which is not on its disk`)
       }
       if (message._tag === "InstallSnapshot" && (node.disk.stored?.snapshot.index ?? 0) < message.snapshot.index) {
         broken(`${node.id} sends a snapshot of ${message.snapshot.index}, which is not on its disk`)

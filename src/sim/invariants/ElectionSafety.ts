@@ -15,7 +15,8 @@ export const make = (): Invariant => {
       const known = leaders.get(after.term)
       if (!known) leaders.set(after.term, { node, life: node.life })
       else if (known.node !== node || known.life !== node.life) {
-        broken(`${known.node.id} (life ${known.life}) and ${node.id} (life ${node.life}) lead term ${after.term}`)
+        const [first, second] = [`${known.node.id} (incarnation ${known.life})`, `${node.id} (incarnation ${node.life})`]
+        broken(`${first} and ${second} are both leader of term ${after.term}`)
       }
     }
   }

@@ -9,7 +9,7 @@ export const make = (world: World): Invariant => ({
     if (before.role._tag !== "Leader" || after.role._tag !== "Leader" || before.term !== after.term) return
     const { lastIndex } = before.log
     if (entryIn(world, after.log, lastIndex) !== entryIn(world, before.log, lastIndex)) {
-      broken(`${node.id} leads term ${after.term} and has replaced its entry ${lastIndex}`)
+      broken(`${node.id} replaced its entry ${lastIndex} as leader of term ${after.term}`)
     }
   }
 })

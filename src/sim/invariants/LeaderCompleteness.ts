@@ -6,7 +6,7 @@ import type { RaftState } from "../../raft/RaftState.ts"
 import { broken, entryIn, type Invariant, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
-  /** The term in which each entry of the history was committed. It never falls along the history. */
+  /** The term in which each entry of the history was committed. It never decreases. */
   const terms: Array<number> = []
   /** The log that each term's leader was elected with. */
   const elected = new Map<number, RaftState>()

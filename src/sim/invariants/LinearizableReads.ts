@@ -1,25 +1,25 @@
 /**
- * Linearizable reads (§8; dissertation §6.4): a confirmed read covers every entry that any node knew to be committed
- * when the read was asked for.
+ * Linearizable reads (§8; dissertation §6.4): a confirmed read covers every entry that any node had committed when the
+ * read was requested.
  */
 import { broken, type Invariant, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
-  /** The index that each read must cover: all that was committed before the turn in which it was asked for. */
+  /** The index that each read must cover: everything committed before the turn that requested it. */
   const floors = new Map<string, number>()
   let asked = 0
   return {
     name: "linearizable reads",
     turned: ({ actions, after, node }) => {
-      // Each node counts its own reads, in each life anew.
+      // Read numbers are unique only within one incarnation of a node.
       const keyOf = (read: number): string => `${node.id} ${node.life} ${read}`
       const reads = after.role._tag === "Leader" ? after.role.reads : []
       for (const { read } of reads) if (!floors.has(keyOf(read))) floors.set(keyOf(read), asked)
       for (const action of actions) {
         if (action._tag !== "ConfirmRead") continue
-        // A read that is confirmed in the turn in which it was asked for was never pending.
+        // A read that is requested and confirmed in the same turn was never pending.
         const floor = floors.get(keyOf(action.read)) ?? asked
-        if (action.index < floor) broken(`${node.id} confirms a read of ${action.index}; ${floor} was committed before`)
+        if (action.index < floor) broken(`${node.id} confirms a read at ${action.index}, but ${floor} was committed`)
       }
       asked = world.committed.length
     }

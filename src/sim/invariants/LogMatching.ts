@@ -1,9 +1,9 @@
 /**
- * Log matching (§5.3, figure 3): if two logs contain an entry with the same index and term, then the logs are
- * identical in all entries up through the given index.
+ * Log matching (§5.3, figure 3): if two logs contain an entry with the same index and term, then the logs are identical
+ * in all entries up through the given index.
  *
- * An entry stays one object for the whole run. So it is enough to check that each (index, term) is one object and
- * always follows the same one.
+ * Each entry has one canonical object, so it suffices to check that each (index, term) maps to one object and always
+ * has the same predecessor.
  */
 import type { Entry, LogIndex } from "../../raft/Entry.ts"
 import { broken, entryIn, type Invariant, type World } from "../World.ts"
@@ -14,8 +14,8 @@ export const make = (world: World): Invariant => {
     name: "log matching",
     turned: ({ actions, after, node }) => {
       for (const action of actions) {
-        // Until its term is on disk, a sole voter has shown its entries to no other node. After a crash it may make
-        // others.
+        // Until its term is on disk, a sole voter has not sent its entries to any node. After a crash, it may create
+        // different ones.
         const isSecret = after.role._tag === "Leader" && node.disk.hardState.term < after.term
         if (action._tag !== "PersistEntries" || isSecret) continue
         for (const { index } of action.entries) check(node.id, index, (at) => entryIn(world, after.log, at))
@@ -25,14 +25,14 @@ export const make = (world: World): Invariant => {
 
   function check(id: string, index: LogIndex, entryAt: (index: number) => Entry | undefined): void {
     const entry = entryAt(index)
-    // A later message of the same batch has removed it again.
+    // A later message in the same batch has truncated the entry.
     if (!entry) return
     const previous = entryAt(index - 1)
     const key = `${index} ${entry.term}`
     const first = known.get(key)
     if (!first) known.set(key, { entry, previous })
     else if (first.entry !== entry || first.previous !== previous) {
-      broken(`${id} has another entry ${index} of term ${entry.term} than another node, or before it`)
+      broken(`${id} differs from another node at or before entry ${index} of term ${entry.term}`)
     }
   }
 }

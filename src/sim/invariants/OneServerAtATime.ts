@@ -1,7 +1,7 @@
 /**
- * One server at a time (dissertation §4.1 and its correction). A leader changes the membership only when the previous
- * membership and an entry of its own term are committed. A change adds or removes at most one voter, which is a name
- * together with its store. Then any two majorities of successive memberships share a voter.
+ * Single-server membership changes (dissertation §4.1 and its correction). A leader changes the membership only after
+ * the previous membership and an entry of its own term are committed. A change adds or removes at most one voter,
+ * identified by node ID and store ID. Majorities of successive memberships therefore always overlap.
  */
 import type { Membership } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
@@ -19,9 +19,9 @@ export const make = (): Invariant => ({
 const check = (id: string, state: RaftState, index: number): void => {
   const at = state.configs.findIndex((config) => config.index === index)
   const [before, config] = [state.configs[at - 1], state.configs[at]]
-  // A snapshot may have replaced it meanwhile.
+  // A snapshot may have replaced the entry in the meantime.
   if (!before || !config) return
-  if (before.index > state.commitIndex) broken(`${id} changes the membership of ${before.index}, not yet committed`)
+  if (before.index > state.commitIndex) broken(`${id} changes the membership before entry ${before.index} is committed`)
   if (RaftLog.termAt(state.log, state.commitIndex) !== state.term) {
     broken(`${id} changes the membership before an entry of term ${state.term} is committed`)
   }
@@ -30,7 +30,8 @@ const check = (id: string, state: RaftState, index: number): void => {
 }
 
 /**
- * Voters of `one` that are not voters of `other`. A store that is recorded for the first time could not vote before.
+ * The voters of `one` that are not voters of `other`. Recording a store for the first time is not a change of voter: it
+ * could not vote before.
  */
 const lost = (one: Membership, other: Membership): ReadonlyArray<string> =>
   one.members.filter((member) =>

@@ -1,20 +1,20 @@
 /**
- * The replicated clock never runs faster than the fastest monotonic clock: a leader's clock is a sum of short steps.
- * Rounding down can put two stamps less than a millisecond further apart than real time. It follows that no lease
- * ends early, not even by a part of a millisecond: a lease of n ms ends only at a stamp that is at least n + 1 later
- * than that of its last renewal.
+ * The replicated clock never runs faster than the fastest monotonic clock, because a leader advances it in short steps.
+ * Rounding down can put two timestamps less than one millisecond further apart than real time. Therefore no lease ends
+ * early, even by a fraction of a millisecond: a lease of n ms ends only at a timestamp at least n + 1 after that of its
+ * last renewal.
  */
 import type { Entry } from "../../raft/Entry.ts"
 import { broken, type Invariant, type World } from "../World.ts"
 
 export interface ReplicatedClock extends Invariant {
-  /** When a leader has made the entry, in real time; undefined if that was not seen. */
+  /** The real time at which a leader created the entry, or undefined if that was not observed. */
   readonly madeAt: (entry: Entry) => number | undefined
 }
 
 /**
- * Stamps are whole milliseconds, and the clocks behind them have whole microseconds: each leader may be ahead by one.
- * A drive whose real time is less exact allows more.
+ * Timestamps have millisecond resolution and the underlying clocks microsecond resolution, so each leader may be ahead
+ * by one unit. A harness with a coarser real time passes a larger `roundingMillis`.
  */
 export const make = (
   { commandsOf, now, oneOf }: World,
@@ -23,10 +23,7 @@ export const make = (
 ): ReplicatedClock => {
   const rate = 1 + clockSpread
   const made = new WeakMap<Entry, number>()
-  /**
-   * The smallest lead of any stamp over real time, if real time ran at the fastest rate. No later stamp may exceed
-   * it.
-   */
+  /** The smallest lead of any timestamp over real time at the fastest clock rate. No later timestamp may exceed it. */
   let ahead = Infinity
   return {
     name: "the replicated clock",
@@ -43,9 +40,9 @@ export const make = (
       if (known === undefined) return
       const current = entry.time - rate * known
       if (current > ahead + roundingMillis) {
-        broken(`${node.id} commits ${entry.index} with a stamp that is ${Math.ceil(current - ahead)} ms too far on`)
+        broken(`${node.id} commits ${entry.index} with a timestamp that is ${Math.ceil(current - ahead)} ms ahead`)
       }
-      // Raft's own entries repeat the stamp of the entry before, which is old. No lease begins with them.
+      // Raft's own entries repeat the previous, older timestamp. No lease starts from them.
       if (commandsOf(entry).length > 0) ahead = Math.min(ahead, current)
     }
   }

@@ -1,7 +1,7 @@
 /**
- * Snapshots stand for exactly what they replace (§7). Each names the last entry that it covers as the history has it,
- * and the membership of that place. A log that starts later than entry 1 has a snapshot that covers what is missing.
- * While a node runs, no older snapshot takes the place of a newer one.
+ * A snapshot matches the log prefix that it replaces (§7): its last entry and its membership agree with the committed
+ * history. A compacted log always has a snapshot that covers the missing entries. While a node runs, its snapshot is
+ * never replaced by an older one.
  */
 import { LogIndex } from "../../raft/Entry.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
@@ -18,7 +18,7 @@ export const make = (world: World): Invariant => {
     const known = newest.get(node)
     if (known?.life === life && known.index === index) return
     if (known?.life === life && known.index > index) {
-      broken(`${id} had a snapshot of ${known.index}, and has none later than ${index}`)
+      broken(`${id} replaced its snapshot at ${known.index} with an older one at ${index}`)
     }
     newest.set(node, { life, index })
   }
@@ -54,31 +54,31 @@ const onDisk = ({ disk: { log: { start }, stored }, id }: Watched): void => {
 
 const covers = (world: World, id: string, { configIndex, index, membership, term, time }: Snapshot): void => {
   const last = world.committed[index - 1]
-  if (last?.term !== term || last.time !== time) broken(`${id} has a snapshot of ${index}/${term}, which is not so`)
+  if (last?.term !== term || last.time !== time) broken(`${id} has an uncommitted snapshot at ${index}/${term}`)
   const config = committedConfig(world, index)
   if (config?.index !== configIndex || !isSame(config.membership, membership)) {
-    broken(`${id} has a snapshot of ${index} with another membership than there was`)
+    broken(`${id} has a snapshot at ${index} with the wrong membership`)
   }
 }
 
 const starts = ({ committed }: World, id: string, { log: { start }, snapshot }: RaftState): void => {
-  if (start.index > (snapshot?.index ?? 0)) broken(`${id} has a log from ${start.index} on, behind its snapshot`)
+  if (start.index > (snapshot?.index ?? 0)) broken(`${id} has a gap between its snapshot and entry ${start.index}`)
   const before = committed[start.index - 1]
   if (start.index > 0 && (before?.term !== start.term || before.time !== start.time)) {
-    broken(`${id} has a log that starts after ${start.index}/${start.term}, which is not so`)
+    broken(`${id} has a log that starts after ${start.index}/${start.term}, which differs from the history`)
   }
 }
 
-/** The core knows the latest membership of its log, or that of the history if the log lacks it. */
+/** The core must use the latest membership in its log, or that of the history if the log has none. */
 const knowsMembers = (world: World, id: string, { configs, log }: RaftState): void => {
   const expected = latestConfig(world, log)
   const known = configs.at(-1)
   if (!isSame(expected, known)) {
-    broken(`${id} knows the membership of entry ${known?.index}; the latest is that of ${expected?.index}`)
+    broken(`${id} uses the membership of entry ${known?.index}; the latest is that of ${expected?.index}`)
   }
 }
 
-/** The latest membership in a log; if it is compacted away, the one in the history. */
+/** The latest membership in a log, taken from the history if it was compacted. */
 const latestConfig = (world: World, log: RaftLog.RaftLog): Config | undefined => {
   for (let index = log.lastIndex; index > log.start.index; index = LogIndex.make(index - 1)) {
     const payload = RaftLog.entryAt(log, index)?.payload

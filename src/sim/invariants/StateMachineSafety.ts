@@ -1,6 +1,6 @@
 /**
  * State machine safety (§5.4.3, figure 3): if a server has applied a log entry at a given index, no other server will
- * ever apply a different one there. And what a leader commits is on the disks of a majority.
+ * ever apply a different one there. In addition, a committed entry is on the disks of a majority.
  */
 import type { Entry } from "../../raft/Entry.ts"
 import type { Membership } from "../../raft/Membership.ts"
@@ -24,7 +24,7 @@ export const make = (world: World, committed: (entry: Entry, node: Watched) => v
       const entry = entryIn(world, after.log, index)
       if (!entry) return broken(`${node.id} commits ${index} beyond its log`)
       const known = world.committed[index - 1]
-      if (known && known !== entry) return broken(`${node.id} commits another entry ${index} than was committed`)
+      if (known && known !== entry) return broken(`${node.id} commits a conflicting entry ${index}`)
       if (known) continue
       if (world.committed.length !== index - 1) return broken(`${node.id} commits ${index} over a gap`)
       commit(world, entry)
@@ -35,9 +35,9 @@ export const make = (world: World, committed: (entry: Entry, node: Watched) => v
 })
 
 /**
- * Counts by the latest membership that the leader had. If the leader appended a membership in this very turn, it may
- * have committed before or after that, so either may count. A disk that was lost since may have been one of the
- * majority.
+ * Counts disks against the leader's latest membership. If the leader appended a membership in this turn, it may have
+ * committed before or after doing so, and either membership is accepted. A disk that has since been lost may have been
+ * part of the majority.
  */
 const onDisks = (world: World, { after, before, node }: Turn, entry: Entry): void => {
   const isNew = after.configs.at(-1)?.index !== before.configs.at(-1)?.index
@@ -47,8 +47,8 @@ const onDisks = (world: World, { after, before, node }: Turn, entry: Entry): voi
       const disk = world.nodes.find(({ id }) => id === nodeId)?.disk
       return voter && storeId !== null && (disk?.storeId !== storeId || isOnDisk(world, disk, entry))
     }).length
-  // If the leader was deposed in this very turn, it may have counted by a membership that was undone in the same
-  // turn: one voter fewer.
+  // A leader deposed in this turn may have counted against a membership that the same turn truncated, with one voter
+  // fewer.
   const isUndone = before.role._tag === "Leader" && after.term > before.term
   const enough = (membership: Membership) => majorityOf(membership) - (isUndone && isEven(membership) ? 1 : 0)
   if (!memberships.some((membership) => holdersOf(membership) >= enough(membership))) {

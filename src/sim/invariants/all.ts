@@ -1,5 +1,5 @@
 /**
- * The rules that both drives check, and how a drive shows them what its nodes do.
+ * The invariants that both harnesses check, and the hooks through which a harness reports what its nodes do.
  */
 import type { Entry } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -18,20 +18,20 @@ import * as OneServerAtATime from "./OneServerAtATime.ts"
 import * as Snapshots from "./Snapshots.ts"
 import * as StateMachineSafety from "./StateMachineSafety.ts"
 
-/** Each throws when a rule is broken. */
+/** Each hook throws if an invariant is violated. */
 export interface Rules<Node extends Watched> {
   readonly turned: (turn: Turn<Node>) => void
   readonly sends: (node: Node, to: NodeId, message: RaftMessage) => void
   readonly restarted: (node: Node) => void
 }
 
-/** `own` are the rules that only this drive can check. */
+/** `own` are the invariants that only the calling harness can check. */
 export const rulesOf = <Node extends Watched>(world: World, own: ReadonlyArray<Invariant<Node>>): Rules<Node> => {
   const onCommit = own.filter(({ committed }) => committed !== undefined)
   const committed = (entry: Entry, node: Watched): void =>
     checkedAll(onCommit, (one) => one.committed!(entry, node as Node))
   const all: ReadonlyArray<Invariant<Node>> = [
-    // It knows when a leader has made an entry, before the entry is committed.
+    // These come first, because the replicated clock must see an entry's creation before its commit.
     ...own,
     ElectionSafety.make(),
     Founding.make(world),

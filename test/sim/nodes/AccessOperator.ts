@@ -1,9 +1,10 @@
 /**
- * The administrator of the cluster: makes accounts and keys, changes and revokes them, and closes and opens the
- * cluster, by asking any node. In half of the runs there is none, because the formats of a cluster without keys differ.
+ * The simulated access administrator. Through random nodes, it creates, changes and revokes accounts and keys, and
+ * enables and disables authentication. Half of the runs have no administrator, because a cluster without keys uses
+ * different formats.
  *
- * In some runs programs get these keys. There the administrator also copies the cluster key file to the nodes, and a
- * new one again and again.
+ * In some runs, clients use these keys. The administrator then also distributes the cluster key file to the nodes, and
+ * rotates it repeatedly.
  */
 import { Effect } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
@@ -12,12 +13,12 @@ import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import { isPunctual, type Scenario } from "../../../src/sim/Scenario.ts"
 import { isFoundedClosed, isSecure, type Keyring } from "./ClientAuth.ts"
-import { KeyFiles } from "./KeyFiles.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
-import type { Running } from "./NodeHost.ts"
+import type { Running, NodeHost } from "./NodeHost.ts"
 import type { NodeTally } from "./NodeTally.ts"
+import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
 
-/** In some runs programs change their keys, and keep their rights: that must cost them nothing. */
+/** In some runs, clients rotate their keys but keep their permissions, which must not disrupt them. */
 const onlyKeysChange = ({ seed }: Scenario): boolean => seed % 16 === 10
 
 export const accounts = ["ann", "bob", "cy"] as const
@@ -38,7 +39,7 @@ export class AccessOperator {
   readonly #keyFiles: KeyFiles | null
   #waitMillis = pauseMillis
   #keys = 0
-  /** An older key of an account whose program has a newer one by now. */
+  /** A key that its client has replaced with a newer one. */
   #outdated: { readonly account: string; readonly key: string } | undefined
 
   constructor(context: Context) {
@@ -48,12 +49,15 @@ export class AccessOperator {
     if (isFoundedClosed(scenario)) this.#keyFiles?.copyToNew()
   }
 
-  /** A node with the key and an empty log links with no node without it. So all get it now. Nothing else changes. */
+  /**
+   * Gives the cluster key to all remaining nodes, because a node with the key and an empty log refuses to connect to
+   * nodes without it.
+   */
   readonly end: Effect.Effect<void> = Effect.suspend(() =>
     Effect.forEach(this.#keyFiles?.copyToNew() ?? [], (host) => this.#context.cluster.crash(host), { discard: true })
   )
 
-  /** Called when so much time has passed. */
+  /** Advances the administrator's timer by `millis`. */
   pass(millis: number): Effect.Effect<void> {
     this.#waitMillis -= millis
     const { cluster: { isOver, up }, rng } = this.#context
@@ -63,13 +67,13 @@ export class AccessOperator {
     return this.#keyFiles === null ? this.#ask(running, this.#draw()) : this.#look(running, this.#keyFiles)
   }
 
-  /** Programs can use keys only when the nodes have the cluster key. */
+  /** Clients can use keys only after all nodes have the cluster key. */
   #look(running: Running, keyFiles: KeyFiles): Effect.Effect<void> {
     const { cluster, keyring, rng, scenario, tally } = this.#context
     if (!keyFiles.isEverywhere || rng.chance(0.2)) {
       const { host, isNew } = keyFiles.copy()
       tally.keyRotations = keyFiles.rotations
-      // A node that started without the file has to start again.
+      // A node that started without the file must be restarted.
       return isNew ? cluster.crash(host) : Effect.void
     }
     const keyless = accounts.find((account) => !keyring.has(account))
@@ -101,7 +105,7 @@ export class AccessOperator {
     return this.#ask(running, (request) => ({ _tag: "MakeKey", request, ...asked }), made)
   }
 
-  /** The program has its new key. Its connections still have the old one. */
+  /** Revokes the old key. The client has the new one, but its open connections still use the old one. */
   #revoke(running: Running, outdated: { readonly account: string; readonly key: string }): Effect.Effect<void> {
     const revoked = () => {
       this.#outdated = undefined
@@ -120,11 +124,14 @@ export class AccessOperator {
       tally.accessChanges += 1
       changed()
     })
-    // If the node crashes, the request may stay unanswered.
+    // If the node crashes, the request may never complete.
     return Effect.asVoid(cluster.beside(Effect.ignoreCause(Effect.timeoutOption(done, answerMillisMax))))
   }
 
-  /** Some account loses or gets a right, or its keys. Who is revoked at once may still rely on its locks. */
+  /**
+   * Changes an account's permissions or revokes its keys. After an immediate revocation, the client may still rely on
+   * its locks.
+   */
   #drawFor(account: string): Request {
     const { keyring, rng, scenario } = this.#context
     const may = rng.pick([["acquire:*"], ["free:*"], ["acquire:lock1"], ["look:*"], ["admin"]])
@@ -140,7 +147,7 @@ export class AccessOperator {
     }
   }
 
-  /** Nodes without a cluster key have no closed cluster. */
+  /** A command for a cluster without a cluster key, where authentication cannot be enabled. */
   #draw(): Request {
     const { rng } = this.#context
     const account = rng.pick(accounts)
@@ -169,3 +176,59 @@ export class AccessOperator {
 
 const pauseMillis = 150
 const answerMillisMax = 10_000
+
+const keyOf = (number: number): ClusterKey => ({
+  pin: number.toString(16).padStart(64, "0"),
+  privateKey: "",
+  certificate: ""
+})
+
+/**
+ * The cluster key file of each node. It is copied to one machine at a time, so nodes temporarily have different files.
+ * The in-memory transport does not encrypt, but nodes advertise and compare their keys as they do over TCP.
+ */
+class KeyFiles {
+  readonly #hosts: ReadonlyArray<NodeHost>
+  readonly #rng: Rng
+  /** The file being distributed, with the newest key first. */
+  #present: ReadonlyArray<ClusterKey> = [keyOf(1)]
+  rotations = 0
+
+  constructor(hosts: ReadonlyArray<NodeHost>, rng: Rng) {
+    this.#hosts = hosts
+    this.#rng = rng
+  }
+
+  /** Whether every machine has some version of the file. */
+  get isEverywhere(): boolean {
+    return this.#hosts.every(({ keys }) => keys !== null)
+  }
+
+  /** Copies the file to all machines that have none, and returns them. */
+  copyToNew(): ReadonlyArray<NodeHost> {
+    const missing = this.#hosts.filter(({ keys }) => keys === null)
+    for (const host of missing) host.keys = this.#present
+    return missing
+  }
+
+  /** Copies the file to one more machine. Once all have it, starts distributing the next version. */
+  copy(): { readonly host: NodeHost; readonly isNew: boolean } {
+    const missing = this.#hosts.filter(({ keys }) => keys !== this.#present)
+    if (missing.length === 0) {
+      this.#present = this.#next()
+      return this.copy()
+    }
+    const host = pickAt(missing, this.#rng.next())
+    const isNew = host.keys === null
+    host.keys = this.#present
+    return { host, isNew }
+  }
+
+  /** A rotation takes two versions: the new key before the old one, then the new key alone. */
+  #next(): ReadonlyArray<ClusterKey> {
+    const [newest, old] = this.#present
+    if (old === undefined) return [keyOf(this.rotations + 2), newest!]
+    this.rotations += 1
+    return [newest!]
+  }
+}

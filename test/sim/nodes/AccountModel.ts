@@ -1,6 +1,7 @@
 /**
- * What the log says of accounts, written down a second time: their rights, keys and limits, and whether the cluster is
- * closed, after each change. With it the oracle knows who is revoked, and `Rightful` who may have a lock.
+ * An independent model of the access table: the permissions, keys and limits of each account, and whether
+ * authentication is enabled, after each change in the log. `Oracle` uses it to find revoked accounts, and
+ * `AuthorizationOracle` to decide who may acquire a lock.
  */
 import type { AccessCommand, AccessReply } from "../../../src/access/AccessCommand.ts"
 import type { Limits, Revoked } from "../../../src/spec/Vocabulary.ts"
@@ -18,7 +19,7 @@ interface Page {
 
 type Answered = ReadonlyArray<{ readonly reply: AccessReply }>
 
-/** A whole name, or a beginning with `*`. In these runs every account has one of few rights. */
+/** Matches an exact name, or a prefix followed by `*`. The simulated accounts use only a few permissions. */
 const covers = (right: string, kinds: ReadonlyArray<string>, lock: string): boolean => {
   const [kind = "", name = ""] = right.split(":")
   if (kind === "admin") return true
@@ -26,7 +27,7 @@ const covers = (right: string, kinds: ReadonlyArray<string>, lock: string): bool
 }
 
 export class AccountBook {
-  /** The state after so many changes. */
+  /** The state after each number of changes. */
   readonly #pages: Array<Page> = [{ isClosed: false, accounts: new Map() }]
 
   get changes(): number {
@@ -39,12 +40,12 @@ export class AccountBook {
 
   readonly limitsOf = (name: string): Limits => this.#latest.accounts.get(name)?.limits ?? {}
 
-  /** The cluster is founded by nodes with a cluster key. */
+  /** Records that the cluster was bootstrapped with a cluster key. */
   founded(): void {
     this.#pages[0] = { isClosed: true, accounts: new Map() }
   }
 
-  /** Returns who is revoked by these commands of one entry. */
+  /** Applies the commands of one entry, and returns the accounts that they revoke. */
   apply(commands: ReadonlyArray<AccessCommand>, answered: Answered): ReadonlyArray<Revoked> {
     return commands.flatMap((command, at) => {
       if (answered[at]?.reply._tag !== "AccessChanged") return []
@@ -57,8 +58,8 @@ export class AccountBook {
   }
 
   /**
-   * Whether the holder of this key may acquire the lock after one of these changes, or after each of them. Null stands
-   * for a caller without a key.
+   * Whether the key permits acquiring the lock after some (or, for `each`, all) of the changes in the range. A null key
+   * is an unauthenticated client.
    */
   some(key: string | null, lock: string, from: number, to = this.changes): boolean {
     return this.#pages.slice(from, to + 1).some((page) => mayAcquire(page, key, lock))
@@ -103,6 +104,6 @@ const after = (page: Page, command: AccessCommand): Page => {
   return { ...page, accounts }
 }
 
-/** 0 lifts a limit. */
+/** 0 removes a limit. */
 const limited = (known: Limits, news: Limits = {}): Limits =>
   Object.fromEntries(Object.entries({ ...known, ...news }).filter(([, max]) => max !== 0))

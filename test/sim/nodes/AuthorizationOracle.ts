@@ -1,9 +1,9 @@
 /**
- * Nobody gets a lock without the right to it, and nobody is refused one who has the right. It sits in front of one
- * node's guard, and judges its answers by what the log says of accounts.
+ * Checks that a lock is never granted without permission, and never denied to a client that has permission. It wraps
+ * one node's guard, and compares its decisions with the account model.
  *
- * The node decides by what it has applied. So the right must have been there after some change: not before the last one
- * that the node had applied when it was asked, and for a waiter not long before the grant.
+ * A node decides based on the changes that it has applied. So the permission must have existed after some change no
+ * older than the node's state when the request arrived and, for a waiter, shortly before the grant.
  */
 import { Clock, Effect } from "effect"
 import { isNotAllowed } from "../../../src/api/LaterProblems.ts"
@@ -26,14 +26,14 @@ interface Asked {
   readonly caller: Caller
   readonly lock: string
   readonly since: number
-  /** Taking a lock back needs other rights too. */
+  /** A force-release needs additional permissions. */
   readonly isTakingBack: boolean
 }
 
 export const watched = (ground: Ground, locks: Locks["Service"]) =>
   Effect.map(Clock.Clock, (clock) => {
     const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-    /** When this node was first seen with so many changes. */
+    /** When the node was first observed with each number of changes. */
     const seen: Array<{ readonly changes: number; readonly atMillis: number }> = []
     const look = (): number => {
       const changes = ground.changes()
@@ -47,7 +47,7 @@ export const watched = (ground: Ground, locks: Locks["Service"]) =>
       const latest = look()
       const { atMillis: _, changes } = seen.findLast(({ atMillis }) => atMillis <= now() - graceMillis) ?? seen[0]!
       const fault = faultIn(ground, { ...asked, late: Math.max(asked.since, changes), latest, isRefused })
-      if (fault !== null) ground.rules.breaks(`rights: ${ground.id} ${fault}`)
+      if (fault !== null) ground.rules.breaks(`permissions: ${ground.id} ${fault}`)
     }
     return {
       look,
@@ -77,11 +77,11 @@ const faultIn = (
 ) => {
   if (isRefused) tally.refusals += 1
   else if (key !== null) tally.grantsByKey += 1
-  const who = book.accountOf(key, latest) ?? "somebody without a valid key"
-  if (!isRefused && !book.some(key, lock, late, latest)) return `grants ${lock} to ${who}, who may not have it`
+  const who = book.accountOf(key, latest) ?? "a client without a valid key"
+  if (!isRefused && !book.some(key, lock, late, latest)) return `grants ${lock} to ${who}, who lacks permission`
   const isWronged = isRefused && !isTakingBack && book.each(key, lock, since, latest)
-  return isWronged ? `refuses ${lock} to ${who}, who may have it` : null
+  return isWronged ? `denies ${lock} to ${who}, who has permission` : null
 }
 
-/** What waits is given up half a second after the node knows that it has to be. */
+/** A node cancels a waiter within half a second of learning that it has lost its permission. */
 const graceMillis = 600

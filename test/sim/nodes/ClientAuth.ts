@@ -1,6 +1,6 @@
 /**
- * How clients get into a node. In some runs the cluster has a key, and its clients have accounts: there the guard of
- * production stands before the locks, and `Rightful` watches it.
+ * The entry point of clients into a simulated node. In some runs the cluster has a key and its clients have accounts.
+ * The production guard then protects the locks, and `AuthorizationOracle` checks its decisions.
  */
 import { Context, Effect, Exit, Layer } from "effect"
 import { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
@@ -18,18 +18,18 @@ import type { Oracle } from "./Oracle.ts"
 /** Whether the cluster has a key, and its clients have accounts. */
 export const isSecure = ({ seed }: Pick<Scenario, "seed">): boolean => seed % 4 === 2
 
-/** Half of these clusters are founded with the key, and the others get it while they run. */
+/** Half of these clusters are bootstrapped with the key. The others receive it while running. */
 export const isFoundedClosed = (scenario: Pick<Scenario, "seed">): boolean =>
   isSecure(scenario) && scenario.seed % 8 === 2
 
 export class Doorway extends Context.Service<Doorway, {
-  /** As clients get them. */
+  /** The lock service as exposed to clients. */
   readonly locks: Locks["Service"]
-  /** Null where every client is let in. */
+  /** Null if every client is accepted. */
   readonly guard: Guard["Service"] | null
-  /** As the ports do with each caller before they serve it. */
+  /** Authenticates a caller, as the ports do before they serve it. */
   readonly letsIn: (caller: Caller) => Effect.Effect<boolean>
-}>()("sim/nodes/Doorway") {}
+}>()("sim/nodes/ClientAuth") {}
 
 interface Watch {
   readonly id: string
@@ -53,7 +53,7 @@ export const guarded = ({ id, oracle: { book }, rules, tally }: Watch) =>
       const { locks, look } = yield* Rightful.watched({ id, book, rules, tally, changes }, yield* GuardedLocks.make)
       yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.sync(look), lookMillis)))
       const guard = yield* Guard
-      // A client says its key only to a node that encrypts.
+      // A client sends its key only over an encrypted connection.
       const letsIn = (caller: Caller) =>
         caller.key !== null && !hasKey
           ? Effect.succeed(false)
@@ -64,13 +64,13 @@ export const guarded = ({ id, oracle: { book }, rules, tally }: Watch) =>
 
 const lookMillis = 50
 
-/** A node that crashes never answers. */
+/** Adds a timeout, because a crashed node never responds. */
 const inTime = (met: Effect.Effect<boolean>) =>
   Effect.timeoutOrElse(met, { duration: meetingMillisMax, orElse: () => Effect.succeed(false) })
 
 const meetingMillisMax = 3000
 
-/** The keys that programs have by now, by account. */
+/** The current key of each account's client. */
 export type Keyring = Map<string, string>
 
 export const callerOf = (

@@ -1,6 +1,6 @@
 /**
- * Connects the real client library with simulated nodes. It talks to the node's real conversations, over links in
- * memory that end with their node, go silent, or lose answers. A whole client may be cut off for a while.
+ * Connects the real client library to the RPC streams of simulated nodes. The in-memory links close when their node
+ * stops, and may stall or drop responses. A client may also be partitioned from all nodes for a while.
  */
 import { type Cause, Clock, Deferred, Effect, Queue, Stream } from "effect"
 import type * as Conversation from "../../../src/api/rpc/Conversation.ts"
@@ -20,20 +20,20 @@ import type { SimClock } from "./SimClock.ts"
 export interface ClientHost {
   readonly name: string
   readonly clock: SimClock
-  /** For which it has a key; null if it has none. */
+  /** The account whose key the client uses, or null. */
   readonly account: string | null
-  /** Nothing reaches the client or leaves it. */
+  /** The client is partitioned from all nodes. */
   isCutOff: boolean
 }
 
 interface Line {
   readonly client: ClientHost
   readonly host: NodeHost
-  /** The node does what it is asked for, and no answer arrives. */
+  /** Requests reach the node, but responses are dropped. */
   isUnheard: boolean
-  /** It has lost something, in either direction. */
+  /** The link has dropped a message in either direction. */
   isBroken: boolean
-  /** The delay of each answer. */
+  /** The delay of each response. */
   readonly delayMillis: number
   readonly end: Effect.Effect<unknown>
 }
@@ -55,7 +55,7 @@ export class ClientLinks {
     this.#rng = rng
   }
 
-  /** Ends the links of nodes that are down. Now and then ends another link, or loses its answers from then on. */
+  /** Closes the links of nodes that are down. Occasionally closes another link, or starts dropping its responses. */
   readonly meddle: Effect.Effect<void> = Effect.suspend(() => {
     const ending = [...this.#lines].filter(({ host }) => host.running === undefined)
     const some = [...this.#lines]
@@ -70,8 +70,8 @@ export class ClientLinks {
   })
 
   /**
-   * Neither side gets an error. A client that hears nothing for long enough dials anew, and fails until the cut is
-   * over.
+   * Partitions a client without an error on either side. The client eventually times out and reconnects, which fails
+   * until the partition heals.
    */
   cutOff(client: ClientHost, millis: number): Effect.Effect<void> {
     return Effect.suspend(() => {
@@ -138,7 +138,7 @@ export class ClientLinks {
     return Effect.flatMap(letsIn(caller), (isIn) => isIn ? Effect.succeed(caller) : Effect.fail(refused))
   }
 
-  /** After the delay of the link, and not while the client is paused. */
+  /** Delivers after the link's delay, and not while the client is paused. */
   #deliver(line: Line, hear: () => void): Effect.Effect<void> {
     const heard = Effect.sync(() => {
       if (!this.#loses(line) && !line.isUnheard) hear()
@@ -146,7 +146,7 @@ export class ClientLinks {
     return Effect.sleep(line.delayMillis).pipe(Effect.andThen(line.client.clock.awake), Effect.andThen(heard))
   }
 
-  /** TCP never delivers what comes after a gap. So a link that has lost something stays silent, until it ends. */
+  /** TCP never delivers data after a gap, so a link that has dropped a message stays silent until it is closed. */
   #loses(line: Line): boolean {
     line.isBroken ||= this.#isLost(line.client)
     return line.isBroken
@@ -156,7 +156,7 @@ export class ClientLinks {
     return isCutOff && !this.isPerfect
   }
 
-  /** Some links are so slow that a large part of a lease passes before its holder has the answer. */
+  /** Some links are so slow that much of a lease passes before the response arrives. */
   #delayMillis(): number {
     const { clients: { ttlMillis }, delayMillisMax } = this.#scenario
     if (this.isPerfect) return 1

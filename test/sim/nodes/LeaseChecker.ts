@@ -1,10 +1,10 @@
 /**
- * No client relies on its lease for longer than its part of the TTL, counted from the stamp of its latest renewal.
- * The client counts from when it sent the renewal, which is earlier. Judged in real time and by the rate of the
- * client's clock.
+ * Checks that no client relies on a lease for longer than its share of the TTL, measured from the timestamp of its
+ * latest renewal. The client measures from when it sent the renewal, which is earlier. The check uses real time and the
+ * rate of the client's clock.
  *
- * A renewal after the end of a grant prolongs no belief in it, whatever has ended it: its answer tells the client. And
- * no client goes on renewing a grant that it has given back.
+ * A renewal after a grant has ended, for whatever reason, must not extend it, because the response reports the loss. A
+ * client must also stop renewing a grant that it has released.
  */
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { Settled } from "../../../src/lock/LockReply.ts"
@@ -17,24 +17,24 @@ export interface Belief {
   readonly ttlMillis: number
   /** The rate of the client's clock. */
   readonly rate: number
-  /** Whether the client relies on the lock, and has it in use. */
+  /** Whether the client is using the lock and relies on it. */
   readonly isHeld: () => boolean
 }
 
-/** What the client library promises (docs/semantics.md): the rest of the TTL is for clocks that differ. */
+/** The client library's share of the TTL (docs/semantics.md). The rest is the margin for clock drift. */
 const ownPart = 0.9
 
-/** A client whose release is refused asks again after so long. */
+/** A client retries a rejected release after this long. */
 const givingBackMillis = 2_000
 
-/** Timers count whole milliseconds. */
+/** Timers have millisecond resolution. */
 const roundingMillis = 2
 
 export class Beliefs {
   readonly #rules: NodeRules
   readonly #now: () => number
   readonly #present = new Set<Belief>()
-  /** The grants that their holders have given back, and when. The cluster may not know it yet. */
+  /** The grants that their holders have released, and when. The release may not be committed yet. */
   readonly #givenBack = new Map<Belief, number>()
   readonly #renewedAt = new Map<string, number>()
   readonly #askedBy = new Map<string, string>()
@@ -47,7 +47,7 @@ export class Beliefs {
     this.#now = now
   }
 
-  /** The returned function is called when the client gives the lock back. */
+  /** Starts tracking a grant. Call the returned function when the client releases it. */
   begin(belief: Belief): () => void {
     this.#present.add(belief)
     return () => {
@@ -56,7 +56,7 @@ export class Beliefs {
     }
   }
 
-  /** Called when an entry is committed: its commands, their replies, and the time of its stamp. */
+  /** Called for each committed entry, with its commands, their replies, and the real time of its timestamp. */
   committed(commands: ReadonlyArray<LockCommand>, settled: ReadonlyArray<Settled>, stampedAt: number): void {
     const replies = new Map(settled.map(({ reply, request }) => [request, reply._tag]))
     for (const command of commands) {
@@ -72,7 +72,7 @@ export class Beliefs {
     }
   }
 
-  /** Called after each entry, with what holds a lock now. */
+  /** Called after each entry, with a predicate for the grants that are still held. */
   ended(isHeld: (lock: string, token: number) => boolean): void {
     for (const { lock, token } of this.#present) {
       if (!this.#lastOf.has(token) && !isHeld(lock, token)) this.#lastOf.set(token, this.#renewalOf(token))
@@ -82,7 +82,7 @@ export class Beliefs {
       const keptMillis = (this.#renewalOf(token) ?? at) - at
       if (!isHeld(lock, token)) this.#givenBack.delete(belief)
       else if (keptMillis > 2 * ttlMillis + givingBackMillis) {
-        this.#rules.breaks(`${client} has given back token ${token}, and renews it ${Math.round(keptMillis)} ms later`)
+        this.#rules.breaks(`${client} released token ${token}, but renews it ${Math.round(keptMillis)} ms later`)
       }
     }
   }
@@ -97,7 +97,7 @@ export class Beliefs {
       if (renewedAt === undefined || !isHeld()) continue
       const late = this.#now() - renewedAt - ownPart * ttlMillis / rate
       if (late <= roundingMillis) continue
-      this.#rules.breaks(`${client} believes in token ${token} for ${Math.round(late)} ms longer than it may`)
+      this.#rules.breaks(`${client} relies on token ${token} for ${Math.round(late)} ms past its deadline`)
     }
   }
 }

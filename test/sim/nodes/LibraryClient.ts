@@ -1,7 +1,7 @@
 /**
- * One client of whole nodes: the real client library in a program that takes one lock after the other, holds and
- * releases it, hangs up, reads, pauses, or is cut off. What the client believes it holds is compared with what the
- * others believe, and with the true state.
+ * A simulated program that uses the real client library. It repeatedly acquires, holds and releases locks, and also
+ * cancels, reads, pauses, or is partitioned. The locks that it considers held are checked against those of other
+ * clients and against the committed state.
  */
 import { Clock, Context, Effect, Layer, Option, Scope } from "effect"
 import { LeaseClock, MachineUptime } from "../../../src/client/LeaseClock.ts"
@@ -37,11 +37,11 @@ export interface VisitorContext {
   readonly now: () => number
 }
 
-/** Visits locks until the run closes, then ends its session. All by the client's own clock. */
+/** Uses locks until the run closes, then ends its session. Runs on the client's own clock. */
 export const visit = (context: VisitorContext): Effect.Effect<void> =>
   Effect.scoped(Effect.gen(function*() {
     const { host, isClosing, keyring, links, rng, scenario: { clients } } = context
-    // The program is started when it has its key.
+    // The program starts once it has its key.
     while (host.account !== null && !keyring.has(host.account) && !isClosing()) yield* Effect.sleep(clients.ttlMillis)
     const layer = LockClient.layer({ ttl: clients.ttlMillis, label: host.name }).pipe(
       Layer.provide([Layer.succeed(ClientTransport, links.transportOf(host)), LeaseClock.layer]),
@@ -58,7 +58,7 @@ export const visit = (context: VisitorContext): Effect.Effect<void> =>
     }
   })).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
 
-/** Now and then the client's process pauses or its machine is cut off, while it holds a lock or after. */
+/** Occasionally pauses or partitions the client, during or after a hold. */
 const suffer = ({ chronicle, host, isClosing, links, rng, scenario: { clients }, tally }: VisitorContext) =>
   Effect.suspend(() => {
     const millis = Math.ceil(rng.next() * 1.8 * clients.ttlMillis)
@@ -66,7 +66,7 @@ const suffer = ({ chronicle, host, isClosing, links, rng, scenario: { clients },
     const isPause = rng.chance(clients.pauseRate / (clients.pauseRate + 0.2))
     const after = Math.ceil(rng.next() * clients.holdMillisMax)
     if (isPause) tally.pauses += 1
-    const words = isPause ? "pauses" : "is cut off"
+    const words = isPause ? "pauses" : "is partitioned"
     const work = isPause ? Effect.sync(() => host.clock.standStill(millis)) : links.cutOff(host, millis)
     const told = Effect.sync(() => chronicle.note("client", `${host.name} ${words} for ${millis} ms`))
     return Effect.forkChild(Effect.delay(Effect.andThen(told, work), after))
@@ -111,8 +111,8 @@ const hold = Effect.fnUntraced(function*(context: VisitorContext, lock: Lock, wi
   const isHeld = () => until() > 0
   const end = beliefs.begin({ client: name, lock: wish.lock, token, ttlMillis: clients.ttlMillis, rate, isHeld })
   tally.visits += 1
-  if (chronicle.isKept) chronicle.note("grant", `${name} gets ${wish.lock} with token ${token}`)
-  // Some hold the lock for much longer than a lease lasts, as long as it is not taken back.
+  if (chronicle.isKept) chronicle.note("grant", `${name} acquires ${wish.lock} with token ${token}`)
+  // Some clients hold the lock for much longer than the TTL, unless it is force-released.
   const isLong = !isClosing() && rng.chance(0.3)
   yield* suffer(context)
   yield* Effect.sleep(Math.ceil(rng.next() * (isLong ? 2.5 * clients.ttlMillis : clients.holdMillisMax)))

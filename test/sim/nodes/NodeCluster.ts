@@ -1,6 +1,6 @@
 /**
- * The nodes of a run, and what is done to them. A node whose disk breaks stops by itself, and is started again when
- * its disk is mended.
+ * The nodes of a run and their life cycle. A node whose disk fails stops by itself, and is restarted once the disk is
+ * repaired.
  */
 import { Cause, type Clock, Effect, Exit, type Scope } from "effect"
 import { Network } from "../../../src/node/transport/Network.ts"
@@ -33,12 +33,12 @@ export class NodeCluster {
   readonly #chronicle: SimChronicle
   /** Starts a fiber that ends with the run. */
   readonly #fork: <A>(effect: Effect.Effect<A>) => Effect.Effect<unknown>
-  /** Everything is mended, and no fault happens any more. */
+  /** All faults are healed, and no new ones are injected. */
   isOver = false
   readonly #rules: NodeRules
   readonly #world: NodeWorld
   readonly #now: () => number
-  /** Until this time a removal that was asked for may still happen. */
+  /** A requested removal may still take effect until this time. */
   #removingUntil = -Infinity
 
   constructor(
@@ -98,12 +98,12 @@ export class NodeCluster {
     )
   }
 
-  /** Runs it in a fiber of its own, which ends with the run. */
+  /** Forks an effect into a fiber that ends with the run. */
   beside(effect: Effect.Effect<void>): Effect.Effect<void> {
     return Effect.asVoid(this.#fork(effect))
   }
 
-  /** Begins to start the node: on a slow disk that takes a while. */
+  /** Starts the node in the background, because that takes a while on a slow disk. */
   start(host: NodeHost): Effect.Effect<void> {
     return this.beside(Effect.gen({ self: this }, function*() {
       const { life } = host
@@ -123,11 +123,11 @@ export class NodeCluster {
     return Effect.andThen(host.crash(isKill ? "killed" : "power"), this.#startLater(host))
   }
 
-  /** Mends everything, and starts all nodes that are down. */
+  /** Heals all faults, and starts all nodes that are down. */
   heal(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       this.isOver = true
-      this.#chronicle.note("heal", "everything is mended; no more faults")
+      this.#chronicle.note("heal", "all faults are healed; fault injection stops")
       for (const { disk } of this.hosts) disk.mend()
       yield* this.repairAll()
       for (const host of this.hosts) {
@@ -138,15 +138,15 @@ export class NodeCluster {
   }
 
   /**
-   * A newcomer knows no other addresses than those that it was started with. If the founders have moved since, an
-   * operator has to start it with the new ones.
+   * A joining node knows only the addresses that it was started with. If the initial voters have moved since, an
+   * operator must restart it with their new addresses.
    */
   #isLost({ at, running }: NodeHost): Effect.Effect<boolean> {
     if (running === undefined || at < this.#scenario.voters) return Effect.succeed(false)
     return Effect.map(running.node.status, ({ lastApplied, leaderId }) => lastApplied === 0 && leaderId === null)
   }
 
-  /** Repairs all links. Each has its own delay. */
+  /** Restores all links, each with its own delay. */
   repairAll(): Effect.Effect<void> {
     const pairs = this.hosts.flatMap((a) => this.hosts.filter(({ at }) => at > a.at).map((b) => [a, b] as const))
     const { network } = this
@@ -157,27 +157,27 @@ export class NodeCluster {
     )
   }
 
-  /** An election takes two rounds of messages, and both have to fit into an election timeout. */
+  /** An election takes two round trips, and both must fit into an election timeout. */
   #drawDelay(): number {
     return this.isOver ? 0 : Math.floor(this.#delays.next() * this.#scenario.delayMillisMax / 2)
   }
 
-  // Called when a node stops by itself. If the simulation stopped it, its life has ended before.
+  // Called when a node stops. If the simulation stopped it, its incarnation has already ended.
   #ended(host: NodeHost, life: number, exit: Exit.Exit<never, unknown>): Effect.Effect<void> {
     if (host.life !== life || Exit.isSuccess(exit)) return Effect.void
     this.brokenDisks += 1
     host.refusal = Cause.pretty(exit.cause).split("\n")[0] ?? ""
-    // A node expects its possible failures, so a defect is a bug. All nodes are of one cluster, and no data directory
-    // is put back to an older copy, so a refusal for one of these reasons is a bug as well.
+    // A node handles all expected failures, so a defect is a bug. So is an error about a different cluster or a stale
+    // store: all nodes belong to one cluster, and no data directory is rolled back.
     const isDefect = exit.cause.reasons.some(({ _tag }) => _tag === "Die")
     const isImpossible = impossible.test(host.refusal)
-    if (isDefect || isImpossible) this.#rules.breaks(`${host.id} stops for no reason: ${host.refusal}`)
+    if (isDefect || isImpossible) this.#rules.breaks(`${host.id} stopped unexpectedly: ${host.refusal}`)
     this.#chronicle.note("disk", `${host.id} stops: ${host.refusal}`, host.at)
     const how = this.#kills.chance(this.#scenario.killRate) ? "killed" : "power"
     return Effect.andThen(host.crash(how), this.#tryAgain(host))
   }
 
-  /** A removal that was asked for may still happen some time after its answer. */
+  /** A requested removal may still take effect some time after its response. */
   removing(isDone: boolean): void {
     this.#removingUntil = isDone ? this.#now() + removalMillisMax : Infinity
   }
@@ -190,23 +190,23 @@ export class NodeCluster {
     return this.#world.configs.length > 0
   }
 
-  /** Before a cluster is founded no disk may be lost: the empty one in its place could not know of the founding. */
+  /** No disk may be lost before the bootstrap is committed, because its empty replacement could not know of it. */
   #mayLose(host: NodeHost): boolean {
     return this.#isFounded && mayLose(this.#world, host)
   }
 
-  /** The node crashes, and its disk is lost or damaged. */
+  /** Crashes the node, and wipes or corrupts its disk. */
   loseDisk(host: NodeHost): Effect.Effect<void> {
     if (this.#removingUntil > this.#now() || host.disk.isDamaged || !this.#mayLose(host)) return Effect.void
     const isLost = this.#rng.chance(0.5)
     if (isLost) this.lostDisks += 1
     else this.damagedDisks += 1
-    this.#chronicle.note("wipe", `${host.id} ${isLost ? "loses its disk" : "has a damaged disk"}`, host.at)
+    this.#chronicle.note("wipe", `${host.id} ${isLost ? "loses its disk" : "has a corrupt disk"}`, host.at)
     const done = Effect.sync(() => isLost ? this.#replaceDisk(host) : host.disk.damage())
     return Effect.andThen(host.crash(), Effect.andThen(done, this.#startLater(host)))
   }
 
-  /** Some reasons why a node cannot start are cured only by an empty disk. */
+  /** Restarts a node, first replacing its disk if only that can fix the failure. */
   #tryAgain(host: NodeHost): Effect.Effect<void> {
     return Effect.suspend(() => {
       const isHopeless = host.disk.isDamaged || outside.test(host.refusal)
@@ -225,14 +225,14 @@ export class NodeCluster {
     const millis = this.isOver ? 10 : this.#rng.between(1, this.#scenario.restartMillisMax)
     const start = Effect.suspend(() => {
       if (!host.isDown) return Effect.void
-      this.#chronicle.note("start", `${host.id} is up again`, host.at)
+      this.#chronicle.note("start", `${host.id} restarts`, host.at)
       return this.start(host)
     })
     return Effect.asVoid(this.#fork(Effect.delay(start, millis)))
   }
 }
 
-/** The cluster has gone on without this node. */
+/** Errors that mean that the node is no longer a member. */
 const outside = /was removed from its cluster|is not a member of the cluster/
 
 const impossible = /has the data of cluster|has gone back in time/

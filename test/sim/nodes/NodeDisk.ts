@@ -1,6 +1,6 @@
 /**
- * The disk of one node, in memory: its log and its snapshots, with everything that goes wrong on real disks. For a
- * while it is slow, full or broken, and a crash loses all or a part of what was not synced.
+ * The in-memory disk of one node, with its log and snapshots. It can be slow, full, failing or corrupt, and a crash
+ * loses some or all unsynced data.
  */
 import { Effect, Layer } from "effect"
 import { type LogStore, LogStoreError } from "../../../src/node/LogStore.ts"
@@ -21,21 +21,21 @@ export class NodeDisk implements Disk {
   readonly #nodeId: NodeId
   readonly #rng: Rng
   readonly #syncMillisMax: number
-  /** How long the next write hangs. */
+  /** How long the next write stalls. */
   #stuckMillis = 0
   #isFull = false
-  /** The disk breaks once, after so many operations; never while this is negative. */
+  /** The number of operations until the disk fails once. Negative if no failure is scheduled. */
   #operationsLeft = -1
   #hasPower = true
   isPerfect = false
-  /** Some of its data cannot be read back. The node must notice that when it starts. */
+  /** Some data is corrupt. The node must detect that when it starts. */
   isDamaged = false
   #isLogDamaged = false
   #wipes = 0
-  /** The log as it was read last. */
+  /** The cached result of the last log read. */
   #read: { readonly entries: ReadonlyArray<Entry>; readonly log: RaftLog.RaftLog } | undefined
   #isWriting = false
-  /** Called when the node begins to write a snapshot of its own. Returns for how long the disk hangs then. */
+  /** Runs when the node starts writing its own snapshot, and returns how long the disk then stalls. */
   beginsSnapshot: Effect.Effect<number> = Effect.succeed(0)
 
   constructor(nodeId: NodeId, rng: Rng, syncMillisMax: number) {
@@ -49,7 +49,7 @@ export class NodeDisk implements Disk {
     this.#snapshots.trouble = Effect.suspend(() => this.#beforeSnapshot())
   }
 
-  /** A damaged disk counts as lost. */
+  /** A corrupt disk counts as lost. */
   get storeId(): StoreId {
     const { storeId } = this.#logDisk.contents!
     return this.isDamaged ? StoreId.make(`what was ${storeId}`) : storeId
@@ -71,11 +71,11 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * Every log store promises to notice a damaged log. This one has no bytes to damage, so it fails in that store's
-   * place.
+   * Every log store must detect corruption. The in-memory store has no bytes to corrupt, so this layer fails on its
+   * behalf.
    */
   get logLayer(): Layer.Layer<LogStore, LogStoreError> {
-    const corrupt = new LogStoreError({ reason: "corrupt", message: `the log of ${this.#nodeId} is damaged` })
+    const corrupt = new LogStoreError({ reason: "corrupt", message: `the log of ${this.#nodeId} is corrupt` })
     return this.#isLogDamaged
       ? Layer.effectContext(Effect.fail(corrupt))
       : LogStoreMemory.layer({ nodeId: this.#nodeId, disk: this.#logDisk })
@@ -85,7 +85,7 @@ export class NodeDisk implements Disk {
     return SnapshotStoreMemory.layer(this.#snapshots)
   }
 
-  /** The next write hangs for so long. */
+  /** Stalls the next write. */
   stick(millis: number): void {
     this.#stuckMillis = millis
   }
@@ -94,19 +94,19 @@ export class NodeDisk implements Disk {
     this.#isFull = isFull
   }
 
-  /** After so many more operations the disk fails, and its node with it. */
+  /** Makes the disk, and therefore its node, fail after this many more operations. */
   breakAfter(operations: number): void {
     this.#operationsLeft = operations
   }
 
-  /** No operation that is under way gets any further. */
+  /** Fails all operations in flight. */
   cutPower(): void {
     this.#hasPower = false
   }
 
   /**
-   * The node's process has ended, and its machine goes on. What was written is still there, and what was not synced
-   * may still be lost later.
+   * Simulates the death of the process while the machine keeps running. Unsynced data remains visible, but may still be
+   * lost later.
    */
   kill(): void {
     this.#operationsLeft = -1
@@ -116,11 +116,12 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * The power has failed. Each file keeps only a part of what was not synced, and the directory may have older names.
+   * Simulates a power failure. Each file keeps only part of its unsynced data, and the directory may revert to older
+   * names.
    */
   crash(): void {
     const { files, syncedFiles } = this.#snapshots
-    // A directory is a journal: its names are those of one moment since the last sync.
+    // A directory is journaled, so its entries reflect one moment since the last sync.
     const after = new Map(this.#rng.chance(0.5) ? files : syncedFiles)
     for (const file of after.values()) {
       file.length = this.#rng.between(Math.min(file.syncedLength, file.length), file.length)
@@ -131,7 +132,7 @@ export class NodeDisk implements Disk {
     this.kill()
   }
 
-  /** Replaces the disk by an empty one. */
+  /** Replaces the disk with an empty one. */
   wipe(): void {
     this.crash()
     this.#wipes += 1
@@ -140,7 +141,7 @@ export class NodeDisk implements Disk {
     this.#makeEmpty()
   }
 
-  /** While its node is down, a bit flips, or it turns out that a write went to the wrong place. */
+  /** Corrupts the disk while its node is down, with a bit flip or a misdirected write. */
   damage(): void {
     this.isDamaged = true
     const newest = this.#newestSnapshot()
@@ -169,11 +170,11 @@ export class NodeDisk implements Disk {
   }
 
   #trouble(reason: "full" | "io"): LogStoreError {
-    return new LogStoreError({ reason, message: `the disk of ${this.#nodeId} is in trouble` })
+    return new LogStoreError({ reason, message: `the disk of ${this.#nodeId} has failed` })
   }
 
   #beforeSnapshot(): Effect.Effect<void, SnapshotStoreError> {
-    const message = `the disk of ${this.#nodeId} is in trouble`
+    const message = `the disk of ${this.#nodeId} has failed`
     if (this.#breaks()) return Effect.fail(new SnapshotStoreError({ reason: "io", message }))
     if (this.#isFull) return Effect.fail(new SnapshotStoreError({ reason: "full", message }))
     const wasWriting = this.#isWriting
@@ -202,7 +203,7 @@ const turnBit = (bytes: Uint8Array, at: number, rng: Rng): void => {
   bytes[at]! ^= 1 << rng.between(0, 7)
 }
 
-/** Copies some bytes to a place where others belong. If they are equal by chance, one of them is changed. */
+/** A misdirected write: copies some bytes over others. If they happen to be equal, flips a bit instead. */
 const stray = (bytes: Uint8Array, rng: Rng): void => {
   const length = Math.min(32, bytes.length)
   const [from, to] = [rng.between(0, bytes.length - length), rng.between(0, bytes.length - length)]

@@ -1,6 +1,6 @@
 /**
- * Applies the scenario's faults to whole nodes: the same list as for the core. A single node cannot be paused in this
- * process, so its disk hangs instead, which stops its turns.
+ * Injects the scenario's faults into complete nodes, from the same schedule as the core harness. A single node cannot
+ * be paused within this process, so its disk stalls instead, which blocks its turns.
  */
 import { Effect } from "effect"
 import { type Fault, pickAt, sideOf } from "../../../src/sim/Fault.ts"
@@ -32,8 +32,8 @@ export class NodeFaults {
   }
 
   /**
-   * A leader that crashes just after its election leaves entries on a few disks only. If it is the very first leader,
-   * it leaves a founding that no other node knows of.
+   * A leader that crashes right after its election leaves entries on only a few disks. The very first leader leaves a
+   * bootstrap entry that no other node has seen.
    */
   elected(host: NodeHost, isFirst: boolean): Effect.Effect<void> {
     const { delayMillisMax, huntsLeaders, syncMillisMax } = this.#scenario
@@ -49,8 +49,8 @@ export class NodeFaults {
   }
 
   /**
-   * While a node's disk is slow to write its own snapshot, the node may be cut off, and then get a later snapshot
-   * from the leader just as it is done. It may crash at that very moment. Returns for how long the disk hangs.
+   * Partitions a node while it slowly writes its own snapshot, so that a newer snapshot from the leader arrives just as
+   * it finishes, and crashes it at that moment. Returns how long the disk stalls.
    */
   #beginsSnapshot(host: NodeHost): Effect.Effect<number> {
     if (this.#cluster.isOver || !this.#rng.chance(this.#scenario.installCrashRate / 2)) return Effect.succeed(0)
@@ -87,7 +87,7 @@ export class NodeFaults {
       case "cut-one-way":
         return this.#cutOneWay(one, other)
       case "heal":
-        this.#chronicle.note("heal", "all links are mended")
+        this.#chronicle.note("heal", "all links are restored")
         return this.#cluster.repairAll()
       case "pause-leader":
         return leader ? this.#stick(leader, fault.millis) : Effect.void
@@ -103,7 +103,7 @@ export class NodeFaults {
     }
   }
 
-  /** Crashes at once, or at one of the disk's next operations. */
+  /** Crashes the node now, or at one of its next disk operations. */
   #fall(host: NodeHost): Effect.Effect<void> {
     if (host.isDown || this.#rng.chance(0.6)) return this.#cluster.crash(host)
     host.disk.breakAfter(this.#rng.between(0, 12))
@@ -119,7 +119,7 @@ export class NodeFaults {
 
   #setBack({ at, clock, id }: NodeHost, millis: number): Effect.Effect<void> {
     this.clockSteps += 1
-    this.#chronicle.note("clock", `the clock of ${id} goes back by ${millis} ms`, at)
+    this.#chronicle.note("clock", `the clock of ${id} jumps back by ${millis} ms`, at)
     clock.setBack(millis)
     return Effect.void
   }
@@ -135,7 +135,7 @@ export class NodeFaults {
     const silent = this.#rng.chance(this.#scenario.halfOpenRate)
     const pairs = some.flatMap((a) => others.filter((b) => a !== b).map((b) => [a, b] as const))
     this.cuts += pairs.length
-    if (pairs.length > 0) this.#chronicle.note("cut", `${namesOf(some)} | ${namesOf(others)}`)
+    if (pairs.length > 0) this.#chronicle.note("cut", `${namesOf(some)} partitioned from ${namesOf(others)}`)
     return Effect.forEach(pairs, ([a, b]) => this.#cluster.network.partition(a.id, b.id, { silent }), { discard: true })
   }
 

@@ -1,6 +1,6 @@
 /**
- * One whole node as in production, except for the two layers that touch the world. It starts on its disk, ends by a
- * crash or when its disk breaks, and is started again.
+ * The machine of one complete node, which uses the production layers except for the network and the disk. The node
+ * starts from its disk, stops on a crash or disk failure, and can be restarted.
  */
 import { Cause, Clock, Context, Deferred, Effect, Exit, Fiber, Layer, Scope } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -41,7 +41,7 @@ export interface Running {
 
 export interface HostContext {
   readonly network: Network["Service"]
-  /** Where each node is, or was when it was up last. A node reads that when it starts. */
+  /** The current or last address of each node. A node reads this when it starts. */
   readonly peers: Map<NodeId, { readonly host: string; readonly port: number; readonly founds: boolean }>
   readonly oracle: Oracle
   readonly turns: Turns
@@ -57,21 +57,21 @@ export class NodeHost implements Watched {
   readonly disk: NodeDisk
   readonly clock: SimClock
   running: Running | undefined
-  /** The core's state, as the latest turn has left it. */
+  /** The Raft state after the latest turn. */
   state: RaftState | undefined
-  /** Counts the node's lives. */
+  /** The incarnation number. */
   life = 0
-  /** Why the latest failed start failed. */
+  /** The error of the latest failure. */
   refusal = ""
-  /** The cluster key file on its machine; null if there is none. A node that starts without it does not look for it. */
+  /** The cluster key file on this machine, or null. A node that starts without the file does not watch for it. */
   keys: ReadonlyArray<ClusterKey> | null = null
-  /** The node starts on an empty disk to join a cluster, and founds none. */
+  /** The node starts on an empty disk to join an existing cluster, and never bootstraps one. */
   joins: boolean
   readonly #context: HostContext
   readonly #moves: Rng
-  /** What a start that is under way has opened so far. */
+  /** The scope of a start in progress. */
   #rising: Scope.Closeable | undefined
-  /** Set while the node crashes, until it is down. */
+  /** Set while the node is crashing. */
   #falling: Deferred.Deferred<void> | undefined
 
   constructor(place: Pick<NodeHost, "at" | "clock" | "disk" | "id" | "joins">, context: HostContext) {
@@ -88,15 +88,15 @@ export class NodeHost implements Watched {
     return this.state?.initialMembers ?? []
   }
 
-  /** False as well while the node starts or crashes. */
+  /** Also false while the node is starting or crashing. */
   get isDown(): boolean {
     return this.running === undefined && this.#rising === undefined && this.#falling === undefined
   }
 
-  /** Starts the node if it is down. On a faulty disk the start may fail; then it is tried again later. */
+  /** Starts the node if it is down. On a faulty disk the start may fail, and is retried later. */
   readonly start: Effect.Effect<void> = Effect.suspend(() => this.isDown ? this.#start() : Effect.void)
 
-  /** The machine loses its power, or only the process is killed. This may happen while the node starts. */
+  /** Cuts the machine's power, or kills only the process. The node may still be starting. */
   readonly crash = (how: "killed" | "power" = "power"): Effect.Effect<void> =>
     Effect.suspend(() => {
       const scope = this.running?.scope ?? this.#rising
@@ -121,8 +121,8 @@ export class NodeHost implements Watched {
     })
 
   /**
-   * The machine may have another address when it is back. Of two nodes one has to know where the other one is, so only
-   * those move that are in the list of every node.
+   * May change the node's address before a restart. In each pair of nodes, one must know the other's address, so only
+   * nodes that every node lists can move.
    */
   #move(): void {
     const { peers, scenario: { moveRate = 0 } } = this.#context
@@ -139,7 +139,7 @@ export class NodeHost implements Watched {
       const built = yield* Effect.flatMap(Effect.forkIn(build, scope), Fiber.await)
       if (this.#rising !== scope) return undefined
       this.#rising = undefined
-      if (Exit.isSuccess(built) && this.disk.isDamaged) this.#context.rules.breaks(`${this.id} believes a damaged disk`)
+      if (Exit.isSuccess(built) && this.disk.isDamaged) this.#context.rules.breaks(`${this.id} started from a corrupt disk`)
       if (Exit.isFailure(built)) {
         this.refusal = Cause.pretty(built.cause).split("\n")[0] ?? ""
         return yield* Scope.close(scope, Exit.void)
@@ -204,7 +204,7 @@ export class NodeHost implements Watched {
       tls: noTls,
       keepAliveMillis: 1,
       dataDir: "",
-      // A node that joins knows all nodes that may lead. A spare that does not has a longer list than the founders.
+      // A joining node lists all potential leaders. A spare that does not join lists more than the initial voters.
       peers: new Map([...peers].filter(([, { founds }]) => founds || this.joins || !peers.get(this.id)!.founds)),
       joins: this.joins,
       timings: { ...timings, clockStepMillisMax: timings.electionMillisMin, leaderWaitMillis: 2000 },
@@ -216,9 +216,9 @@ export class NodeHost implements Watched {
   }
 }
 
-/** Shorter leases than in production, so that many end in a short run. */
+/** Lower minimums than in production, so that many leases expire in a short run. */
 export const limits = { ...defaults, ttlMillisMin: 100, maxHoldMillisMin: 1 }
 
-/** Nobody guesses these here: they need not be secret, only unique. */
+/** Seeded random bytes. In a simulation, IDs need only be unique, not secret. */
 export const bytesFrom = (rng: Rng) => (size: number): Uint8Array =>
   Uint8Array.from({ length: size }, () => rng.between(0, 255))

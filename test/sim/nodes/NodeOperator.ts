@@ -1,6 +1,6 @@
 /**
- * The operator of the cluster: removes nodes and transfers leadership at random, by asking any node. It asks for
- * nothing that could leave too few disks.
+ * The simulated operator: removes nodes and transfers leadership at random, through any node. It never requests a
+ * change that could leave too few disks for a quorum.
  */
 import { Effect } from "effect"
 import type { AdminAsk } from "../../../src/node/administration/AdminAsk.ts"
@@ -27,12 +27,12 @@ export class NodeOperator {
     this.#waitMillis = scenario.changeMillis
   }
 
-  /** From now on the operator changes nothing. */
+  /** Stops making changes. */
   end(): void {
     this.#isOver = true
   }
 
-  /** Called when so much time has passed. */
+  /** Advances the operator's timer by `millis`. */
   pass(millis: number): Effect.Effect<void> {
     const { changeMillis } = this.#scenario
     this.#waitMillis -= millis
@@ -51,14 +51,14 @@ export class NodeOperator {
     const over = Effect.sync(() => {
       if (isRemoval) this.#cluster.removing(true)
     })
-    // If the node crashes, the request may stay unanswered.
+    // If the node crashes, the request may never complete.
     return this.#cluster.beside(Effect.andThen(Effect.ignoreCause(Effect.timeoutOption(done, answerMillisMax)), over))
   }
 
   #ask(host: NodeHost): AdminAsk {
     const isTransfer = this.#rng.chance(0.4)
     const { id: nodeId } = host
-    // One disk may be lost already. To give up another could be too many.
+    // If a disk is already lost, removing another node could cost the quorum.
     if (isTransfer || !this.#cluster.mayRemove(host)) {
       return { _tag: "Transfer", to: this.#rng.chance(0.3) ? null : nodeId }
     }

@@ -1,6 +1,6 @@
 /**
- * What must hold while whole nodes run. A rule may be broken deep inside a node or a client, where a thrown error
- * would look like the node's own. So it is recorded here, and ends the run.
+ * Collects invariant violations in the node harness. A violation may be detected deep inside a node or client, where a
+ * thrown error would look like that component's own. It is therefore recorded here, and ends the run at the next step.
  */
 import { checked } from "../../../src/sim/Violation.ts"
 
@@ -12,7 +12,7 @@ export class NodeRules {
     this.guard(() => checked(rule, check))
   }
 
-  /** Runs a check that names its rule itself. */
+  /** Runs a check whose errors already name the invariant. */
   guard(check: () => void): void {
     try {
       check()
@@ -21,7 +21,7 @@ export class NodeRules {
     }
   }
 
-  /** Records a broken rule. */
+  /** Records a violation. */
   breaks(words: string): void {
     this.#broken ??= new Error(words)
   }

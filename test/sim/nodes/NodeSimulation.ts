@@ -1,8 +1,8 @@
 /**
- * One run of whole nodes and real clients: every layer of production except the two that touch the world, under the
- * same scenario that the core runs. The clock moves only when the simulation moves it.
+ * The node harness: one run of complete nodes and real clients, under the same scenarios as the core harness. All
+ * production layers are used except the network and the disk, and time is controlled by the `TestClock`.
  *
- * The same scenario gives the same run.
+ * A run is deterministic: the same scenario always produces the same run.
  */
 import { Deferred, Effect, Fiber, Logger, Random, type Scope } from "effect"
 import { TestClock } from "effect/testing"
@@ -19,7 +19,7 @@ import { runPolling, runProgram } from "./RedisProgram.ts"
 import { walkIn } from "./SessionlessClient.ts"
 import { setUp, type Stage } from "./Stage.ts"
 
-/** Runs a scenario. Fails with the rule that was broken. */
+/** Runs a scenario, and fails with the first violation. */
 export const simulateNodes = (
   scenario: Scenario,
   chronicle: (now: () => number) => SimChronicle = () => unread
@@ -30,15 +30,15 @@ export const simulateNodes = (
       Effect.fail(new Violation(scenario, time.millis, (cause.reasons[0] as { defect?: unknown })?.defect ?? cause))
     ),
     Effect.provide(Network.layer),
-    // Outermost, so that every part of the run reads this clock. It waits for the fibers that it has woken, also on a
-    // busy machine: otherwise the same seed would give another run.
+    // Outermost, so that every part of the run uses this clock. It waits for the fibers that it wakes, even on a busy
+    // machine; otherwise the run would not be deterministic.
     Effect.provide(TestClock.layer({ warningDelay: "20 seconds" })),
     Effect.provide(Logger.layer([])),
     Random.withSeed(`seed ${scenario.seed}`)
   )
 }
 
-/** What a run leaves behind may wait for a disk, and the clock does not move any more. So nothing waits for it. */
+/** Does not wait for finalizers: they may wait for a disk, and the clock no longer advances. */
 const detached = <A, E, R>(run: Effect.Effect<A, E, R | Scope.Scope>): Effect.Effect<A, E, Exclude<R, Scope.Scope>> =>
   Effect.gen(function*() {
     const outcome = yield* Deferred.make<A, E>()
@@ -66,7 +66,7 @@ const run = Effect.fnUntraced(function*(scenario: Scenario, time: Time, chronicl
   const clients = yield* Effect.forEach(programs, (program) => Effect.forkChild(program))
   let next = 0
   const pass = Effect.fnUntraced(function*() {
-    // A leader that is to be struck while it founds the cluster must be found before its first message arrives.
+    // To hit the first leader during bootstrap, it must be detected before its first message arrives.
     const stepMillis = scenario.huntsLeaders && turns.elections === 0 ? 1 : stepMillisMax
     time.millis += stepMillis
     yield* TestClock.adjust(stepMillis)
@@ -108,11 +108,12 @@ const run = Effect.fnUntraced(function*(scenario: Scenario, time: Time, chronicl
 const stepMillisMax = 10
 
 /**
- * Faults come so much later than in the core's drive: real clients need some calm to get anything that they can lose.
+ * Stretches the fault schedule relative to the core harness, because real clients need quiet periods to acquire locks
+ * that they can then lose.
  */
 const calm = 2
 
-/** Nothing goes wrong any more: every client must be served and leave, and no session or lock may remain. */
+/** The recovery phase: every client must be served and exit, and no session or lock may remain. */
 const recover = Effect.fnUntraced(function*(
   { agreement, cluster, oracle, rules }: Stage,
   scenario: Scenario,
@@ -125,13 +126,13 @@ const recover = Effect.fnUntraced(function*(
   const until = Effect.fnUntraced(function*(what: string, isDone: Effect.Effect<boolean>) {
     while (!(yield* isDone)) {
       if (time.millis > healedAt + millisMax) {
-        return yield* Effect.die(new Error(`all is mended, and yet ${what}: ${yield* describe(cluster)}`))
+        return yield* Effect.die(new Error(`all faults are healed, but ${what}: ${yield* describe(cluster)}`))
       }
       yield* pass()
     }
   })
-  yield* until("nobody leads", Effect.map(cluster.leader, (leader) => leader !== undefined))
-  yield* until("a client waits for ever", Effect.sync(() => clients.every((fiber) => fiber.pollUnsafe() !== undefined)))
+  yield* until("there is no leader", Effect.map(cluster.leader, (leader) => leader !== undefined))
+  yield* until("a client is still waiting", Effect.sync(() => clients.every((fiber) => fiber.pollUnsafe() !== undefined)))
   for (const fiber of clients) yield* Fiber.join(fiber)
   const ofAll = <A, E>(ask: (node: Running) => Effect.Effect<A, E>) =>
     Effect.suspend(() => Effect.forEach(cluster.up, ask))
@@ -139,7 +140,7 @@ const recover = Effect.fnUntraced(function*(
   const sessions = ofAll(({ locks }) => locks.sessions({ limit: 1, consistency: "stale" }))
   yield* until("a lock is held", Effect.map(Effect.orDie(stale), (all) => all.every((page) => page.locks.length === 0)))
   yield* until(
-    "a session lives",
+    "a session is still open",
     Effect.map(Effect.orDie(sessions), (all) => all.every((page) => page.sessions.length === 0))
   )
   yield* until("a node is down", Effect.sync(() => cluster.up.length === cluster.hosts.length))

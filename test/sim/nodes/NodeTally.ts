@@ -1,5 +1,5 @@
 /**
- * Counts what happened in a run of whole nodes, so that an empty one is noticed.
+ * The statistics of a run of the node harness. They expose vacuous runs.
  */
 export class NodeTally {
   commits = 0

@@ -1,6 +1,6 @@
 /**
- * Whole nodes as the rules of both drives see them. Each node has decoded its own copy of an entry, so copies are told
- * by their content.
+ * Presents complete nodes to the shared invariants. Each node decodes its own copy of an entry, so copies are matched
+ * by content.
  */
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import type { Entry, Payload } from "../../../src/raft/Entry.ts"
@@ -13,7 +13,7 @@ export class NodeWorld implements World {
   readonly committed: Array<Entry> = []
   readonly configs: Array<Config> = []
   readonly now: () => number
-  /** The first copy of each entry that was seen, by place and term, and by copy. */
+  /** The first observed copy of each entry, by index and term, and by copy. */
   readonly #firsts = new Map<string, Array<Entry>>()
   readonly #known = new WeakMap<Entry, Entry>()
 

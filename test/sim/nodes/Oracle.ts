@@ -1,9 +1,9 @@
 /**
- * Watches what every node applies. All nodes must apply the same entry at each index and give the same answers, which
- * must be those of the specification. It sits where the shell passes entries to its lock table, and sees their bytes.
+ * Observes what every node applies. All nodes must apply the same entry at each index and produce the same replies,
+ * which must match the specification. The oracle wraps each node's lock store, so it sees the encoded entries.
  *
- * From the specification it knows the state of every lock. With that it judges what reads show, and which clients may
- * rely on a grant.
+ * The specification also gives it the state of every lock, against which it checks reads and the grants that clients
+ * rely on.
  */
 import { Effect, Layer } from "effect"
 import * as Codec from "../../../src/node/codec/Codec.ts"
@@ -23,7 +23,7 @@ import { Looks, type Seen } from "./ReadChecker.ts"
 
 interface Known {
   readonly settled: Applied["settled"]
-  /** What the commands of the access table in it were answered, and the state to which they have led. */
+  /** The replies to the entry's access commands, and the digest of the resulting access table. */
   readonly access: string
 }
 
@@ -44,7 +44,7 @@ export class Oracle {
   readonly book = new AccountBook()
   readonly #spec = new LockSpec(undefined, this.book.limitsOf)
   readonly #looks = new Looks()
-  /** Entry i + 1 is at place i. */
+  /** Entry i + 1 is at position i. */
   readonly #history: Array<Known> = []
   grants = 0
 
@@ -61,7 +61,7 @@ export class Oracle {
     return this.#history.length
   }
 
-  /** The lock table of one node, watched. */
+  /** The lock store of one node, wrapped with the checks. */
   layer(node: string): Layer.Layer<LockStore> {
     const watched = Effect.map(LockStore, (store) => {
       let last = 0
@@ -81,7 +81,7 @@ export class Oracle {
     return Layer.provide(Layer.effect(LockStore, watched), LockStore.layer)
   }
 
-  /** Judges what a read shows. `since` is the number of applied entries when the read was asked for. */
+  /** Checks the result of a read. `since` is the number of entries applied when the read was requested. */
   seen(lock: string, view: Seen, since: number): void {
     const fault = this.#looks.fault(lock, view, since, this.length)
     if (fault !== undefined) this.#rules.breaks(`linearizable reads: ${fault}`)
@@ -91,11 +91,11 @@ export class Oracle {
     const { index } = entry
     const known = this.#history[index - 1]
     if (this.#world.committed[index - 1] !== this.#world.oneOf(entry)) {
-      throw new Error(`${node} applies another entry ${index} than was committed`)
+      throw new Error(`${node} applies an entry ${index} that differs from the committed one`)
     }
     if (known === undefined) return this.#first(node, entry, { settled, access }, answered)
-    if (known.access !== access) throw new Error(`${node} gives other keys or rights by entry ${index}`)
-    if (!isSame(known.settled, settled)) throw new Error(`${node} answers entry ${index} otherwise than another node`)
+    if (known.access !== access) throw new Error(`${node} diverges in keys or permissions at entry ${index}`)
+    if (!isSame(known.settled, settled)) throw new Error(`${node} diverges in its replies to entry ${index}`)
   }
 
   #first(node: string, entry: Entry, known: Known, answered: NonNullable<Applied["access"]>): void {

@@ -1,6 +1,6 @@
 /**
- * Reads locks again and again: at each node that believes it is the leader, from its first moment on, and at one of
- * the others, which forwards the read.
+ * Periodically reads locks from every node that considers itself leader, starting at its election, and from one other
+ * node, which forwards the read.
  */
 import { Clock, Effect } from "effect"
 import { pickAt } from "../../../src/sim/Fault.ts"
@@ -27,10 +27,10 @@ export class Readers {
     this.#rng = rng
   }
 
-  /** Called when so much time has passed. */
+  /** Advances the readers' timer by `millis`. */
   pass(millis: number): Effect.Effect<void> {
     this.#waitMillis -= millis
-    // A read can move the replicated clock. In the second phase only the leader's tick may do that.
+    // A read can advance the replicated clock. During recovery, only the leader's tick may do that.
     if (this.#waitMillis > 0 || this.#cluster.isOver) return Effect.void
     this.#waitMillis = this.#scenario.readMillis * (0.5 + this.#rng.next())
     const up = this.#cluster.hosts.filter(({ running }) => running !== undefined)
@@ -57,7 +57,7 @@ export class Readers {
         this.#tally.looks += 1
         this.#oracle.seen(lock, view, since)
       }),
-      // If the node crashes, the read may stay unanswered or fail.
+      // If the node crashes, the read may fail or never complete.
       Effect.ignoreCause,
       Effect.provideService(Clock.Clock, host.clock.clock)
     )

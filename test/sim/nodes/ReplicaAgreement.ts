@@ -1,7 +1,7 @@
 /**
- * Every node tells the same events under the same ids, and takes the same snapshot of the same entries, byte for
- * byte. So a watcher may change nodes, and a node's state may come from the log or from a snapshot: no client sees a
- * difference.
+ * Checks that all nodes emit the same events with the same IDs, and take byte-identical snapshots at the same entry. A
+ * watcher can therefore switch nodes, and clients cannot observe whether a node's state came from the log or a
+ * snapshot.
  */
 import { Effect } from "effect"
 import type { Numbered, Position } from "../../../src/node/EventLog.ts"
@@ -18,7 +18,7 @@ interface Place {
 export class Agreement {
   readonly #cluster: NodeCluster
   readonly #rules: NodeRules
-  /** What the first node told of each entry. */
+  /** The events of each entry, as first reported by any node. */
   readonly #told = new Map<number, string>()
   /** How far each node's events have been read. */
   readonly #places = new Map<string, Place>()
@@ -43,11 +43,11 @@ export class Agreement {
       const words = wordsOf(events.filter(({ position }) => position.index === index))
       const first = this.#told.get(index)
       if (first === undefined) this.#told.set(index, words)
-      else if (first !== words) this.#rules.breaks(`${id} tells of entry ${index}: ${words}; another node: ${first}`)
+      else if (first !== words) this.#rules.breaks(`${id} reports for entry ${index}: ${words}; another node: ${first}`)
     }
   }
 
-  /** Asks every node for a snapshot, and compares the snapshots of the same entry. */
+  /** Takes a snapshot on every node, and compares those at the same entry. */
   readonly compareSnapshots = Effect.suspend(() =>
     Effect.forEach(
       this.#cluster.hosts,
@@ -65,10 +65,10 @@ export class Agreement {
   #compare(id: string, { checksum, snapshot: { index } }: StoredSnapshot): void {
     const first = this.#snapshots.get(index)
     if (first === undefined) this.#snapshots.set(index, checksum)
-    else if (first !== checksum) this.#rules.breaks(`${id} has another snapshot of entry ${index} than another node`)
+    else if (first !== checksum) this.#rules.breaks(`${id} has a diverging snapshot at entry ${index}`)
   }
 }
 
-/** Without the leader of a term: only the nodes that were there know it. */
+/** Omits the leader of a term, which only nodes that were running at the time know. */
 const wordsOf = (events: ReadonlyArray<Numbered>): string =>
   JSON.stringify(events, (key, value) => key === "leaderId" || key === "position" ? undefined : value)

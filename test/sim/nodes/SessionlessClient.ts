@@ -1,14 +1,13 @@
 /**
- * One client without a session, as over HTTP. It asks any node for a lock. The node makes a session for it, renews
- * that session while the client waits, and starts its TTL anew at the grant. The client counts its lease from before
- * it asked.
+ * A simulated client without a session of its own, as over HTTP. It requests a lock from any node. The node creates an
+ * implicit session, renews it while the client waits, and restarts its TTL at the grant. The client measures its lease
+ * from before it sent the request.
  */
+import * as InSession from "../../../src/server/InSession.ts"
 import { Clock, Effect, Option } from "effect"
 import type { Grant } from "../../../src/api/Locks.ts"
 import { CurrentCaller } from "../../../src/server/access/Caller.ts"
-import * as InSession from "../../../src/server/InSession.ts"
-import { drawTtl } from "../../../src/sim/core/Powers.ts"
-import { drawWish, type SimWish } from "../../../src/sim/core/SimWish.ts"
+import { drawTtl, drawWish, type SimWish } from "../../../src/sim/core/SimWish.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Holding } from "../../../src/sim/Holdings.ts"
 import { isPunctual } from "../../../src/sim/Scenario.ts"
@@ -16,15 +15,14 @@ import { callerOf } from "./ClientAuth.ts"
 import type { VisitorContext } from "./LibraryClient.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { Running } from "./NodeHost.ts"
-import { type Loot, misuse } from "./StolenSession.ts"
 
 export interface WalkInContext extends VisitorContext {
   readonly cluster: NodeCluster
-  /** Sessions that were seen by others than their clients. */
+  /** Sessions that have leaked to other clients. */
   readonly loot: Array<Loot>
 }
 
-/** Asks for locks until the run closes. */
+/** Acquires locks until the run closes. */
 export const walkIn = (context: WalkInContext): Effect.Effect<void> =>
   Effect.gen(function*() {
     const { isClosing, rng, scenario: { clients } } = context
@@ -44,7 +42,7 @@ export const walkIn = (context: WalkInContext): Effect.Effect<void> =>
 const someone = ({ cluster: { up }, rng }: WalkInContext): Running | undefined =>
   up.length > 0 ? pickAt(up, rng.next()) : undefined
 
-/** A node that crashes gives no answer. A client that hangs up takes its attempt back. */
+/** A crashed node never responds. A client that disconnects cancels its attempt. */
 const enter = Effect.fnUntraced(function*(context: WalkInContext, { doorway: { locks } }: Running, wish: SimWish) {
   const { host, rng, scenario: { clients }, tally } = context
   const sentAt = yield* realMillis(context)
@@ -71,7 +69,7 @@ const hold = Effect.fnUntraced(function*(context: WalkInContext, grant: Grant, w
   if (lease.until > (yield* realMillis(context))) {
     const holding: Holding = { ...wish, client: host.name, token: grant.token, until: () => lease.until, isOver: false }
     rules.check("mutual exclusion", () => holdings.begin(holding))
-    if (chronicle.isKept) chronicle.note("grant", `${host.name} gets ${wish.lock} with token ${grant.token}`)
+    if (chronicle.isKept) chronicle.note("grant", `${host.name} acquires ${wish.lock} with token ${grant.token}`)
     for (let left = rng.next() * 2 * clients.holdMillisMax; left > 0; left -= clients.ttlMillis / 3) {
       yield* Effect.sleep(Math.ceil(Math.min(left, clients.ttlMillis / 3)))
       if (left > clients.ttlMillis / 3) yield* renew(context, grant, lease)
@@ -89,17 +87,17 @@ const hold = Effect.fnUntraced(function*(context: WalkInContext, grant: Grant, w
   yield* Effect.timeoutOption(Effect.option(over), 3000)
 })
 
-/** Some leave, and let the cluster keep the lock after them. That draws no number, so all else is as without it. */
+/** Some clients exit and leave the lock held. This draws no random number, so it does not perturb the run. */
 const isToStay = ({ scenario: { clients } }: WalkInContext, token: number): boolean =>
   clients.powerRate > 0 && token % 4 === 0
 
 interface Lease {
   until: number
-  /** The shortest TTL that the client has asked for: a request without an answer may still be done. */
+  /** The shortest TTL that the client has requested, because a request without a response may still apply. */
   ttlMillis: number
 }
 
-/** If a node says that the session is over before the client would give it up, the session was ended early. */
+/** Renews the session. Expiry before the client's local deadline is a violation. */
 const renew = Effect.fnUntraced(function*(context: WalkInContext, { session }: Grant, lease: Lease) {
   const node = someone(context)
   if (node === undefined) return
@@ -118,12 +116,12 @@ const renew = Effect.fnUntraced(function*(context: WalkInContext, { session }: G
   if (answer._tag === "Success") lease.until = Math.max(lease.until, deadlineOf(context, sentAt, lease.ttlMillis))
   else if (JSON.stringify(answer.cause).includes("SessionExpired")) {
     const early = lease.until - (yield* realMillis(context))
-    // Without notices the client cannot learn that one lock is taken back, so its whole session may have been ended.
-    // Nor can one of an account that has been revoked meanwhile.
+    // Without revocation notices, a force-release may end the whole session. So may the revocation of the client's
+    // account.
     const isPromised = isPunctual(context.scenario) && context.scenario.clients.powerRate === 0 &&
       context.host.account === null
     if (early > 0 && isPromised) {
-      context.rules.breaks(`the session of ${context.host.name} ended ${Math.ceil(early)} ms before it might give up`)
+      context.rules.breaks(`the session of ${context.host.name} ended ${Math.ceil(early)} ms before its deadline`)
     }
     lease.until = 0
   }
@@ -134,3 +132,36 @@ const realMillis = ({ now }: WalkInContext) => Effect.sync(now)
 /** The client's own deadline, in real time. */
 const deadlineOf = ({ host }: WalkInContext, sentAt: number, ttlMillis: number): number =>
   sentAt + (0.9 * ttlMillis) / host.clock.rate
+
+export interface Loot extends Pick<Grant, "session" | "token"> {
+  readonly account: string
+  readonly lock: string
+}
+
+interface Thief extends Pick<VisitorContext, "host" | "rng" | "rules" | "tally"> {
+  readonly loot: ReadonlyArray<Loot>
+}
+
+/**
+ * Uses another client's session ID, as if leaked from a terminal or a log, with the key of a different account or
+ * without a key. The node must treat the session as nonexistent.
+ */
+const misuse = (
+  { host, loot, rng, rules, tally }: Thief,
+  { doorway: { locks } }: Running
+): Effect.Effect<void> => {
+  const foreign = loot.slice(-lootMax).filter(({ account }) => account !== host.account)
+  if (foreign.length === 0) return Effect.void
+  const { account, lock, session, token } = pickAt(foreign, rng.next())
+  const used: Effect.Effect<unknown, unknown> = rng.chance(0.5)
+    ? InSession.renew(locks, session)
+    : InSession.release(locks, lock, { session, token })
+  tally.foreignUses += 1
+  const told = Effect.map(used, () => rules.breaks(`sessions: ${host.name} of ${host.account} uses a session of ${account}`))
+  return Effect.asVoid(Effect.timeoutOption(Effect.ignore(told), answerMillisMax))
+}
+
+/** Only the most recent sessions may still be open. */
+const lootMax = 5
+
+const answerMillisMax = 1000

@@ -1,6 +1,6 @@
 /**
- * The clock of one machine. It has its own rate, by which sleeps end as well, and it may be set back. While the
- * machine is paused no sleep ends. Its time of day is months off, which must change nothing.
+ * The clock of one simulated machine. It has its own rate, which also applies to sleeps, and can step backward. No
+ * sleep ends while the machine is paused. Its wall time is off by months, which must have no effect.
  */
 import { type Clock, Duration, Effect } from "effect"
 import type { Rng } from "../../../src/sim/Rng.ts"
@@ -28,17 +28,17 @@ export class SimClock {
     }
   }
 
-  /** No sleep ends before so much real time has passed. */
+  /** Pauses the machine for this much real time. */
   standStill(millis: number): void {
     this.#stillUntil = Math.max(this.#stillUntil, this.#base.currentTimeMillisUnsafe() + millis)
   }
 
-  /** Monotonic clocks do not go back. If a broken machine's clock does, that must do no harm either. */
+  /** A monotonic clock should never go backward, but a faulty one must not compromise safety. */
   setBack(millis: number): void {
     this.#backMillis += millis
   }
 
-  /** Completes when the machine can do something: at once, unless it is paused. */
+  /** Completes immediately, or when the machine's pause ends. */
   readonly awake: Effect.Effect<void> = Effect.suspend(() => {
     const left = this.#stillUntil - this.#base.currentTimeMillisUnsafe()
     return left > 0 ? Effect.andThen(this.#base.sleep(Duration.millis(left)), this.awake) : Effect.void
@@ -49,7 +49,7 @@ export class SimClock {
     return BigInt(Math.floor(micros * this.rate - this.#backMillis * 1000)) * 1000n
   }
 
-  /** Timers count whole milliseconds, and never end early. */
+  /** Timers have millisecond resolution, and never fire early. */
   #sleep(duration: Duration.Duration): Effect.Effect<void> {
     const slept = this.#base.sleep(Duration.millis(Math.ceil(Duration.toMillis(duration) / this.rate)))
     return Effect.andThen(slept, this.awake)

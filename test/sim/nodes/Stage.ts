@@ -1,6 +1,6 @@
 /**
- * All parts of a run of whole nodes: the nodes, the faults, the clients with their links, and the checks. Each part
- * has its own random generator.
+ * Assembles the components of the node harness: nodes, fault injectors, clients with their links, and checkers. Each
+ * component has its own random number generator.
  */
 import { Clock, Effect } from "effect"
 import { Network } from "../../../src/node/transport/Network.ts"
@@ -51,7 +51,7 @@ export const setUp = Effect.fnUntraced(function*(scenario: Scenario, chronicle: 
   const readers = new Readers(cluster, oracle, scenario, tally, rng.fork())
   const shared = { ...context, cluster, keyring, links, loot: [], isClosing: () => isClosing }
   const visitors = visitorsOf(shared, ["client", Math.max(3, scenario.clients.count)], rng)
-  const walkIns = visitorsOf(shared, ["walk-in", scenario.clients.count > 2 ? 2 : 0], rng)
+  const walkIns = visitorsOf(shared, ["sessionless", scenario.clients.count > 2 ? 2 : 0], rng)
   const administrator = new AccessOperator({ cluster, keyring, scenario, tally, rng: rng.fork() })
   const redisPrograms = visitorsOf(shared, ["redis", hasRedis(scenario) ? 2 : 0], rng)
   const etcdPrograms = visitorsOf(shared, ["etcd", hasEtcd(scenario) ? 3 : 0], rng)
@@ -89,13 +89,13 @@ const watch = (scenario: Scenario, now: () => number, chronicle: SimChronicle) =
   return { rules, turns, world, holdings, beliefs, oracle, tally: new NodeTally() }
 }
 
-/** In some runs programs lock with clients of Redis too. */
+/** Some runs include Redis clients. */
 const hasRedis = ({ seed }: Scenario): boolean => seed % 4 === 1
 
-/** In others with clients of etcd. */
+/** Other runs include etcd clients. */
 const hasEtcd = ({ seed }: Scenario): boolean => seed % 4 === 3
 
-/** Some clients have no key, and may do what `anonymous` may. */
+/** Some clients have no key, and get the permissions of `anonymous`. */
 const accountFor = (scenario: Scenario, at: number): string | null =>
   isSecure(scenario) ? accounts[at % (accounts.length + 1)] ?? null : null
 

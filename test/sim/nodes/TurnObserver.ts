@@ -1,6 +1,6 @@
 /**
- * Shows the rules of both drives what whole nodes do: each step of a turn, and each message as it leaves for the
- * transport, when what it promises has to be on the disk.
+ * Reports the activity of complete nodes to the shared invariants: each step of a turn, and each message as it is
+ * handed to the transport, by which time the state that it depends on must be durable.
  */
 import { Effect, Layer } from "effect"
 import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
@@ -11,8 +11,7 @@ import type { Action } from "../../../src/raft/Action.ts"
 import type { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import type { Rules } from "../../../src/sim/invariants/all.ts"
-import type { SimChronicle } from "../../../src/sim/SimChronicle.ts"
-import { tell } from "../../../src/sim/telling.ts"
+import { type SimChronicle, tell } from "../../../src/sim/SimChronicle.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import type { NodeRules } from "./NodeRules.ts"
 
@@ -34,7 +33,7 @@ export class Turns {
     return this.#elected.splice(0)
   }
 
-  /** The transport of a node in its present life, watched, and what watches its turns. */
+  /** Wraps the transport of the node's current incarnation, and provides the observer of its turns. */
   layer<R>(host: NodeHost, transport: Layer.Layer<Transport, never, R>): Layer.Layer<Transport, never, R> {
     const { life } = host
     const see = (to: NodeId, messages: ReadonlyArray<PeerMessage>): void => {
