@@ -6,7 +6,7 @@
 import { availableParallelism } from "node:os"
 import { calledWrongly } from "../CommandLine.ts"
 import { mutants } from "./catalogue/all.ts"
-import { huntAll } from "./hunting.ts"
+import { runMutants } from "./runner.ts"
 
 const millisMax = 120_000
 const word = process.argv[2] ?? ""
@@ -18,7 +18,7 @@ if (wanted.length === 0) {
 let survivors = 0
 let slowest = 0
 console.log(`${"seed".padStart(6)} ${"seconds".padStart(8)}  mutant`)
-await huntAll(wanted, {
+await runMutants(wanted, {
   millisMax,
   width: Math.min(availableParallelism(), 2),
   ended: ({ found, millis, mutant }) => {

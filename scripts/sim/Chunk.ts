@@ -4,7 +4,7 @@
  */
 /** An inclusive range of seeds, and the harness that runs them. */
 export interface Chunk {
-  readonly drive: "core" | "node"
+  readonly harness: "core" | "node"
   readonly from: number
   readonly to: number
 }

@@ -13,21 +13,23 @@ const { values } = optionsOf(usage, {
   options: {
     seeds: { type: "string", default: "500" },
     from: { type: "string", default: "1" },
-    drive: { type: "string", default: "core" }
+    harness: { type: "string", default: "core" }
   }
 })
-const { drive } = values
+const { harness } = values
 const from = Number(values.from)
 const to = from + Number(values.seeds) - 1
-if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to < from || (drive !== "core" && drive !== "node")) {
+if (
+  !Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to < from || (harness !== "core" && harness !== "node")
+) {
   calledWrongly(usage)
 }
 
-const chunkSeeds = drive === "core" ? 50 : 4
+const chunkSeeds = harness === "core" ? 50 : 4
 let next = from
 const take = (): Chunk | undefined => {
   if (next > to) return undefined
-  const chunk: Chunk = { drive, from: next, to: Math.min(to, next + chunkSeeds - 1) }
+  const chunk: Chunk = { harness, from: next, to: Math.min(to, next + chunkSeeds - 1) }
   next = chunk.to + 1
   return chunk
 }
@@ -36,7 +38,7 @@ const counts: Record<string, number> = {}
 let failures = 0
 let simulatedMillis = 0
 
-const hear = (report: Report): void => {
+const addReport = (report: Report): void => {
   for (const [name, count] of Object.entries(report.counts)) counts[name] = (counts[name] ?? 0) + count
   simulatedMillis += report.simulatedMillis
   failures += report.failures.length
@@ -60,7 +62,7 @@ const work = (): Promise<void> =>
       else worker.postMessage(chunk)
     }
     worker.on("message", (report: Report) => {
-      hear(report)
+      addReport(report)
       go()
     })
     worker.on("error", reject)
@@ -82,6 +84,6 @@ console.log(
     `on ${width} cores, ${Math.round(simulated / cpuSeconds)} per CPU second`
 )
 if (failures > 0) {
-  if (drive === "core") console.log("`npm run sim:look -- --seed N --shrink` shrinks a failing run and prints it")
+  if (harness === "core") console.log("`npm run sim:look -- --seed N --shrink` shrinks a failing run and prints it")
   process.exitCode = 1
 }

@@ -5,7 +5,7 @@
  * documented drift bound.
  */
 import type { LockName } from "../lock/Identifiers.ts"
-import { broken } from "./World.ts"
+import { fail } from "./World.ts"
 
 export interface Holding {
   readonly client: string
@@ -26,7 +26,7 @@ export class Holdings {
   readonly #now: () => number
   readonly #isStrict: boolean
   readonly #permitsMax: number
-  readonly #present = new Map<string, ReadonlyArray<Holding>>()
+  readonly #current = new Map<string, ReadonlyArray<Holding>>()
   readonly #highest = new Map<string, number>()
   readonly #ownerOf = new Map<number, string>()
 
@@ -40,38 +40,40 @@ export class Holdings {
   begin(holding: Holding): void {
     const { client, lock, owner, permits, token } = holding
     const first = this.#ownerOf.get(token) ?? `${client} ${owner}`
-    if (first !== `${client} ${owner}`) broken(`token ${token} was granted to both ${first} and ${client} ${owner}`)
+    if (first !== `${client} ${owner}`) fail(`token ${token} was granted to both ${first} and ${client} ${owner}`)
     this.#ownerOf.set(token, first)
     this.latest = [lock, token]
     if (!this.#isStrict) return
-    const others = (this.#present.get(lock) ?? []).filter(({ isOver, until }) => !isOver && until() > this.#now())
-    const rival = others.find((other) => !areCompatible(holding, other))
-    if (rival) broken(`${client} holds ${lock} (token ${token}) while ${rival.client} holds it (token ${rival.token})`)
+    const others = (this.#current.get(lock) ?? []).filter(({ isOver, until }) => !isOver && until() > this.#now())
+    const conflict = others.find((other) => !areCompatible(holding, other))
+    if (conflict) {
+      fail(`${client} holds ${lock} (token ${token}) while ${conflict.client} holds it (token ${conflict.token})`)
+    }
     const limit = Math.max(permits, this.#permitsMax)
     const taken = [...others, holding].reduce((sum, { take = 1 }) => sum + take, 0)
-    if (permits > 1 && taken > limit) broken(`more than ${limit} permits of ${lock} are held`)
-    if (holding.mode === "exclusive" && permits === 1) this.#rises(holding)
-    this.#present.set(lock, [...others, holding])
+    if (permits > 1 && taken > limit) fail(`more than ${limit} permits of ${lock} are held`)
+    if (holding.mode === "exclusive" && permits === 1) this.#checkTokenOrder(holding)
+    this.#current.set(lock, [...others, holding])
   }
 
   /** The clients that consider themselves holders of the lock. */
   holdersOf(lock: LockName): ReadonlyArray<string> {
-    const holdings = this.#present.get(lock) ?? []
+    const holdings = this.#current.get(lock) ?? []
     return holdings.filter(({ isOver, until }) => !isOver && until() > this.#now()).map(({ client }) => client)
   }
 
   /** Checks that the committed state agrees with the clients: no grant ends while its holder may still rely on it. */
   expectHeld(isHeld: (lock: string, token: number) => boolean): void {
     if (!this.#isStrict) return
-    for (const { client, isOver, lock, token, until } of [...this.#present.values()].flat()) {
+    for (const { client, isOver, lock, token, until } of [...this.#current.values()].flat()) {
       if (isOver || until() <= this.#now() || isHeld(lock, token)) continue
-      broken(`the grant of ${lock} with token ${token} has ended, but ${client} still relies on it`)
+      fail(`the grant of ${lock} with token ${token} has ended, but ${client} still relies on it`)
     }
   }
 
-  #rises({ client, lock, token }: Holding): void {
+  #checkTokenOrder({ client, lock, token }: Holding): void {
     const highest = this.#highest.get(lock) ?? 0
-    if (token <= highest) broken(`${client} gets ${lock} with token ${token} after token ${highest}`)
+    if (token <= highest) fail(`${client} gets ${lock} with token ${token} after token ${highest}`)
     this.#highest.set(lock, token)
   }
 }

@@ -147,13 +147,13 @@ export const drawRate = (scenario: Pick<Scenario, "clockSpread">, rng: Rng): num
  * without a grace period.
  */
 export const isReliable = (scenario: Pick<Scenario, "clients" | "clockSpread">): boolean =>
-  isPunctual(scenario) && !takesAtOnce(scenario)
+  isDriftBounded(scenario) && !takesAtOnce(scenario)
 
 export const takesAtOnce = ({ clients }: Pick<Scenario, "clients">): boolean =>
   clients.powerRate > 0 && clients.takesAtOnce
 
 /** Whether clock drift is within the bound of the timing guarantees. */
-export const isPunctual = ({ clockSpread }: Pick<Scenario, "clockSpread">): boolean => clockSpread <= clockSpreadMax
+export const isDriftBounded = ({ clockSpread }: Pick<Scenario, "clockSpread">): boolean => clockSpread <= clockSpreadMax
 
 export const draw = (seed: number): Scenario => {
   const rng = new Rng(seed)
@@ -169,7 +169,7 @@ export const draw = (seed: number): Scenario => {
     ...drawDisks(rng.fork(), timings === fast ? 1 : 4),
     ...drawLoad(rng.fork(), timings === fast ? 1 : 4),
     clients: drawClients(rng.fork(), timings === fast ? 1 : 3),
-    ...drawTrouble(rng.fork(), timings === fast ? 1 : 4, faultyMillis),
+    ...drawFaultSchedule(rng.fork(), timings === fast ? 1 : 4, faultyMillis),
     ...drawProcesses(rng.fork())
   }
 }
@@ -219,7 +219,7 @@ const drawLoad = (rng: Rng, scale: number) => ({
 })
 
 const drawClients = (rng: Rng, scale: number): Clients =>
-  patient({
+  withLongHolds({
     count: rng.pick([0, 2, 3, 6]),
     locks: rng.pick([1, 2, 4]),
     ttlMillis: rng.pick([400, 900]) * scale,
@@ -237,10 +237,10 @@ const drawClients = (rng: Rng, scale: number): Clients =>
   })
 
 /** A holder learns of an immediate force-release from its next renewal, so it must hold the lock that long. */
-const patient = (clients: Clients): Clients =>
+const withLongHolds = (clients: Clients): Clients =>
   takesAtOnce({ clients }) ? { ...clients, holdMillisMax: 2 * clients.ttlMillis } : clients
 
-const drawTrouble = (rng: Rng, scale: number, untilMillis: number) => {
+const drawFaultSchedule = (rng: Rng, scale: number, untilMillis: number) => {
   const gapMillisMax = rng.pick([60, 150, 400]) * scale
   const some = rng.chance(0.3)
     ? onlyLeaders

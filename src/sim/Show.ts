@@ -25,23 +25,23 @@ export interface Shown {
 }
 
 /** Runs the simulation, and prints each line as it is produced. */
-export const show = (options: ShowOptions, paint: Paint, say: (line: string) => void): Shown => {
+export const show = (options: ShowOptions, paint: Paint, print: (line: string) => void): Shown => {
   const scenario = scenarioOf(options)
-  const timeline = new Timeline(options.nodes, paint, say)
+  const timeline = new Timeline(options.nodes, paint, print)
   timeline.head()
   try {
-    const tally = simulate(scenario, {
-      chronicle: (schedule) => ({
-        isKept: true,
+    const stats = simulate(scenario, {
+      recorder: (schedule) => ({
+        isEnabled: true,
         note: (kind, text, node) => timeline.note(schedule.now, kind, text, node)
       })
     })
     timeline.end()
-    return { lines: [checkedWords, countedWords(tally)], broken: null }
+    return { lines: [checkedSummary, totalsSummary(stats)], broken: null }
   } catch (error) {
     if (!(error instanceof Violation)) throw error
     timeline.end()
-    timeline.note(error.atMillis, "broken", error.rule, undefined)
+    timeline.note(error.atMillis, "violation", error.rule, undefined)
     return { lines: [], broken: error.rule }
   }
 }
@@ -93,7 +93,7 @@ const scenarioOf = ({ hours, nodes, seed }: ShowOptions): Scenario => {
       lossRate: 0.01,
       duplicateRate: 0.01
     },
-    faults: troubles(new Rng(seed), faultyMillis)
+    faults: drawDemoFaults(new Rng(seed), faultyMillis)
   }
 }
 
@@ -120,7 +120,7 @@ const kinds: ReadonlyArray<FaultKind> = [
 const onLinks: ReadonlySet<FaultKind> = new Set(["partition", "isolate-leader", "cut-link", "cut-one-way", "flap"])
 
 /** About 60 faults per hour, more frequent at the start. */
-const troubles = (rng: Rng, untilMillis: number): ReadonlyArray<Fault> => {
+const drawDemoFaults = (rng: Rng, untilMillis: number): ReadonlyArray<Fault> => {
   const faults: Array<Fault> = []
   let atMillis = 5000
   while (atMillis < untilMillis) {
@@ -140,14 +140,14 @@ const troubles = (rng: Rng, untilMillis: number): ReadonlyArray<Fault> => {
   return faults
 }
 
-const checkedWords = [
+const checkedSummary = [
   "Checked after every step: election safety, leader append-only, log matching, leader completeness, state machine",
   "safety, durability, single-server membership changes, linearizable reads, snapshots and the replicated clock.",
-  "Every entry was checked against the lock specification, and every grant for mutual exclusion on the clients' clocks.",
+  "Each entry was checked against the lock specification, and each grant for mutual exclusion on the clients' clocks.",
   "After the faults were healed, every client received its response and every lease ended."
 ].join("\n")
 
-const countedWords = (tally: ReturnType<typeof simulate>): string => {
+const totalsSummary = (stats: ReturnType<typeof simulate>): string => {
   const {
     crashes,
     cuts,
@@ -158,16 +158,18 @@ const countedWords = (tally: ReturnType<typeof simulate>): string => {
     pauses,
     reads,
     snapshots,
-    stuckDisks,
-    takeBacks,
+    diskFaults,
+    forceReleases,
     turns
-  } = tally
+  } = stats
   const count = (number: number) => number.toLocaleString("en-US")
-  const recoverySeconds = (tally.recoveryMillisMax / 1000).toFixed(1)
+  const recoverySeconds = (stats.recoveryMillisMax / 1000).toFixed(1)
   return [
     `Totals: ${count(turns)} steps, ${elections} elections, ${crashes} crashes, ${cuts} link failures, ` +
-    `${pauses} pauses, ${stuckDisks} disk faults,`,
-    `${count(grants)} grants, ${losses} leases lost, ${takeBacks} force-releases, ${deadlocks} deadlocks detected, ` +
+    `${pauses} pauses, ${diskFaults} disk faults,`,
+    `${
+      count(grants)
+    } grants, ${losses} leases lost, ${forceReleases} force-releases, ${deadlocks} deadlocks detected, ` +
     `${count(reads)} reads, ${count(snapshots)} snapshots.`,
     `The cluster had fully recovered ${recoverySeconds} s after the faults ended.`
   ].join("\n")

@@ -2,7 +2,7 @@
  * Prints a run as a timeline: the time, the term, the state of each node, and the event. Long series of grants are
  * summarized so that they do not hide other events.
  */
-import type { NoteKind } from "./SimChronicle.ts"
+import type { EventKind } from "./SimRecorder.ts"
 
 export type Color = "bold" | "dim" | "red" | "green" | "yellow" | "magenta" | "cyan" | "blue"
 
@@ -18,7 +18,7 @@ const marks: Readonly<Record<Mark, readonly [string, Color]>> = {
   paused: ["‖", "yellow"]
 }
 
-const colors: Readonly<Record<NoteKind, Color>> = {
+const colors: Readonly<Record<EventKind, Color>> = {
   start: "blue",
   crash: "red",
   wipe: "red",
@@ -38,33 +38,33 @@ const colors: Readonly<Record<NoteKind, Color>> = {
   notice: "yellow",
   deadlock: "yellow",
   client: "dim",
-  broken: "red"
+  violation: "red"
 }
 
 /** Frequent events get their own lines for a short time after any other event, and are summarized otherwise. */
-const many: ReadonlySet<NoteKind> = new Set(["session", "grant", "release", "client", "snapshot", "lost"])
+const frequentKinds: ReadonlySet<EventKind> = new Set(["session", "grant", "release", "client", "snapshot", "lost"])
 
 export class Timeline {
   readonly #paint: Paint
-  readonly #say: (line: string) => void
+  readonly #print: (line: string) => void
   readonly #nodes: Array<Mark>
-  readonly #stillUntil: Array<number>
+  readonly #pausedUntil: Array<number>
   #term = 0
   /** Frequent events are printed individually until this time, up to this number of lines. */
-  #wordyUntil = 20_000
-  #wordsLeft = 20
+  #verboseUntil = 20_000
+  #linesLeft = 20
   #sum = { grants: 0, lost: 0, first: "", last: "", fromMillis: 0 }
 
   /** With `isVerbose`, nothing is summarized. */
-  constructor(nodes: number, paint: Paint, say: (line: string) => void, isWordy = false) {
-    if (isWordy) {
-      this.#wordyUntil = Infinity
-      this.#wordsLeft = Infinity
+  constructor(nodes: number, paint: Paint, print: (line: string) => void, isVerbose = false) {
+    if (isVerbose) {
+      this.#verboseUntil = Infinity
+      this.#linesLeft = Infinity
     }
     this.#paint = paint
-    this.#say = say
+    this.#print = print
     this.#nodes = Array.from({ length: nodes }, () => "follower")
-    this.#stillUntil = Array.from({ length: nodes }, () => 0)
+    this.#pausedUntil = Array.from({ length: nodes }, () => 0)
   }
 
   head(): void {
@@ -73,29 +73,29 @@ export class Timeline {
       const [sign, color] = marks[mark]
       return `${this.#paint(color, sign)} ${mark}`
     })
-    this.#say(`node states: ${legend.join(", ")}`)
-    this.#say(this.#paint("bold", `${"time".padStart(11)}  term  ${numbers}  event`))
+    this.#print(`node states: ${legend.join(", ")}`)
+    this.#print(this.#paint("bold", `${"time".padStart(11)}  term  ${numbers}  event`))
   }
 
-  note(atMillis: number, kind: NoteKind, text: string, node: number | undefined): void {
-    if (!many.has(kind)) this.#tellSum(atMillis)
+  note(atMillis: number, kind: EventKind, text: string, node: number | undefined): void {
+    if (!frequentKinds.has(kind)) this.#printSummary(atMillis)
     this.#mark(atMillis, kind, text, node)
-    if (!many.has(kind)) {
-      this.#wordyUntil = Math.max(this.#wordyUntil, atMillis + 2500)
-      this.#wordsLeft = Math.max(this.#wordsLeft, 3)
-    } else if (atMillis > this.#wordyUntil || this.#wordsLeft === 0) return this.#count(atMillis, kind, text)
-    else this.#wordsLeft -= 1
+    if (!frequentKinds.has(kind)) {
+      this.#verboseUntil = Math.max(this.#verboseUntil, atMillis + 2500)
+      this.#linesLeft = Math.max(this.#linesLeft, 3)
+    } else if (atMillis > this.#verboseUntil || this.#linesLeft === 0) return this.#count(atMillis, kind, text)
+    else this.#linesLeft -= 1
     this.#line(atMillis, this.#paint(colors[kind], text))
   }
 
   /** Prints the pending summary. */
   end(): void {
-    this.#tellSum(Infinity)
+    this.#printSummary(Infinity)
   }
 
-  #mark(atMillis: number, kind: NoteKind, text: string, node: number | undefined): void {
+  #mark(atMillis: number, kind: EventKind, text: string, node: number | undefined): void {
     for (const [at, mark] of this.#nodes.entries()) {
-      if (mark === "paused" && this.#stillUntil[at]! <= atMillis) this.#nodes[at] = "follower"
+      if (mark === "paused" && this.#pausedUntil[at]! <= atMillis) this.#nodes[at] = "follower"
     }
     const term = /term (\d+)$/.exec(text)?.[1]
     if (kind === "lead" && term !== undefined) this.#term = Math.max(this.#term, Number(term))
@@ -105,10 +105,10 @@ export class Timeline {
     if (kind === "crash" || kind === "wipe") this.#nodes[node] = "down"
     if (kind !== "pause") return
     this.#nodes[node] = "paused"
-    this.#stillUntil[node] = atMillis + Number(/(\d+) ms/.exec(text)?.[1] ?? 0)
+    this.#pausedUntil[node] = atMillis + Number(/(\d+) ms/.exec(text)?.[1] ?? 0)
   }
 
-  #count(atMillis: number, kind: NoteKind, text: string): void {
+  #count(atMillis: number, kind: EventKind, text: string): void {
     if (kind === "lost") this.#sum.lost += 1
     if (kind !== "grant") return
     const token = /token (\d+)/.exec(text)?.[1] ?? ""
@@ -117,19 +117,19 @@ export class Timeline {
     this.#sum.last = token
   }
 
-  #tellSum(atMillis: number): void {
+  #printSummary(atMillis: number): void {
     const { first, fromMillis, grants, last, lost } = this.#sum
     this.#sum = { grants: 0, lost: 0, first: "", last: "", fromMillis: 0 }
     if (grants === 0) return
     const tokens = grants === 1 ? `token ${first}` : `tokens ${first} to ${last}`
     const losses = lost === 0 ? "" : `, ${lost} ${lost === 1 ? "lease" : "leases"} lost`
-    const words = `${grants} ${grants === 1 ? "grant" : "grants"}, ${tokens}${losses}`
-    this.#line(Math.min(fromMillis, atMillis), this.#paint("dim", words))
+    const text = `${grants} ${grants === 1 ? "grant" : "grants"}, ${tokens}${losses}`
+    this.#line(Math.min(fromMillis, atMillis), this.#paint("dim", text))
   }
 
-  #line(atMillis: number, words: string): void {
+  #line(atMillis: number, text: string): void {
     const nodes = this.#nodes.map((mark) => this.#paint(marks[mark][1], marks[mark][0])).join(" ")
-    this.#say(`${clock(atMillis).padStart(11)}  ${String(this.#term).padStart(4)}  ${nodes}  ${words}`)
+    this.#print(`${clock(atMillis).padStart(11)}  ${String(this.#term).padStart(4)}  ${nodes}  ${text}`)
   }
 }
 

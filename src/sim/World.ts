@@ -20,10 +20,10 @@ export interface Disk {
   readonly stored: { readonly snapshot: Pick<Snapshot, "index"> } | null
 }
 
-export interface Watched {
+export interface ObservedNode {
   readonly id: NodeId
   /** The node's incarnation number. */
-  readonly life: number
+  readonly incarnation: number
   /** The member list that the node was started with. */
   readonly members: ReadonlyArray<Member>
   readonly disk: Disk
@@ -32,7 +32,7 @@ export interface Watched {
 }
 
 export interface World {
-  readonly nodes: ReadonlyArray<Watched>
+  readonly nodes: ReadonlyArray<ObservedNode>
   /** The committed history, with entry i + 1 at position i. An entry is added when the first node commits it. */
   readonly committed: Array<Entry>
   /** The entries of the history that changed the membership. */
@@ -40,11 +40,11 @@ export interface World {
   /** Real time. */
   readonly now: () => number
   /** Returns one canonical object for all copies of an entry, so that invariants can compare entries by identity. */
-  readonly oneOf: (entry: Entry) => Entry
+  readonly canonical: (entry: Entry) => Entry
   readonly commandsOf: (entry: Entry) => ReadonlyArray<LockCommand>
 }
 
-export interface Turn<Node extends Watched = Watched> {
+export interface Turn<Node extends ObservedNode = ObservedNode> {
   readonly node: Node
   readonly before: RaftState
   readonly after: RaftState
@@ -52,7 +52,7 @@ export interface Turn<Node extends Watched = Watched> {
 }
 
 /** One safety property. Its hooks observe a run, and throw if the property is violated. */
-export interface Invariant<Node extends Watched = Watched> {
+export interface Invariant<Node extends ObservedNode = ObservedNode> {
   readonly name: string
   /** After every step of any node. */
   readonly turned?: (turn: Turn<Node>) => void
@@ -65,17 +65,17 @@ export interface Invariant<Node extends Watched = Watched> {
 }
 
 /** The entry at an index, taken from the history if the log has compacted it. */
-export const entryIn = ({ committed, oneOf }: World, log: RaftLog.RaftLog, index: number): Entry | undefined => {
+export const entryIn = ({ committed, canonical }: World, log: RaftLog.RaftLog, index: number): Entry | undefined => {
   if (index <= log.start.index) return committed[index - 1]
   const entry = RaftLog.entryAt(log, index as LogIndex)
-  return entry && oneOf(entry)
+  return entry && canonical(entry)
 }
 
 /** Whether the entry is in the log, or covered by a snapshot. */
-export const isOnDisk = ({ oneOf }: World, { log, stored }: Disk, entry: Entry): boolean => {
+export const isOnDisk = ({ canonical }: World, { log, stored }: Disk, entry: Entry): boolean => {
   if (entry.index <= (stored?.snapshot.index ?? 0)) return true
   const found = RaftLog.entryAt(log, entry.index)
-  return found !== undefined && oneOf(found) === entry
+  return found !== undefined && canonical(found) === entry
 }
 
 export const commit = ({ committed, configs }: World, entry: Entry): void => {
@@ -94,6 +94,6 @@ export const isSame = (one: unknown, other: unknown): boolean => {
   return ofOne.length === Object.keys(other).length && ofOne.every(([key, value]) => isSame(value, ofOther[key]))
 }
 
-export const broken = (words: string): never => {
-  throw new Error(words)
+export const fail = (text: string): never => {
+  throw new Error(text)
 }

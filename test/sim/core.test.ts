@@ -4,10 +4,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { RequestId, SessionHash } from "../../src/lock/Identifiers.ts"
 import { Entry, Payload } from "../../src/raft/Entry.ts"
-import * as LockRules from "../../src/sim/core/LockRules.ts"
+import { RunStats } from "../../src/sim/core/RunStats.ts"
 import { encode } from "../../src/sim/core/SimMachine.ts"
-import { type Choices, simulate } from "../../src/sim/core/Simulation.ts"
-import { Tally } from "../../src/sim/core/Tally.ts"
+import { simulate, type SimulationOptions } from "../../src/sim/core/Simulation.ts"
+import * as SpecConformance from "../../src/sim/core/SpecConformance.ts"
 import { draw } from "../../src/sim/Scenario.ts"
 import { Violation } from "../../src/sim/Violation.ts"
 
@@ -15,7 +15,7 @@ const seeds = 300
 
 describe("The core harness with all kinds of faults", () => {
   it(`violates no invariant and always recovers (${seeds} seeds)`, { timeout: 600_000 }, () => {
-    const sum = new Tally()
+    const sum = new RunStats()
     for (let seed = 1; seed <= seeds; seed++) {
       const run = simulate(draw(seed))
       assert.deepStrictEqual(run.missing(["elections", "commits"]), [], `seed ${seed} has no election or no commit`)
@@ -38,12 +38,12 @@ describe("The core harness", () => {
   })
 
   it("names the seed and the invariant in a violation", () => {
-    const forgetful: Choices = { spoil: (write) => ({ ...write, hardState: null }) }
+    const forgetful: SimulationOptions = { corruptWrite: (write) => ({ ...write, hardState: null }) }
     assert.throws(() => simulate(draw(7), forgetful), Violation, /^seed 7 at \d+ ms: durability/)
   })
 
   it("reports the commands and both replies when the lock table differs from the specification", () => {
-    const rules = LockRules.make({ reference: { apply: () => [], hash: 0 } } as never)
+    const rules = SpecConformance.make({ reference: { apply: () => [], hash: 0 } } as never)
     const commands = [{ _tag: "EndSession", request: RequestId.make("n1/1"), session: SessionHash.make("s") }] as const
     const payload = Payload.make({ _tag: "Command", bytes: encode(commands) })
     assert.throws(

@@ -3,8 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { mutants } from "../../scripts/mutants/catalogue/all.ts"
-import { hunt } from "../../scripts/mutants/hunting.ts"
 import { mutatedFile } from "../../scripts/mutants/Mutant.ts"
+import { runMutant } from "../../scripts/mutants/runner.ts"
 
 const some = [
   "a vote is not persisted",
@@ -15,7 +15,7 @@ describe("The simulator detects the injected bug", () => {
   it.each(some)("%s", { timeout: 300_000 }, async (name) => {
     const mutant = mutants.find((one) => one.name === name)
     assert.isDefined(mutant)
-    assert.isNotNull((await hunt(mutant, 240_000)).found, "no seed detects the bug")
+    assert.isNotNull((await runMutant(mutant, 240_000)).found, "no seed detects the bug")
   })
 })
 

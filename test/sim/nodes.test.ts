@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { draw } from "../../src/sim/Scenario.ts"
 import { simulateNodes } from "./nodes/NodeSimulation.ts"
-import { NodeTally } from "./nodes/NodeTally.ts"
+import { NodeStats } from "./nodes/NodeStats.ts"
 
 /** Short runs that together cover all kinds of faults. */
 const seeds = [1, 6, 8, 11, 30, 37]
@@ -15,23 +15,23 @@ describe("The node harness with all kinds of faults", () => {
     Effect.gen(function*() {
       const sum: Record<string, number> = {}
       for (const seed of seeds) {
-        const tally = yield* simulateNodes({ ...draw(seed), faultyMillis: 2500 })
-        for (const [name, count] of Object.entries(tally)) sum[name] = (sum[name] ?? 0) + count
+        const stats = yield* simulateNodes({ ...draw(seed), faultyMillis: 2500 })
+        for (const [name, count] of Object.entries(stats)) sum[name] = (sum[name] ?? 0) + count
       }
-      assert.deepStrictEqual(Object.keys(new NodeTally()).filter((name) => sum[name] === 0 && name !== "losses"), [])
+      assert.deepStrictEqual(Object.keys(new NodeStats()).filter((name) => sum[name] === 0 && name !== "losses"), [])
     }), 120_000)
 
   it.live("records identical events for the same seed", () =>
     Effect.gen(function*() {
-      const told = Effect.fnUntraced(function*(seed: number) {
+      const record = Effect.fnUntraced(function*(seed: number) {
         const lines: Array<string> = []
         const note = (now: () => number) => (kind: string, text: string) => void lines.push(`${now()} ${kind} ${text}`)
         const scenario = { ...draw(seed), faultyMillis: 1500 }
-        yield* simulateNodes(scenario, (now) => ({ isKept: true, note: note(now) }))
+        yield* simulateNodes(scenario, (now) => ({ isEnabled: true, note: note(now) }))
         return lines
       })
-      const first = yield* told(59)
+      const first = yield* record(59)
       assert.isAbove(first.length, 10)
-      assert.deepStrictEqual(yield* told(59), first)
+      assert.deepStrictEqual(yield* record(59), first)
     }), 120_000)
 })

@@ -14,7 +14,7 @@ import { type Breaks, shrink } from "./Shrink.ts"
 /** Runs the scenario with disks that never persist a vote, and returns the violation. */
 const forgetful = (scenario: Scenario): string | null => {
   try {
-    simulate(scenario, { spoil: (write) => ({ ...write, hardState: null }) })
+    simulate(scenario, { corruptWrite: (write) => ({ ...write, hardState: null }) })
     return null
   } catch (error) {
     return error instanceof Error ? error.message : String(error)

@@ -10,22 +10,22 @@ import { styleText } from "node:util"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import { calledWrongly, optionsOf } from "../../CommandLine.ts"
 import { mutants } from "../../mutants/catalogue/all.ts"
-import { plant } from "../../mutants/planting.ts"
+import { inject } from "../../mutants/inject.ts"
 
 const usage = "npm run sim:look -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]"
 
 const { values } = optionsOf(usage, {
   options: {
     seed: { type: "string" },
-    drive: { type: "string", default: "core" },
+    harness: { type: "string", default: "core" },
     shrink: { type: "boolean", default: false },
     keep: { type: "string" },
     mutant: { type: "string" }
   }
 })
 const seed = Number(values.seed)
-const { drive } = values
-if (!Number.isSafeInteger(seed) || (drive !== "core" && drive !== "node")) {
+const { harness } = values
+if (!Number.isSafeInteger(seed) || (harness !== "core" && harness !== "node")) {
   calledWrongly(usage)
 }
 if (values.mutant !== undefined) {
@@ -33,19 +33,19 @@ if (values.mutant !== undefined) {
   if (mutant === undefined || another !== undefined) {
     calledWrongly(usage, `${values.mutant} must occur in the name of exactly one mutant`)
   }
-  plant(mutant)
+  inject(mutant)
 }
 
 // Imported after the injection, so that they load the mutated source.
-const { run } = await import("./Drive.ts")
+const { run } = await import("./Harness.ts")
 const { draw } = await import("../../../src/sim/Scenario.ts")
 const { shrink } = await import("../../../test/sim/Shrink.ts")
 const { Timeline } = await import("../../../src/sim/Timeline.ts")
 
 /** A run of the node harness takes about a second. */
-const triesMax = drive === "core" ? 400 : 120
+const triesMax = harness === "core" ? 400 : 120
 
-const ruleOf = (one: Scenario) => Effect.map(Effect.promise(() => run(drive, one)), (broken) => broken?.rule ?? null)
+const ruleOf = (one: Scenario) => Effect.map(Effect.promise(() => run(harness, one)), (broken) => broken?.rule ?? null)
 const drawn = draw(seed)
 const scenario = values.shrink
   ? await Effect.runPromise(shrink(drawn, ruleOf, triesMax))
@@ -62,15 +62,15 @@ const timeline = new Timeline(
   true
 )
 timeline.head()
-const violation = await run(drive, scenario, (...told) => timeline.note(...told))
+const violation = await run(harness, scenario, (...event) => timeline.note(...event))
 if (violation === null) console.log("no invariant was violated")
 else {
-  timeline.note(violation.atMillis, "broken", violation.rule, undefined)
+  timeline.note(violation.atMillis, "violation", violation.rule, undefined)
   process.exitCode = 1
 }
 
 if (values.keep !== undefined) {
-  const file = join(import.meta.dirname, "../../../test/sim/regressions", drive, `${values.keep}.json`)
+  const file = join(import.meta.dirname, "../../../test/sim/regressions", harness, `${values.keep}.json`)
   writeFileSync(file, `${JSON.stringify(scenario, null, 2)}\n`)
   console.log(`saved as ${file}`)
 }

@@ -14,23 +14,23 @@ parentPort?.on("message", (chunk: Chunk) => {
   void run(chunk).then((report) => parentPort?.postMessage(report))
 })
 
-interface Ran {
+interface RunResult {
   readonly counts: Readonly<Record<string, number>>
   readonly recoveryMillis: number
 }
 
-const drives = {
-  core: async (scenario: Scenario): Promise<Ran> => {
-    const tally = simulate(scenario)
-    return { counts: tally.counts(), recoveryMillis: tally.recoveryMillisMax }
+const harnesses = {
+  core: async (scenario: Scenario): Promise<RunResult> => {
+    const stats = simulate(scenario)
+    return { counts: stats.counts(), recoveryMillis: stats.recoveryMillisMax }
   },
-  node: async (scenario: Scenario): Promise<Ran> => {
+  node: async (scenario: Scenario): Promise<RunResult> => {
     const { recoveryMillis, ...counts } = await Effect.runPromise(simulateNodes(scenario))
     return { counts, recoveryMillis }
   }
 }
 
-const run = async ({ drive, from, to }: Chunk): Promise<Report> => {
+const run = async ({ harness, from, to }: Chunk): Promise<Report> => {
   const counts: Record<string, number> = {}
   const failures: Array<Report["failures"][number]> = []
   let simulatedMillis = 0
@@ -38,7 +38,7 @@ const run = async ({ drive, from, to }: Chunk): Promise<Report> => {
     const scenario = draw(seed)
     try {
       // oxlint-disable-next-line no-await-in-loop -- each worker has one core
-      const ran = await drives[drive](scenario)
+      const ran = await harnesses[harness](scenario)
       simulatedMillis += scenario.faultyMillis + ran.recoveryMillis
       for (const [name, count] of Object.entries(ran.counts)) counts[name] = (counts[name] ?? 0) + count
     } catch (error) {

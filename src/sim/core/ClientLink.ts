@@ -15,7 +15,7 @@ export type Abandon = (attempt: RequestId) => (request: RequestId) => LockComman
 
 export interface Call {
   /** Cancels the request if the node has not responded yet. */
-  readonly hangUp: (abandon: Abandon) => void
+  readonly cancel: (abandon: Abandon) => void
 }
 
 export class ClientLink {
@@ -33,23 +33,25 @@ export class ClientLink {
   call(
     node: SimNode,
     make: (request: RequestId) => LockCommand,
-    hear: (answer: Answer) => void,
+    receive: (answer: Answer) => void,
     abandon: Abandon | undefined
   ): Call {
-    const attempts: Array<{ readonly life: number; readonly request: RequestId }> = []
+    const attempts: Array<{ readonly incarnation: number; readonly request: RequestId }> = []
     const arrive = (): void => {
       const request = node.submit(make, (answer) => {
-        const isHeard = this.#carry(() => hear(answer))
-        if (!isHeard && request !== undefined && abandon !== undefined) this.#takeBack(node, abandon(request))
+        const isDelivered = this.#transmit(() => receive(answer))
+        if (!isDelivered && request !== undefined && abandon !== undefined) this.#cancelAttempt(node, abandon(request))
       })
-      if (request !== undefined) attempts.push({ life: node.life, request })
+      if (request !== undefined) attempts.push({ incarnation: node.incarnation, request })
     }
-    this.#carry(arrive)
-    if (!this.isPerfect && this.#rng.chance(this.#scenario.clients.duplicateRate)) this.#carry(arrive)
+    this.#transmit(arrive)
+    if (!this.isPerfect && this.#rng.chance(this.#scenario.clients.duplicateRate)) this.#transmit(arrive)
     return {
-      hangUp: (abandon) =>
-        this.#carry(() => {
-          for (const { life, request } of attempts) if (life === node.life) node.hangUp(request, abandon(request))
+      cancel: (abandon) =>
+        this.#transmit(() => {
+          for (const { incarnation, request } of attempts) {
+            if (incarnation === node.incarnation) node.cancel(request, abandon(request))
+          }
         })
     }
   }
@@ -58,16 +60,16 @@ export class ClientLink {
    * A node may eventually notice that it could not send its response, and cancel the attempt. By then the client may
    * have received a response to another attempt.
    */
-  #takeBack(node: SimNode, make: (request: RequestId) => LockCommand): void {
+  #cancelAttempt(node: SimNode, make: (request: RequestId) => LockCommand): void {
     if (!this.#rng.chance(0.5)) return
-    const { life } = node
+    const { incarnation } = node
     this.#schedule.after(this.#rng.next() * this.#scenario.clients.patienceMillis * 2, () => {
-      if (node.life === life) node.submit(make, () => {})
+      if (node.incarnation === incarnation) node.submit(make, () => {})
     })
   }
 
   /** Returns false if the message is lost. */
-  #carry(run: () => void): boolean {
+  #transmit(run: () => void): boolean {
     const { clients: { lossRate }, delayMillisMax } = this.#scenario
     if (!this.isPerfect && this.#rng.chance(lossRate)) return false
     this.#schedule.after(this.#rng.next() * (this.isPerfect ? 2 : delayMillisMax), run)

@@ -3,15 +3,15 @@
  * clock steps. Two faults are triggered by events instead of time: one hits a newly elected leader, the other a node
  * that is installing a snapshot.
  */
+import { hasRaftState, mayLose } from "../DiskLoss.ts"
 import { type Fault, pickAt, sideOf } from "../Fault.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
 import type { Schedule } from "../Schedule.ts"
-import type { SimChronicle } from "../SimChronicle.ts"
+import type { SimRecorder } from "../SimRecorder.ts"
 import type { SimNetwork } from "./SimNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { SimWorld } from "./SimWorld.ts"
-import { hasPromised, mayLose } from "../losses.ts"
 
 interface Context {
   readonly world: SimWorld
@@ -19,7 +19,7 @@ interface Context {
   readonly scenario: Scenario
   readonly schedule: Schedule
   readonly rng: Rng
-  readonly chronicle: SimChronicle
+  readonly recorder: SimRecorder
 }
 
 export class Faults {
@@ -27,7 +27,7 @@ export class Faults {
   wipes = 0
   cuts = 0
   pauses = 0
-  stuckDisks = 0
+  diskFaults = 0
   clockSteps = 0
   #isOver = false
   readonly #context: Context
@@ -43,18 +43,18 @@ export class Faults {
     for (const node of world.nodes) schedule.after(this.#rng.next() * startMillisMax, () => node.start())
     for (const fault of faults) {
       schedule.after(fault.atMillis, () => {
-        if (!this.#isOver) this.#strike(fault)
+        if (!this.#isOver) this.#inject(fault)
       })
     }
   }
 
   /** Heals all faults and stops injecting new ones. */
   end(): void {
-    const { chronicle, network, world } = this.#context
+    const { recorder, network, world } = this.#context
     this.#isOver = true
     network.heal()
     network.isPerfect = true
-    chronicle.note("heal", "all faults are healed; fault injection stops")
+    recorder.note("heal", "all faults are healed; fault injection stops")
     for (const node of world.nodes) {
       node.syncMillisMax = 1
       node.stuckUntil = 0
@@ -82,7 +82,7 @@ export class Faults {
     })
   }
 
-  #strike(fault: Fault): void {
+  #inject(fault: Fault): void {
     const { nodes } = this.#context.world
     const one = pickAt(nodes, fault.node)
     const leader = nodes.find(({ isLeader }) => isLeader)
@@ -99,17 +99,17 @@ export class Faults {
         return leader && this.#pause(leader, fault.millis)
       case "slow-disk":
       case "full-disk":
-        return this.#stick(one, fault)
+        return this.#stallDisk(one, fault)
       case "clock-back":
         return this.#setBack(one, fault.millis)
       case "wipe":
         return this.#wipe(one)
       default:
-        return this.#strikeLinks(fault, one, leader)
+        return this.#injectLinkFault(fault, one, leader)
     }
   }
 
-  #strikeLinks(fault: Fault, one: SimNode, leader: SimNode | undefined): void {
+  #injectLinkFault(fault: Fault, one: SimNode, leader: SimNode | undefined): void {
     const { network, world: { nodes } } = this.#context
     const sides = sideOf(nodes.length, fault)
     switch (fault.kind) {
@@ -124,7 +124,7 @@ export class Faults {
       case "flap":
         return this.#flap(one, pickAt(nodes, fault.other), 6, fault.millis / 6)
       case "heal":
-        this.#context.chronicle.note("heal", "all links are restored")
+        this.#context.recorder.note("heal", "all links are restored")
         return network.heal()
       default:
         throw new Error(`unknown fault: ${fault.kind}`)
@@ -134,7 +134,7 @@ export class Faults {
   #crash(node: SimNode): void {
     if (!node.isUp) return
     this.crashes += 1
-    this.#context.chronicle.note("crash", `${node.id} crashes`, node.at)
+    this.#context.recorder.note("crash", `${node.id} crashes`, node.at)
     node.crash()
     this.#context.network.crashed(node)
     this.#restart(node)
@@ -142,40 +142,40 @@ export class Faults {
 
   #pause(node: SimNode, millis: number): void {
     this.pauses += 1
-    this.#context.chronicle.note("pause", `${node.id} pauses for ${millis} ms`, node.at)
+    this.#context.recorder.note("pause", `${node.id} pauses for ${millis} ms`, node.at)
     node.pause(millis)
   }
 
-  #stick(node: SimNode, { kind, millis }: Fault): void {
-    this.stuckDisks += 1
-    const words = kind === "full-disk" ? "is full" : "hangs"
-    this.#context.chronicle.note("disk", `the disk of ${node.id} ${words} for ${millis} ms`, node.at)
+  #stallDisk(node: SimNode, { kind, millis }: Fault): void {
+    this.diskFaults += 1
+    const text = kind === "full-disk" ? "is full" : "hangs"
+    this.#context.recorder.note("disk", `the disk of ${node.id} ${text} for ${millis} ms`, node.at)
     node.stuckUntil = this.#context.schedule.now + millis
   }
 
   #setBack(node: SimNode, millis: number): void {
     this.clockSteps += 1
-    this.#context.chronicle.note("clock", `the clock of ${node.id} jumps back by ${millis} ms`, node.at)
+    this.#context.recorder.note("clock", `the clock of ${node.id} jumps back by ${millis} ms`, node.at)
     node.setClockBack(millis)
   }
 
   #wipe(node: SimNode): void {
-    const { chronicle, network, world } = this.#context
+    const { recorder, network, world } = this.#context
     if (!mayWipe(world, node)) return
     this.wipes += 1
-    chronicle.note("wipe", `${node.id} loses its disk`, node.at)
+    recorder.note("wipe", `${node.id} loses its disk`, node.at)
     node.wipe()
     // Most wiped nodes request to rejoin, provided that a cluster exists.
-    node.asks = world.committed.length > 0 && this.#rng.chance(0.8)
-    if (node.asks) node.members = []
+    node.requestsJoin = world.committed.length > 0 && this.#rng.chance(0.8)
+    if (node.requestsJoin) node.members = []
     network.crashed(node)
     this.#restart(node)
   }
 
   #restart(node: SimNode): void {
-    const { chronicle, scenario: { restartMillisMax }, schedule } = this.#context
+    const { recorder, scenario: { restartMillisMax }, schedule } = this.#context
     schedule.after(this.#rng.between(1, restartMillisMax), () => {
-      if (!node.isUp) chronicle.note("start", `${node.id} restarts`, node.at)
+      if (!node.isUp) recorder.note("start", `${node.id} restarts`, node.at)
       node.start()
     })
   }
@@ -186,7 +186,7 @@ export class Faults {
   }
 
   #cut(some: ReadonlyArray<SimNode>, others: ReadonlyArray<SimNode>, bothWays: boolean): void {
-    const { chronicle, network } = this.#context
+    const { recorder, network } = this.#context
     if (some.length === 1 && others.length === 1 && some[0] === others[0]) return
     for (const a of some) {
       for (const b of others) {
@@ -197,7 +197,7 @@ export class Faults {
       }
     }
     const names = (nodes: ReadonlyArray<SimNode>) => nodes.map(({ id }) => id).join(" ")
-    chronicle.note("cut", `${names(some)} ${bothWays ? "partitioned from" : "cannot reach"} ${names(others)}`)
+    recorder.note("cut", `${names(some)} ${bothWays ? "partitioned from" : "cannot reach"} ${names(others)}`)
   }
 
   /** A link that breaks and heals several times. */
@@ -206,8 +206,8 @@ export class Faults {
     const { network, schedule } = this.#context
     if (times % 2 === 0) this.#cut([a], [b], true)
     else {
-      network.mend(a, b)
-      this.#context.chronicle.note("heal", `the link between ${a.id} and ${b.id} is restored`)
+      network.restore(a, b)
+      this.#context.recorder.note("heal", `the link between ${a.id} and ${b.id} is restored`)
     }
     schedule.after(millis, () => this.#flap(a, b, times - 1, millis))
   }
@@ -215,11 +215,11 @@ export class Faults {
 
 /** Whether a node's disk may be wiped: the loss must be survivable, and must not enable a second bootstrap. */
 const mayWipe = (world: SimWorld, node: SimNode): boolean =>
-  !world.isShrinking() && mayLose(world, node) && mayFound(world, node)
+  !world.isShrinking() && mayLose(world, node) && avoidsSecondBootstrap(world, node)
 
-const mayFound = ({ founders, nodes }: SimWorld, node: SimNode): boolean => {
+const avoidsSecondBootstrap = ({ founders, nodes }: SimWorld, node: SimNode): boolean => {
   const empty = nodes.slice(0, founders).filter((other) =>
     other !== node && other.members.length > 0 && other.disk.log.lastIndex === 0
   )
-  return !hasPromised(node) || empty.length + 1 < founders
+  return !hasRaftState(node) || empty.length + 1 < founders
 }

@@ -6,7 +6,7 @@ import { SessionHash } from "../../lock/Identifiers.ts"
 import type { Notice } from "../../lock/LockReply.ts"
 
 /** The fraction of a TTL or maximum hold time after which a client gives up the lock. */
-const heldPart = 0.9
+const clientShare = 0.9
 
 export class Lease {
   readonly session: SessionHash
@@ -19,32 +19,32 @@ export class Lease {
   /** The client has requested to end the session. */
   isEnding = false
   /** Whether the session receives revocation notices. */
-  readonly hears: boolean
+  readonly receivesNotices: boolean
   readonly #rate: number
   /** The end of each revoked grant, by token. The notice may arrive before the grant. */
   readonly #ends = new Map<number, number>()
   #seq = 0
   readonly #open = new Set<number>()
 
-  constructor(name: string, ttlMillis: number, sentAt: number, rate: number, hears: boolean) {
+  constructor(name: string, ttlMillis: number, sentAt: number, rate: number, receivesNotices: boolean) {
     this.session = SessionHash.make(name)
     this.ttlMillis = ttlMillis
     this.#rate = rate
-    this.hears = hears
+    this.receivesNotices = receivesNotices
     this.deadline = this.until(sentAt, ttlMillis)
   }
 
   /** The local deadline for a period of `millis` that started no earlier than `sentAt`. */
   until(sentAt: number, millis: number): number {
-    return sentAt + (heldPart * millis) / this.#rate
+    return sentAt + (clientShare * millis) / this.#rate
   }
 
   /** Records a requested TTL, if any, and returns it. The session may have that TTL from now on. */
-  asks<Asked extends { readonly ttlMs: number } | undefined>(asked: Asked, now: number): Asked {
-    if (asked === undefined || asked.ttlMs >= this.ttlMillis) return asked
-    this.ttlMillis = asked.ttlMs
-    this.deadline = Math.min(this.deadline, this.until(now, asked.ttlMs))
-    return asked
+  requestTtl<Ttl extends { readonly ttlMs: number } | undefined>(requested: Ttl, now: number): Ttl {
+    if (requested === undefined || requested.ttlMs >= this.ttlMillis) return requested
+    this.ttlMillis = requested.ttlMs
+    this.deadline = Math.min(this.deadline, this.until(now, requested.ttlMs))
+    return requested
   }
 
   renewed(sentAt: number): void {

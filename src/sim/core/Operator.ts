@@ -4,7 +4,7 @@
  */
 import { Event } from "../../raft/Event.ts"
 import { isRemoved } from "../../raft/RaftState.ts"
-import { isWhole, mayLose } from "../losses.ts"
+import { hasAllStores, mayLose } from "../DiskLoss.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
 import type { Schedule } from "../Schedule.ts"
@@ -55,11 +55,11 @@ export class Operator {
   }
 
   /** Handles a node's removal after the node has performed the actions of this turn. */
-  turned({ id, life, state }: SimNode): void {
+  turned({ id, incarnation, state }: SimNode): void {
     if (!state || !isRemoved(state)) return
     this.#schedule.after(this.#rng.next(), () => {
       const node = this.#world.nodes.find((other) => other.id === id)
-      if (node?.life === life) this.removed(node)
+      if (node?.incarnation === incarnation) this.removed(node)
     })
   }
 
@@ -69,7 +69,7 @@ export class Operator {
     this.removals += 1
     node.wipe()
     node.members = []
-    node.asks = this.#isOver || this.#rng.chance(0.7)
+    node.requestsJoin = this.#isOver || this.#rng.chance(0.7)
     this.#network.crashed(node)
     this.#schedule.after(this.#rng.between(1, this.#scenario.restartMillisMax), () => node.start())
   }
@@ -86,7 +86,7 @@ export class Operator {
         return Event.ChangeRequested({ change: { _tag: "AddLearner", nodeId, raft: `${nodeId}:9081` } })
       case "remove":
         // If a disk is already lost, removing another node could cost the quorum.
-        if (!isWhole(this.#world, nodeId)) return Event.TransferRequested({ to: nodeId })
+        if (!hasAllStores(this.#world, nodeId)) return Event.TransferRequested({ to: nodeId })
         this.#removedAt = this.#schedule.now
         return Event.ChangeRequested({ change: { _tag: "Remove", nodeId } })
       case "transfer":

@@ -3,21 +3,21 @@
  * releases locks. Occasionally it cancels, pauses, force-releases, ends its session, or crashes. It stops relying on
  * its locks at its local deadline; until then, the service must honor its guarantees.
  */
-import { FencingToken, type SessionHash, LockName } from "../../lock/Identifiers.ts"
-import type { Granted, LockReply, Deadlock, Notice } from "../../lock/LockReply.ts"
+import { FencingToken, LockName, type SessionHash } from "../../lock/Identifiers.ts"
+import type { Free } from "../../lock/LockCommand.ts"
+import type { Deadlock, Granted, LockReply, Notice } from "../../lock/LockReply.ts"
 import { type Wish as Asked, wishOf } from "../../lock/Wish.ts"
 import type { Holding, Holdings } from "../Holdings.ts"
 import type { Rng } from "../Rng.ts"
 import { drawRate, type Scenario } from "../Scenario.ts"
-import { broken } from "../World.ts"
-import { Lease } from "./Lease.ts"
-import { type Asker, type Question, SimRequest } from "./SimRequest.ts"
-import { drawTtl, drawWish, drawWithin, type SimWish } from "./SimWish.ts"
 import type { Schedule } from "../Schedule.ts"
-import type { SimChronicle } from "../SimChronicle.ts"
+import type { SimRecorder } from "../SimRecorder.ts"
+import { fail } from "../World.ts"
 import type { ClientLink } from "./ClientLink.ts"
+import { Lease } from "./Lease.ts"
 import type { SimNode } from "./SimNode.ts"
-import type { Free } from "../../lock/LockCommand.ts"
+import { type RequestContext, type RequestSpec, SimRequest } from "./SimRequest.ts"
+import { type AcquireSpec, drawAcquire, drawGraceMillis, drawTtl } from "./Workload.ts"
 
 export interface ClientContext {
   readonly scenario: Scenario
@@ -26,15 +26,15 @@ export interface ClientContext {
   readonly link: ClientLink
   readonly holdings: Holdings
   readonly counts: Counts
-  readonly chronicle: SimChronicle
+  readonly recorder: SimRecorder
   /** Whether clock drift is within the bound of the timing guarantees. */
-  readonly isPunctual: boolean
+  readonly isDriftBounded: boolean
   /** Whether one of the session's locks was force-released. The session may then end before the client's deadline. */
   readonly isTakenBack: (session: SessionHash) => boolean
   readonly isClosing: () => boolean
 }
 
-type Kept = NonNullable<Asked["holding"]>
+type HeldLocks = NonNullable<Asked["holding"]>
 
 export class SimClient {
   readonly id: string
@@ -46,7 +46,7 @@ export class SimClient {
   #pausedUntil = 0
   #lease: Lease | undefined
   #sessions = 0
-  #visits = 0
+  #acquires = 0
   readonly #holdings = new Set<Holding>()
 
   constructor(id: string, rng: Rng, context: ClientContext) {
@@ -58,25 +58,25 @@ export class SimClient {
   }
 
   #open(): void {
-    const { chronicle, counts, isClosing, scenario: { clients: { powerRate, ttlMillis } } } = this.#context
+    const { recorder, counts, isClosing, scenario: { clients: { powerRate, ttlMillis } } } = this.#context
     if (isClosing()) return this.#leave()
     this.#sessions += 1
     const name = `${this.id}-${this.#sessions}`
     const lease = new Lease(name, ttlMillis, this.#now(), this.#rate, powerRate > 0 && this.#rng.chance(0.7))
-    this.#ask({
+    this.#request({
       make: (request) => ({
         _tag: "OpenSession",
         request,
         session: lease.session,
         ttlMs: ttlMillis,
         label: this.id,
-        ...(lease.hears && { notices: true })
+        ...(lease.receivesNotices && { notices: true })
       }),
       isOver: () => false,
-      answered: () => {
+      onResponse: () => {
         if (lease.deadline <= this.#now()) return this.#open()
         counts.sessions += 1
-        if (chronicle.isKept) chronicle.note("session", `${this.id} opens a session of ${ttlMillis} ms`)
+        if (recorder.isEnabled) recorder.note("session", `${this.id} opens a session of ${ttlMillis} ms`)
         this.#lease = lease
         this.#watch(lease)
         this.#renew(lease)
@@ -99,15 +99,15 @@ export class SimClient {
     this.#later(lease.ttlMillis / 3, () => {
       if (lease.isOver) return
       const sentAt = this.#now()
-      const asked = lease.asks(drawTtl(this.#rng, this.#context.scenario.clients), sentAt)
-      this.#ask({
-        make: (request) => ({ _tag: "RenewSession", request, session: lease.session, ...asked }),
+      const requested = lease.requestTtl(drawTtl(this.#rng, this.#context.scenario.clients), sentAt)
+      this.#request({
+        make: (request) => ({ _tag: "RenewSession", request, session: lease.session, ...requested }),
         isOver: () => lease.isOver || this.#now() > sentAt,
-        answered: (reply, sent) => {
+        onResponse: (reply, sent) => {
           if (this.#expired(lease, reply)) return
           lease.renewed(sent)
-          if (reply._tag === "SessionRenewed" && lease.hears) {
-            hear(this.#context, this.id, lease, { notices: reply.notices ?? [], sentAt: sent })
+          if (reply._tag === "SessionRenewed" && lease.receivesNotices) {
+            recordNotices(this.#context, this.id, lease, { notices: reply.notices ?? [], sentAt: sent })
           }
         }
       })
@@ -118,21 +118,23 @@ export class SimClient {
   /** Handles an expired session. Expiry before the client's local deadline is a violation. */
   #expired(lease: Lease, reply: LockReply): boolean {
     if (reply._tag !== "SessionExpired") return false
-    const { isPunctual, isTakenBack } = this.#context
+    const { isDriftBounded, isTakenBack } = this.#context
     const isEarly = !lease.isOver && !lease.isEnding && this.#now() < lease.deadline
-    if (isEarly && isPunctual && !isTakenBack(lease.session)) {
-      broken(`the session of ${this.id} ended ${Math.ceil(lease.deadline - this.#now())} ms before its deadline`)
+    if (isEarly && isDriftBounded && !isTakenBack(lease.session)) {
+      fail(`the session of ${this.id} ended ${Math.ceil(lease.deadline - this.#now())} ms before its deadline`)
     }
-    this.#lose(lease, isEarly && isPunctual ? "has its session revoked" : "finds its session expired")
+    this.#lose(lease, isEarly && isDriftBounded ? "has its session revoked" : "finds its session expired")
     return true
   }
 
   #lose(lease: Lease, why: string): void {
     if (lease.isOver) return
-    const { chronicle, counts } = this.#context
+    const { recorder, counts } = this.#context
     lease.isOver = true
     counts.losses += 1
-    if (chronicle.isKept) chronicle.note("lost", `${this.id} ${why}${this.#holdings.size > 0 ? "; its locks are lost" : ""}`)
+    if (recorder.isEnabled) {
+      recorder.note("lost", `${this.id} ${why}${this.#holdings.size > 0 ? "; its locks are lost" : ""}`)
+    }
     this.#dropAll()
     this.#later(1, () => this.#open())
   }
@@ -150,26 +152,26 @@ export class SimClient {
     const { isClosing, scenario: { clients } } = this.#context
     if (isClosing() || this.#rng.chance(0.04)) return this.#end(lease)
     if (this.#rng.chance(clients.pauseRate)) this.#pause(lease)
-    if (this.#rng.chance(0.1)) this.#ask(meddling(this.#context, lease))
+    if (this.#rng.chance(0.1)) this.#request(bogusRelease(this.#context, lease))
     this.#later(this.#rng.next() * clients.thinkMillisMax, () => {
-      if (!lease.isOver) this.#visit(lease)
+      if (!lease.isOver) this.#acquire(lease)
     })
   }
 
   #pause({ ttlMillis }: Lease): void {
-    const { chronicle, counts } = this.#context
+    const { recorder, counts } = this.#context
     const millis = Math.ceil(this.#rng.next() * 1.5 * ttlMillis)
     counts.pauses += 1
-    if (chronicle.isKept) chronicle.note("client", `${this.id} pauses for ${millis} ms`)
+    if (recorder.isEnabled) recorder.note("client", `${this.id} pauses for ${millis} ms`)
     this.#pausedUntil = this.#now() + millis
   }
 
   #end(lease: Lease): void {
     lease.isEnding = true
-    this.#ask({
+    this.#request({
       make: (request) => ({ _tag: "EndSession", request, session: lease.session }),
       isOver: () => lease.isOver,
-      answered: () => {
+      onResponse: () => {
         if (lease.isOver) return
         lease.isOver = true
         this.#later(1, () => this.#open())
@@ -178,25 +180,25 @@ export class SimClient {
   }
 
   /** Acquires a lock. Like the client library, a retry lists the locks that the client already holds. */
-  #visit(lease: Lease, goOn = (): void => this.#think(lease), holding: Kept = []): void {
+  #acquire(lease: Lease, next = (): void => this.#think(lease), holding: HeldLocks = []): void {
     const { counts, scenario: { clients } } = this.#context
-    const askedAt = this.#now()
-    const asked = drawWish(this.#rng, this.#context.scenario, this.#visits += 1)
-    const { lock, owner } = asked
+    const requestedAt = this.#now()
+    const requested = drawAcquire(this.#rng, this.#context.scenario, this.#acquires += 1)
+    const { lock, owner } = requested
     const seq = lease.nextSeq()
-    const waitsUntil = this.#now() + asked.waitMs
+    const waitsUntil = this.#now() + requested.waitMs
     let isOver = false
     const over = (): void => {
       isOver = true
       lease.close(seq)
     }
-    const asking = this.#ask({
+    const pending = this.#request({
       make: (request) => ({
         _tag: "Acquire",
         request,
         lock,
         owner,
-        wish: wishOf(this.#now() - askedAt < clients.patienceMillis / 2 ? asked : { ...asked, holding }),
+        wish: wishOf(this.#now() - requestedAt < clients.patienceMillis / 2 ? requested : { ...requested, holding }),
         // The remaining wait, so that a retry does not extend the timeout.
         waitMs: Math.max(0, Math.floor(waitsUntil - this.#now())),
         ...lease.numbered(seq)
@@ -205,62 +207,62 @@ export class SimClient {
         { _tag: "Abandon", request, lock, session: lease.session, owner, attempt }
       ),
       isOver: () => lease.isOver || isOver,
-      answered: (reply, sentAt) => {
+      onResponse: (reply, sentAt) => {
         over()
         if (lease.isOver || this.#expired(lease, reply)) return
-        if (reply._tag === "Granted") return this.#granted(lease, asked, { ...reply, sentAt }, goOn)
-        if (reply._tag === "Deadlock") refused(this.#context, this.id, lock, reply)
-        goOn()
+        if (reply._tag === "Granted") return this.#granted(lease, requested, { ...reply, sentAt }, next)
+        if (reply._tag === "Deadlock") recordDeadlock(this.#context, this.id, lock, reply)
+        next()
       }
     })
     if (clients.powerRate > 0 && this.#rng.chance(clients.powerRate)) {
       this.#later(this.#rng.next() * clients.patienceMillis, () => {
-        if (!isOver && !lease.isOver) this.#ask(takingBack(this.#context, this.#rng, this.id, lock))
+        if (!isOver && !lease.isOver) this.#request(forceRelease(this.#context, this.#rng, this.id, lock))
       })
     }
     if (!this.#rng.chance(clients.cancelRate)) return
     this.#later(this.#rng.next() * clients.waitMillisMax, () => {
       if (isOver || lease.isOver) return
       over()
-      counts.hangUps += 1
-      asking.hangUp()
-      goOn()
+      counts.cancellations += 1
+      pending.cancel()
+      next()
     })
   }
 
   #granted(
     lease: Lease,
-    wish: SimWish,
+    wish: AcquireSpec,
     { expiresInMs, holdEndsInMs, sentAt, token }: Granted & { readonly sentAt: number },
-    goOn: () => void
+    next: () => void
   ): void {
-    const { chronicle, counts, holdings, isClosing, scenario: { clients } } = this.#context
+    const { recorder, counts, holdings, isClosing, scenario: { clients } } = this.#context
     const holdEnds = holdEndsInMs === undefined ? Infinity : lease.until(sentAt, holdEndsInMs)
     const until = (): number => Math.min(lease.endOf(token), holdEnds)
     counts.grants += 1
     const holding: Holding = { ...wish, client: this.id, token, until, isOver: false }
     // The grant may have expired already, but it is still the first outcome of its request.
-    if (expiresInMs === 0 || until() <= this.#now()) return this.#release(lease, { ...holding, until: () => 0 }, goOn)
+    if (expiresInMs === 0 || until() <= this.#now()) return this.#release(lease, { ...holding, until: () => 0 }, next)
     this.#holdings.add(holding)
     holdings.begin(holding)
-    if (chronicle.isKept) chronicle.note("grant", `${this.id} acquires ${wish.lock} with token ${token}`)
-    if (this.#rng.chance(clients.vanishRate)) return this.#vanish()
+    if (recorder.isEnabled) recorder.note("grant", `${this.id} acquires ${wish.lock} with token ${token}`)
+    if (this.#rng.chance(clients.vanishRate)) return this.#crash()
     if (this.#rng.chance(clients.pauseRate)) this.#pause(lease)
-    const giveBack = (): void => {
+    const release = (): void => {
       if (lease.isOver) return
       this.#drop(holding)
-      this.#release(lease, holding, goOn)
+      this.#release(lease, holding, next)
     }
     const wantsMore = clients.powerRate > 0 && this.#holdings.size === 1 && this.#rng.chance(clients.powerRate)
     this.#later(this.#rng.next() * clients.holdMillisMax, () => {
-      if (!wantsMore || lease.isOver || isClosing()) return giveBack()
-      this.#visit(lease, giveBack, [{ name: wish.lock, token }])
+      if (!wantsMore || lease.isOver || isClosing()) return release()
+      this.#acquire(lease, release, [{ name: wish.lock, token }])
     })
   }
 
-  #release(lease: Lease, { lock, owner, token, until }: Omit<Holding, "isOver">, goOn: () => void): void {
+  #release(lease: Lease, { lock, owner, token, until }: Omit<Holding, "isOver">, next: () => void): void {
     const seq = lease.nextSeq()
-    this.#ask({
+    this.#request({
       make: (request) => ({
         _tag: "Release",
         request,
@@ -270,22 +272,22 @@ export class SimClient {
         ...lease.numbered(seq)
       }),
       isOver: () => lease.isOver,
-      answered: (reply) => {
+      onResponse: (reply) => {
         lease.close(seq)
         if (lease.isOver) return
         if (reply._tag === "Released") this.#context.counts.releases += 1
-        else if (this.#context.isPunctual && this.#now() < until()) {
-          broken(`${this.id} releases ${lock} (token ${token}) in time and gets ${reply._tag}`)
+        else if (this.#context.isDriftBounded && this.#now() < until()) {
+          fail(`${this.id} releases ${lock} (token ${token}) in time and gets ${reply._tag}`)
         }
-        goOn()
+        next()
       }
     })
   }
 
-  #vanish(): void {
-    const { chronicle, counts } = this.#context
-    counts.vanished += 1
-    if (chronicle.isKept) chronicle.note("client", `${this.id} crashes; its locks remain until its lease expires`)
+  #crash(): void {
+    const { recorder, counts } = this.#context
+    counts.clientCrashes += 1
+    if (recorder.isEnabled) recorder.note("client", `${this.id} crashes; its locks remain until its lease expires`)
     this.#leave()
   }
 
@@ -295,8 +297,8 @@ export class SimClient {
     this.isGone = true
   }
 
-  #ask(question: Question): SimRequest {
-    return new SimRequest(this.#asker, question)
+  #request(spec: RequestSpec): SimRequest {
+    return new SimRequest(this.#requestContext, spec)
   }
 
   readonly #now = (): number => this.#context.schedule.now
@@ -311,7 +313,7 @@ export class SimClient {
   readonly #later = (millis: number, run: () => void): void =>
     this.#context.schedule.after(millis / this.#rate, () => this.#awake(run))
 
-  get #asker(): Asker {
+  get #requestContext(): RequestContext {
     const { link, nodes, scenario: { clients: { patienceMillis } } } = this.#context
     return { nodes, link, rng: this.#rng, patienceMillis, now: this.#now, later: this.#later, awake: this.#awake }
   }
@@ -320,7 +322,7 @@ export class SimClient {
 /**
  * A release of a lock that the client does not hold: another client's grant, or an expired one. It must have no effect.
  */
-const meddling = ({ holdings: { latest: [lock, token] } }: ClientContext, { session }: Lease): Question => {
+const bogusRelease = ({ holdings: { latest: [lock, token] } }: ClientContext, { session }: Lease): RequestSpec => {
   let attempts = 0
   return {
     make: (request) => ({
@@ -331,18 +333,18 @@ const meddling = ({ holdings: { latest: [lock, token] } }: ClientContext, { sess
       token: FencingToken.make(token)
     }),
     isOver: () => lock === undefined || (attempts += 1) > 1,
-    answered: () => {}
+    onResponse: () => {}
   }
 }
 
 /** A force-release. It is never retried, because a duplicate could revoke the next holder's grant. */
-const takingBack = (context: ClientContext, rng: Rng, by: string, lock: LockName): Question => {
-  const { chronicle, counts, holdings, scenario: { clients } } = context
+const forceRelease = (context: ClientContext, rng: Rng, by: string, lock: LockName): RequestSpec => {
+  const { recorder, counts, holdings, scenario: { clients } } = context
   const [latest, token] = holdings.latest
   const free: Omit<Free, "request"> = {
     _tag: "Free",
     lock,
-    withinMs: drawWithin(rng, clients),
+    withinMs: drawGraceMillis(rng, clients),
     by,
     ...(latest === lock && rng.chance(0.5) ? { token: FencingToken.make(token) } : {}),
     ...(rng.chance(0.3) ? { reason: "it is needed" } : {}),
@@ -353,20 +355,19 @@ const takingBack = (context: ClientContext, rng: Rng, by: string, lock: LockName
   return {
     make: (request) => ({ ...free, request }),
     isOver: () => (attempts += 1) > 1,
-    answered: (reply) => {
+    onResponse: (reply) => {
       if (reply._tag !== "Freed" || free.dryRun === true) return
-      counts.takeBacks += 1
-      if (!chronicle.isKept) return
+      counts.forceReleases += 1
+      if (!recorder.isEnabled) return
       const from = holdings.holdersOf(lock).join(" and ") || "its holders"
-      chronicle.note("notice", `${by} force-releases ${lock} from ${from} within ${reply.endsInMs} ms`)
+      recorder.note("notice", `${by} force-releases ${lock} from ${from} within ${reply.endsInMs} ms`)
     }
   }
 }
 
-
 /** Records the revocation notices in a renewal response. */
-const hear = (
-  { chronicle, counts }: ClientContext,
+const recordNotices = (
+  { recorder, counts }: ClientContext,
   client: string,
   lease: Lease,
   { notices, sentAt }: { readonly notices: ReadonlyArray<Notice>; readonly sentAt: number }
@@ -375,32 +376,32 @@ const hear = (
     if (!lease.noticed(notice, sentAt)) continue
     const { by, endsInMs, lock, token } = notice
     counts.notices += 1
-    const words = `${client} has ${endsInMs} ms to release ${lock} (token ${token}), revoked by ${by}`
-    if (chronicle.isKept) chronicle.note("notice", words)
+    const text = `${client} has ${endsInMs} ms to release ${lock} (token ${token}), revoked by ${by}`
+    if (recorder.isEnabled) recorder.note("notice", text)
   }
 }
 
-const refused = (
-  { chronicle, counts }: ClientContext,
+const recordDeadlock = (
+  { recorder, counts }: ClientContext,
   client: string,
   lock: LockName,
   { circle }: Deadlock
 ): void => {
   counts.deadlocks += 1
   const steps = circle.map(({ label, name, token }) => `${label} ${token === null ? "waits for" : "holds"} ${name}`)
-  if (chronicle.isKept) chronicle.note("deadlock", `${client} would deadlock on ${lock}: ${steps.join(", ")}`)
+  if (recorder.isEnabled) recorder.note("deadlock", `${client} would deadlock on ${lock}: ${steps.join(", ")}`)
 }
 
 export class Counts {
   sessions = 0
   grants = 0
   releases = 0
-  hangUps = 0
+  cancellations = 0
   losses = 0
-  vanished = 0
+  clientCrashes = 0
   pauses = 0
   /** Force-releases, revocation notices received, and deadlocks detected. */
-  takeBacks = 0
+  forceReleases = 0
   notices = 0
   deadlocks = 0
 }

@@ -2,15 +2,15 @@
  * The simulated disk: the state that survives a crash, and the writes in flight. A snapshot is a separate file, so it
  * may exist before the log refers to it.
  */
-import * as RaftLog from "../../raft/RaftLog.ts"
 import type { LogWrite } from "../../node/LogStore.ts"
 import type { HardState } from "../../raft/Action.ts"
 import { LogIndex, Term } from "../../raft/Entry.ts"
 import { ClusterId, type Member, type NodeId, type StoreId } from "../../raft/Membership.ts"
+import * as RaftLog from "../../raft/RaftLog.ts"
 import { initial, type RaftState, type Settings } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
-import type { Image } from "./SimMachine.ts"
 import type { Rng } from "../Rng.ts"
+import type { Image } from "./SimMachine.ts"
 
 /** A snapshot with its bytes. */
 export interface Stored {
@@ -98,7 +98,7 @@ export class SimWrites {
   /** The state that is guaranteed to survive a crash. */
   disk: SimDisk
   /** The pending states, and the number of states reached so far. */
-  #toCome: ReadonlyArray<SimDisk> = []
+  #pending: ReadonlyArray<SimDisk> = []
   #reached = 0
 
   constructor(disk: SimDisk) {
@@ -107,13 +107,13 @@ export class SimWrites {
 
   /** Returns a function to call when the write has reached the disk. */
   begin(stored: Stored | null, write: LogWrite | null): () => void {
-    this.#toCome = [...this.#toCome, ...stages(this.#toCome.at(-1) ?? this.disk, stored, write)]
-    const end = this.#reached + this.#toCome.length
+    this.#pending = [...this.#pending, ...stages(this.#pending.at(-1) ?? this.disk, stored, write)]
+    const end = this.#reached + this.#pending.length
     return () => {
       const count = end - this.#reached
       if (count <= 0) return
-      this.disk = this.#toCome[count - 1]!
-      this.#toCome = this.#toCome.slice(count)
+      this.disk = this.#pending[count - 1]!
+      this.#pending = this.#pending.slice(count)
       this.#reached = end
     }
   }
@@ -121,11 +121,11 @@ export class SimWrites {
   /** Stores a snapshot that the node has taken itself. */
   keep(taken: Stored | undefined): void {
     this.disk = withNewer(this.disk, taken)
-    this.#toCome = this.#toCome.map((disk) => withNewer(disk, taken))
+    this.#pending = this.#pending.map((disk) => withNewer(disk, taken))
   }
 
   crash(rng: Rng): void {
-    this.disk = rng.pick([this.disk, ...this.#toCome])
-    this.#toCome = []
+    this.disk = rng.pick([this.disk, ...this.#pending])
+    this.#pending = []
   }
 }

@@ -13,7 +13,7 @@ export interface Image {
   readonly index: number
   readonly hash: number
   readonly digest: string
-  readonly pieces: ReadonlyArray<Uint8Array>
+  readonly chunks: ReadonlyArray<Uint8Array>
 }
 
 /** Commands are not serialized here. The node harness tests their encoding. */
@@ -35,9 +35,9 @@ export class SimMachine {
   /** The sessions that have had a lock force-released since this state machine was created. */
   readonly takenBack = new Set<SessionHash>()
 
-  static restored({ hash, index, pieces }: Image): SimMachine {
+  static restored({ hash, index, chunks }: Image): SimMachine {
     const restoring = restoreLockTable()
-    for (const piece of pieces) restoring.add(piece)
+    for (const chunk of chunks) restoring.add(chunk)
     const machine = new SimMachine()
     machine.index = index
     machine.hash = hash
@@ -63,9 +63,9 @@ export class SimMachine {
     const digest = this.table.digest()
     const reader = this.table.snapshot(256)
     return () => {
-      const pieces: Array<Uint8Array> = []
-      for (let piece = reader.next(); piece !== null; piece = reader.next()) pieces.push(piece.slice())
-      return { index, hash, digest, pieces }
+      const chunks: Array<Uint8Array> = []
+      for (let chunk = reader.next(); chunk !== null; chunk = reader.next()) chunks.push(chunk.slice())
+      return { index, hash, digest, chunks }
     }
   }
 }

@@ -6,15 +6,15 @@
  * It keeps one guarantee of the real transport: once a node has connected with a new disk, nothing that it sent with
  * the old disk arrives.
  */
+import { isVoter } from "../../node/peers/Admission.ts"
 import { Event } from "../../raft/Event.ts"
-import type { NodeId, StoreId, Membership } from "../../raft/Membership.ts"
+import type { Membership, NodeId, StoreId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
-import { memberOf, type RaftState, configAt, membersOf } from "../../raft/RaftState.ts"
+import { configAt, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
 import type { Schedule } from "../Schedule.ts"
 import type { SimNode } from "./SimNode.ts"
-import { isVoter } from "../../node/peers/Admission.ts"
 
 type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
 
@@ -75,15 +75,15 @@ export class SimNetwork {
 
   /** Periodically connects disconnected pairs, and closes links to peers that are no longer admitted. */
   dial(): void {
-    for (const pair of this.#pairs) if (!isSettled(pair)) this.#meet(pair)
+    for (const pair of this.#pairs) if (!isSettled(pair)) this.#reconcile(pair)
     this.#schedule.after(25, () => this.dial())
   }
 
-  #meet(pair: Pair): void {
+  #reconcile(pair: Pair): void {
     const { a, b, link } = pair
     if (!a.state || !b.state || this.#isCut(a, b) || this.#isCut(b, a)) return
-    const asks = (node: SimNode): boolean => link ? link.joining.has(node) : joins(node)
-    const verdicts = [judge(a.state, b, asks(b)), judge(b.state, a, asks(a))]
+    const requestsJoin = (node: SimNode): boolean => link ? link.joining.has(node) : joins(node)
+    const verdicts = [admissionOf(a.state, b, requestsJoin(b)), admissionOf(b.state, a, requestsJoin(a))]
     if (verdicts.some((verdict) => verdict !== "admitted")) {
       this.#break(pair, a)
       // Each node learns the other's verdict.
@@ -99,7 +99,7 @@ export class SimNetwork {
   send(from: SimNode, to: NodeId, message: RaftMessage): void {
     this.sent += 1
     const peer = this.#byId.get(to)!
-    if (!this.#seen.has(way(from, peer)) || this.#isCut(from, peer)) {
+    if (!this.#seen.has(directionKey(from, peer)) || this.#isCut(from, peer)) {
       this.lost += 1
       return
     }
@@ -113,30 +113,32 @@ export class SimNetwork {
   /** A snapshot transfer takes longer than a message, and the sender is notified if it fails. */
   sendSnapshot(from: SimNode, to: NodeId, message: InstallSnapshot): void {
     const peer = this.#byId.get(to)!
-    const { life } = from
+    const { incarnation } = from
     const { storeId, stored } = from.disk
-    const isLost = stored?.snapshot.index !== message.snapshot.index || !this.#seen.has(way(from, peer)) ||
+    const isLost = stored?.snapshot.index !== message.snapshot.index || !this.#seen.has(directionKey(from, peer)) ||
       this.#isCut(from, peer) || (!this.isPerfect && this.#rng.chance(this.#scenario.transferLossRate))
     const copies = !isLost && !this.isPerfect && this.#rng.chance(this.#scenario.duplicateRate) ? 2 : 1
     for (let copy = 0; copy < copies; copy++) {
       this.#schedule.after(this.#delay() + this.#transferMillis(), () => {
         // The snapshot arrives only if the receiver knows of the link.
-        const arrives = !isLost && this.#seen.has(way(peer, from)) && this.#hearsStore(peer, from, storeId)
+        const arrives = !isLost && this.#seen.has(directionKey(peer, from)) && this.#acceptsStore(peer, from, storeId)
         if (arrives) peer.receive(from.id, message, stored.image)
-        else if (from.life === life) from.offer(Event.SnapshotFailed({ peer: to, index: message.snapshot.index }))
+        else if (from.incarnation === incarnation) {
+          from.offer(Event.SnapshotFailed({ peer: to, index: message.snapshot.index }))
+        }
       })
     }
     if (isLost) this.transfersLost += 1
   }
 
   cut(from: SimNode, to: SimNode): void {
-    this.#cuts.add(way(from, to))
+    this.#cuts.add(directionKey(from, to))
     if (!this.#rng.chance(this.#scenario.halfOpenRate)) this.#break(this.#pairOf(from, to), from)
   }
 
-  mend(a: SimNode, b: SimNode): void {
-    this.#cuts.delete(way(a, b))
-    this.#cuts.delete(way(b, a))
+  restore(a: SimNode, b: SimNode): void {
+    this.#cuts.delete(directionKey(a, b))
+    this.#cuts.delete(directionKey(b, a))
   }
 
   heal(): void {
@@ -147,8 +149,8 @@ export class SimNetwork {
   crashed(node: SimNode): void {
     for (const peer of this.#nodes) {
       if (peer === node) continue
-      this.#seen.delete(way(node, peer))
-      this.#stores.delete(way(node, peer))
+      this.#seen.delete(directionKey(node, peer))
+      this.#stores.delete(directionKey(node, peer))
       const pair = this.#pairOf(node, peer)
       if (this.#rng.chance(this.#scenario.halfOpenRate)) pair.link = undefined
       else this.#break(pair, node)
@@ -162,13 +164,13 @@ export class SimNetwork {
     }
     this.#schedule.after(this.#delay(), () => {
       // A plain object literal, because this runs for every delivered message.
-      if (this.#hearsStore(to, from, storeId)) to.offer({ _tag: "Received", from: from.id, message })
+      if (this.#acceptsStore(to, from, storeId)) to.offer({ _tag: "Received", from: from.id, message })
     })
   }
 
   /** Once the new disk is connected, nothing that was sent from the old one arrives. */
-  #hearsStore(self: SimNode, peer: SimNode, storeId: StoreId): boolean {
-    return (this.#stores.get(way(self, peer)) ?? storeId) === storeId
+  #acceptsStore(self: SimNode, peer: SimNode, storeId: StoreId): boolean {
+    return (this.#stores.get(directionKey(self, peer)) ?? storeId) === storeId
   }
 
   #transferMillis(): number {
@@ -181,7 +183,7 @@ export class SimNetwork {
   }
 
   #isCut(from: SimNode, to: SimNode): boolean {
-    return this.#cuts.has(way(from, to))
+    return this.#cuts.has(directionKey(from, to))
   }
 
   #pairOf(one: SimNode, other: SimNode): Pair {
@@ -202,8 +204,8 @@ export class SimNetwork {
       this.#schedule.after(this.#delay(), () => {
         if (pair.link !== link || !self.isUp) return
         this.#forget(self, peer)
-        this.#seen.set(way(self, peer), link)
-        this.#stores.set(way(self, peer), hello.storeId)
+        this.#seen.set(directionKey(self, peer), link)
+        this.#stores.set(directionKey(self, peer), hello.storeId)
         self.offer(Event.PeerConnected({ peer: peer.id, ...hello }))
       })
     }
@@ -223,13 +225,13 @@ export class SimNetwork {
     const second = pair.a === first ? pair.b : pair.a
     for (const [self, peer] of [[first, second], [second, first]] as const) {
       this.#schedule.after(this.#delay(), () => {
-        if (link && this.#seen.get(way(self, peer)) === link) this.#forget(self, peer)
+        if (link && this.#seen.get(directionKey(self, peer)) === link) this.#forget(self, peer)
       })
     }
   }
 
   #forget(self: SimNode, peer: SimNode): void {
-    if (this.#seen.delete(way(self, peer))) self.offer(Event.PeerDisconnected({ peer: peer.id }))
+    if (this.#seen.delete(directionKey(self, peer))) self.offer(Event.PeerDisconnected({ peer: peer.id }))
   }
 }
 
@@ -241,13 +243,13 @@ const stride = 64
 const isSettled = ({ a, b, link }: Pair): boolean =>
   link?.settled !== undefined && link.settled[0] === a.state?.configs && link.settled[1] === b.state?.configs
 
-const way = (from: SimNode, to: SimNode): number => from.at * stride + to.at
+const directionKey = (from: SimNode, to: SimNode): number => from.at * stride + to.at
 
 /**
  * Mirrors the real node's peer admission: it admits members, nodes that request to join, and nodes that a later
  * membership may include. Unlike the real node, it admits a member with any store.
  */
-const judge = (self: RaftState, peer: SimNode, isJoining: boolean): "admitted" | "unknown" | "removed" => {
+const admissionOf = (self: RaftState, peer: SimNode, isJoining: boolean): "admitted" | "unknown" | "removed" => {
   const { disk: { storeId }, id, state } = peer
   if (memberOf(self, id) || membersOf(self).length === 0) return "admitted"
   // Until the removal is committed, the cluster may need the removed node, and the node has to learn of it.
@@ -260,8 +262,8 @@ const judge = (self: RaftState, peer: SimNode, isJoining: boolean): "admitted" |
 }
 
 /** Whether a node requests to join. It does so until its log lists it as a voter with its current store. */
-const joins = ({ asks, members, state }: SimNode): boolean =>
-  asks && members.length === 0 && !(state && isVoter(state))
+const joins = ({ requestsJoin, members, state }: SimNode): boolean =>
+  requestsJoin && members.length === 0 && !(state && isVoter(state))
 
 const isLeading = ({ role }: RaftState, id: NodeId): boolean => role._tag === "Leader" && role.progress.has(id)
 

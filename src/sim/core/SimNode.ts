@@ -19,12 +19,12 @@ import type { RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
 import type { Rng } from "../Rng.ts"
 import { drawRate, type Scenario } from "../Scenario.ts"
-import { emptyDisk, recovered, type SimDisk, stateOn, type Stored, SimWrites } from "./SimDisk.ts"
+import type { Schedule } from "../Schedule.ts"
+import { emptyDisk, recovered, type SimDisk, SimWrites, stateOn, type Stored } from "./SimDisk.ts"
 import { type Image, SimMachine } from "./SimMachine.ts"
 import { type Answer, makeReplica, refuseUnsent, submit, takeAll } from "./SimReplica.ts"
-import { SimTaking } from "./SimTaking.ts"
+import { SimSnapshotter } from "./SimSnapshotter.ts"
 import { Timers } from "./Timers.ts"
-import type { Schedule } from "../Schedule.ts"
 
 /** Receives a node's activity, for the invariants, the statistics and the network. */
 export interface Listener {
@@ -36,16 +36,16 @@ export interface Listener {
 
 export interface NodeContext {
   /** Transforms a write before it reaches the disk. This is the identity unless a test injects a fault. */
-  readonly spoil: (write: LogWrite) => LogWrite
+  readonly corruptWrite: (write: LogWrite) => LogWrite
   readonly scenario: Scenario
   readonly members: ReadonlyArray<Member>
-  readonly asks: boolean
+  readonly requestsJoin: boolean
   readonly schedule: Schedule
   readonly rng: Rng
   readonly listener: Listener
 }
 
-type Writing = Extract<Task, { readonly _tag: "Write" }>
+type WriteTask = Extract<Task, { readonly _tag: "Write" }>
 
 type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
 
@@ -59,7 +59,7 @@ export class SimNode {
   wipes = 0
   /** The initial member list. A node that starts without one may request to join. */
   members: ReadonlyArray<Member>
-  asks: boolean
+  requestsJoin: boolean
   /** The number of restarts at which the snapshot was ahead of the log, after a crash between the two writes. */
   resets = 0
   pausedUntil = 0
@@ -67,7 +67,7 @@ export class SimNode {
   stuckUntil = 0
   syncMillisMax: number
   /** The incarnation number. Tasks scheduled by an earlier incarnation are ignored. */
-  life = 0
+  incarnation = 0
   readonly #context: NodeContext
   readonly #rng: Rng
   readonly #timers: Timers
@@ -84,19 +84,19 @@ export class SimNode {
   #workedMillis = 0
   #isBusy = false
   #isWoken = false
-  readonly #taking: SimTaking
+  readonly #snapshotter: SimSnapshotter
   /** The data of snapshots received from the leader. */
   #received = new WeakMap<Snapshot, Image>()
 
   constructor(id: NodeId, at: number, context: NodeContext) {
-    const { asks, members, rng, scenario } = context
+    const { requestsJoin, members, rng, scenario } = context
     const { syncMillisMax, timings } = scenario
     this.id = id
     this.at = at
     this.#context = context
     this.#rng = rng
     this.members = members
-    this.asks = asks
+    this.requestsJoin = requestsJoin
     this.syncMillisMax = syncMillisMax
     this.#clockRate = drawRate(scenario, rng)
     this.#writes = new SimWrites(emptyDisk(this.#storeId()))
@@ -105,10 +105,15 @@ export class SimNode {
       tickDue: () => this.offer({ _tag: "TickDue", term: this.state!.term }),
       now: () => this.#context.schedule.now * this.#clockRate,
       leads: (term: number) => this.state?.term === term && this.isLeader,
-      later: (millis: number, run: () => void) => this.#inThisLife(millis / this.#clockRate, run)
+      later: (millis: number, run: () => void) => this.#later(millis / this.#clockRate, run)
     }
     this.#timers = new Timers(ticking, timings, rng.fork())
-    this.#taking = new SimTaking(this, scenario.snapshotMillis, rng, (millis, run) => this.#inThisLife(millis, run))
+    this.#snapshotter = new SimSnapshotter(
+      this,
+      scenario.snapshotMillis,
+      rng,
+      (millis, run) => this.#later(millis, run)
+    )
   }
 
   get disk(): SimDisk {
@@ -125,7 +130,7 @@ export class SimNode {
 
   start(): void {
     if (this.state) return
-    this.life += 1
+    this.incarnation += 1
     const { disk } = this
     this.#writes = new SimWrites(recovered(disk))
     if (this.disk !== disk) this.resets += 1
@@ -137,7 +142,7 @@ export class SimNode {
     const place = { scenario, now: () => this.#now(), machine: () => this.machine, applied: () => this.#work() }
     this.#replica = makeReplica(place, this.state, stored?.snapshot ?? null)
     this.#timers.armElection(0, "timeout")
-    this.#taking.start()
+    this.#snapshotter.start()
     this.#context.listener.restarted(this)
   }
 
@@ -149,7 +154,7 @@ export class SimNode {
     this.#workedMillis = 0
     this.#isBusy = false
     this.#isWoken = false
-    this.life += 1
+    this.incarnation += 1
   }
 
   wipe(): void {
@@ -160,7 +165,7 @@ export class SimNode {
 
   pause(millis: number): void {
     this.pausedUntil = this.#context.schedule.now + millis
-    this.#inThisLife(millis, () => this.#wake())
+    this.#later(millis, () => this.#wake())
   }
 
   /** A monotonic clock should never go backward, but a faulty one must not compromise safety. */
@@ -177,14 +182,14 @@ export class SimNode {
   /** Submits a client request. A node that is down does not respond. Each duplicate gets its own request ID. */
   submit(make: (request: RequestId) => LockCommand, answer: (answer: Answer) => void): RequestId | undefined {
     if (!this.#replica) return undefined
-    const request = RequestId.make(`${this.id}-${this.life}/${this.#requests += 1}`)
+    const request = RequestId.make(`${this.id}-${this.incarnation}/${this.#requests += 1}`)
     submit(this.#replica, request, make(request), answer)
     this.#wake()
     return request
   }
 
   /** Cancels an attempt whose client has disconnected, unless it has already completed. */
-  hangUp(attempt: RequestId, abandon: (request: RequestId) => LockCommand): void {
+  cancel(attempt: RequestId, abandon: (request: RequestId) => LockCommand): void {
     if (this.#replica?.requests.get(attempt)) this.submit(abandon, () => {})
   }
 
@@ -208,7 +213,7 @@ export class SimNode {
     if (this.#isWoken || this.#isBusy || !this.#replica || Queue.sizeUnsafe(this.#replica.inbox) === 0) return
     this.#isWoken = true
     const wait = Math.max(0, this.pausedUntil - this.#context.schedule.now)
-    this.#inThisLife(wait + (this.#rng.chance(0.3) ? this.#rng.next() : 0), () => {
+    this.#later(wait + (this.#rng.chance(0.3) ? this.#rng.next() : 0), () => {
       this.#isWoken = false
       if (this.pausedUntil <= this.#context.schedule.now) this.#turn()
     })
@@ -219,27 +224,27 @@ export class SimNode {
     if (!replica || !state) return
     this.#isBusy = true
     // A snapshot must be on disk before the core is notified of it.
-    this.#writes.keep(this.#taking.next())
+    this.#writes.keep(this.#snapshotter.next())
     const batch = dispatch(replica, takeAll(replica.inbox))
     this.#submitted = batch.submitted
     this.#tasks = turn(replica, state, batch)
-    this.#goOn()
+    this.#resume()
   }
 
   /** Performs tasks until one has to wait or the turn ends. */
-  #goOn(): void {
+  #resume(): void {
     let endsLater = false
     for (let next = this.#tasks!.next(); next.done !== true; next = this.#tasks!.next(endsLater)) {
       const task = next.value
       endsLater = task._tag === "Write" && task.maySyncLater && this.#rng.chance(0.5)
       if (task._tag !== "Write") this.#perform(task)
-      else if (endsLater) this.#writeBeside(task)
+      else if (endsLater) this.#writeInBackground(task)
       else return this.#write(task)
     }
     this.#end()
   }
 
-  #perform(task: Exclude<Task, Writing>): void {
+  #perform(task: Exclude<Task, WriteTask>): void {
     if (task._tag === "Stepped") return this.#stepped(task.state, task.actions)
     if (task.state !== this.state) this.#stepped(task.state, [])
     for (const action of task.messages) this.#context.listener.sends(this, action)
@@ -258,25 +263,25 @@ export class SimNode {
     }
   }
 
-  #write({ install, write }: Writing): void {
+  #write({ install, write }: WriteTask): void {
     const stored = install && { snapshot: install.snapshot, image: this.#received.get(install.snapshot)! }
     this.#begin(write, stored, () => {
       if (stored) this.machine = SimMachine.restored(stored.image)
-      this.#goOn()
+      this.#resume()
     })
   }
 
   /** Writes in the background while this turn and later ones continue. */
-  #writeBeside({ write }: Writing): void {
+  #writeInBackground({ write }: WriteTask): void {
     const { index, term } = write!.entries.at(-1)!
     // Slowed down so that followers often persist the entry first.
     this.#begin(write, null, () => this.offer(Event.Persisted({ term, index })), 4)
   }
 
   #begin(write: LogWrite | null, stored: Stored | null, written: () => void, slow = 1): void {
-    const { schedule, spoil } = this.#context
-    const end = this.#writes.begin(stored, write && spoil(write))
-    this.#inThisLife(Math.max(0, this.stuckUntil - schedule.now) + this.#rng.next() * this.syncMillisMax * slow, () => {
+    const { schedule, corruptWrite } = this.#context
+    const end = this.#writes.begin(stored, write && corruptWrite(write))
+    this.#later(Math.max(0, this.stuckUntil - schedule.now) + this.#rng.next() * this.syncMillisMax * slow, () => {
       end()
       written()
     })
@@ -287,7 +292,7 @@ export class SimNode {
     this.#timers.setTick(tickAt === null ? Infinity : Math.max(0, tickAt - this.#now()))
     refuseUnsent(this.#replica!.requests, this.#submitted)
     if (this.#workedMillis === 0) return this.#rest()
-    this.#inThisLife(this.#workedMillis / this.#clockRate, () => this.#rest())
+    this.#later(this.#workedMillis / this.#clockRate, () => this.#rest())
   }
 
   #rest(): void {
@@ -301,10 +306,10 @@ export class SimNode {
     if (this.#rng.chance(0.02)) this.#workedMillis += 11
   }
 
-  #inThisLife(millis: number, run: () => void): void {
-    const { life } = this
+  #later(millis: number, run: () => void): void {
+    const { incarnation } = this
     this.#context.schedule.after(millis, () => {
-      if (this.life === life) run()
+      if (this.incarnation === incarnation) run()
     })
   }
 }

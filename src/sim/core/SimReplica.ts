@@ -20,7 +20,7 @@ import type { Snapshot } from "../../raft/Snapshot.ts"
 import type { Scenario } from "../Scenario.ts"
 import { commandsOf, encode, type SimMachine } from "./SimMachine.ts"
 
-export interface Place {
+export interface ReplicaContext {
   readonly scenario: Scenario
   /** The node's own monotonic clock. */
   readonly now: () => number
@@ -29,16 +29,16 @@ export interface Place {
   readonly applied: () => void
 }
 
-export const makeReplica = (place: Place, state: RaftState, snapshot: Snapshot | null): Replica.Replica => {
+export const makeReplica = (place: ReplicaContext, state: RaftState, snapshot: Snapshot | null): Replica.Replica => {
   const { now, scenario } = place
   const env: Environment = {
     config: configOf(scenario, state),
     now,
     wallNow: () => 0,
-    random: unasked,
+    random: unsupported,
     metrics: new NodeMetrics(state.log.lastIndex),
     traces: null,
-    fibers: { forkScoped: unasked, run: unasked, interrupt: unasked }
+    fibers: { forkScoped: unsupported, run: unsupported, interrupt: unsupported }
   }
   const options: Replica.ReplicaOptions = {
     env,
@@ -65,7 +65,7 @@ const configOf = ({ settings: { retainedEntries }, timings }: Scenario, { self }
   return config as NodeConfig["Service"]
 }
 
-const lockStoreOf = ({ applied, machine }: Place): LockStore["Service"] => ({
+const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"] => ({
   encode: (commands) =>
     encode(renewalsFirst(commands.filter(isOfLocks)).map((command) => machine().table.addressed(command, false))),
   apply: (entry) => {
@@ -78,19 +78,19 @@ const lockStoreOf = ({ applied, machine }: Place): LockStore["Service"] => ({
   heldBackMillis: () => machine().table.heldBackMillis,
   // All nodes run the current release, although no handshake has reported that.
   format: () => 4,
-  answer: unasked,
-  place: unasked,
-  hasSession: unasked,
-  access: unasked,
-  totals: unasked,
-  bytes: unasked,
-  noRoomFor: unasked,
-  snapshot: unasked,
-  restoring: unasked
+  answer: unsupported,
+  place: unsupported,
+  hasSession: unsupported,
+  access: unsupported,
+  totals: unsupported,
+  bytes: unsupported,
+  noRoomFor: unsupported,
+  snapshot: unsupported,
+  restoring: unsupported
 })
 
 /** The simulation sends only client commands, and takes its own snapshots. */
-const unasked = () => {
+const unsupported = () => {
   throw new Error("not supported by a simulated node")
 }
 

@@ -10,7 +10,7 @@ import type { SimNode } from "./SimNode.ts"
 import type { Answer } from "./SimReplica.ts"
 
 /** What a request needs from its client. */
-export interface Asker {
+export interface RequestContext {
   readonly nodes: ReadonlyArray<SimNode>
   readonly link: ClientLink
   readonly rng: Rng
@@ -22,10 +22,10 @@ export interface Asker {
   readonly awake: (run: () => void) => void
 }
 
-export interface Question {
+export interface RequestSpec {
   readonly make: (request: RequestId) => LockCommand
   /** Called with the first response and the time at which its attempt was sent. */
-  readonly answered: (reply: LockReply, sentAt: number) => void
+  readonly onResponse: (reply: LockReply, sentAt: number) => void
   /** Whether the response is no longer needed. */
   readonly isOver: () => boolean
   /** Cancels an attempt, for requests that support it. */
@@ -33,29 +33,29 @@ export interface Question {
 }
 
 export class SimRequest {
-  readonly #asker: Asker
-  readonly #question: Question
+  readonly #requestContext: RequestContext
+  readonly #spec: RequestSpec
   readonly #calls: Array<Call> = []
   #isAnswered = false
   /** The current attempt number. Timers of earlier attempts are ignored. */
   #attempt = 0
 
-  constructor(asker: Asker, question: Question) {
-    this.#asker = asker
-    this.#question = question
+  constructor(requestContext: RequestContext, spec: RequestSpec) {
+    this.#requestContext = requestContext
+    this.#spec = spec
     this.#send()
   }
 
   /** Cancels all attempts, and ignores any later response. */
-  hangUp(): void {
+  cancel(): void {
     this.#isAnswered = true
-    const { abandon } = this.#question
-    if (abandon) { for (const call of this.#calls) call.hangUp(abandon) }
+    const { abandon } = this.#spec
+    if (abandon) { for (const call of this.#calls) call.cancel(abandon) }
   }
 
   #send(): void {
-    if (this.#isAnswered || this.#question.isOver()) return
-    const { awake, later, link, nodes, now, patienceMillis, rng } = this.#asker
+    if (this.#isAnswered || this.#spec.isOver()) return
+    const { awake, later, link, nodes, now, patienceMillis, rng } = this.#requestContext
     const attempt = this.#attempt += 1
     const sentAt = now()
     // The client usually knows the leader.
@@ -63,17 +63,17 @@ export class SimRequest {
     const again = (): void => {
       if (this.#attempt === attempt) this.#send()
     }
-    const hear = (answer: Answer): void =>
+    const receive = (answer: Answer): void =>
       awake(() => {
         if (this.#isAnswered) return
         if (answer._tag === "NotLeader") return later(rng.between(5, 40), again)
         // A newer attempt has replaced this one.
         if (answer._tag === "Superseded") return
         this.#isAnswered = true
-        this.#question.answered(answer, sentAt)
+        this.#spec.onResponse(answer, sentAt)
       })
-    const { abandon, make } = this.#question
-    this.#calls.push(link.call(leader ?? rng.pick(nodes), make, hear, abandon))
+    const { abandon, make } = this.#spec
+    this.#calls.push(link.call(leader ?? rng.pick(nodes), make, receive, abandon))
     later(patienceMillis * (0.5 + rng.next()), again)
   }
 }

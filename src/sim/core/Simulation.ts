@@ -5,53 +5,56 @@
  *
  * A run is deterministic: the same scenario always produces the same steps.
  */
-import * as LockRules from "./LockRules.ts"
-import * as ReplicatedClock from "../invariants/ReplicatedClock.ts"
 import { identity } from "effect"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import { Event } from "../../raft/Event.ts"
 import { type Member, NodeId } from "../../raft/Membership.ts"
 import { Holdings } from "../Holdings.ts"
-import { rulesOf } from "../invariants/all.ts"
+import { checkerOf } from "../invariants/all.ts"
+import * as ReplicatedClock from "../invariants/ReplicatedClock.ts"
 import { Rng } from "../Rng.ts"
 import { isReliable, type Scenario } from "../Scenario.ts"
 import { Schedule } from "../Schedule.ts"
-import { type SimChronicle, unread, tell } from "../SimChronicle.ts"
+import { noRecorder, recordTurn, type SimRecorder } from "../SimRecorder.ts"
 import { Violation } from "../Violation.ts"
 import type { Turn } from "../World.ts"
-import { type ClientContext, Counts, SimClients } from "./SimClient.ts"
 import { ClientLink } from "./ClientLink.ts"
 import { Faults } from "./Faults.ts"
-import { type Listener, type NodeContext, SimNode } from "./SimNode.ts"
 import { Operator } from "./Operator.ts"
-import { recover } from "./recovery.ts"
+import { recover } from "./Recovery.ts"
+import { RunStats } from "./RunStats.ts"
+import { type ClientContext, Counts, SimClients } from "./SimClient.ts"
 import { commandsOf, encode, SimMachine } from "./SimMachine.ts"
 import { SimNetwork } from "./SimNetwork.ts"
-import { permitsMax } from "./SimWish.ts"
+import { type Listener, type NodeContext, SimNode } from "./SimNode.ts"
 import type { SimWorld } from "./SimWorld.ts"
-import { Tally } from "./Tally.ts"
+import * as SpecConformance from "./SpecConformance.ts"
+import { permitsMax } from "./Workload.ts"
 
-export interface Choices {
-  readonly spoil?: NodeContext["spoil"]
-  readonly chronicle?: (schedule: Schedule) => SimChronicle
+export interface SimulationOptions {
+  readonly corruptWrite?: NodeContext["corruptWrite"]
+  readonly recorder?: (schedule: Schedule) => SimRecorder
 }
 
-export const simulate = (scenario: Scenario, { chronicle = () => unread, spoil = identity }: Choices = {}): Tally => {
+export const simulate = (
+  scenario: Scenario,
+  { recorder = () => noRecorder, corruptWrite = identity }: SimulationOptions = {}
+): RunStats => {
   const schedule = new Schedule()
   try {
-    return run(scenario, { spoil, schedule, chronicle: chronicle(schedule) })
+    return run(scenario, { corruptWrite, schedule, recorder: recorder(schedule) })
   } catch (cause) {
     throw new Violation(scenario, schedule.now, cause)
   }
 }
 
 interface Context {
-  readonly spoil: NodeContext["spoil"]
+  readonly corruptWrite: NodeContext["corruptWrite"]
   readonly schedule: Schedule
-  readonly chronicle: SimChronicle
+  readonly recorder: SimRecorder
 }
 
-const run = (scenario: Scenario, { chronicle, schedule, spoil }: Context): Tally => {
+const run = (scenario: Scenario, { recorder, schedule, corruptWrite }: Context): RunStats => {
   const rng = new Rng(scenario.seed)
   const world: SimWorld = {
     nodes: [],
@@ -60,15 +63,15 @@ const run = (scenario: Scenario, { chronicle, schedule, spoil }: Context): Tally
     configs: [],
     reference: new SimMachine(),
     now: () => schedule.now,
-    oneOf: identity,
+    canonical: identity,
     commandsOf,
     isShrinking: () => false
   }
-  const tally = new Tally()
+  const stats = new RunStats()
   const parts: Parts = { faults: undefined!, network: undefined!, operator: undefined! }
-  const listener = watch(world, scenario, tally, chronicle, parts)
-  const nodes = nodesOf({ spoil, scenario, schedule, listener }, rng)
-  const context = { world, scenario, schedule, chronicle }
+  const listener = watch(world, scenario, stats, recorder, parts)
+  const nodes = nodesOf({ corruptWrite, scenario, schedule, listener }, rng)
+  const context = { world, scenario, schedule, recorder }
   parts.network = new SimNetwork({
     nodes,
     scenario,
@@ -88,15 +91,15 @@ const run = (scenario: Scenario, { chronicle, schedule, spoil }: Context): Tally
   clients.all.begin()
   load(world, scenario, schedule, rng.fork())
   schedule.run(scenario.faultyMillis)
-  tally.faulted(faults, network, nodes)
-  tally.removals = operator.removals
+  stats.faulted(faults, network, nodes)
+  stats.removals = operator.removals
 
   faults.end()
   operator.end()
   clients.link.isPerfect = true
-  tally.recovered(recover(world, scenario, schedule, clients.all))
-  tally.clients(clients.counts)
-  return tally
+  stats.recovered(recover(world, scenario, schedule, clients.all))
+  stats.clients(clients.counts)
+  return stats
 }
 
 interface Parts {
@@ -106,14 +109,17 @@ interface Parts {
 }
 
 /** Reports every step of every node to the invariants, the statistics, the operator and the fault injector. */
-const watch = (world: SimWorld, scenario: Scenario, tally: Tally, chronicle: SimChronicle, parts: Parts): Listener => {
-  const rules = rulesOf<SimNode>(world, [ReplicatedClock.make(world, scenario.clockSpread), LockRules.make(world)])
+const watch = (world: SimWorld, scenario: Scenario, stats: RunStats, recorder: SimRecorder, parts: Parts): Listener => {
+  const rules = checkerOf<SimNode>(world, [
+    ReplicatedClock.make(world, scenario.clockSpread),
+    SpecConformance.make(world)
+  ])
   return {
     turned: (node, before, actions) => {
       const turn: Turn<SimNode> = { node, before, after: node.state!, actions }
       rules.turned(turn)
-      tally.turned(world.now(), turn)
-      if (chronicle.isKept) tell(chronicle, turn)
+      stats.turned(world.now(), turn)
+      if (recorder.isEnabled) recordTurn(recorder, turn)
       parts.operator.turned(node)
       if (before.role._tag !== "Leader" && node.isLeader) parts.faults.elected(node)
       if (actions.some(({ _tag }) => _tag === "InstallSnapshot")) parts.faults.installing(node)
@@ -135,11 +141,11 @@ const watch = (world: SimWorld, scenario: Scenario, tally: Tally, chronicle: Sim
 const messagesMax = ({ faultyMillis }: Scenario): number => 40 * (faultyMillis + 10_000)
 
 const clientsOf = (
-  context: Pick<ClientContext, "scenario" | "schedule" | "chronicle"> & { readonly world: SimWorld },
+  context: Pick<ClientContext, "scenario" | "schedule" | "recorder"> & { readonly world: SimWorld },
   nodes: ReadonlyArray<SimNode>,
   rng: Rng
 ) => {
-  const { chronicle, scenario, schedule, world } = context
+  const { recorder, scenario, schedule, world } = context
   const counts = new Counts()
   const link = new ClientLink(scenario, schedule, rng.fork())
   const isStrict = isReliable(scenario)
@@ -151,12 +157,12 @@ const clientsOf = (
     all: new SimClients({
       scenario,
       schedule,
-      chronicle,
+      recorder,
       nodes,
       link,
       holdings,
       counts,
-      isPunctual: isStrict,
+      isDriftBounded: isStrict,
       isTakenBack
     }, rng.fork())
   }
@@ -167,7 +173,7 @@ const clientsOf = (
  * spares, unless `hasLongLists` gives them a list of all voters and spares, as if only their configuration had been
  * updated.
  */
-const nodesOf = (context: Omit<NodeContext, "members" | "asks" | "rng">, rng: Rng): ReadonlyArray<SimNode> => {
+const nodesOf = (context: Omit<NodeContext, "members" | "requestsJoin" | "rng">, rng: Rng): ReadonlyArray<SimNode> => {
   const { hasLongLists, learners, spares, voters } = context.scenario
   const ids = Array.from({ length: voters + learners + spares }, (_, at) => NodeId.make(`node${at + 1}`))
   const all = ids.map((nodeId): Member => ({ nodeId, raft: `${nodeId}:9081`, voter: true, storeId: null }))
@@ -178,7 +184,7 @@ const nodesOf = (context: Omit<NodeContext, "members" | "asks" | "rng">, rng: Rn
     return new SimNode(id, at, {
       ...context,
       members: at < voters ? founders : isSpare ? longList : [],
-      asks: !isSpare || (!hasLongLists && at % 2 === 0),
+      requestsJoin: !isSpare || (!hasLongLists && at % 2 === 0),
       rng: rng.fork()
     })
   })

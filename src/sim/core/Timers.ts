@@ -8,7 +8,7 @@ import type { Rng } from "../Rng.ts"
 import type { Timings } from "../Scenario.ts"
 
 /** What the timers need from their node. */
-export interface Ticking {
+export interface TimerHost {
   readonly offer: (event: Event) => void
   readonly tickDue: () => void
   readonly leads: (term: Term) => boolean
@@ -19,26 +19,26 @@ export interface Ticking {
 }
 
 export class Timers {
-  readonly #node: Ticking
+  readonly #node: TimerHost
   readonly #timings: Timings
   readonly #rng: Rng
-  readonly #silent: Alarm
-  readonly #timeout: Alarm
-  readonly #tick: Alarm
+  readonly #silent: LazyTimer
+  readonly #timeout: LazyTimer
+  readonly #tick: LazyTimer
   #arming = 0
 
-  constructor(node: Ticking, timings: Timings, rng: Rng) {
+  constructor(node: TimerHost, timings: Timings, rng: Rng) {
     this.#node = node
     this.#timings = timings
     this.#rng = rng
-    this.#silent = new Alarm(node, () => node.offer(Event.LeaderSilent({ arming: this.#arming })))
-    this.#timeout = new Alarm(node, () => node.offer(Event.ElectionTimedOut({ arming: this.#arming })))
-    this.#tick = new Alarm(node, () => node.tickDue())
+    this.#silent = new LazyTimer(node, () => node.offer(Event.LeaderSilent({ arming: this.#arming })))
+    this.#timeout = new LazyTimer(node, () => node.offer(Event.ElectionTimedOut({ arming: this.#arming })))
+    this.#tick = new LazyTimer(node, () => node.tickDue())
   }
 
   /** Cancels the timers of the previous incarnation. */
   restart(): void {
-    for (const alarm of [this.#silent, this.#timeout, this.#tick]) alarm.forget()
+    for (const timer of [this.#silent, this.#timeout, this.#tick]) timer.forget()
   }
 
   armElection(arming: number, after: "timeout" | "lost-leader"): void {
@@ -78,39 +78,39 @@ export class Timers {
  * A timer that is reset far more often than it fires. A reset only moves `#dueAt`, which is checked when the earlier
  * deadline arrives.
  */
-class Alarm {
-  readonly #node: Ticking
+class LazyTimer {
+  readonly #node: TimerHost
   readonly #fire: () => void
   #dueAt = Infinity
   /** The time of the next check. Scheduling a check cancels the earlier ones. */
-  #looksAt = Infinity
-  #looks = 0
+  #checkAt = Infinity
+  #checks = 0
 
-  constructor(node: Ticking, fire: () => void) {
+  constructor(node: TimerHost, fire: () => void) {
     this.#node = node
     this.#fire = fire
   }
 
   set(millis: number): void {
     this.#dueAt = this.#node.now() + millis
-    if (this.#dueAt < this.#looksAt) this.#look(millis)
+    if (this.#dueAt < this.#checkAt) this.#scheduleCheck(millis)
   }
 
   forget(): void {
     this.#dueAt = Infinity
-    this.#looksAt = Infinity
-    this.#looks += 1
+    this.#checkAt = Infinity
+    this.#checks += 1
   }
 
-  #look(millis: number): void {
-    const look = this.#looks += 1
-    this.#looksAt = this.#node.now() + millis
+  #scheduleCheck(millis: number): void {
+    const check = this.#checks += 1
+    this.#checkAt = this.#node.now() + millis
     this.#node.later(Math.max(0.01, millis), () => {
-      if (this.#looks !== look) return
-      this.#looksAt = Infinity
+      if (this.#checks !== check) return
+      this.#checkAt = Infinity
       const left = this.#dueAt - this.#node.now()
       if (left > 0.001) {
-        if (left < Infinity) this.#look(left)
+        if (left < Infinity) this.#scheduleCheck(left)
         return
       }
       this.#dueAt = Infinity

@@ -5,30 +5,33 @@
 import type { NodeId } from "../../raft/Membership.ts"
 import type * as RaftLog from "../../raft/RaftLog.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
-import { broken, entryIn, type Invariant, isOnDisk, type Watched, type World } from "../World.ts"
+import { entryIn, fail, type Invariant, isOnDisk, type ObservedNode, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
   const votes = new Map<string, NodeId>()
   /** The log of each term's leader, which only grows. */
   const logs = new Map<number, RaftLog.RaftLog>()
 
-  const voted = ({ disk, id }: Watched, term: number, candidate: NodeId): void => {
+  const voted = ({ disk, id }: ObservedNode, term: number, candidate: NodeId): void => {
     const { hardState, storeId } = disk
     if (hardState.term < term || (hardState.term === term && hardState.votedFor !== candidate)) {
-      broken(`${id} votes for ${candidate} in term ${term}, but its disk has ${JSON.stringify(hardState)}`)
+      fail(`${id} votes for ${candidate} in term ${term}, but its disk has ${JSON.stringify(hardState)}`)
     }
     const key = `${storeId} ${term}`
     const first = votes.get(key) ?? candidate
-    if (first !== candidate) broken(`${id} votes for ${first} and for ${candidate} in term ${term}`)
+    if (first !== candidate) fail(`${id} votes for ${first} and for ${candidate} in term ${term}`)
     votes.set(key, candidate)
   }
 
-  const acknowledged = ({ disk, id }: Watched, { matchIndex, term }: Extract<RaftMessage, { _tag: "Appended" }>) => {
+  const acknowledged = (
+    { disk, id }: ObservedNode,
+    { matchIndex, term }: Extract<RaftMessage, { _tag: "Appended" }>
+  ) => {
     const leaderLog = logs.get(term)
     // If a leader appended and stepped down in one batch, the entry may not be in this log.
     const entry = leaderLog && entryIn(world, leaderLog, matchIndex)
     if (entry && !isOnDisk(world, disk, entry)) {
-      broken(`${id} acknowledges entry ${matchIndex} of term ${term}'s leader, but the entry is not on its disk`)
+      fail(`${id} acknowledges entry ${matchIndex} of term ${term}'s leader, but the entry is not on its disk`)
     }
   }
 
@@ -41,10 +44,10 @@ export const make = (world: World): Invariant => {
       if (message._tag === "Vote" && message.granted && !message.preVote) voted(node, message.term, to)
       if (message._tag === "RequestVote" && !message.preVote) voted(node, message.term, node.id)
       if (message._tag === "AppendEntries" && node.disk.hardState.term < message.term) {
-        broken(`${node.id} sends as leader of term ${message.term}, which is not on its disk`)
+        fail(`${node.id} sends as leader of term ${message.term}, which is not on its disk`)
       }
       if (message._tag === "InstallSnapshot" && (node.disk.stored?.snapshot.index ?? 0) < message.snapshot.index) {
-        broken(`${node.id} sends a snapshot of ${message.snapshot.index}, which is not on its disk`)
+        fail(`${node.id} sends a snapshot of ${message.snapshot.index}, which is not on its disk`)
       }
       if (message._tag === "Appended") acknowledged(node, message)
     }

@@ -1,7 +1,7 @@
 /**
  * Leader append-only (§5.3, figure 3): a leader never overwrites or deletes entries in its log.
  */
-import { broken, entryIn, type Invariant, type World } from "../World.ts"
+import { entryIn, fail, type Invariant, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => ({
   name: "leader append-only",
@@ -9,7 +9,7 @@ export const make = (world: World): Invariant => ({
     if (before.role._tag !== "Leader" || after.role._tag !== "Leader" || before.term !== after.term) return
     const { lastIndex } = before.log
     if (entryIn(world, after.log, lastIndex) !== entryIn(world, before.log, lastIndex)) {
-      broken(`${node.id} replaced its entry ${lastIndex} as leader of term ${after.term}`)
+      fail(`${node.id} replaced its entry ${lastIndex} as leader of term ${after.term}`)
     }
   }
 })

@@ -3,7 +3,7 @@
  * will be present in the logs of the leaders for all higher-numbered terms.
  */
 import type { RaftState } from "../../raft/RaftState.ts"
-import { broken, entryIn, type Invariant, type World } from "../World.ts"
+import { entryIn, fail, type Invariant, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
   /** The term in which each entry of the history was committed. It never decreases. */
@@ -21,14 +21,14 @@ export const make = (world: World): Invariant => {
       if (after.commitIndex > before.commitIndex) {
         for (const [term, leader] of elected) {
           if (term > after.term && !holds(leader, after.commitIndex)) {
-            broken(`${node.id} commits ${after.commitIndex} in term ${after.term}, which the leader of ${term} lacks`)
+            fail(`${node.id} commits ${after.commitIndex} in term ${after.term}, which the leader of ${term} lacks`)
           }
         }
       }
       if (after.role._tag !== "Leader" || elected.has(after.term)) return
       elected.set(after.term, after)
       const last = terms.findLastIndex((term) => term < after.term) + 1
-      if (last > 0 && !holds(after, last)) broken(`${node.id} leads term ${after.term} without committed entry ${last}`)
+      if (last > 0 && !holds(after, last)) fail(`${node.id} leads term ${after.term} without committed entry ${last}`)
     }
   }
 }

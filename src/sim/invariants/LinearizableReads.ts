@@ -2,26 +2,26 @@
  * Linearizable reads (§8; dissertation §6.4): a confirmed read covers every entry that any node had committed when the
  * read was requested.
  */
-import { broken, type Invariant, type World } from "../World.ts"
+import { fail, type Invariant, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
   /** The index that each read must cover: everything committed before the turn that requested it. */
   const floors = new Map<string, number>()
-  let asked = 0
+  let committedBefore = 0
   return {
     name: "linearizable reads",
     turned: ({ actions, after, node }) => {
       // Read numbers are unique only within one incarnation of a node.
-      const keyOf = (read: number): string => `${node.id} ${node.life} ${read}`
+      const keyOf = (read: number): string => `${node.id} ${node.incarnation} ${read}`
       const reads = after.role._tag === "Leader" ? after.role.reads : []
-      for (const { read } of reads) if (!floors.has(keyOf(read))) floors.set(keyOf(read), asked)
+      for (const { read } of reads) if (!floors.has(keyOf(read))) floors.set(keyOf(read), committedBefore)
       for (const action of actions) {
         if (action._tag !== "ConfirmRead") continue
         // A read that is requested and confirmed in the same turn was never pending.
-        const floor = floors.get(keyOf(action.read)) ?? asked
-        if (action.index < floor) broken(`${node.id} confirms a read at ${action.index}, but ${floor} was committed`)
+        const floor = floors.get(keyOf(action.read)) ?? committedBefore
+        if (action.index < floor) fail(`${node.id} confirms a read at ${action.index}, but ${floor} was committed`)
       }
-      asked = world.committed.length
+      committedBefore = world.committed.length
     }
   }
 }

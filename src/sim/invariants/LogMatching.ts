@@ -6,7 +6,7 @@
  * has the same predecessor.
  */
 import type { Entry, LogIndex } from "../../raft/Entry.ts"
-import { broken, entryIn, type Invariant, type World } from "../World.ts"
+import { entryIn, fail, type Invariant, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
   const known = new Map<string, { readonly entry: Entry; readonly previous: Entry | undefined }>()
@@ -16,8 +16,8 @@ export const make = (world: World): Invariant => {
       for (const action of actions) {
         // Until its term is on disk, a sole voter has not sent its entries to any node. After a crash, it may create
         // different ones.
-        const isSecret = after.role._tag === "Leader" && node.disk.hardState.term < after.term
-        if (action._tag !== "PersistEntries" || isSecret) continue
+        const isUnpublished = after.role._tag === "Leader" && node.disk.hardState.term < after.term
+        if (action._tag !== "PersistEntries" || isUnpublished) continue
         for (const { index } of action.entries) check(node.id, index, (at) => entryIn(world, after.log, at))
       }
     }
@@ -32,7 +32,7 @@ export const make = (world: World): Invariant => {
     const first = known.get(key)
     if (!first) known.set(key, { entry, previous })
     else if (first.entry !== entry || first.previous !== previous) {
-      broken(`${id} differs from another node at or before entry ${index} of term ${entry.term}`)
+      fail(`${id} differs from another node at or before entry ${index} of term ${entry.term}`)
     }
   }
 }

@@ -2,26 +2,26 @@
  * Terms and commit indexes never decrease (figure 2). A node never restarts in a term older than one in which it sent a
  * message (§5.2: the term is persistent).
  */
-import { broken, type Invariant } from "../World.ts"
+import { fail, type Invariant } from "../World.ts"
 
 export const make = (): Invariant => {
-  const spoken = new Map<string, number>()
+  const sentTerms = new Map<string, number>()
   return {
     name: "monotonic terms and commits",
     turned: ({ after, before, node }) => {
-      if (after.term < before.term) broken(`${node.id} lowers its term from ${before.term} to ${after.term}`)
-      if (after.commitIndex < before.commitIndex) broken(`${node.id} lowers its commit index from ${before.commitIndex}`)
-      if (after.commitIndex > after.log.lastIndex) broken(`${node.id} commits ${after.commitIndex}, which it lacks`)
+      if (after.term < before.term) fail(`${node.id} lowers its term from ${before.term} to ${after.term}`)
+      if (after.commitIndex < before.commitIndex) fail(`${node.id} lowers its commit index from ${before.commitIndex}`)
+      if (after.commitIndex > after.log.lastIndex) fail(`${node.id} commits ${after.commitIndex}, which it lacks`)
     },
     // Pre-vote messages carry no commitment, so their term need not be on disk.
     sends: ({ disk }, _, message) => {
       if (message._tag === "RequestVote" || message._tag === "Vote" ? message.preVote : false) return
-      spoken.set(disk.storeId, Math.max(spoken.get(disk.storeId) ?? 0, message.term))
+      sentTerms.set(disk.storeId, Math.max(sentTerms.get(disk.storeId) ?? 0, message.term))
     },
     restarted: ({ disk, id }) => {
-      const highest = spoken.get(disk.storeId) ?? 0
+      const highest = sentTerms.get(disk.storeId) ?? 0
       if (disk.hardState.term < highest) {
-        broken(`${id} restarts in term ${disk.hardState.term} after sending a message in term ${highest}`)
+        fail(`${id} restarts in term ${disk.hardState.term} after sending a message in term ${highest}`)
       }
     }
   }

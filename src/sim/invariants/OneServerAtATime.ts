@@ -6,7 +6,7 @@
 import type { Membership } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
-import { broken, type Invariant } from "../World.ts"
+import { fail, type Invariant } from "../World.ts"
 
 export const make = (): Invariant => ({
   name: "one server at a time",
@@ -21,12 +21,12 @@ const check = (id: string, state: RaftState, index: number): void => {
   const [before, config] = [state.configs[at - 1], state.configs[at]]
   // A snapshot may have replaced the entry in the meantime.
   if (!before || !config) return
-  if (before.index > state.commitIndex) broken(`${id} changes the membership before entry ${before.index} is committed`)
+  if (before.index > state.commitIndex) fail(`${id} changes the membership before entry ${before.index} is committed`)
   if (RaftLog.termAt(state.log, state.commitIndex) !== state.term) {
-    broken(`${id} changes the membership before an entry of term ${state.term} is committed`)
+    fail(`${id} changes the membership before an entry of term ${state.term} is committed`)
   }
   const changes = [...lost(before.membership, config.membership), ...lost(config.membership, before.membership)]
-  if (changes.length > 1) broken(`${id} changes the voters ${changes.join(" and ")} at once`)
+  if (changes.length > 1) fail(`${id} changes the voters ${changes.join(" and ")} at once`)
 }
 
 /**

@@ -5,7 +5,7 @@
  * last renewal.
  */
 import type { Entry } from "../../raft/Entry.ts"
-import { broken, type Invariant, type World } from "../World.ts"
+import { fail, type Invariant, type World } from "../World.ts"
 
 export interface ReplicatedClock extends Invariant {
   /** The real time at which a leader created the entry, or undefined if that was not observed. */
@@ -17,7 +17,7 @@ export interface ReplicatedClock extends Invariant {
  * by one unit. A harness with a coarser real time passes a larger `roundingMillis`.
  */
 export const make = (
-  { commandsOf, now, oneOf }: World,
+  { commandsOf, now, canonical }: World,
   clockSpread: number,
   roundingMillis = 1.01
 ): ReplicatedClock => {
@@ -27,12 +27,12 @@ export const make = (
   let ahead = Infinity
   return {
     name: "the replicated clock",
-    madeAt: (entry) => made.get(oneOf(entry)),
+    madeAt: (entry) => made.get(canonical(entry)),
     turned: ({ actions, after }) => {
       if (after.role._tag !== "Leader") return
       for (const action of actions) {
         if (action._tag !== "PersistEntries") continue
-        for (const entry of action.entries.map(oneOf)) if (!made.has(entry)) made.set(entry, now())
+        for (const entry of action.entries.map(canonical)) if (!made.has(entry)) made.set(entry, now())
       }
     },
     committed: (entry, node) => {
@@ -40,7 +40,7 @@ export const make = (
       if (known === undefined) return
       const current = entry.time - rate * known
       if (current > ahead + roundingMillis) {
-        broken(`${node.id} commits ${entry.index} with a timestamp that is ${Math.ceil(current - ahead)} ms ahead`)
+        fail(`${node.id} commits ${entry.index} with a timestamp that is ${Math.ceil(current - ahead)} ms ahead`)
       }
       // Raft's own entries repeat the previous, older timestamp. No lease starts from them.
       if (commandsOf(entry).length > 0) ahead = Math.min(ahead, current)

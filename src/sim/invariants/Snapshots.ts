@@ -7,23 +7,23 @@ import { LogIndex } from "../../raft/Entry.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import type { Config, RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
-import { broken, type Invariant, isSame, type Watched, type World } from "../World.ts"
+import { fail, type Invariant, isSame, type ObservedNode, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
-  const seen = new WeakMap<Watched, RaftState["snapshot"]>()
-  const newest = new WeakMap<Watched, { readonly life: number; readonly index: number }>()
-  const goesOn = (node: Watched): void => {
-    const { disk: { stored }, id, life } = node
+  const seen = new WeakMap<ObservedNode, RaftState["snapshot"]>()
+  const newest = new WeakMap<ObservedNode, { readonly incarnation: number; readonly index: number }>()
+  const neverRegresses = (node: ObservedNode): void => {
+    const { disk: { stored }, id, incarnation } = node
     const index = stored?.snapshot.index ?? 0
     const known = newest.get(node)
-    if (known?.life === life && known.index === index) return
-    if (known?.life === life && known.index > index) {
-      broken(`${id} replaced its snapshot at ${known.index} with an older one at ${index}`)
+    if (known?.incarnation === incarnation && known.index === index) return
+    if (known?.incarnation === incarnation && known.index > index) {
+      fail(`${id} replaced its snapshot at ${known.index} with an older one at ${index}`)
     }
-    newest.set(node, { life, index })
+    newest.set(node, { incarnation, index })
   }
-  const check = (node: Watched, state: RaftState): void => {
-    goesOn(node)
+  const check = (node: ObservedNode, state: RaftState): void => {
+    neverRegresses(node)
     if (seen.get(node) === state.snapshot) return
     seen.set(node, state.snapshot)
     onDisk(node)
@@ -48,24 +48,24 @@ export const make = (world: World): Invariant => {
   }
 }
 
-const onDisk = ({ disk: { log: { start }, stored }, id }: Watched): void => {
-  if ((stored?.snapshot.index ?? 0) < start.index) broken(`${id} lacks entry ${start.index}, and no snapshot covers it`)
+const onDisk = ({ disk: { log: { start }, stored }, id }: ObservedNode): void => {
+  if ((stored?.snapshot.index ?? 0) < start.index) fail(`${id} lacks entry ${start.index}, and no snapshot covers it`)
 }
 
 const covers = (world: World, id: string, { configIndex, index, membership, term, time }: Snapshot): void => {
   const last = world.committed[index - 1]
-  if (last?.term !== term || last.time !== time) broken(`${id} has an uncommitted snapshot at ${index}/${term}`)
+  if (last?.term !== term || last.time !== time) fail(`${id} has an uncommitted snapshot at ${index}/${term}`)
   const config = committedConfig(world, index)
   if (config?.index !== configIndex || !isSame(config.membership, membership)) {
-    broken(`${id} has a snapshot at ${index} with the wrong membership`)
+    fail(`${id} has a snapshot at ${index} with the wrong membership`)
   }
 }
 
 const starts = ({ committed }: World, id: string, { log: { start }, snapshot }: RaftState): void => {
-  if (start.index > (snapshot?.index ?? 0)) broken(`${id} has a gap between its snapshot and entry ${start.index}`)
+  if (start.index > (snapshot?.index ?? 0)) fail(`${id} has a gap between its snapshot and entry ${start.index}`)
   const before = committed[start.index - 1]
   if (start.index > 0 && (before?.term !== start.term || before.time !== start.time)) {
-    broken(`${id} has a log that starts after ${start.index}/${start.term}, which differs from the history`)
+    fail(`${id} has a log that starts after ${start.index}/${start.term}, which differs from the history`)
   }
 }
 
@@ -74,7 +74,7 @@ const knowsMembers = (world: World, id: string, { configs, log }: RaftState): vo
   const expected = latestConfig(world, log)
   const known = configs.at(-1)
   if (!isSame(expected, known)) {
-    broken(`${id} uses the membership of entry ${known?.index}; the latest is that of ${expected?.index}`)
+    fail(`${id} uses the membership of entry ${known?.index}; the latest is that of ${expected?.index}`)
   }
 }
 

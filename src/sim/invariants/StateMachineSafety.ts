@@ -5,28 +5,28 @@
 import type { Entry } from "../../raft/Entry.ts"
 import type { Membership } from "../../raft/Membership.ts"
 import {
-  broken,
   commit,
   entryIn,
+  fail,
   type Invariant,
   isOnDisk,
   majorityOf,
+  type ObservedNode,
   type Turn,
-  type Watched,
   type World
 } from "../World.ts"
 
-export const make = (world: World, committed: (entry: Entry, node: Watched) => void): Invariant => ({
+export const make = (world: World, committed: (entry: Entry, node: ObservedNode) => void): Invariant => ({
   name: "state machine safety",
   turned: (turn) => {
     const { after, before, node } = turn
     for (let index = before.commitIndex + 1; index <= after.commitIndex; index++) {
       const entry = entryIn(world, after.log, index)
-      if (!entry) return broken(`${node.id} commits ${index} beyond its log`)
+      if (!entry) return fail(`${node.id} commits ${index} beyond its log`)
       const known = world.committed[index - 1]
-      if (known && known !== entry) return broken(`${node.id} commits a conflicting entry ${index}`)
+      if (known && known !== entry) return fail(`${node.id} commits a conflicting entry ${index}`)
       if (known) continue
-      if (world.committed.length !== index - 1) return broken(`${node.id} commits ${index} over a gap`)
+      if (world.committed.length !== index - 1) return fail(`${node.id} commits ${index} over a gap`)
       commit(world, entry)
       committed(entry, node)
       onDisks(world, turn, entry)
@@ -52,7 +52,7 @@ const onDisks = (world: World, { after, before, node }: Turn, entry: Entry): voi
   const isUndone = before.role._tag === "Leader" && after.term > before.term
   const enough = (membership: Membership) => majorityOf(membership) - (isUndone && isEven(membership) ? 1 : 0)
   if (!memberships.some((membership) => holdersOf(membership) >= enough(membership))) {
-    broken(`${node.id} commits ${entry.index}, which only ${memberships.map(holdersOf)} disks have`)
+    fail(`${node.id} commits ${entry.index}, which only ${memberships.map(holdersOf)} disks have`)
   }
 }
 

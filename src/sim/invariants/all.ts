@@ -5,36 +5,39 @@ import type { Entry } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
 import { checkedAll } from "../Violation.ts"
-import type { Invariant, Turn, Watched, World } from "../World.ts"
+import type { Invariant, ObservedNode, Turn, World } from "../World.ts"
 import * as Durability from "./Durability.ts"
 import * as ElectionSafety from "./ElectionSafety.ts"
-import * as Founding from "./Founding.ts"
 import * as LeaderAppendOnly from "./LeaderAppendOnly.ts"
 import * as LeaderCompleteness from "./LeaderCompleteness.ts"
 import * as LinearizableReads from "./LinearizableReads.ts"
 import * as LogMatching from "./LogMatching.ts"
 import * as Monotonic from "./Monotonic.ts"
 import * as OneServerAtATime from "./OneServerAtATime.ts"
+import * as SingleBootstrap from "./SingleBootstrap.ts"
 import * as Snapshots from "./Snapshots.ts"
 import * as StateMachineSafety from "./StateMachineSafety.ts"
 
 /** Each hook throws if an invariant is violated. */
-export interface Rules<Node extends Watched> {
+export interface InvariantChecker<Node extends ObservedNode> {
   readonly turned: (turn: Turn<Node>) => void
   readonly sends: (node: Node, to: NodeId, message: RaftMessage) => void
   readonly restarted: (node: Node) => void
 }
 
 /** `own` are the invariants that only the calling harness can check. */
-export const rulesOf = <Node extends Watched>(world: World, own: ReadonlyArray<Invariant<Node>>): Rules<Node> => {
+export const checkerOf = <Node extends ObservedNode>(
+  world: World,
+  own: ReadonlyArray<Invariant<Node>>
+): InvariantChecker<Node> => {
   const onCommit = own.filter(({ committed }) => committed !== undefined)
-  const committed = (entry: Entry, node: Watched): void =>
+  const committed = (entry: Entry, node: ObservedNode): void =>
     checkedAll(onCommit, (one) => one.committed!(entry, node as Node))
   const all: ReadonlyArray<Invariant<Node>> = [
     // These come first, because the replicated clock must see an entry's creation before its commit.
     ...own,
     ElectionSafety.make(),
-    Founding.make(world),
+    SingleBootstrap.make(world),
     LeaderAppendOnly.make(world),
     LogMatching.make(world),
     StateMachineSafety.make(world, committed),

@@ -8,15 +8,15 @@
  */
 import { Effect } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
+import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
 import { close } from "../../../src/server/access/Closing.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
-import { isPunctual, type Scenario } from "../../../src/sim/Scenario.ts"
-import { isFoundedClosed, isSecure, type Keyring } from "./ClientAuth.ts"
+import { isDriftBounded, type Scenario } from "../../../src/sim/Scenario.ts"
+import { bootstrapsWithKey, isSecure, type Keyring } from "./ClientAuth.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
-import type { Running, NodeHost } from "./NodeHost.ts"
-import type { NodeTally } from "./NodeTally.ts"
-import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
+import type { NodeHost, Running } from "./NodeHost.ts"
+import type { NodeStats } from "./NodeStats.ts"
 
 /** In some runs, clients rotate their keys but keep their permissions, which must not disrupt them. */
 const onlyKeysChange = ({ seed }: Scenario): boolean => seed % 16 === 10
@@ -27,7 +27,7 @@ interface Context {
   readonly cluster: NodeCluster
   readonly keyring: Keyring
   readonly scenario: Scenario
-  readonly tally: NodeTally
+  readonly stats: NodeStats
   readonly rng: Rng
 }
 
@@ -35,7 +35,7 @@ type Request = (request: string) => AccessCommand
 
 export class AccessOperator {
   readonly #context: Context
-  readonly #isThere: boolean
+  readonly #isEnabled: boolean
   readonly #keyFiles: KeyFiles | null
   #waitMillis = pauseMillis
   #keys = 0
@@ -44,9 +44,9 @@ export class AccessOperator {
 
   constructor(context: Context) {
     const { cluster: { hosts }, rng, scenario } = this.#context = context
-    this.#isThere = scenario.seed % 2 === 0
+    this.#isEnabled = scenario.seed % 2 === 0
     this.#keyFiles = isSecure(scenario) ? new KeyFiles(hosts, rng.fork()) : null
-    if (isFoundedClosed(scenario)) this.#keyFiles?.copyToNew()
+    if (bootstrapsWithKey(scenario)) this.#keyFiles?.copyToNew()
   }
 
   /**
@@ -58,21 +58,21 @@ export class AccessOperator {
   )
 
   /** Advances the administrator's timer by `millis`. */
-  pass(millis: number): Effect.Effect<void> {
+  advance(millis: number): Effect.Effect<void> {
     this.#waitMillis -= millis
     const { cluster: { isOver, up }, rng } = this.#context
-    if (!this.#isThere || isOver || up.length === 0 || this.#waitMillis > 0) return Effect.void
+    if (!this.#isEnabled || isOver || up.length === 0 || this.#waitMillis > 0) return Effect.void
     this.#waitMillis = pauseMillis * (0.5 + rng.next())
     const running = pickAt(up, rng.next())
-    return this.#keyFiles === null ? this.#ask(running, this.#draw()) : this.#look(running, this.#keyFiles)
+    return this.#keyFiles === null ? this.#submit(running, this.#draw()) : this.#manageKeys(running, this.#keyFiles)
   }
 
   /** Clients can use keys only after all nodes have the cluster key. */
-  #look(running: Running, keyFiles: KeyFiles): Effect.Effect<void> {
-    const { cluster, keyring, rng, scenario, tally } = this.#context
+  #manageKeys(running: Running, keyFiles: KeyFiles): Effect.Effect<void> {
+    const { cluster, keyring, rng, scenario, stats } = this.#context
     if (!keyFiles.isEverywhere || rng.chance(0.2)) {
       const { host, isNew } = keyFiles.copy()
-      tally.keyRotations = keyFiles.rotations
+      stats.keyRotations = keyFiles.rotations
       // A node that started without the file must be restarted.
       return isNew ? cluster.crash(host) : Effect.void
     }
@@ -80,7 +80,7 @@ export class AccessOperator {
     if (keyless !== undefined) return this.#makeKey(running, keyless)
     if (this.#outdated !== undefined) return this.#revoke(running, this.#outdated)
     if (onlyKeysChange(scenario) || rng.chance(0.25)) return this.#makeKey(running, rng.pick(accounts))
-    return rng.chance(0.1) ? this.#close(running) : this.#ask(running, this.#drawFor(rng.pick(accounts)))
+    return rng.chance(0.1) ? this.#close(running) : this.#submit(running, this.#drawFor(rng.pick(accounts)))
   }
 
   #close({ node }: Running): Effect.Effect<void> {
@@ -89,20 +89,20 @@ export class AccessOperator {
         node.changeAccess((request) => ({ ...step, request, by: "operator", from: "" }) as AccessCommand),
         ({ _tag }) => _tag === "AccessChanged" ? Effect.void : Effect.fail(_tag)
       )
-    return this.#context.cluster.beside(Effect.ignoreCause(close(node, true, change)))
+    return this.#context.cluster.background(Effect.ignoreCause(close(node, true, change)))
   }
 
   #makeKey(running: Running, account: string): Effect.Effect<void> {
     const hash = `${this.#keys++}`.padStart(8, "0")
     const may = running.node.access().account(account)?.may ?? ["acquire:*"]
-    const asked = { account, may, hash, endsAt: null, by: "operator", from: "" }
+    const fields = { account, may, hash, endsAt: null, by: "operator", from: "" }
     const made = () => {
       const { keyring } = this.#context
       const older = keyring.get(account)
       if (older !== undefined) this.#outdated = { account, key: older }
       keyring.set(account, hash)
     }
-    return this.#ask(running, (request) => ({ _tag: "MakeKey", request, ...asked }), made)
+    return this.#submit(running, (request) => ({ _tag: "MakeKey", request, ...fields }), made)
   }
 
   /** Revokes the old key. The client has the new one, but its open connections still use the old one. */
@@ -110,22 +110,22 @@ export class AccessOperator {
     const revoked = () => {
       this.#outdated = undefined
     }
-    return this.#ask(
+    return this.#submit(
       running,
       (request) => ({ _tag: "Revoke", request, ...outdated, by: "operator", from: "" }),
       revoked
     )
   }
 
-  #ask({ node }: Running, command: Request, changed = () => {}): Effect.Effect<void> {
-    const { cluster, tally } = this.#context
+  #submit({ node }: Running, command: Request, changed = () => {}): Effect.Effect<void> {
+    const { cluster, stats } = this.#context
     const done = Effect.map(node.changeAccess(command), ({ _tag }) => {
       if (_tag !== "AccessChanged") return
-      tally.accessChanges += 1
+      stats.accessChanges += 1
       changed()
     })
     // If the node crashes, the request may never complete.
-    return Effect.asVoid(cluster.beside(Effect.ignoreCause(Effect.timeoutOption(done, answerMillisMax))))
+    return Effect.asVoid(cluster.background(Effect.ignoreCause(Effect.timeoutOption(done, responseMillisMax))))
   }
 
   /**
@@ -136,14 +136,20 @@ export class AccessOperator {
     const { keyring, rng, scenario } = this.#context
     const may = rng.pick([["acquire:*"], ["free:*"], ["acquire:lock1"], ["look:*"], ["admin"]])
     const limits = rng.pick([{}, {}, { locks: 2, waiters: 1 }, { locks: 0, waiters: 0 }])
-    const now = !isPunctual(scenario) && rng.chance(0.5)
-    const does = rng.pick(["set", "set", "set", "set anonymous", "end key", "end account", "open", "open"])
+    const now = !isDriftBounded(scenario) && rng.chance(0.5)
+    const action = rng.pick(["set", "set", "set", "set anonymous", "end key", "end account", "open", "open"])
     return (request) => {
-      const asked = { request, by: "operator", from: "" }
-      if (does === "open") return { _tag: "Open", ...asked }
-      if (does === "set") return { _tag: "SetRights", ...asked, account, may, limits }
-      if (does === "set anonymous") return { _tag: "SetRights", ...asked, account: "anonymous", may }
-      return { _tag: "Revoke", ...asked, account, key: does === "end key" ? keyring.get(account) ?? null : null, now }
+      const fields = { request, by: "operator", from: "" }
+      if (action === "open") return { _tag: "Open", ...fields }
+      if (action === "set") return { _tag: "SetRights", ...fields, account, may, limits }
+      if (action === "set anonymous") return { _tag: "SetRights", ...fields, account: "anonymous", may }
+      return {
+        _tag: "Revoke",
+        ...fields,
+        account,
+        key: action === "end key" ? keyring.get(account) ?? null : null,
+        now
+      }
     }
   }
 
@@ -155,27 +161,27 @@ export class AccessOperator {
     const limits = rng.pick([{}, { locks: 2 }, { locks: 0, sessions: 1 }])
     const hash = `${rng.between(0, 3)}${"0".repeat(7)}${this.#keys++}`
     const now = rng.chance(0.5)
-    const does = rng.pick(["make", "make", "make", "set", "end key", "end account", "open", "open"])
+    const action = rng.pick(["make", "make", "make", "set", "end key", "end account", "open", "open"])
     return (request) => {
-      const asked = { request, by: "operator", from: "" }
-      switch (does) {
+      const fields = { request, by: "operator", from: "" }
+      switch (action) {
         case "make":
-          return { _tag: "MakeKey", ...asked, account, may: now ? may : null, hash, endsAt: null, limits }
+          return { _tag: "MakeKey", ...fields, account, may: now ? may : null, hash, endsAt: null, limits }
         case "set":
-          return { _tag: "SetRights", ...asked, account, may, limits }
+          return { _tag: "SetRights", ...fields, account, may, limits }
         case "end key":
-          return { _tag: "Revoke", ...asked, account, key: hash.slice(0, 8), now }
+          return { _tag: "Revoke", ...fields, account, key: hash.slice(0, 8), now }
         case "end account":
-          return { _tag: "Revoke", ...asked, account, key: null, now }
+          return { _tag: "Revoke", ...fields, account, key: null, now }
         default:
-          return { _tag: "Open", ...asked }
+          return { _tag: "Open", ...fields }
       }
     }
   }
 }
 
 const pauseMillis = 150
-const answerMillisMax = 10_000
+const responseMillisMax = 10_000
 
 const keyOf = (number: number): ClusterKey => ({
   pin: number.toString(16).padStart(64, "0"),
@@ -191,7 +197,7 @@ class KeyFiles {
   readonly #hosts: ReadonlyArray<NodeHost>
   readonly #rng: Rng
   /** The file being distributed, with the newest key first. */
-  #present: ReadonlyArray<ClusterKey> = [keyOf(1)]
+  #current: ReadonlyArray<ClusterKey> = [keyOf(1)]
   rotations = 0
 
   constructor(hosts: ReadonlyArray<NodeHost>, rng: Rng) {
@@ -207,26 +213,26 @@ class KeyFiles {
   /** Copies the file to all machines that have none, and returns them. */
   copyToNew(): ReadonlyArray<NodeHost> {
     const missing = this.#hosts.filter(({ keys }) => keys === null)
-    for (const host of missing) host.keys = this.#present
+    for (const host of missing) host.keys = this.#current
     return missing
   }
 
   /** Copies the file to one more machine. Once all have it, starts distributing the next version. */
   copy(): { readonly host: NodeHost; readonly isNew: boolean } {
-    const missing = this.#hosts.filter(({ keys }) => keys !== this.#present)
+    const missing = this.#hosts.filter(({ keys }) => keys !== this.#current)
     if (missing.length === 0) {
-      this.#present = this.#next()
+      this.#current = this.#next()
       return this.copy()
     }
     const host = pickAt(missing, this.#rng.next())
     const isNew = host.keys === null
-    host.keys = this.#present
+    host.keys = this.#current
     return { host, isNew }
   }
 
   /** A rotation takes two versions: the new key before the old one, then the new key alone. */
   #next(): ReadonlyArray<ClusterKey> {
-    const [newest, old] = this.#present
+    const [newest, old] = this.#current
     if (old === undefined) return [keyOf(this.rotations + 2), newest!]
     this.rotations += 1
     return [newest!]

@@ -9,55 +9,55 @@ import { Clock, Effect } from "effect"
 import { isNotAllowed } from "../../../src/api/LaterProblems.ts"
 import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
 import { type Locks, makeLocks } from "../../../src/server/Locks.ts"
-import type { AccountBook } from "./AccountModel.ts"
-import type { NodeRules } from "./NodeRules.ts"
-import type { NodeTally } from "./NodeTally.ts"
+import type { AccountModel } from "./AccountModel.ts"
+import type { NodeStats } from "./NodeStats.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
 
-interface Ground {
+interface OracleDeps {
   readonly id: string
-  readonly book: AccountBook
-  readonly rules: NodeRules
-  readonly tally: NodeTally
+  readonly accountModel: AccountModel
+  readonly violations: ViolationLog
+  readonly stats: NodeStats
   /** How many changes the node has applied. */
   readonly changes: () => number
 }
 
-interface Asked {
+interface AcquireRequest {
   readonly caller: Caller
   readonly lock: string
   readonly since: number
   /** A force-release needs additional permissions. */
-  readonly isTakingBack: boolean
+  readonly isForceRelease: boolean
 }
 
-export const watched = (ground: Ground, locks: Locks["Service"]) =>
+export const watched = (deps: OracleDeps, locks: Locks["Service"]) =>
   Effect.map(Clock.Clock, (clock) => {
     const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
     /** When the node was first observed with each number of changes. */
     const seen: Array<{ readonly changes: number; readonly atMillis: number }> = []
-    const look = (): number => {
-      const changes = ground.changes()
+    const poll = (): number => {
+      const changes = deps.changes()
       if (seen.at(-1)?.changes !== changes) seen.push({ changes, atMillis: now() })
       return changes
     }
-    const begin = (caller: Caller, lock: string, takeBackMs: number | undefined): Asked => (
-      { caller, lock, since: look(), isTakingBack: takeBackMs !== undefined }
+    const begin = (caller: Caller, lock: string, takeBackMs: number | undefined): AcquireRequest => (
+      { caller, lock, since: poll(), isForceRelease: takeBackMs !== undefined }
     )
-    const judge = (asked: Asked, isRefused: boolean): void => {
-      const latest = look()
+    const check = (request: AcquireRequest, isDenied: boolean): void => {
+      const latest = poll()
       const { atMillis: _, changes } = seen.findLast(({ atMillis }) => atMillis <= now() - graceMillis) ?? seen[0]!
-      const fault = faultIn(ground, { ...asked, late: Math.max(asked.since, changes), latest, isRefused })
-      if (fault !== null) ground.rules.breaks(`permissions: ${ground.id} ${fault}`)
+      const fault = violationOf(deps, { ...request, late: Math.max(request.since, changes), latest, isDenied })
+      if (fault !== null) deps.violations.report(`permissions: ${deps.id} ${fault}`)
     }
     return {
-      look,
+      poll,
       locks: makeLocks({
         ...locks,
         perform: (operation, inSession, settle) => {
           if (operation._tag !== "Acquire") return locks.perform(operation, inSession, settle)
-          const asked = begin(inSession.caller ?? nobody, operation.lock, operation.takeBackMs)
+          const request = begin(inSession.caller ?? nobody, operation.lock, operation.takeBackMs)
           return locks.perform(operation, inSession, (answer) => {
-            if (answer._tag === "Granted" || isNotAllowed(answer)) judge(asked, answer._tag !== "Granted")
+            if (answer._tag === "Granted" || isNotAllowed(answer)) check(request, answer._tag !== "Granted")
             settle(answer)
           })
         }
@@ -65,22 +65,22 @@ export const watched = (ground: Ground, locks: Locks["Service"]) =>
     }
   })
 
-interface Judged extends Asked {
+interface Decision extends AcquireRequest {
   readonly late: number
   readonly latest: number
-  readonly isRefused: boolean
+  readonly isDenied: boolean
 }
 
-const faultIn = (
-  { book, tally }: Ground,
-  { caller: { key }, isRefused, isTakingBack, late, latest, lock, since }: Judged
+const violationOf = (
+  { accountModel, stats }: OracleDeps,
+  { caller: { key }, isDenied, isForceRelease, late, latest, lock, since }: Decision
 ) => {
-  if (isRefused) tally.refusals += 1
-  else if (key !== null) tally.grantsByKey += 1
-  const who = book.accountOf(key, latest) ?? "a client without a valid key"
-  if (!isRefused && !book.some(key, lock, late, latest)) return `grants ${lock} to ${who}, who lacks permission`
-  const isWronged = isRefused && !isTakingBack && book.each(key, lock, since, latest)
-  return isWronged ? `denies ${lock} to ${who}, who has permission` : null
+  if (isDenied) stats.denials += 1
+  else if (key !== null) stats.grantsByKey += 1
+  const who = accountModel.accountOf(key, latest) ?? "a client without a valid key"
+  if (!isDenied && !accountModel.some(key, lock, late, latest)) return `grants ${lock} to ${who}, who lacks permission`
+  const isWronglyDenied = isDenied && !isForceRelease && accountModel.each(key, lock, since, latest)
+  return isWronglyDenied ? `denies ${lock} to ${who}, who has permission` : null
 }
 
 /** A node cancels a waiter within half a second of learning that it has lost its permission. */

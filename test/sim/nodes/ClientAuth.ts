@@ -10,65 +10,68 @@ import { Guard } from "../../../src/server/access/Guard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
-import * as Rightful from "./AuthorizationOracle.ts"
-import type { NodeRules } from "./NodeRules.ts"
-import type { NodeTally } from "./NodeTally.ts"
+import * as AuthorizationOracle from "./AuthorizationOracle.ts"
+import type { NodeStats } from "./NodeStats.ts"
 import type { Oracle } from "./Oracle.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
 
 /** Whether the cluster has a key, and its clients have accounts. */
 export const isSecure = ({ seed }: Pick<Scenario, "seed">): boolean => seed % 4 === 2
 
 /** Half of these clusters are bootstrapped with the key. The others receive it while running. */
-export const isFoundedClosed = (scenario: Pick<Scenario, "seed">): boolean =>
+export const bootstrapsWithKey = (scenario: Pick<Scenario, "seed">): boolean =>
   isSecure(scenario) && scenario.seed % 8 === 2
 
-export class Doorway extends Context.Service<Doorway, {
+export class ClientAuth extends Context.Service<ClientAuth, {
   /** The lock service as exposed to clients. */
   readonly locks: Locks["Service"]
   /** Null if every client is accepted. */
   readonly guard: Guard["Service"] | null
   /** Authenticates a caller, as the ports do before they serve it. */
-  readonly letsIn: (caller: Caller) => Effect.Effect<boolean>
+  readonly authenticate: (caller: Caller) => Effect.Effect<boolean>
 }>()("sim/nodes/ClientAuth") {}
 
-interface Watch {
+interface GuardDeps {
   readonly id: string
   readonly oracle: Oracle
-  readonly rules: NodeRules
-  readonly tally: NodeTally
+  readonly violations: ViolationLog
+  readonly stats: NodeStats
 }
 
 export const open = Layer.effect(
-  Doorway,
-  Effect.map(Locks, (locks) => ({ locks, guard: null, letsIn: () => Effect.succeed(true) }))
+  ClientAuth,
+  Effect.map(Locks, (locks) => ({ locks, guard: null, authenticate: () => Effect.succeed(true) }))
 )
 
-export const guarded = ({ id, oracle: { book }, rules, tally }: Watch) =>
+export const guarded = ({ id, oracle: { accountModel }, violations, stats }: GuardDeps) =>
   Layer.effect(
-    Doorway,
+    ClientAuth,
     Effect.gen(function*() {
       const { access } = yield* RaftNode
       const hasKey = (yield* ClusterKeys) !== null
       const changes = () => access().changes
-      const { locks, look } = yield* Rightful.watched({ id, book, rules, tally, changes }, yield* GuardedLocks.make)
-      yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.sync(look), lookMillis)))
+      const { locks, poll } = yield* AuthorizationOracle.watched(
+        { id, accountModel, violations, stats, changes },
+        yield* GuardedLocks.make
+      )
+      yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.sync(poll), pollMillis)))
       const guard = yield* Guard
       // A client sends its key only over an encrypted connection.
-      const letsIn = (caller: Caller) =>
+      const authenticate = (caller: Caller) =>
         caller.key !== null && !hasKey
           ? Effect.succeed(false)
-          : inTime(Effect.map(Effect.exit(guard.meet(caller)), Exit.isSuccess))
-      return { locks, guard, letsIn }
+          : withTimeout(Effect.map(Effect.exit(guard.meet(caller)), Exit.isSuccess))
+      return { locks, guard, authenticate }
     })
   ).pipe(Layer.provide(Guard.layer))
 
-const lookMillis = 50
+const pollMillis = 50
 
 /** Adds a timeout, because a crashed node never responds. */
-const inTime = (met: Effect.Effect<boolean>) =>
-  Effect.timeoutOrElse(met, { duration: meetingMillisMax, orElse: () => Effect.succeed(false) })
+const withTimeout = (met: Effect.Effect<boolean>) =>
+  Effect.timeoutOrElse(met, { duration: authMillisMax, orElse: () => Effect.succeed(false) })
 
-const meetingMillisMax = 3000
+const authMillisMax = 3000
 
 /** The current key of each account's client. */
 export type Keyring = Map<string, string>

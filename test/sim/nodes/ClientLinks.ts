@@ -23,14 +23,14 @@ export interface ClientHost {
   /** The account whose key the client uses, or null. */
   readonly account: string | null
   /** The client is partitioned from all nodes. */
-  isCutOff: boolean
+  isPartitioned: boolean
 }
 
-interface Line {
+interface ClientConnection {
   readonly client: ClientHost
   readonly host: NodeHost
   /** Requests reach the node, but responses are dropped. */
-  isUnheard: boolean
+  dropsResponses: boolean
   /** The link has dropped a message in either direction. */
   isBroken: boolean
   /** The delay of each response. */
@@ -41,12 +41,12 @@ interface Line {
 export class ClientLinks {
   isPerfect = false
   ended = 0
-  cutOffs = 0
+  clientPartitions = 0
   readonly #cluster: NodeCluster
   readonly #scenario: Scenario
   readonly #rng: Rng
   readonly #keyring: Keyring
-  readonly #lines = new Set<Line>()
+  readonly #connections = new Set<ClientConnection>()
 
   constructor(cluster: NodeCluster, keyring: Keyring, scenario: Scenario, rng: Rng) {
     this.#cluster = cluster
@@ -56,15 +56,19 @@ export class ClientLinks {
   }
 
   /** Closes the links of nodes that are down. Occasionally closes another link, or starts dropping its responses. */
-  readonly meddle: Effect.Effect<void> = Effect.suspend(() => {
-    const ending = [...this.#lines].filter(({ host }) => host.running === undefined)
-    const some = [...this.#lines]
+  readonly injectFaults: Effect.Effect<void> = Effect.suspend(() => {
+    const ending = [...this.#connections].filter(({ host }) => host.running === undefined)
+    const some = [...this.#connections]
     if (!this.isPerfect && some.length > 0 && this.#rng.chance(0.01)) {
-      const line = pickAt(some, this.#rng.next())
-      if (this.#rng.chance(0.5)) line.isUnheard = true
-      else ending.push(line)
+      const connection = pickAt(some, this.#rng.next())
+      if (this.#rng.chance(0.5)) connection.dropsResponses = true
+      else ending.push(connection)
     }
-    if (this.isPerfect) ending.push(...some.filter((line) => line.isUnheard || line.isBroken || line.delayMillis > 1))
+    if (this.isPerfect) {
+      ending.push(
+        ...some.filter((connection) => connection.dropsResponses || connection.isBroken || connection.delayMillis > 1)
+      )
+    }
     this.ended += ending.length
     return Effect.forEach(ending, ({ end }) => end, { discard: true })
   })
@@ -73,13 +77,13 @@ export class ClientLinks {
    * Partitions a client without an error on either side. The client eventually times out and reconnects, which fails
    * until the partition heals.
    */
-  cutOff(client: ClientHost, millis: number): Effect.Effect<void> {
+  partition(client: ClientHost, millis: number): Effect.Effect<void> {
     return Effect.suspend(() => {
-      if (this.isPerfect || client.isCutOff) return Effect.void
-      this.cutOffs += 1
-      client.isCutOff = true
+      if (this.isPerfect || client.isPartitioned) return Effect.void
+      this.clientPartitions += 1
+      client.isPartitioned = true
       const over = Effect.sync(() => {
-        client.isCutOff = false
+        client.isPartitioned = false
       })
       return Effect.andThen(Effect.sleep(millis), over)
     })
@@ -90,70 +94,80 @@ export class ClientLinks {
       nodes: this.#cluster.hosts.map(({ at }) => addressOf(at)),
       followsLeader: true,
       watch: () => Stream.empty,
-      connect: (address, hear) => this.#connect(client, address, hear)
+      connect: (address, onResponse) => this.#connect(client, address, onResponse)
     })
   }
 
-  #connect(client: ClientHost, address: string, hear: (outcomes: ReadonlyArray<Conversation.Outcome>) => void) {
+  #connect(client: ClientHost, address: string, onResponse: (outcomes: ReadonlyArray<Conversation.Outcome>) => void) {
     return Effect.gen({ self: this }, function*() {
       const host = this.#cluster.hosts[Number(address.split(":")[1]) - portsFrom]
       const running = host?.running
       if (this.#isLost(client) || !host || !running) {
         return yield* new NoAnswer({ address, why: "connection refused" })
       }
-      const caller = yield* this.#meet(running, client, address)
+      const caller = yield* this.#authenticate(running, client, address)
       const ended = Deferred.makeUnsafe<never, NoAnswer>()
       const end = Deferred.fail(ended, new NoAnswer({ address, why: "ended the connection" }))
-      const line: Line = { client, host, isUnheard: false, isBroken: false, delayMillis: this.#delayMillis(), end }
-      this.#lines.add(line)
-      yield* Effect.addFinalizer(() => Effect.sync(() => this.#lines.delete(line)))
-      const told = yield* Queue.unbounded<Uint8Array, Cause.Done>()
+      const connection: ClientConnection = {
+        client,
+        host,
+        dropsResponses: false,
+        isBroken: false,
+        delayMillis: this.#delayMillis(),
+        end
+      }
+      this.#connections.add(connection)
+      yield* Effect.addFinalizer(() => Effect.sync(() => this.#connections.delete(connection)))
+      const responses = yield* Queue.unbounded<Uint8Array, Cause.Done>()
       const operate = yield* running.conversations.open({
         caller,
-        tell: (outcomes) => void Queue.offerUnsafe(told, outcomes.slice()),
-        ended: () => void Queue.endUnsafe(told)
+        tell: (outcomes) => void Queue.offerUnsafe(responses, outcomes.slice()),
+        ended: () => void Queue.endUnsafe(responses)
       })
-      yield* Stream.fromQueue(told).pipe(
-        Stream.runForEach((bytes) => this.#deliver(line, () => hear(Packed.outcomes.decode(bytes)))),
+      yield* Stream.fromQueue(responses).pipe(
+        Stream.runForEach((bytes) => this.#deliver(connection, () => onResponse(Packed.outcomes.decode(bytes)))),
         Effect.andThen(end),
         Effect.provideService(Clock.Clock, host.clock.clock),
         Effect.forkScoped({ startImmediately: true })
       )
-      const { guard } = running.doorway
+      const { guard } = running.auth
       if (guard !== null && guard.refusalOf(caller, "whoAmI") === null) {
         yield* Effect.forkScoped(Effect.andThen(Effect.exit(untilRefused(guard, caller, "whoAmI")), end))
       }
       const send = (groups: ReadonlyArray<Conversation.Group>) => {
         if (host.running !== running) return Effect.never
-        return this.#loses(line) ? Effect.void : Effect.sync(() => operate(Packed.batch.encode(groups)))
+        return this.#loses(connection) ? Effect.void : Effect.sync(() => operate(Packed.batch.encode(groups)))
       }
       const hasOtherKey = Effect.sync(() => callerOf(this.#keyring, client).key !== caller.key)
       return { address, send, ended: Deferred.await(ended), hasOtherKey }
     })
   }
 
-  #meet({ doorway: { letsIn } }: Running, client: ClientHost, address: string) {
+  #authenticate({ auth: { authenticate } }: Running, client: ClientHost, address: string) {
     const caller = callerOf(this.#keyring, client)
     const refused = new NoAnswer({ address, why: "ended the connection" })
-    return Effect.flatMap(letsIn(caller), (isIn) => isIn ? Effect.succeed(caller) : Effect.fail(refused))
+    return Effect.flatMap(authenticate(caller), (isIn) => isIn ? Effect.succeed(caller) : Effect.fail(refused))
   }
 
   /** Delivers after the link's delay, and not while the client is paused. */
-  #deliver(line: Line, hear: () => void): Effect.Effect<void> {
-    const heard = Effect.sync(() => {
-      if (!this.#loses(line) && !line.isUnheard) hear()
+  #deliver(connection: ClientConnection, onResponse: () => void): Effect.Effect<void> {
+    const delivered = Effect.sync(() => {
+      if (!this.#loses(connection) && !connection.dropsResponses) onResponse()
     })
-    return Effect.sleep(line.delayMillis).pipe(Effect.andThen(line.client.clock.awake), Effect.andThen(heard))
+    return Effect.sleep(connection.delayMillis).pipe(
+      Effect.andThen(connection.client.clock.awake),
+      Effect.andThen(delivered)
+    )
   }
 
   /** TCP never delivers data after a gap, so a link that has dropped a message stays silent until it is closed. */
-  #loses(line: Line): boolean {
-    line.isBroken ||= this.#isLost(line.client)
-    return line.isBroken
+  #loses(connection: ClientConnection): boolean {
+    connection.isBroken ||= this.#isLost(connection.client)
+    return connection.isBroken
   }
 
-  #isLost({ isCutOff }: ClientHost): boolean {
-    return isCutOff && !this.isPerfect
+  #isLost({ isPartitioned }: ClientHost): boolean {
+    return isPartitioned && !this.isPerfect
   }
 
   /** Some links are so slow that much of a lease passes before the response arrives. */

@@ -16,13 +16,13 @@ import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Holding } from "../../../src/sim/Holdings.ts"
 import { callerOf } from "./ClientAuth.ts"
 import { bytesFrom, limits } from "./NodeHost.ts"
-import type { WalkInContext } from "./SessionlessClient.ts"
+import type { SessionlessContext } from "./SessionlessClient.ts"
 
 const lock = "etcd/a"
 const ttlSeconds = 2
 
 /** Acquires and releases the lock until the run ends. */
-export const runMutex = (context: WalkInContext): Effect.Effect<void> =>
+export const runMutex = (context: SessionlessContext): Effect.Effect<void> =>
   Effect.gen(function*() {
     const { isClosing, rng, scenario: { clients } } = context
     while (!isClosing()) {
@@ -31,8 +31,8 @@ export const runMutex = (context: WalkInContext): Effect.Effect<void> =>
     }
   }).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
 
-const holdOnce = Effect.fnUntraced(function*(context: WalkInContext) {
-  const { holdings, host, now, rng, rules, scenario: { clients }, tally } = context
+const holdOnce = Effect.fnUntraced(function*(context: SessionlessContext) {
+  const { holdings, host, now, rng, violations, scenario: { clients }, stats } = context
   const deadline = (sentAt: number) => sentAt + 0.9 * ttlSeconds * 1000 / host.clock.rate
   let until = deadline(now())
   const granted = yield* callAnyNode(context, (backend, client) => grantLease(backend, client, ttlSeconds))
@@ -47,10 +47,10 @@ const holdOnce = Effect.fnUntraced(function*(context: WalkInContext) {
   })
   const token = yield* acquire(context, lease, renew)
   if (token === null) return
-  tally.etcdLocks += 1
+  stats.etcdLocks += 1
   const claim = { lock: LockName.make(lock), owner: "", mode: "exclusive", permits: 1 } as const
   const holding: Holding = { ...claim, client: host.name, token, until: () => until, isOver: false }
-  if (until > now()) rules.check("mutual exclusion", () => holdings.begin(holding))
+  if (until > now()) violations.check("mutual exclusion", () => holdings.begin(holding))
   yield* Effect.sleep(Math.ceil(rng.next() * clients.holdMillisMax))
   if (rng.chance(0.5)) yield* renew
   yield* Effect.sleep(Math.ceil(rng.next() * clients.holdMillisMax))
@@ -69,7 +69,7 @@ const queue = {
 }
 
 /** Returns the token once no key is ahead; null if the client gives up. */
-const acquire = Effect.fnUntraced(function*(context: WalkInContext, lease: bigint, renew: Effect.Effect<boolean>) {
+const acquire = Effect.fnUntraced(function*(context: SessionlessContext, lease: bigint, renew: Effect.Effect<boolean>) {
   const key = queueKey(lock, lease)
   const enqueue = Messages.TxnRequest.make({
     compare: [{ key, target: compareTargets.create }],
@@ -95,12 +95,12 @@ const acquire = Effect.fnUntraced(function*(context: WalkInContext, lease: bigin
 
 /** Null if the call fails or times out. */
 const callAnyNode = Effect.fnUntraced(function*<A>(
-  context: WalkInContext,
+  context: SessionlessContext,
   call: (backend: Backend, client: Client) => Effect.Effect<A, GrpcError>
 ) {
   const { cluster: { up }, host, keyring, rng, scenario: { clients } } = context
   if (up.length === 0) return null
-  const { doorway: { guard, locks }, node } = pickAt(up, rng.next())
+  const { auth: { guard, locks }, node } = pickAt(up, rng.next())
   const backend = makeBackend({
     locks,
     node: localNodeOf(node),

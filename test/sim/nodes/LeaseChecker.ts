@@ -8,9 +8,9 @@
  */
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { Settled } from "../../../src/lock/LockReply.ts"
-import type { NodeRules } from "./NodeRules.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
 
-export interface Belief {
+export interface HeldGrant {
   readonly client: string
   readonly lock: string
   readonly token: number
@@ -22,37 +22,37 @@ export interface Belief {
 }
 
 /** The client library's share of the TTL (docs/semantics.md). The rest is the margin for clock drift. */
-const ownPart = 0.9
+const clientShare = 0.9
 
 /** A client retries a rejected release after this long. */
-const givingBackMillis = 2_000
+const releaseRetryMillis = 2_000
 
 /** Timers have millisecond resolution. */
 const roundingMillis = 2
 
-export class Beliefs {
-  readonly #rules: NodeRules
+export class LeaseChecker {
+  readonly #violations: ViolationLog
   readonly #now: () => number
-  readonly #present = new Set<Belief>()
+  readonly #held = new Set<HeldGrant>()
   /** The grants that their holders have released, and when. The release may not be committed yet. */
-  readonly #givenBack = new Map<Belief, number>()
+  readonly #released = new Map<HeldGrant, number>()
   readonly #renewedAt = new Map<string, number>()
-  readonly #askedBy = new Map<string, string>()
+  readonly #sessionOfRequest = new Map<string, string>()
   readonly #sessionOf = new Map<number, string>()
   /** The latest renewal before the end of a grant, by token. */
   readonly #lastOf = new Map<number, number | undefined>()
 
-  constructor(rules: NodeRules, now: () => number) {
-    this.#rules = rules
+  constructor(violations: ViolationLog, now: () => number) {
+    this.#violations = violations
     this.#now = now
   }
 
   /** Starts tracking a grant. Call the returned function when the client releases it. */
-  begin(belief: Belief): () => void {
-    this.#present.add(belief)
+  begin(grant: HeldGrant): () => void {
+    this.#held.add(grant)
     return () => {
-      this.#present.delete(belief)
-      this.#givenBack.set(belief, this.#now())
+      this.#held.delete(grant)
+      this.#released.set(grant, this.#now())
     }
   }
 
@@ -60,29 +60,29 @@ export class Beliefs {
   committed(commands: ReadonlyArray<LockCommand>, settled: ReadonlyArray<Settled>, stampedAt: number): void {
     const replies = new Map(settled.map(({ reply, request }) => [request, reply._tag]))
     for (const command of commands) {
-      if (command._tag === "Acquire") this.#askedBy.set(command.request, command.session)
+      if (command._tag === "Acquire") this.#sessionOfRequest.set(command.request, command.session)
       const isRenewal = command._tag === "OpenSession" || command._tag === "RenewSession"
       if (isRenewal && replies.get(command.request) !== "SessionExpired") {
         this.#renewedAt.set(command.session, stampedAt)
       }
     }
     for (const { reply, request } of settled) {
-      const session = this.#askedBy.get(request)
+      const session = this.#sessionOfRequest.get(request)
       if (reply._tag === "Granted" && session !== undefined) this.#sessionOf.set(reply.token, session)
     }
   }
 
   /** Called after each entry, with a predicate for the grants that are still held. */
   ended(isHeld: (lock: string, token: number) => boolean): void {
-    for (const { lock, token } of this.#present) {
+    for (const { lock, token } of this.#held) {
       if (!this.#lastOf.has(token) && !isHeld(lock, token)) this.#lastOf.set(token, this.#renewalOf(token))
     }
-    for (const [belief, at] of this.#givenBack) {
-      const { client, lock, token, ttlMillis } = belief
+    for (const [grant, at] of this.#released) {
+      const { client, lock, token, ttlMillis } = grant
       const keptMillis = (this.#renewalOf(token) ?? at) - at
-      if (!isHeld(lock, token)) this.#givenBack.delete(belief)
-      else if (keptMillis > 2 * ttlMillis + givingBackMillis) {
-        this.#rules.breaks(`${client} released token ${token}, but renews it ${Math.round(keptMillis)} ms later`)
+      if (!isHeld(lock, token)) this.#released.delete(grant)
+      else if (keptMillis > 2 * ttlMillis + releaseRetryMillis) {
+        this.#violations.report(`${client} released token ${token}, but renews it ${Math.round(keptMillis)} ms later`)
       }
     }
   }
@@ -91,13 +91,13 @@ export class Beliefs {
     return this.#lastOf.get(token) ?? this.#renewedAt.get(this.#sessionOf.get(token) ?? "")
   }
 
-  look(): void {
-    for (const { client, isHeld, rate, token, ttlMillis } of this.#present) {
+  check(): void {
+    for (const { client, isHeld, rate, token, ttlMillis } of this.#held) {
       const renewedAt = this.#renewalOf(token)
       if (renewedAt === undefined || !isHeld()) continue
-      const late = this.#now() - renewedAt - ownPart * ttlMillis / rate
+      const late = this.#now() - renewedAt - clientShare * ttlMillis / rate
       if (late <= roundingMillis) continue
-      this.#rules.breaks(`${client} relies on token ${token} for ${Math.round(late)} ms past its deadline`)
+      this.#violations.report(`${client} relies on token ${token} for ${Math.round(late)} ms past its deadline`)
     }
   }
 }

@@ -5,18 +5,18 @@
 import { Cause, type Clock, Effect, Exit, type Scope } from "effect"
 import { Network } from "../../../src/node/transport/Network.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { isWhole, mayLose } from "../../../src/sim/losses.ts"
+import { hasAllStores, mayLose } from "../../../src/sim/DiskLoss.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import { drawRate, type Scenario } from "../../../src/sim/Scenario.ts"
-import type { SimChronicle } from "../../../src/sim/SimChronicle.ts"
+import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { NodeDisk } from "./NodeDisk.ts"
 import { NodeHost, type Running } from "./NodeHost.ts"
-import type { NodeRules } from "./NodeRules.ts"
-import type { NodeTally } from "./NodeTally.ts"
+import type { NodeStats } from "./NodeStats.ts"
 import type { NodeWorld } from "./NodeWorld.ts"
 import type { Oracle } from "./Oracle.ts"
 import { drawWallOff, SimClock } from "./SimClock.ts"
-import type { Turns } from "./TurnObserver.ts"
+import type { TurnObserver } from "./TurnObserver.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
 
 export class NodeCluster {
   readonly hosts: ReadonlyArray<NodeHost>
@@ -25,17 +25,17 @@ export class NodeCluster {
   kills = 0
   brokenDisks = 0
   lostDisks = 0
-  damagedDisks = 0
+  corruptDisks = 0
   readonly #scenario: Scenario
   readonly #rng: Rng
   readonly #delays: Rng
   readonly #kills: Rng
-  readonly #chronicle: SimChronicle
+  readonly #recorder: SimRecorder
   /** Starts a fiber that ends with the run. */
   readonly #fork: <A>(effect: Effect.Effect<A>) => Effect.Effect<unknown>
   /** All faults are healed, and no new ones are injected. */
   isOver = false
-  readonly #rules: NodeRules
+  readonly #violations: ViolationLog
   readonly #world: NodeWorld
   readonly #now: () => number
   /** A requested removal may still take effect until this time. */
@@ -46,26 +46,26 @@ export class NodeCluster {
       readonly network: Network["Service"]
       readonly scenario: Scenario
       readonly oracle: Oracle
-      readonly turns: Turns
+      readonly turnObserver: TurnObserver
       readonly world: NodeWorld
       readonly clock: Clock.Clock
-      readonly rules: NodeRules
-      readonly tally: NodeTally
+      readonly violations: ViolationLog
+      readonly stats: NodeStats
       readonly rng: Rng
-      readonly chronicle: SimChronicle
+      readonly recorder: SimRecorder
       readonly scope: Scope.Scope
     }
   ) {
-    const { chronicle, clock, network, oracle, rng, rules, scenario, scope, tally, turns, world } = context
+    const { recorder, clock, network, oracle, rng, violations, scenario, scope, stats, turnObserver, world } = context
     this.network = network
     this.#delays = rng.fork()
     this.#kills = new Rng(scenario.seed).fork()
     this.#now = () => clock.currentTimeMillisUnsafe()
     this.#world = world
     this.#scenario = scenario
-    this.#rules = rules
+    this.#violations = violations
     this.#rng = rng
-    this.#chronicle = chronicle
+    this.#recorder = recorder
     this.#fork = (effect) => Effect.forkIn(effect, scope)
     const ids = Array.from({ length: scenario.voters + sparesOf(scenario) }, (_, at) => NodeId.make(`node${at + 1}`))
     const founds = (at: number) => at < scenario.voters
@@ -79,7 +79,7 @@ export class NodeCluster {
         disk: new NodeDisk(id, rng.fork(), scenario.syncMillisMax),
         clock: new SimClock(clock, drawRate(scenario, own), drawWallOff(own))
       }
-      return new NodeHost(place, { network, peers, oracle, turns, rules, tally, scenario, rng: rng.fork() })
+      return new NodeHost(place, { network, peers, oracle, turnObserver, violations, stats, scenario, rng: rng.fork() })
     })
     world.nodes = this.hosts
   }
@@ -99,18 +99,18 @@ export class NodeCluster {
   }
 
   /** Forks an effect into a fiber that ends with the run. */
-  beside(effect: Effect.Effect<void>): Effect.Effect<void> {
+  background(effect: Effect.Effect<void>): Effect.Effect<void> {
     return Effect.asVoid(this.#fork(effect))
   }
 
   /** Starts the node in the background, because that takes a while on a slow disk. */
   start(host: NodeHost): Effect.Effect<void> {
-    return this.beside(Effect.gen({ self: this }, function*() {
-      const { life } = host
+    return this.background(Effect.gen({ self: this }, function*() {
+      const { incarnation } = host
       yield* host.start
-      if (host.life !== life) return
+      if (host.incarnation !== incarnation) return
       if (!host.running) return yield* this.#tryAgain(host)
-      yield* this.#ended(host, life, yield* Effect.exit(host.running.node.join))
+      yield* this.#ended(host, incarnation, yield* Effect.exit(host.running.node.join))
     }))
   }
 
@@ -119,7 +119,7 @@ export class NodeCluster {
     const isKill = this.#kills.chance(this.#scenario.killRate)
     this.crashes += 1
     if (isKill) this.kills += 1
-    this.#chronicle.note("crash", `${host.id} ${isKill ? "is killed" : "crashes"}`, host.at)
+    this.#recorder.note("crash", `${host.id} ${isKill ? "is killed" : "crashes"}`, host.at)
     return Effect.andThen(host.crash(isKill ? "killed" : "power"), this.#startLater(host))
   }
 
@@ -127,8 +127,8 @@ export class NodeCluster {
   heal(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       this.isOver = true
-      this.#chronicle.note("heal", "all faults are healed; fault injection stops")
-      for (const { disk } of this.hosts) disk.mend()
+      this.#recorder.note("heal", "all faults are healed; fault injection stops")
+      for (const { disk } of this.hosts) disk.restore()
       yield* this.repairAll()
       for (const host of this.hosts) {
         if (yield* this.#isLost(host)) yield* host.crash("killed")
@@ -163,16 +163,16 @@ export class NodeCluster {
   }
 
   // Called when a node stops. If the simulation stopped it, its incarnation has already ended.
-  #ended(host: NodeHost, life: number, exit: Exit.Exit<never, unknown>): Effect.Effect<void> {
-    if (host.life !== life || Exit.isSuccess(exit)) return Effect.void
+  #ended(host: NodeHost, incarnation: number, exit: Exit.Exit<never, unknown>): Effect.Effect<void> {
+    if (host.incarnation !== incarnation || Exit.isSuccess(exit)) return Effect.void
     this.brokenDisks += 1
-    host.refusal = Cause.pretty(exit.cause).split("\n")[0] ?? ""
+    host.lastError = Cause.pretty(exit.cause).split("\n")[0] ?? ""
     // A node handles all expected failures, so a defect is a bug. So is an error about a different cluster or a stale
     // store: all nodes belong to one cluster, and no data directory is rolled back.
     const isDefect = exit.cause.reasons.some(({ _tag }) => _tag === "Die")
-    const isImpossible = impossible.test(host.refusal)
-    if (isDefect || isImpossible) this.#rules.breaks(`${host.id} stopped unexpectedly: ${host.refusal}`)
-    this.#chronicle.note("disk", `${host.id} stops: ${host.refusal}`, host.at)
+    const isImpossible = impossible.test(host.lastError)
+    if (isDefect || isImpossible) this.#violations.report(`${host.id} stopped unexpectedly: ${host.lastError}`)
+    this.#recorder.note("disk", `${host.id} stops: ${host.lastError}`, host.at)
     const how = this.#kills.chance(this.#scenario.killRate) ? "killed" : "power"
     return Effect.andThen(host.crash(how), this.#tryAgain(host))
   }
@@ -183,7 +183,7 @@ export class NodeCluster {
   }
 
   mayRemove({ id }: NodeHost): boolean {
-    return this.#isFounded && isWhole(this.#world, id)
+    return this.#isFounded && hasAllStores(this.#world, id)
   }
 
   get #isFounded(): boolean {
@@ -197,20 +197,20 @@ export class NodeCluster {
 
   /** Crashes the node, and wipes or corrupts its disk. */
   loseDisk(host: NodeHost): Effect.Effect<void> {
-    if (this.#removingUntil > this.#now() || host.disk.isDamaged || !this.#mayLose(host)) return Effect.void
+    if (this.#removingUntil > this.#now() || host.disk.isCorrupt || !this.#mayLose(host)) return Effect.void
     const isLost = this.#rng.chance(0.5)
     if (isLost) this.lostDisks += 1
-    else this.damagedDisks += 1
-    this.#chronicle.note("wipe", `${host.id} ${isLost ? "loses its disk" : "has a corrupt disk"}`, host.at)
-    const done = Effect.sync(() => isLost ? this.#replaceDisk(host) : host.disk.damage())
+    else this.corruptDisks += 1
+    this.#recorder.note("wipe", `${host.id} ${isLost ? "loses its disk" : "has a corrupt disk"}`, host.at)
+    const done = Effect.sync(() => isLost ? this.#replaceDisk(host) : host.disk.corrupt())
     return Effect.andThen(host.crash(), Effect.andThen(done, this.#startLater(host)))
   }
 
   /** Restarts a node, first replacing its disk if only that can fix the failure. */
   #tryAgain(host: NodeHost): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const isHopeless = host.disk.isDamaged || outside.test(host.refusal)
-      if (isHopeless && this.#mayLose(host)) this.#replaceDisk(host)
+      const needsEmptyDisk = host.disk.isCorrupt || outside.test(host.lastError)
+      if (needsEmptyDisk && this.#mayLose(host)) this.#replaceDisk(host)
       return this.#startLater(host)
     })
   }
@@ -218,14 +218,14 @@ export class NodeCluster {
   #replaceDisk(host: NodeHost): void {
     host.disk.wipe()
     host.joins = true
-    host.refusal = ""
+    host.lastError = ""
   }
 
   #startLater(host: NodeHost): Effect.Effect<void> {
     const millis = this.isOver ? 10 : this.#rng.between(1, this.#scenario.restartMillisMax)
     const start = Effect.suspend(() => {
       if (!host.isDown) return Effect.void
-      this.#chronicle.note("start", `${host.id} restarts`, host.at)
+      this.#recorder.note("start", `${host.id} restarts`, host.at)
       return this.start(host)
     })
     return Effect.asVoid(this.#fork(Effect.delay(start, millis)))

@@ -22,15 +22,15 @@ export class NodeDisk implements Disk {
   readonly #rng: Rng
   readonly #syncMillisMax: number
   /** How long the next write stalls. */
-  #stuckMillis = 0
+  #stallMillis = 0
   #isFull = false
   /** The number of operations until the disk fails once. Negative if no failure is scheduled. */
   #operationsLeft = -1
   #hasPower = true
   isPerfect = false
   /** Some data is corrupt. The node must detect that when it starts. */
-  isDamaged = false
-  #isLogDamaged = false
+  isCorrupt = false
+  #isLogCorrupt = false
   #wipes = 0
   /** The cached result of the last log read. */
   #read: { readonly entries: ReadonlyArray<Entry>; readonly log: RaftLog.RaftLog } | undefined
@@ -43,8 +43,8 @@ export class NodeDisk implements Disk {
     this.#rng = rng
     this.#syncMillisMax = syncMillisMax
     this.#makeEmpty()
-    this.#logDisk.room = Effect.suspend(() => this.#isFull ? Effect.fail(this.#trouble("full")) : Effect.void)
-    this.#logDisk.sync = Effect.suspend(() => this.#breaks() ? Effect.fail(this.#trouble("io")) : this.#wait())
+    this.#logDisk.room = Effect.suspend(() => this.#isFull ? Effect.fail(this.#error("full")) : Effect.void)
+    this.#logDisk.sync = Effect.suspend(() => this.#shouldFail() ? Effect.fail(this.#error("io")) : this.#wait())
     this.#logDisk.kept = Effect.suspend(() => this.#wait())
     this.#snapshots.trouble = Effect.suspend(() => this.#beforeSnapshot())
   }
@@ -52,7 +52,7 @@ export class NodeDisk implements Disk {
   /** A corrupt disk counts as lost. */
   get storeId(): StoreId {
     const { storeId } = this.#logDisk.contents!
-    return this.isDamaged ? StoreId.make(`what was ${storeId}`) : storeId
+    return this.isCorrupt ? StoreId.make(`what was ${storeId}`) : storeId
   }
 
   get hardState(): HardState {
@@ -76,7 +76,7 @@ export class NodeDisk implements Disk {
    */
   get logLayer(): Layer.Layer<LogStore, LogStoreError> {
     const corrupt = new LogStoreError({ reason: "corrupt", message: `the log of ${this.#nodeId} is corrupt` })
-    return this.#isLogDamaged
+    return this.#isLogCorrupt
       ? Layer.effectContext(Effect.fail(corrupt))
       : LogStoreMemory.layer({ nodeId: this.#nodeId, disk: this.#logDisk })
   }
@@ -86,8 +86,8 @@ export class NodeDisk implements Disk {
   }
 
   /** Stalls the next write. */
-  stick(millis: number): void {
-    this.#stuckMillis = millis
+  stall(millis: number): void {
+    this.#stallMillis = millis
   }
 
   fill(isFull: boolean): void {
@@ -110,7 +110,7 @@ export class NodeDisk implements Disk {
    */
   kill(): void {
     this.#operationsLeft = -1
-    this.#stuckMillis = 0
+    this.#stallMillis = 0
     this.#isFull = false
     this.#hasPower = true
   }
@@ -136,19 +136,19 @@ export class NodeDisk implements Disk {
   wipe(): void {
     this.crash()
     this.#wipes += 1
-    this.isDamaged = false
-    this.#isLogDamaged = false
+    this.isCorrupt = false
+    this.#isLogCorrupt = false
     this.#makeEmpty()
   }
 
   /** Corrupts the disk while its node is down, with a bit flip or a misdirected write. */
-  damage(): void {
-    this.isDamaged = true
+  corrupt(): void {
+    this.isCorrupt = true
     const newest = this.#newestSnapshot()
     const kind = newest === undefined || newest.length === 0 ? "log" : this.#rng.pick(["log", "log", "bit", "stray"])
-    if (kind === "log") this.#isLogDamaged = true
-    if (kind === "bit") turnBit(newest!.bytes, this.#rng.between(0, newest!.length - 1), this.#rng)
-    if (kind === "stray") stray(newest!.bytes.subarray(0, newest!.length), this.#rng)
+    if (kind === "log") this.#isLogCorrupt = true
+    if (kind === "bit") flipBit(newest!.bytes, this.#rng.between(0, newest!.length - 1), this.#rng)
+    if (kind === "stray") misdirectWrite(newest!.bytes.subarray(0, newest!.length), this.#rng)
   }
 
   #newestSnapshot() {
@@ -163,19 +163,19 @@ export class NodeDisk implements Disk {
     this.#snapshots.syncedFiles = new Map()
   }
 
-  mend(): void {
+  restore(): void {
     this.isPerfect = true
     this.#operationsLeft = -1
     this.#isFull = false
   }
 
-  #trouble(reason: "full" | "io"): LogStoreError {
+  #error(reason: "full" | "io"): LogStoreError {
     return new LogStoreError({ reason, message: `the disk of ${this.#nodeId} has failed` })
   }
 
   #beforeSnapshot(): Effect.Effect<void, SnapshotStoreError> {
     const message = `the disk of ${this.#nodeId} has failed`
-    if (this.#breaks()) return Effect.fail(new SnapshotStoreError({ reason: "io", message }))
+    if (this.#shouldFail()) return Effect.fail(new SnapshotStoreError({ reason: "io", message }))
     if (this.#isFull) return Effect.fail(new SnapshotStoreError({ reason: "full", message }))
     const wasWriting = this.#isWriting
     this.#isWriting = this.#snapshots.files.has(partName)
@@ -183,7 +183,7 @@ export class NodeDisk implements Disk {
     return Effect.flatMap(this.beginsSnapshot, (millis) => Effect.andThen(this.#wait(), Effect.sleep(millis)))
   }
 
-  #breaks(): boolean {
+  #shouldFail(): boolean {
     if (!this.#hasPower) return true
     if (this.#operationsLeft < 0) return false
     this.#operationsLeft -= 1
@@ -191,23 +191,23 @@ export class NodeDisk implements Disk {
   }
 
   #wait(): Effect.Effect<void> {
-    const millis = this.#stuckMillis + (this.isPerfect ? 0 : Math.floor(this.#rng.next() * this.#syncMillisMax))
-    this.#stuckMillis = 0
+    const millis = this.#stallMillis + (this.isPerfect ? 0 : Math.floor(this.#rng.next() * this.#syncMillisMax))
+    this.#stallMillis = 0
     return millis > 0 ? Effect.sleep(millis) : Effect.void
   }
 }
 
 const indexOf = (name: string): number => Number(/^(\d+)-.*\.snapshot$/.exec(name)?.[1] ?? -1)
 
-const turnBit = (bytes: Uint8Array, at: number, rng: Rng): void => {
+const flipBit = (bytes: Uint8Array, at: number, rng: Rng): void => {
   bytes[at]! ^= 1 << rng.between(0, 7)
 }
 
 /** A misdirected write: copies some bytes over others. If they happen to be equal, flips a bit instead. */
-const stray = (bytes: Uint8Array, rng: Rng): void => {
+const misdirectWrite = (bytes: Uint8Array, rng: Rng): void => {
   const length = Math.min(32, bytes.length)
   const [from, to] = [rng.between(0, bytes.length - length), rng.between(0, bytes.length - length)]
   const before = bytes.slice(to, to + length)
   bytes.copyWithin(to, from, from + length)
-  if (before.every((byte, at) => byte === bytes[to + at])) turnBit(bytes, to, rng)
+  if (before.every((byte, at) => byte === bytes[to + at])) flipBit(bytes, to, rng)
 }

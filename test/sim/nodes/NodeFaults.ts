@@ -6,29 +6,29 @@ import { Effect } from "effect"
 import { type Fault, pickAt, sideOf } from "../../../src/sim/Fault.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
-import type { SimChronicle } from "../../../src/sim/SimChronicle.ts"
+import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
 
 export class NodeFaults {
   cuts = 0
-  stuckDisks = 0
+  diskFaults = 0
   clockSteps = 0
   readonly #cluster: NodeCluster
   readonly #scenario: Scenario
   readonly #rng: Rng
-  readonly #chronicle: SimChronicle
+  readonly #recorder: SimRecorder
 
-  constructor(cluster: NodeCluster, scenario: Scenario, rng: Rng, chronicle: SimChronicle) {
+  constructor(cluster: NodeCluster, scenario: Scenario, rng: Rng, recorder: SimRecorder) {
     this.#cluster = cluster
     this.#scenario = scenario
     this.#rng = rng
-    this.#chronicle = chronicle
+    this.#recorder = recorder
     for (const host of cluster.hosts) host.disk.beginsSnapshot = Effect.suspend(() => this.#beginsSnapshot(host))
   }
 
-  strike(fault: Fault): Effect.Effect<void> {
-    return Effect.flatMap(this.#cluster.leader, (leader) => this.#strike(fault, leader))
+  inject(fault: Fault): Effect.Effect<void> {
+    return Effect.flatMap(this.#cluster.leader, (leader) => this.#apply(fault, leader))
   }
 
   /**
@@ -40,12 +40,12 @@ export class NodeFaults {
     if (!huntsLeaders || !this.#rng.chance(isFirst ? 0.8 : 0.4)) return Effect.void
     const others = this.#cluster.hosts.filter((other) => other !== host)
     if (isFirst) {
-      const fall = Effect.delay(this.#cluster.crash(host), this.#rng.between(0, 2 * syncMillisMax))
-      return Effect.andThen(this.#cut([host], others), fall)
+      const crash = Effect.delay(this.#cluster.crash(host), this.#rng.between(0, 2 * syncMillisMax))
+      return Effect.andThen(this.#cut([host], others), crash)
     }
-    const struck = this.#rng.chance(0.7) ? this.#fall(host) : this.#cut([host], others)
-    const strike = Effect.suspend(() => this.#cluster.isOver ? Effect.void : struck)
-    return Effect.delay(strike, Math.floor(this.#rng.next() * delayMillisMax))
+    const fault = this.#rng.chance(0.7) ? this.#crash(host) : this.#cut([host], others)
+    const inject = Effect.suspend(() => this.#cluster.isOver ? Effect.void : fault)
+    return Effect.delay(inject, Math.floor(this.#rng.next() * delayMillisMax))
   }
 
   /**
@@ -57,24 +57,24 @@ export class NodeFaults {
     const millis = this.#rng.between(200, 3000)
     const others = this.#cluster.hosts.filter((other) => other !== host)
     const back = Effect.forEach(others, ({ id }) => this.#cluster.network.repair(host.id, id), { discard: true })
-    const fall = Effect.suspend(() => this.#cluster.isOver ? Effect.void : this.#cluster.crash(host))
+    const crash = Effect.suspend(() => this.#cluster.isOver ? Effect.void : this.#cluster.crash(host))
     return this.#cut([host], others).pipe(
-      Effect.andThen(this.#cluster.beside(Effect.delay(back, millis * 0.4))),
-      Effect.andThen(this.#cluster.beside(Effect.delay(fall, millis + this.#rng.between(0, 60)))),
+      Effect.andThen(this.#cluster.background(Effect.delay(back, millis * 0.4))),
+      Effect.andThen(this.#cluster.background(Effect.delay(crash, millis + this.#rng.between(0, 60)))),
       Effect.as(millis)
     )
   }
 
-  #strike(fault: Fault, leader: NodeHost | undefined): Effect.Effect<void> {
+  #apply(fault: Fault, leader: NodeHost | undefined): Effect.Effect<void> {
     const { hosts } = this.#cluster
     const one = pickAt(hosts, fault.node)
     const other = pickAt(hosts, fault.other)
     const sides = sideOf(hosts.length, fault)
     switch (fault.kind) {
       case "crash":
-        return this.#fall(one)
+        return this.#crash(one)
       case "crash-leader":
-        return leader ? this.#fall(leader) : Effect.void
+        return leader ? this.#crash(leader) : Effect.void
       case "crash-all":
         return Effect.forEach(hosts, (host) => this.#cluster.crash(host), { discard: true })
       case "partition":
@@ -87,13 +87,13 @@ export class NodeFaults {
       case "cut-one-way":
         return this.#cutOneWay(one, other)
       case "heal":
-        this.#chronicle.note("heal", "all links are restored")
+        this.#recorder.note("heal", "all links are restored")
         return this.#cluster.repairAll()
       case "pause-leader":
-        return leader ? this.#stick(leader, fault.millis) : Effect.void
+        return leader ? this.#stall(leader, fault.millis) : Effect.void
       case "pause":
       case "slow-disk":
-        return this.#stick(one, fault.millis)
+        return this.#stall(one, fault.millis)
       case "full-disk":
         return this.#fill(one, fault.millis)
       case "clock-back":
@@ -104,29 +104,29 @@ export class NodeFaults {
   }
 
   /** Crashes the node now, or at one of its next disk operations. */
-  #fall(host: NodeHost): Effect.Effect<void> {
+  #crash(host: NodeHost): Effect.Effect<void> {
     if (host.isDown || this.#rng.chance(0.6)) return this.#cluster.crash(host)
     host.disk.breakAfter(this.#rng.between(0, 12))
     return Effect.void
   }
 
-  #stick({ at, disk, id }: NodeHost, millis: number): Effect.Effect<void> {
-    this.stuckDisks += 1
-    this.#chronicle.note("disk", `the disk of ${id} hangs for ${millis} ms`, at)
-    disk.stick(millis)
+  #stall({ at, disk, id }: NodeHost, millis: number): Effect.Effect<void> {
+    this.diskFaults += 1
+    this.#recorder.note("disk", `the disk of ${id} hangs for ${millis} ms`, at)
+    disk.stall(millis)
     return Effect.void
   }
 
   #setBack({ at, clock, id }: NodeHost, millis: number): Effect.Effect<void> {
     this.clockSteps += 1
-    this.#chronicle.note("clock", `the clock of ${id} jumps back by ${millis} ms`, at)
+    this.#recorder.note("clock", `the clock of ${id} jumps back by ${millis} ms`, at)
     clock.setBack(millis)
     return Effect.void
   }
 
   #fill({ at, disk, id }: NodeHost, millis: number): Effect.Effect<void> {
-    this.stuckDisks += 1
-    this.#chronicle.note("disk", `the disk of ${id} is full for ${millis} ms`, at)
+    this.diskFaults += 1
+    this.#recorder.note("disk", `the disk of ${id} is full for ${millis} ms`, at)
     disk.fill(true)
     return Effect.delay(Effect.sync(() => disk.fill(false)), millis)
   }
@@ -135,14 +135,14 @@ export class NodeFaults {
     const silent = this.#rng.chance(this.#scenario.halfOpenRate)
     const pairs = some.flatMap((a) => others.filter((b) => a !== b).map((b) => [a, b] as const))
     this.cuts += pairs.length
-    if (pairs.length > 0) this.#chronicle.note("cut", `${namesOf(some)} partitioned from ${namesOf(others)}`)
+    if (pairs.length > 0) this.#recorder.note("cut", `${namesOf(some)} partitioned from ${namesOf(others)}`)
     return Effect.forEach(pairs, ([a, b]) => this.#cluster.network.partition(a.id, b.id, { silent }), { discard: true })
   }
 
   #cutOneWay(from: NodeHost, to: NodeHost): Effect.Effect<void> {
     if (from === to) return Effect.void
     this.cuts += 1
-    this.#chronicle.note("cut", `${from.id} cannot reach ${to.id}`)
+    this.#recorder.note("cut", `${from.id} cannot reach ${to.id}`)
     return this.#cluster.network.hold(from.id, to.id)
   }
 }

@@ -21,21 +21,21 @@ import * as LocksCluster from "../../../src/server/LocksCluster.ts"
 import { Conversations } from "../../../src/server/rpc/Conversations.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
-import type { Watched } from "../../../src/sim/World.ts"
-import { Doorway, guarded, isSecure, open } from "./ClientAuth.ts"
+import type { ObservedNode } from "../../../src/sim/World.ts"
+import { ClientAuth, guarded, isSecure, open } from "./ClientAuth.ts"
 import type { NodeDisk } from "./NodeDisk.ts"
-import type { NodeRules } from "./NodeRules.ts"
-import type { NodeTally } from "./NodeTally.ts"
+import type { NodeStats } from "./NodeStats.ts"
 import type { Oracle } from "./Oracle.ts"
 import type { SimClock } from "./SimClock.ts"
-import type { Turns } from "./TurnObserver.ts"
+import type { TurnObserver } from "./TurnObserver.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
 
 /** The services of a node that is up. */
 export interface Running {
   readonly node: RaftNode["Service"]
   readonly locks: Locks["Service"]
   readonly conversations: Conversations["Service"]
-  readonly doorway: Doorway["Service"]
+  readonly auth: ClientAuth["Service"]
   readonly scope: Scope.Closeable
 }
 
@@ -44,14 +44,14 @@ export interface HostContext {
   /** The current or last address of each node. A node reads this when it starts. */
   readonly peers: Map<NodeId, { readonly host: string; readonly port: number; readonly founds: boolean }>
   readonly oracle: Oracle
-  readonly turns: Turns
-  readonly rules: NodeRules
-  readonly tally: NodeTally
+  readonly turnObserver: TurnObserver
+  readonly violations: ViolationLog
+  readonly stats: NodeStats
   readonly scenario: Scenario
   readonly rng: Rng
 }
 
-export class NodeHost implements Watched {
+export class NodeHost implements ObservedNode {
   readonly id: NodeId
   readonly at: number
   readonly disk: NodeDisk
@@ -60,9 +60,9 @@ export class NodeHost implements Watched {
   /** The Raft state after the latest turn. */
   state: RaftState | undefined
   /** The incarnation number. */
-  life = 0
+  incarnation = 0
   /** The error of the latest failure. */
-  refusal = ""
+  lastError = ""
   /** The cluster key file on this machine, or null. A node that starts without the file does not watch for it. */
   keys: ReadonlyArray<ClusterKey> | null = null
   /** The node starts on an empty disk to join an existing cluster, and never bootstraps one. */
@@ -70,9 +70,9 @@ export class NodeHost implements Watched {
   readonly #context: HostContext
   readonly #moves: Rng
   /** The scope of a start in progress. */
-  #rising: Scope.Closeable | undefined
+  #starting: Scope.Closeable | undefined
   /** Set while the node is crashing. */
-  #falling: Deferred.Deferred<void> | undefined
+  #crashing: Deferred.Deferred<void> | undefined
 
   constructor(place: Pick<NodeHost, "at" | "clock" | "disk" | "id" | "joins">, context: HostContext) {
     this.id = place.id
@@ -90,7 +90,7 @@ export class NodeHost implements Watched {
 
   /** Also false while the node is starting or crashing. */
   get isDown(): boolean {
-    return this.running === undefined && this.#rising === undefined && this.#falling === undefined
+    return this.running === undefined && this.#starting === undefined && this.#crashing === undefined
   }
 
   /** Starts the node if it is down. On a faulty disk the start may fail, and is retried later. */
@@ -99,13 +99,13 @@ export class NodeHost implements Watched {
   /** Cuts the machine's power, or kills only the process. The node may still be starting. */
   readonly crash = (how: "killed" | "power" = "power"): Effect.Effect<void> =>
     Effect.suspend(() => {
-      const scope = this.running?.scope ?? this.#rising
-      if (!scope) return this.#falling ? Deferred.await(this.#falling) : Effect.void
-      const fallen = this.#falling = Deferred.makeUnsafe<void>()
+      const scope = this.running?.scope ?? this.#starting
+      if (!scope) return this.#crashing ? Deferred.await(this.#crashing) : Effect.void
+      const crashed = this.#crashing = Deferred.makeUnsafe<void>()
       this.running = undefined
       this.state = undefined
-      this.#rising = undefined
-      this.life += 1
+      this.#starting = undefined
+      this.incarnation += 1
       this.disk.cutPower()
       const loses = this.#context.rng.chance(0.5) && how === "power"
       return this.#context.network.crash(this.id, { loses }).pipe(
@@ -113,9 +113,9 @@ export class NodeHost implements Watched {
         Effect.andThen(Effect.sync(() => {
           if (how === "power") this.disk.crash()
           else this.disk.kill()
-          this.#falling = undefined
+          this.#crashing = undefined
         })),
-        Effect.andThen(Deferred.succeed(fallen, undefined)),
+        Effect.andThen(Deferred.succeed(crashed, undefined)),
         Effect.asVoid
       )
     })
@@ -134,14 +134,16 @@ export class NodeHost implements Watched {
     return Effect.gen({ self: this }, function*() {
       this.#move()
       const scope = yield* Scope.make()
-      this.#rising = scope
+      this.#starting = scope
       const build = Scope.provide(Layer.build(Layer.fresh(this.#layer())), scope)
       const built = yield* Effect.flatMap(Effect.forkIn(build, scope), Fiber.await)
-      if (this.#rising !== scope) return undefined
-      this.#rising = undefined
-      if (Exit.isSuccess(built) && this.disk.isDamaged) this.#context.rules.breaks(`${this.id} started from a corrupt disk`)
+      if (this.#starting !== scope) return undefined
+      this.#starting = undefined
+      if (Exit.isSuccess(built) && this.disk.isCorrupt) {
+        this.#context.violations.report(`${this.id} started from a corrupt disk`)
+      }
       if (Exit.isFailure(built)) {
-        this.refusal = Cause.pretty(built.cause).split("\n")[0] ?? ""
+        this.lastError = Cause.pretty(built.cause).split("\n")[0] ?? ""
         return yield* Scope.close(scope, Exit.void)
       }
       const of = <I, S>(service: Context.Service<I, S>) => Context.get(built.value as Context.Context<I>, service)
@@ -149,7 +151,7 @@ export class NodeHost implements Watched {
         node: of(RaftNode),
         locks: of(Locks),
         conversations: of(Conversations),
-        doorway: of(Doorway),
+        auth: of(ClientAuth),
         scope
       }
       return undefined
@@ -157,19 +159,19 @@ export class NodeHost implements Watched {
   }
 
   #layer() {
-    const { network, oracle, peers, rng, rules, scenario, tally, turns } = this.#context
+    const { network, oracle, peers, rng, violations, scenario, stats, turnObserver } = this.#context
     const keys = Effect.sync(() => this.keys ?? [])
     const secured = isSecure(scenario) ? { keys: this.keys === null ? Effect.succeed([]) : keys } : {}
     const transport = Layer.provide(
       TransportMemory.layer({ ...secured, listen: peers.get(this.id)! }),
       Layer.succeed(Network, network)
     )
-    const entry = isSecure(scenario) ? guarded({ id: this.id, oracle, rules, tally }) : open
+    const entry = isSecure(scenario) ? guarded({ id: this.id, oracle, violations, stats }) : open
     return Conversations.layer.pipe(
       Layer.provide([
         ClusterStatusNode.layer,
         Layer.succeed(Limits, limits),
-        Layer.effect(Locks, Effect.map(Doorway, ({ locks }) => locks))
+        Layer.effect(Locks, Effect.map(ClientAuth, ({ locks }) => locks))
       ]),
       Layer.provideMerge(entry),
       Layer.provideMerge(LocksCluster.layer),
@@ -178,7 +180,7 @@ export class NodeHost implements Watched {
         oracle.layer(this.id),
         this.disk.logLayer,
         this.disk.snapshotLayer,
-        turns.layer(this, transport),
+        turnObserver.layer(this, transport),
         Layer.succeed(NodeConfig, this.#config()),
         Layer.succeed(RenewalPacer.UnpacedMax, scenario.unpacedMax)
       ]),

@@ -9,20 +9,20 @@ import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
-import type { NodeTally } from "./NodeTally.ts"
+import type { NodeStats } from "./NodeStats.ts"
 
 export class NodeOperator {
   readonly #cluster: NodeCluster
   readonly #scenario: Scenario
-  readonly #tally: NodeTally
+  readonly #stats: NodeStats
   readonly #rng: Rng
   #waitMillis: number
   #isOver = false
 
-  constructor(cluster: NodeCluster, scenario: Scenario, tally: NodeTally, rng: Rng) {
+  constructor(cluster: NodeCluster, scenario: Scenario, stats: NodeStats, rng: Rng) {
     this.#cluster = cluster
     this.#scenario = scenario
-    this.#tally = tally
+    this.#stats = stats
     this.#rng = rng
     this.#waitMillis = scenario.changeMillis
   }
@@ -33,29 +33,31 @@ export class NodeOperator {
   }
 
   /** Advances the operator's timer by `millis`. */
-  pass(millis: number): Effect.Effect<void> {
+  advance(millis: number): Effect.Effect<void> {
     const { changeMillis } = this.#scenario
     this.#waitMillis -= millis
     if (changeMillis === 0 || this.#isOver || this.#waitMillis > 0) return Effect.void
     this.#waitMillis = changeMillis * (0.5 + this.#rng.next())
     const { hosts, up } = this.#cluster
     if (up.length === 0) return Effect.void
-    const asked = pickAt(up, this.#rng.next())
-    const ask = this.#ask(pickAt(hosts, this.#rng.next()))
-    const isRemoval = ask._tag === "Change"
+    const target = pickAt(up, this.#rng.next())
+    const request = this.#drawRequest(pickAt(hosts, this.#rng.next()))
+    const isRemoval = request._tag === "Change"
     if (isRemoval) this.#cluster.removing(false)
-    const done = Effect.tap(asked.node.administer(ask), ({ _tag }) =>
+    const done = Effect.tap(target.node.administer(request), ({ _tag }) =>
       Effect.sync(() => {
-        if (_tag === "Done") this.#tally.changes += 1
+        if (_tag === "Done") this.#stats.changes += 1
       }))
     const over = Effect.sync(() => {
       if (isRemoval) this.#cluster.removing(true)
     })
     // If the node crashes, the request may never complete.
-    return this.#cluster.beside(Effect.andThen(Effect.ignoreCause(Effect.timeoutOption(done, answerMillisMax)), over))
+    return this.#cluster.background(
+      Effect.andThen(Effect.ignoreCause(Effect.timeoutOption(done, responseMillisMax)), over)
+    )
   }
 
-  #ask(host: NodeHost): AdminAsk {
+  #drawRequest(host: NodeHost): AdminAsk {
     const isTransfer = this.#rng.chance(0.4)
     const { id: nodeId } = host
     // If a disk is already lost, removing another node could cost the quorum.
@@ -66,4 +68,4 @@ export class NodeOperator {
   }
 }
 
-const answerMillisMax = 10_000
+const responseMillisMax = 10_000

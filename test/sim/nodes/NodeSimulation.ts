@@ -8,24 +8,24 @@ import { Deferred, Effect, Fiber, Logger, Random, type Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { Network } from "../../../src/node/transport/Network.ts"
 import { type Scenario, slowestRate } from "../../../src/sim/Scenario.ts"
-import { type SimChronicle, unread } from "../../../src/sim/SimChronicle.ts"
+import { noRecorder, type SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
 import { runMutex } from "./EtcdProgram.ts"
-import { visit } from "./LibraryClient.ts"
+import { runLibraryClient } from "./LibraryClient.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
+import { type NodeHarness, setUp } from "./NodeHarness.ts"
 import type { Running } from "./NodeHost.ts"
-import type { NodeTally } from "./NodeTally.ts"
+import type { NodeStats } from "./NodeStats.ts"
 import { runPolling, runProgram } from "./RedisProgram.ts"
-import { walkIn } from "./SessionlessClient.ts"
-import { setUp, type Stage } from "./Stage.ts"
+import { runSessionless } from "./SessionlessClient.ts"
 
 /** Runs a scenario, and fails with the first violation. */
 export const simulateNodes = (
   scenario: Scenario,
-  chronicle: (now: () => number) => SimChronicle = () => unread
-): Effect.Effect<NodeTally, Violation> => {
+  recorder: (now: () => number) => SimRecorder = () => noRecorder
+): Effect.Effect<NodeStats, Violation> => {
   const time = { millis: 0 }
-  return detached(run(scenario, time, chronicle(() => time.millis))).pipe(
+  return detached(run(scenario, time, recorder(() => time.millis))).pipe(
     Effect.catchCause((cause) =>
       Effect.fail(new Violation(scenario, time.millis, (cause.reasons[0] as { defect?: unknown })?.defect ?? cause))
     ),
@@ -42,8 +42,8 @@ export const simulateNodes = (
 const detached = <A, E, R>(run: Effect.Effect<A, E, R | Scope.Scope>): Effect.Effect<A, E, Exclude<R, Scope.Scope>> =>
   Effect.gen(function*() {
     const outcome = yield* Deferred.make<A, E>()
-    const told = Effect.flatMap(Effect.exit(run), (exit) => Deferred.done(outcome, exit))
-    yield* Effect.forkDetach(Effect.scoped(told))
+    const reported = Effect.flatMap(Effect.exit(run), (exit) => Deferred.done(outcome, exit))
+    yield* Effect.forkDetach(Effect.scoped(reported))
     return yield* Deferred.await(outcome)
   })
 
@@ -51,58 +51,64 @@ interface Time {
   millis: number
 }
 
-const run = Effect.fnUntraced(function*(scenario: Scenario, time: Time, chronicle: SimChronicle) {
-  const stage = yield* setUp(scenario, chronicle)
-  const { cluster, faults, rules, tally, turns } = stage
+const run = Effect.fnUntraced(function*(scenario: Scenario, time: Time, recorder: SimRecorder) {
+  const harness = yield* setUp(scenario, recorder)
+  const { cluster, faults, violations, stats, turnObserver } = harness
   yield* cluster.repairAll()
   for (const host of cluster.hosts) yield* cluster.start(host)
   const programs = [
-    ...stage.visitors.map(visit),
-    ...stage.walkIns.map(walkIn),
-    ...stage.redisPrograms.map(runProgram),
-    ...stage.redisPollers.map(runPolling),
-    ...stage.etcdPrograms.map(runMutex)
+    ...harness.libraryClients.map(runLibraryClient),
+    ...harness.sessionless.map(runSessionless),
+    ...harness.redisPrograms.map(runProgram),
+    ...harness.redisPollers.map(runPolling),
+    ...harness.etcdPrograms.map(runMutex)
   ]
   const clients = yield* Effect.forEach(programs, (program) => Effect.forkChild(program))
   let next = 0
-  const pass = Effect.fnUntraced(function*() {
+  const advance = Effect.fnUntraced(function*() {
     // To hit the first leader during bootstrap, it must be detected before its first message arrives.
-    const stepMillis = scenario.huntsLeaders && turns.elections === 0 ? 1 : stepMillisMax
+    const stepMillis = scenario.huntsLeaders && turnObserver.elections === 0 ? 1 : stepMillisMax
     time.millis += stepMillis
     yield* TestClock.adjust(stepMillis)
-    yield* stage.links.meddle
-    stage.beliefs.look()
-    stage.agreement.look()
-    yield* stage.readers.pass(stepMillis)
-    yield* stage.operator.pass(stepMillis)
-    yield* stage.administrator.pass(stepMillis)
-    rules.assert()
+    yield* harness.links.injectFaults
+    harness.leases.check()
+    harness.agreement.check()
+    yield* harness.readers.advance(stepMillis)
+    yield* harness.operator.advance(stepMillis)
+    yield* harness.administrator.advance(stepMillis)
+    violations.assert()
   })
-  while (time.millis < calm * scenario.faultyMillis) {
-    for (; calm * (scenario.faults[next]?.atMillis ?? Infinity) <= time.millis; next++) {
-      yield* Effect.forkChild(faults.strike(scenario.faults[next]!))
+  while (time.millis < faultTimeScale * scenario.faultyMillis) {
+    for (; faultTimeScale * (scenario.faults[next]?.atMillis ?? Infinity) <= time.millis; next++) {
+      yield* Effect.forkChild(faults.inject(scenario.faults[next]!))
     }
-    for (const host of turns.takeElected()) yield* Effect.forkChild(faults.elected(host, turns.elections === 1))
-    yield* pass()
+    for (const host of turnObserver.takeElected()) {
+      yield* Effect.forkChild(faults.elected(host, turnObserver.elections === 1))
+    }
+    yield* advance()
   }
-  stage.operator.end()
-  yield* stage.administrator.end
+  harness.operator.end()
+  yield* harness.administrator.end
   yield* cluster.heal()
-  stage.links.isPerfect = true
-  stage.close()
-  yield* recover(stage, scenario, clients, time, pass)
-  Object.assign(tally, { commits: stage.oracle.length, grants: stage.oracle.grants, elections: turns.elections })
-  Object.assign(tally, {
+  harness.links.isPerfect = true
+  harness.close()
+  yield* recover(harness, scenario, clients, time, advance)
+  Object.assign(stats, {
+    commits: harness.oracle.length,
+    grants: harness.oracle.grants,
+    elections: turnObserver.elections
+  })
+  Object.assign(stats, {
     crashes: cluster.crashes,
     kills: cluster.kills,
     brokenDisks: cluster.brokenDisks,
     cuts: faults.cuts
   })
-  Object.assign(tally, { lostDisks: cluster.lostDisks, damagedDisks: cluster.damagedDisks })
-  Object.assign(tally, { stuckDisks: faults.stuckDisks, clockSteps: faults.clockSteps })
-  Object.assign(tally, { linksEnded: stage.links.ended, cutOffs: stage.links.cutOffs })
-  tally.recoveryMillis = time.millis - scenario.faultyMillis
-  return tally
+  Object.assign(stats, { lostDisks: cluster.lostDisks, corruptDisks: cluster.corruptDisks })
+  Object.assign(stats, { diskFaults: faults.diskFaults, clockSteps: faults.clockSteps })
+  Object.assign(stats, { linksEnded: harness.links.ended, clientPartitions: harness.links.clientPartitions })
+  stats.recoveryMillis = time.millis - scenario.faultyMillis
+  return stats
 })
 
 const stepMillisMax = 10
@@ -111,15 +117,15 @@ const stepMillisMax = 10
  * Stretches the fault schedule relative to the core harness, because real clients need quiet periods to acquire locks
  * that they can then lose.
  */
-const calm = 2
+const faultTimeScale = 2
 
 /** The recovery phase: every client must be served and exit, and no session or lock may remain. */
 const recover = Effect.fnUntraced(function*(
-  { agreement, cluster, oracle, rules }: Stage,
+  { agreement, cluster, oracle, violations }: NodeHarness,
   scenario: Scenario,
   clients: ReadonlyArray<Fiber.Fiber<void>>,
   time: Time,
-  pass: () => Effect.Effect<void>
+  advance: () => Effect.Effect<void>
 ) {
   const healedAt = time.millis
   const millisMax = recoveryMillisMax / slowestRate(scenario)
@@ -128,11 +134,14 @@ const recover = Effect.fnUntraced(function*(
       if (time.millis > healedAt + millisMax) {
         return yield* Effect.die(new Error(`all faults are healed, but ${what}: ${yield* describe(cluster)}`))
       }
-      yield* pass()
+      yield* advance()
     }
   })
   yield* until("there is no leader", Effect.map(cluster.leader, (leader) => leader !== undefined))
-  yield* until("a client is still waiting", Effect.sync(() => clients.every((fiber) => fiber.pollUnsafe() !== undefined)))
+  yield* until(
+    "a client is still waiting",
+    Effect.sync(() => clients.every((fiber) => fiber.pollUnsafe() !== undefined))
+  )
   for (const fiber of clients) yield* Fiber.join(fiber)
   const ofAll = <A, E>(ask: (node: Running) => Effect.Effect<A, E>) =>
     Effect.suspend(() => Effect.forEach(cluster.up, ask))
@@ -151,18 +160,18 @@ const recover = Effect.fnUntraced(function*(
   yield* until("a node is behind", Effect.map(behind, (all) => all.length === 0))
   const compared = yield* Effect.forkChild(agreement.compareSnapshots)
   yield* until("a snapshot is not taken", Effect.sync(() => compared.pollUnsafe() !== undefined))
-  rules.assert()
+  violations.assert()
 })
 
 const describe = ({ hosts }: NodeCluster) =>
   Effect.map(
-    Effect.forEach(hosts, ({ id, refusal, running }) =>
+    Effect.forEach(hosts, ({ id, lastError, running }) =>
       running
         ? Effect.map(running.node.status, ({ lastApplied, leaderId, members, role, term }) =>
           `${id} is ${role} in term ${term}, applied ${lastApplied}, leader ${leaderId}, knows ${
             members.map(({ nodeId, voter }) => `${nodeId}${voter ? "" : " (learner)"}`).join(" ")
           }`)
-        : Effect.succeed(`${id} is down, ${refusal}`)),
+        : Effect.succeed(`${id} is down, ${lastError}`)),
     (all) =>
       all.join("; ")
   )

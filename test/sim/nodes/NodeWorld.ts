@@ -21,7 +21,7 @@ export class NodeWorld implements World {
     this.now = now
   }
 
-  readonly oneOf = (entry: Entry): Entry => this.#known.get(entry) ?? this.#see(entry)
+  readonly canonical = (entry: Entry): Entry => this.#known.get(entry) ?? this.#see(entry)
 
   readonly commandsOf = ({ payload }: Entry): Codec.Batch["commands"] =>
     payload._tag === "Command" ? Codec.batch.decode(payload.bytes).commands : []

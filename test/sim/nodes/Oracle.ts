@@ -10,16 +10,16 @@ import * as Codec from "../../../src/node/codec/Codec.ts"
 import { founds } from "../../../src/node/keys/FoundedClosed.ts"
 import { type Applied, LockStore } from "../../../src/node/LockStore.ts"
 import type { Entry } from "../../../src/raft/Entry.ts"
-import { wrongAnswers } from "../../../src/sim/core/LockRules.ts"
+import { describeMismatch } from "../../../src/sim/core/SpecConformance.ts"
 import type { Holdings } from "../../../src/sim/Holdings.ts"
 import type { ReplicatedClock } from "../../../src/sim/invariants/ReplicatedClock.ts"
 import { isSame, type World } from "../../../src/sim/World.ts"
 import { withoutReads } from "../../../src/spec/Keys.ts"
 import { LockSpec } from "../../../src/spec/LockSpec.ts"
-import { AccountBook } from "./AccountModel.ts"
-import type { Beliefs } from "./LeaseChecker.ts"
-import type { NodeRules } from "./NodeRules.ts"
-import { Looks, type Seen } from "./ReadChecker.ts"
+import { AccountModel } from "./AccountModel.ts"
+import type { LeaseChecker } from "./LeaseChecker.ts"
+import { type ObservedLock, ReadChecker } from "./ReadChecker.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
 
 interface Known {
   readonly settled: Applied["settled"]
@@ -28,29 +28,29 @@ interface Known {
 }
 
 export interface OracleContext {
-  readonly rules: NodeRules
+  readonly violations: ViolationLog
   readonly holdings: Holdings
-  readonly beliefs: Beliefs
+  readonly leases: LeaseChecker
   readonly clock: ReplicatedClock
   readonly world: World
 }
 
 export class Oracle {
-  readonly #rules: NodeRules
+  readonly #violations: ViolationLog
   readonly #holdings: Holdings
-  readonly #beliefs: Beliefs
+  readonly #leases: LeaseChecker
   readonly #clock: ReplicatedClock
   readonly #world: World
-  readonly book = new AccountBook()
-  readonly #spec = new LockSpec(undefined, this.book.limitsOf)
-  readonly #looks = new Looks()
+  readonly accountModel = new AccountModel()
+  readonly #spec = new LockSpec(undefined, this.accountModel.limitsOf)
+  readonly #reads = new ReadChecker()
   /** Entry i + 1 is at position i. */
   readonly #history: Array<Known> = []
   grants = 0
 
-  constructor({ beliefs, clock, holdings, rules, world }: OracleContext) {
-    this.#beliefs = beliefs
-    this.#rules = rules
+  constructor({ leases, clock, holdings, violations, world }: OracleContext) {
+    this.#leases = leases
+    this.#violations = violations
     this.#holdings = holdings
     this.#clock = clock
     this.#world = world
@@ -69,7 +69,7 @@ export class Oracle {
         ...store,
         apply: (entry: Entry) => {
           const applied = store.apply(entry)
-          this.#rules.check("state machine safety", () => {
+          this.#violations.check("state machine safety", () => {
             if (entry.index <= last) throw new Error(`${node} applies entry ${entry.index} after entry ${last}`)
             last = entry.index
             this.#applied(node, entry, applied, accessIn(store, applied))
@@ -82,41 +82,41 @@ export class Oracle {
   }
 
   /** Checks the result of a read. `since` is the number of entries applied when the read was requested. */
-  seen(lock: string, view: Seen, since: number): void {
-    const fault = this.#looks.fault(lock, view, since, this.length)
-    if (fault !== undefined) this.#rules.breaks(`linearizable reads: ${fault}`)
+  seen(lock: string, view: ObservedLock, since: number): void {
+    const fault = this.#reads.fault(lock, view, since, this.length)
+    if (fault !== undefined) this.#violations.report(`linearizable reads: ${fault}`)
   }
 
-  #applied(node: string, entry: Entry, { access: answered = [], settled }: Applied, access: string): void {
+  #applied(node: string, entry: Entry, { access: accessReplies = [], settled }: Applied, access: string): void {
     const { index } = entry
     const known = this.#history[index - 1]
-    if (this.#world.committed[index - 1] !== this.#world.oneOf(entry)) {
+    if (this.#world.committed[index - 1] !== this.#world.canonical(entry)) {
       throw new Error(`${node} applies an entry ${index} that differs from the committed one`)
     }
-    if (known === undefined) return this.#first(node, entry, { settled, access }, answered)
+    if (known === undefined) return this.#first(node, entry, { settled, access }, accessReplies)
     if (known.access !== access) throw new Error(`${node} diverges in keys or permissions at entry ${index}`)
     if (!isSame(known.settled, settled)) throw new Error(`${node} diverges in its replies to entry ${index}`)
   }
 
-  #first(node: string, entry: Entry, known: Known, answered: NonNullable<Applied["access"]>): void {
+  #first(node: string, entry: Entry, known: Known, accessReplies: NonNullable<Applied["access"]>): void {
     const { settled } = known
     if (this.#history.length !== entry.index - 1) throw new Error(`${node} applies ${entry.index} over a gap`)
     this.#history.push(known)
-    if (founds(entry)) this.book.founded()
+    if (founds(entry)) this.accountModel.founded()
     const { access: changes = [], commands }: Codec.Batch = entry.payload._tag === "Command"
       ? Codec.batch.decode(entry.payload.bytes)
       : { commands: [], note: undefined }
-    const expected = this.#spec.apply(entry.time, commands, this.book.apply(changes, answered))
+    const expected = this.#spec.apply(entry.time, commands, this.accountModel.apply(changes, accessReplies))
     this.grants += settled.filter(({ reply }) => reply._tag === "Granted").length
     if (!isSame(withoutReads(settled), expected)) {
-      throw new Error(wrongAnswers(entry.index, commands, settled, expected))
+      throw new Error(describeMismatch(entry.index, commands, settled, expected))
     }
-    this.#beliefs.committed(commands, settled, this.#clock.madeAt(entry) ?? Infinity)
-    for (const name of new Set([...this.#looks.names, ...this.#spec.lockNames()])) {
-      this.#looks.note(entry.index, name, this.#spec.lock(name))
+    this.#leases.committed(commands, settled, this.#clock.madeAt(entry) ?? Infinity)
+    for (const name of new Set([...this.#reads.names, ...this.#spec.lockNames()])) {
+      this.#reads.note(entry.index, name, this.#spec.lock(name))
     }
     const isHeld = (lock: string, token: number) => this.#spec.check(lock, token)
-    this.#beliefs.ended(isHeld)
+    this.#leases.ended(isHeld)
     this.#holdings.expectHeld(isHeld)
   }
 }

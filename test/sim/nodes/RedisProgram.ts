@@ -19,7 +19,7 @@ import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Holding } from "../../../src/sim/Holdings.ts"
 import { callerOf } from "./ClientAuth.ts"
 import { bytesFrom, limits, type Running } from "./NodeHost.ts"
-import type { WalkInContext } from "./SessionlessClient.ts"
+import type { SessionlessContext } from "./SessionlessClient.ts"
 
 /**
  * With a second key, the script acquires the first lock only if the second is free. Without a TTL the lock never
@@ -44,20 +44,20 @@ interface Doubt {
   readonly value: string
 }
 
-interface Attempt extends WalkInContext {
+interface Attempt extends SessionlessContext {
   readonly value: string
   readonly doubts: Array<Doubt>
 }
 
 /** Acquires, extends and releases one lock of the pair after another, until the run ends. */
-export const runProgram = (context: WalkInContext): Effect.Effect<void> =>
+export const runProgram = (context: SessionlessContext): Effect.Effect<void> =>
   repeatAttempts(context, context.scenario.clients.thinkMillisMax, usePair)
 
 /** Polls for one lock and holds it briefly, so that its acquires often wait in the queue. */
-export const runPolling = (context: WalkInContext): Effect.Effect<void> => repeatAttempts(context, 50, useSingle)
+export const runPolling = (context: SessionlessContext): Effect.Effect<void> => repeatAttempts(context, 50, useSingle)
 
 const repeatAttempts = (
-  context: WalkInContext,
+  context: SessionlessContext,
   thinkMillisMax: number,
   use: (attempt: Attempt) => Effect.Effect<void>
 ) =>
@@ -91,11 +91,16 @@ const release = (attempt: Attempt, lock: string) =>
     until: (reply) => reply !== noReply
   })
 
-const hold = ({ holdings, host, now, rules, tally }: Attempt, name: string, token: number, until: () => number) => {
-  tally.redisLocks += 1
+const hold = (
+  { holdings, host, now, violations, stats }: Attempt,
+  name: string,
+  token: number,
+  until: () => number
+) => {
+  stats.redisLocks += 1
   const lock = { lock: LockName.make(name), owner: "", mode: "exclusive", permits: 1 } as const
   const holding: Holding = { ...lock, client: host.name, token, until, isOver: false }
-  if (until() > now()) rules.check("mutual exclusion", () => holdings.begin(holding))
+  if (until() > now()) violations.check("mutual exclusion", () => holdings.begin(holding))
   return holding
 }
 
@@ -104,7 +109,7 @@ const leaseEnd = ({ host }: Attempt, sentAt: number, ttl: number | null): number
   ttl === null ? Infinity : sentAt + 0.9 * ttl / host.clock.rate
 
 const useSingle = Effect.fnUntraced(function*(attempt: Attempt) {
-  const { doubts, host, now, rng, rules, scenario: { clients: { ttlMillis } }, value } = attempt
+  const { doubts, host, now, rng, violations, scenario: { clients: { ttlMillis } }, value } = attempt
   const [doubtsBefore, until] = [doubts.length, leaseEnd(attempt, now(), ttlMillis)]
   const token = yield* tryAcquire(attempt, [single], ttlMillis)
   if (token > 0) {
@@ -114,14 +119,14 @@ const useSingle = Effect.fnUntraced(function*(attempt: Attempt) {
   } else if (doubts.length === doubtsBefore) {
     yield* Effect.sleep(Math.ceil(rng.next() * 50))
     const holder = yield* send(attempt, "GET", single)
-    if (holder === value) rules.breaks(`${host.name} holds ${single} after the reply "not acquired"`)
+    if (holder === value) violations.report(`${host.name} holds ${single} after the reply "not acquired"`)
     return
   }
   yield* release(attempt, single)
 })
 
 const usePair = Effect.fnUntraced(function*(attempt: Attempt) {
-  const { doubts, holdings, host, now, rng, rules, scenario: { clients: { holdMillisMax, ttlMillis } }, value } =
+  const { doubts, holdings, host, now, rng, violations, scenario: { clients: { holdMillisMax, ttlMillis } }, value } =
     attempt
   const names = rng.chance(0.5) ? pair : pair.toReversed()
   const [own = "", other = ""] = names
@@ -132,10 +137,10 @@ const usePair = Effect.fnUntraced(function*(attempt: Attempt) {
   if (token === 0) return doubts.length > doubtsBefore ? yield* Effect.asVoid(release(attempt, own)) : undefined
   const holding = hold(attempt, own, token, () => until)
   const [rival] = holdings.holdersOf(LockName.make(other))
-  if (until > now() && rival !== undefined) rules.breaks(`${host.name} holds ${own} while ${rival} holds ${other}`)
+  if (until > now() && rival !== undefined) violations.report(`${host.name} holds ${own} while ${rival} holds ${other}`)
   // A retry with the same value must not be granted the lock again.
   if (rng.chance(0.3) && (yield* tryAcquire(attempt, names, ttl)) > 0) {
-    if (until > now()) rules.breaks(`${host.name} is granted ${own} a second time`)
+    if (until > now()) violations.report(`${host.name} is granted ${own} a second time`)
   }
   yield* Effect.sleep(Math.ceil(rng.next() * ttlMillis))
   const extendedAt = now()
@@ -151,21 +156,21 @@ const usePair = Effect.fnUntraced(function*(attempt: Attempt) {
 const noReply = Symbol("no reply")
 
 /** Sends one command to a random node. After a random delay another command arrives, which ends a wait in the queue. */
-const send = Effect.fnUntraced(function*(context: WalkInContext, ...words: ReadonlyArray<string>) {
+const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: ReadonlyArray<string>) {
   const { cluster: { up }, rng, scenario: { clients } } = context
   if (up.length === 0) return noReply
   const dispatcher = yield* connect(context, pickAt(up, rng.next()))
   const pipeline = new Pipeline()
-  const response = dispatcher.execute(words, pipeline.start(0))
+  const response = dispatcher.execute(text, pipeline.start(0))
   const successor = Effect.delay(Effect.andThen(pipeline.ready, Effect.never), Math.ceil(rng.next() * 50))
   const reply = yield* Effect.timeoutOption(Effect.raceFirst(response, successor), clients.patienceMillis)
   return Option.isNone(reply) || reply.value instanceof RedisError ? noReply : reply.value
 })
 
-const connect = Effect.fnUntraced(function*({ host, keyring, rng }: WalkInContext, { doorway, node }: Running) {
+const connect = Effect.fnUntraced(function*({ host, keyring, rng }: SessionlessContext, { auth, node }: Running) {
   const client = makeClient(1, { host: "127.0.0.1", port: 6379 }, callerOf(keyring, host))
   const makeBackend = yield* ClusterBackend.make().pipe(
-    Effect.provideService(Locks, doorway.locks),
+    Effect.provideService(Locks, auth.locks),
     Effect.provideService(LocalNode, localNodeOf(node)),
     Effect.provideService(Limits, limits),
     Effect.provideService(SecureRandom.SecureRandom, SecureRandom.make(bytesFrom(rng)))

@@ -8,42 +8,44 @@ import type { Numbered, Position } from "../../../src/node/EventLog.ts"
 import type { StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost, Running } from "./NodeHost.ts"
-import type { NodeRules } from "./NodeRules.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
 
-interface Place {
-  readonly life: number
+interface Cursor {
+  readonly incarnation: number
   readonly after: Position
 }
 
-export class Agreement {
+export class ReplicaAgreement {
   readonly #cluster: NodeCluster
-  readonly #rules: NodeRules
+  readonly #violations: ViolationLog
   /** The events of each entry, as first reported by any node. */
-  readonly #told = new Map<number, string>()
+  readonly #reported = new Map<number, string>()
   /** How far each node's events have been read. */
-  readonly #places = new Map<string, Place>()
+  readonly #cursors = new Map<string, Cursor>()
   readonly #snapshots = new Map<number, string>()
 
-  constructor(cluster: NodeCluster, rules: NodeRules) {
+  constructor(cluster: NodeCluster, violations: ViolationLog) {
     this.#cluster = cluster
-    this.#rules = rules
+    this.#violations = violations
   }
 
-  look(): void {
+  check(): void {
     for (const host of this.#cluster.hosts) if (host.running) this.#read(host, host.running)
   }
 
-  #read({ id, life }: NodeHost, { node }: Running): void {
-    const known = this.#places.get(id)
-    const { after } = known?.life === life ? known : { after: { index: 1, n: 0 } }
+  #read({ id, incarnation }: NodeHost, { node }: Running): void {
+    const known = this.#cursors.get(id)
+    const { after } = known?.incarnation === incarnation ? known : { after: { index: 1, n: 0 } }
     const { events, missing, upTo } = node.events.read(after, Infinity)
-    this.#places.set(id, { life, after: upTo })
+    this.#cursors.set(id, { incarnation, after: upTo })
     if (missing !== null) return
     for (let index = after.index; index < upTo.index; index++) {
-      const words = wordsOf(events.filter(({ position }) => position.index === index))
-      const first = this.#told.get(index)
-      if (first === undefined) this.#told.set(index, words)
-      else if (first !== words) this.#rules.breaks(`${id} reports for entry ${index}: ${words}; another node: ${first}`)
+      const text = describe(events.filter(({ position }) => position.index === index))
+      const first = this.#reported.get(index)
+      if (first === undefined) this.#reported.set(index, text)
+      else if (first !== text) {
+        this.#violations.report(`${id} reports for entry ${index}: ${text}; another node: ${first}`)
+      }
     }
   }
 
@@ -65,10 +67,10 @@ export class Agreement {
   #compare(id: string, { checksum, snapshot: { index } }: StoredSnapshot): void {
     const first = this.#snapshots.get(index)
     if (first === undefined) this.#snapshots.set(index, checksum)
-    else if (first !== checksum) this.#rules.breaks(`${id} has a diverging snapshot at entry ${index}`)
+    else if (first !== checksum) this.#violations.report(`${id} has a diverging snapshot at entry ${index}`)
   }
 }
 
 /** Omits the leader of a term, which only nodes that were running at the time know. */
-const wordsOf = (events: ReadonlyArray<Numbered>): string =>
+const describe = (events: ReadonlyArray<Numbered>): string =>
   JSON.stringify(events, (key, value) => key === "leaderId" || key === "position" ? undefined : value)

@@ -3,92 +3,104 @@
  * implicit session, renews it while the client waits, and restarts its TTL at the grant. The client measures its lease
  * from before it sent the request.
  */
-import * as InSession from "../../../src/server/InSession.ts"
 import { Clock, Effect, Option } from "effect"
 import type { Grant } from "../../../src/api/Locks.ts"
 import { CurrentCaller } from "../../../src/server/access/Caller.ts"
-import { drawTtl, drawWish, type SimWish } from "../../../src/sim/core/SimWish.ts"
+import * as InSession from "../../../src/server/InSession.ts"
+import { type AcquireSpec, drawAcquire, drawTtl } from "../../../src/sim/core/Workload.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Holding } from "../../../src/sim/Holdings.ts"
-import { isPunctual } from "../../../src/sim/Scenario.ts"
+import { isDriftBounded } from "../../../src/sim/Scenario.ts"
 import { callerOf } from "./ClientAuth.ts"
-import type { VisitorContext } from "./LibraryClient.ts"
+import type { ProgramContext } from "./LibraryClient.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { Running } from "./NodeHost.ts"
 
-export interface WalkInContext extends VisitorContext {
+export interface SessionlessContext extends ProgramContext {
   readonly cluster: NodeCluster
   /** Sessions that have leaked to other clients. */
-  readonly loot: Array<Loot>
+  readonly leaked: Array<LeakedSession>
 }
 
 /** Acquires locks until the run closes. */
-export const walkIn = (context: WalkInContext): Effect.Effect<void> =>
+export const runSessionless = (context: SessionlessContext): Effect.Effect<void> =>
   Effect.gen(function*() {
     const { isClosing, rng, scenario: { clients } } = context
     for (let visits = 1; !isClosing(); visits++) {
       yield* Effect.sleep(Math.ceil(rng.next() * clients.thinkMillisMax) + 10)
-      const node = someone(context)
+      const node = pickNode(context)
       if (node === undefined) continue
       const caller = callerOf(context.keyring, context.host)
-      const { guard, letsIn } = node.doorway
-      if (guard !== null && !(yield* letsIn(caller))) continue
-      const visit = enter(context, node, drawWish(rng, context.scenario, visits))
-      yield* Effect.provideService(visit, CurrentCaller, caller)
-      if (guard !== null) yield* Effect.provideService(misuse(context, node), CurrentCaller, caller)
+      const { guard, authenticate } = node.auth
+      if (guard !== null && !(yield* authenticate(caller))) continue
+      const attempt = acquireAndHold(context, node, drawAcquire(rng, context.scenario, visits))
+      yield* Effect.provideService(attempt, CurrentCaller, caller)
+      if (guard !== null) yield* Effect.provideService(useLeakedSession(context, node), CurrentCaller, caller)
     }
   }).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
 
-const someone = ({ cluster: { up }, rng }: WalkInContext): Running | undefined =>
+const pickNode = ({ cluster: { up }, rng }: SessionlessContext): Running | undefined =>
   up.length > 0 ? pickAt(up, rng.next()) : undefined
 
 /** A crashed node never responds. A client that disconnects cancels its attempt. */
-const enter = Effect.fnUntraced(function*(context: WalkInContext, { doorway: { locks } }: Running, wish: SimWish) {
-  const { host, rng, scenario: { clients }, tally } = context
-  const sentAt = yield* realMillis(context)
-  const { lock, maxHoldMs: _, ...others } = wish
-  const asked = locks.acquire(lock, {
-    ...others,
-    ttlMs: clients.ttlMillis,
-    label: host.name,
-    waitMs: rng.chance(0.3) ? 0 : wish.waitMs
-  })
-  const patience = rng.chance(clients.cancelRate) ? rng.next() * clients.waitMillisMax : wish.waitMs + 3000
-  const answer = yield* Effect.timeoutOption(Effect.option(asked), Math.ceil(patience) + 1)
-  if (Option.isNone(answer)) tally.hangUps += 1
-  const grant = Option.getOrUndefined(Option.flatten(answer))
-  if (grant !== undefined) yield* hold(context, grant, wish, sentAt)
-})
-
-const hold = Effect.fnUntraced(function*(context: WalkInContext, grant: Grant, wish: SimWish, sentAt: number) {
-  const { chronicle, holdings, host, rng, rules, scenario: { clients }, tally } = context
-  const lease = { until: deadlineOf(context, sentAt, clients.ttlMillis), ttlMillis: clients.ttlMillis }
-  tally.walkIns += 1
-  const { key } = yield* CurrentCaller
-  if (host.account !== null && key !== null) context.loot.push({ account: host.account, lock: wish.lock, ...grant })
-  if (lease.until > (yield* realMillis(context))) {
-    const holding: Holding = { ...wish, client: host.name, token: grant.token, until: () => lease.until, isOver: false }
-    rules.check("mutual exclusion", () => holdings.begin(holding))
-    if (chronicle.isKept) chronicle.note("grant", `${host.name} acquires ${wish.lock} with token ${grant.token}`)
-    for (let left = rng.next() * 2 * clients.holdMillisMax; left > 0; left -= clients.ttlMillis / 3) {
-      yield* Effect.sleep(Math.ceil(Math.min(left, clients.ttlMillis / 3)))
-      if (left > clients.ttlMillis / 3) yield* renew(context, grant, lease)
-    }
-    holding.isOver = true
+const acquireAndHold = Effect.fnUntraced(
+  function*(context: SessionlessContext, { auth: { locks } }: Running, params: AcquireSpec) {
+    const { host, rng, scenario: { clients }, stats } = context
+    const sentAt = yield* realMillis(context)
+    const { lock, maxHoldMs: _, ...others } = params
+    const request = locks.acquire(lock, {
+      ...others,
+      ttlMs: clients.ttlMillis,
+      label: host.name,
+      waitMs: rng.chance(0.3) ? 0 : params.waitMs
+    })
+    const timeoutMillis = rng.chance(clients.cancelRate) ? rng.next() * clients.waitMillisMax : params.waitMs + 3000
+    const answer = yield* Effect.timeoutOption(Effect.option(request), Math.ceil(timeoutMillis) + 1)
+    if (Option.isNone(answer)) stats.cancellations += 1
+    const grant = Option.getOrUndefined(Option.flatten(answer))
+    if (grant !== undefined) yield* hold(context, grant, params, sentAt)
   }
-  if (rng.chance(clients.vanishRate)) return
-  const node = someone(context)
-  if (node === undefined) return
-  const { locks } = node.doorway
-  const { session, token } = grant
-  const over: Effect.Effect<unknown, unknown> = isToStay(context, token)
-    ? InSession.renewAs(locks, { session, ttlMs: clients.ttlMillis, leaves: true })
-    : InSession.release(locks, wish.lock, { session, token })
-  yield* Effect.timeoutOption(Effect.option(over), 3000)
-})
+)
+
+const hold = Effect.fnUntraced(
+  function*(context: SessionlessContext, grant: Grant, params: AcquireSpec, sentAt: number) {
+    const { recorder, holdings, host, rng, violations, scenario: { clients }, stats } = context
+    const lease = { until: deadlineOf(context, sentAt, clients.ttlMillis), ttlMillis: clients.ttlMillis }
+    stats.sessionless += 1
+    const { key } = yield* CurrentCaller
+    if (host.account !== null && key !== null) {
+      context.leaked.push({ account: host.account, lock: params.lock, ...grant })
+    }
+    if (lease.until > (yield* realMillis(context))) {
+      const holding: Holding = {
+        ...params,
+        client: host.name,
+        token: grant.token,
+        until: () => lease.until,
+        isOver: false
+      }
+      violations.check("mutual exclusion", () => holdings.begin(holding))
+      if (recorder.isEnabled) recorder.note("grant", `${host.name} acquires ${params.lock} with token ${grant.token}`)
+      for (let left = rng.next() * 2 * clients.holdMillisMax; left > 0; left -= clients.ttlMillis / 3) {
+        yield* Effect.sleep(Math.ceil(Math.min(left, clients.ttlMillis / 3)))
+        if (left > clients.ttlMillis / 3) yield* renew(context, grant, lease)
+      }
+      holding.isOver = true
+    }
+    if (rng.chance(clients.vanishRate)) return
+    const node = pickNode(context)
+    if (node === undefined) return
+    const { locks } = node.auth
+    const { session, token } = grant
+    const over: Effect.Effect<unknown, unknown> = leavesLockHeld(context, token)
+      ? InSession.renewAs(locks, { session, ttlMs: clients.ttlMillis, leaves: true })
+      : InSession.release(locks, params.lock, { session, token })
+    yield* Effect.timeoutOption(Effect.option(over), 3000)
+  }
+)
 
 /** Some clients exit and leave the lock held. This draws no random number, so it does not perturb the run. */
-const isToStay = ({ scenario: { clients } }: WalkInContext, token: number): boolean =>
+const leavesLockHeld = ({ scenario: { clients } }: SessionlessContext, token: number): boolean =>
   clients.powerRate > 0 && token % 4 === 0
 
 interface Lease {
@@ -98,8 +110,8 @@ interface Lease {
 }
 
 /** Renews the session. Expiry before the client's local deadline is a violation. */
-const renew = Effect.fnUntraced(function*(context: WalkInContext, { session }: Grant, lease: Lease) {
-  const node = someone(context)
+const renew = Effect.fnUntraced(function*(context: SessionlessContext, { session }: Grant, lease: Lease) {
+  const node = pickNode(context)
   if (node === undefined) return
   const sentAt = yield* realMillis(context)
   const ttlMs = drawTtl(context.rng, context.scenario.clients)?.ttlMs
@@ -107,7 +119,7 @@ const renew = Effect.fnUntraced(function*(context: WalkInContext, { session }: G
     lease.ttlMillis = ttlMs
     lease.until = Math.min(lease.until, deadlineOf(context, sentAt, ttlMs))
   }
-  const { locks } = node.doorway
+  const { locks } = node.auth
   const renewed = Effect.exit<unknown, unknown, never>(
     ttlMs === undefined ? InSession.renew(locks, session) : InSession.renewAs(locks, { session, ttlMs })
   )
@@ -118,50 +130,53 @@ const renew = Effect.fnUntraced(function*(context: WalkInContext, { session }: G
     const early = lease.until - (yield* realMillis(context))
     // Without revocation notices, a force-release may end the whole session. So may the revocation of the client's
     // account.
-    const isPromised = isPunctual(context.scenario) && context.scenario.clients.powerRate === 0 &&
+    const isGuaranteed = isDriftBounded(context.scenario) && context.scenario.clients.powerRate === 0 &&
       context.host.account === null
-    if (early > 0 && isPromised) {
-      context.rules.breaks(`the session of ${context.host.name} ended ${Math.ceil(early)} ms before its deadline`)
+    if (early > 0 && isGuaranteed) {
+      context.violations.report(`the session of ${context.host.name} ended ${Math.ceil(early)} ms before its deadline`)
     }
     lease.until = 0
   }
 })
 
-const realMillis = ({ now }: WalkInContext) => Effect.sync(now)
+const realMillis = ({ now }: SessionlessContext) => Effect.sync(now)
 
 /** The client's own deadline, in real time. */
-const deadlineOf = ({ host }: WalkInContext, sentAt: number, ttlMillis: number): number =>
+const deadlineOf = ({ host }: SessionlessContext, sentAt: number, ttlMillis: number): number =>
   sentAt + (0.9 * ttlMillis) / host.clock.rate
 
-export interface Loot extends Pick<Grant, "session" | "token"> {
+export interface LeakedSession extends Pick<Grant, "session" | "token"> {
   readonly account: string
   readonly lock: string
 }
 
-interface Thief extends Pick<VisitorContext, "host" | "rng" | "rules" | "tally"> {
-  readonly loot: ReadonlyArray<Loot>
+interface Impostor extends Pick<ProgramContext, "host" | "rng" | "violations" | "stats"> {
+  readonly leaked: ReadonlyArray<LeakedSession>
 }
 
 /**
  * Uses another client's session ID, as if leaked from a terminal or a log, with the key of a different account or
  * without a key. The node must treat the session as nonexistent.
  */
-const misuse = (
-  { host, loot, rng, rules, tally }: Thief,
-  { doorway: { locks } }: Running
+const useLeakedSession = (
+  { host, leaked, rng, violations, stats }: Impostor,
+  { auth: { locks } }: Running
 ): Effect.Effect<void> => {
-  const foreign = loot.slice(-lootMax).filter(({ account }) => account !== host.account)
+  const foreign = leaked.slice(-leakedMax).filter(({ account }) => account !== host.account)
   if (foreign.length === 0) return Effect.void
   const { account, lock, session, token } = pickAt(foreign, rng.next())
   const used: Effect.Effect<unknown, unknown> = rng.chance(0.5)
     ? InSession.renew(locks, session)
     : InSession.release(locks, lock, { session, token })
-  tally.foreignUses += 1
-  const told = Effect.map(used, () => rules.breaks(`sessions: ${host.name} of ${host.account} uses a session of ${account}`))
-  return Effect.asVoid(Effect.timeoutOption(Effect.ignore(told), answerMillisMax))
+  stats.foreignUses += 1
+  const checked = Effect.map(
+    used,
+    () => violations.report(`sessions: ${host.name} of ${host.account} uses a session of ${account}`)
+  )
+  return Effect.asVoid(Effect.timeoutOption(Effect.ignore(checked), responseMillisMax))
 }
 
 /** Only the most recent sessions may still be open. */
-const lootMax = 5
+const leakedMax = 5
 
-const answerMillisMax = 1000
+const responseMillisMax = 1000

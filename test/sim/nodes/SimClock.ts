@@ -10,7 +10,7 @@ export class SimClock {
   readonly rate: number
   readonly #base: Clock.Clock
   #backMillis = 0
-  #stillUntil = 0
+  #pausedUntil = 0
 
   constructor(base: Clock.Clock, rate: number, wallOffMillis: number) {
     this.#base = base
@@ -29,8 +29,8 @@ export class SimClock {
   }
 
   /** Pauses the machine for this much real time. */
-  standStill(millis: number): void {
-    this.#stillUntil = Math.max(this.#stillUntil, this.#base.currentTimeMillisUnsafe() + millis)
+  pause(millis: number): void {
+    this.#pausedUntil = Math.max(this.#pausedUntil, this.#base.currentTimeMillisUnsafe() + millis)
   }
 
   /** A monotonic clock should never go backward, but a faulty one must not compromise safety. */
@@ -40,7 +40,7 @@ export class SimClock {
 
   /** Completes immediately, or when the machine's pause ends. */
   readonly awake: Effect.Effect<void> = Effect.suspend(() => {
-    const left = this.#stillUntil - this.#base.currentTimeMillisUnsafe()
+    const left = this.#pausedUntil - this.#base.currentTimeMillisUnsafe()
     return left > 0 ? Effect.andThen(this.#base.sleep(Duration.millis(left)), this.awake) : Effect.void
   })
 

@@ -10,22 +10,22 @@ import { TaskObserver } from "../../../src/node/TurnRunner.ts"
 import type { Action } from "../../../src/raft/Action.ts"
 import type { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
-import type { Rules } from "../../../src/sim/invariants/all.ts"
-import { type SimChronicle, tell } from "../../../src/sim/SimChronicle.ts"
+import type { InvariantChecker } from "../../../src/sim/invariants/all.ts"
+import { recordTurn, type SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import type { NodeHost } from "./NodeHost.ts"
-import type { NodeRules } from "./NodeRules.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
 
-export class Turns {
+export class TurnObserver {
   elections = 0
-  readonly #shared: Rules<NodeHost>
-  readonly #rules: NodeRules
-  readonly #chronicle: SimChronicle
+  readonly #shared: InvariantChecker<NodeHost>
+  readonly #violations: ViolationLog
+  readonly #recorder: SimRecorder
   readonly #elected: Array<NodeHost> = []
 
-  constructor(shared: Rules<NodeHost>, rules: NodeRules, chronicle: SimChronicle) {
+  constructor(shared: InvariantChecker<NodeHost>, violations: ViolationLog, recorder: SimRecorder) {
     this.#shared = shared
-    this.#rules = rules
-    this.#chronicle = chronicle
+    this.#violations = violations
+    this.#recorder = recorder
   }
 
   /** The nodes that became leader since the last call. */
@@ -35,10 +35,10 @@ export class Turns {
 
   /** Wraps the transport of the node's current incarnation, and provides the observer of its turns. */
   layer<R>(host: NodeHost, transport: Layer.Layer<Transport, never, R>): Layer.Layer<Transport, never, R> {
-    const { life } = host
+    const { incarnation } = host
     const see = (to: NodeId, messages: ReadonlyArray<PeerMessage>): void => {
       for (const message of messages) {
-        if (message._tag === "Raft") this.#rules.guard(() => this.#shared.sends(host, to, message.message))
+        if (message._tag === "Raft") this.#violations.guard(() => this.#shared.sends(host, to, message.message))
       }
     }
     const watched = Effect.map(
@@ -46,7 +46,7 @@ export class Turns {
       ({ open }) => Transport.of({ open: (options) => Effect.map(open(options), (links) => watchedLinks(links, see)) })
     )
     const watcher = (before: RaftState, task: Task): void => {
-      if (host.life === life) this.#rules.guard(() => this.#performs(host, before, task))
+      if (host.incarnation === incarnation) this.#violations.guard(() => this.#performs(host, before, task))
     }
     return Layer.merge(
       Layer.provide(Layer.effect(Transport, watched), transport),
@@ -72,7 +72,7 @@ export class Turns {
     for (const action of actions) {
       if (action._tag === "SendSnapshot") this.#shared.sends(host, action.to, action.message)
     }
-    if (this.#chronicle.isKept) tell(this.#chronicle, turn)
+    if (this.#recorder.isEnabled) recordTurn(this.#recorder, turn)
     if (before.role._tag === "Leader" || after.role._tag !== "Leader") return
     this.elections += 1
     this.#elected.push(host)

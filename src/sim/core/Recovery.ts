@@ -16,8 +16,8 @@ const recoveryMillisMax = 6000
 /** Waits until the cluster has recovered, and returns how long that took. */
 export const recover = (world: SimWorld, scenario: Scenario, schedule: Schedule, clients: SimClients): number => {
   const { nodes } = world
-  const mended = world.committed.length
-  const settled = () => world.committed.length > mended && nodes.every((node) => isSettled(world, node, mended))
+  const healedAt = world.committed.length
+  const settled = () => world.committed.length > healedAt && nodes.every((node) => isSettled(world, node, healedAt))
   if (!wait(schedule, recoveryMillisMax, settled)) throw new Error(`no recovery: ${nodes.map(describe).join("; ")}`)
   clients.close()
   const served = () => clients.haveLeft && nodes.every((node) => node.isUp)
@@ -59,12 +59,12 @@ const leaseMillisMax = (scenario: Scenario): number => {
 }
 
 /** Whether a member has committed past the healing, and a joining node has become a voter unless that is unsafe. */
-const isSettled = (world: SimWorld, { asks, disk, id, members, state }: SimNode, mended: number): boolean => {
+const isSettled = (world: SimWorld, { requestsJoin, disk, id, members, state }: SimNode, healedAt: number): boolean => {
   const known = world.configs.at(-1)?.membership.members ?? []
   const member = known.find(({ nodeId }) => nodeId === id)
   const isIn = member?.storeId === disk.storeId && (member.voter || isTooMany(world, known))
-  if (asks && members.length === 0 && !isIn) return false
-  return !member || (state?.commitIndex ?? 0) > mended
+  if (requestsJoin && members.length === 0 && !isIn) return false
+  return !member || (state?.commitIndex ?? 0) > healedAt
 }
 
 /** Whether, with one more voter, the existing voters that still have their disks would not form a majority. */

@@ -3,37 +3,37 @@
  * the disks is lost, so only losses that the cluster must survive are allowed.
  */
 import type { Membership, NodeId } from "../raft/Membership.ts"
-import { majorityOf, type Watched, type World } from "./World.ts"
+import { majorityOf, type ObservedNode, type World } from "./World.ts"
 
 /**
  * A disk without Raft state may always be lost. Any other disk may be lost if the remaining recorded stores form a
  * quorum in every membership that may be in effect. The node restarts without a member list, so it cannot bootstrap a
  * cluster.
  */
-export const mayLose = (world: World, node: Watched): boolean => {
+export const mayLose = (world: World, node: ObservedNode): boolean => {
   const others = world.nodes.filter((other) => other !== node)
-  const memberships = inForce(world)
-  const isKept = (membership: Membership): boolean =>
+  const memberships = effectiveMemberships(world)
+  const isSurvivable = (membership: Membership): boolean =>
     keepsMajority(membership, others) &&
     // A paused leader may promote a learner based on stale progress. Only learners are ever promoted.
-    (!hasIn(membership, node) || keepsMajority(withAllVoting(membership), others))
+    (!includes(membership, node) || keepsMajority(withAllVoting(membership), others))
   // A store counts as soon as a membership includes it, even while it is empty.
-  const counts = hasPromised(node) || memberships.some((membership) => hasIn(membership, node))
-  return !counts || (memberships.length > 0 && memberships.every(isKept))
+  const counts = hasRaftState(node) || memberships.some((membership) => includes(membership, node))
+  return !counts || (memberships.length > 0 && memberships.every(isSurvivable))
 }
 
-export const hasPromised = ({ disk }: Watched): boolean => disk.log.lastIndex > 0 || disk.hardState.term > 0
+export const hasRaftState = ({ disk }: ObservedNode): boolean => disk.log.lastIndex > 0 || disk.hardState.term > 0
 
 /** Whether all stores of the effective memberships still exist, ignoring one node. If so, that node may be removed. */
-export const isWhole = (world: World, but: NodeId): boolean =>
-  inForce(world).every(({ members }) =>
+export const hasAllStores = (world: World, but: NodeId): boolean =>
+  effectiveMemberships(world).every(({ members }) =>
     members.every(({ nodeId, storeId }) =>
       storeId === null || nodeId === but ||
       world.nodes.some(({ disk, id }) => id === nodeId && disk.storeId === storeId)
     )
   )
 
-const hasIn = ({ members }: Membership, { disk, id }: Watched): boolean =>
+const includes = ({ members }: Membership, { disk, id }: ObservedNode): boolean =>
   members.some(({ nodeId, storeId }) => nodeId === id && storeId === disk.storeId)
 
 const withAllVoting = (membership: Membership): Membership => ({
@@ -42,7 +42,7 @@ const withAllVoting = (membership: Membership): Membership => ({
 })
 
 /** The latest committed membership, and every later one that any node has. */
-const inForce = ({ configs, nodes }: World): ReadonlyArray<Membership> => {
+const effectiveMemberships = ({ configs, nodes }: World): ReadonlyArray<Membership> => {
   const latest = configs.at(-1)
   const later = nodes.flatMap(({ disk, state }) => [
     ...(state?.configs ?? []).filter(({ index }) => index > (latest?.index ?? 0)).map(({ membership }) => membership),
@@ -53,7 +53,7 @@ const inForce = ({ configs, nodes }: World): ReadonlyArray<Membership> => {
   return latest ? [latest.membership, ...later] : later
 }
 
-const keepsMajority = (membership: Membership, nodes: ReadonlyArray<Watched>): boolean =>
+const keepsMajority = (membership: Membership, nodes: ReadonlyArray<ObservedNode>): boolean =>
   membership.members.filter(({ nodeId, storeId, voter }) =>
     voter && nodes.some(({ disk, id }) => id === nodeId && disk.storeId === storeId)
   ).length >= majorityOf(membership)

@@ -4,7 +4,7 @@
  * and retries. Each node's state must also match the history, whether it was built from entries or from a snapshot.
  */
 import { LockSpec } from "../../spec/LockSpec.ts"
-import { broken, type Invariant, isSame } from "../World.ts"
+import { fail, type Invariant, isSame } from "../World.ts"
 import { commandsOf, SimMachine } from "./SimMachine.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { SimWorld } from "./SimWorld.ts"
@@ -15,12 +15,12 @@ export const make = ({ reference }: SimWorld): Invariant<SimNode> => {
   const history: Array<number> = [new SimMachine().hash]
   const check = ({ disk: { stored }, id, machine }: SimNode): void => {
     if (history[machine.index] !== machine.hash) {
-      broken(`${id} has replies up to entry ${machine.index} that differ from the history`)
+      fail(`${id} has replies up to entry ${machine.index} that differ from the history`)
     }
     if (stored === null) return
     const { image: { hash, index }, snapshot } = stored
-    if (history[index] !== hash) broken(`${id} has a snapshot at entry ${index} that differs from the history`)
-    if (index !== snapshot.index) broken(`${id} has snapshot data that does not match its metadata`)
+    if (history[index] !== hash) fail(`${id} has a snapshot at entry ${index} that differs from the history`)
+    if (index !== snapshot.index) fail(`${id} has snapshot data that does not match its metadata`)
   }
   return {
     name: "the specification",
@@ -29,19 +29,19 @@ export const make = ({ reference }: SimWorld): Invariant<SimNode> => {
       history.push(reference.hash)
       const commands = commandsOf(entry)
       const expected = spec.apply(entry.time, commands)
-      if (!isSame(given, expected)) broken(wrongAnswers(entry.index, commands, given, expected))
+      if (!isSame(given, expected)) fail(describeMismatch(entry.index, commands, given, expected))
     },
     turned: ({ node }) => check(node),
     restarted: (node) => {
       check(node)
       const { disk: { stored }, id, machine } = node
       if (stored && machine.table.digest() !== stored.image.digest) {
-        broken(`${id} restores a different state from the snapshot at ${stored.image.index}`)
+        fail(`${id} restores a different state from the snapshot at ${stored.image.index}`)
       }
     }
   }
 }
 
-export const wrongAnswers = (index: number, commands: unknown, given: unknown, expected: unknown): string =>
+export const describeMismatch = (index: number, commands: unknown, given: unknown, expected: unknown): string =>
   `entry ${index} has commands ${JSON.stringify(commands)} and replies ${JSON.stringify(given)}; ` +
   `expected ${JSON.stringify(expected)}`

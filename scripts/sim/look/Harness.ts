@@ -4,25 +4,25 @@
 import { Cause, Effect, Exit } from "effect"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
-import type { SimChronicle } from "../../../src/sim/SimChronicle.ts"
+import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
 import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
 
-export const drives = ["core", "node"] as const
-export type Drive = typeof drives[number]
+export const harnesses = ["core", "node"] as const
+export type Harness = typeof harnesses[number]
 
-type Note = (atMillis: number, ...told: Parameters<SimChronicle["note"]>) => void
+type Note = (atMillis: number, ...event: Parameters<SimRecorder["note"]>) => void
 
 /** Returns the violation, or null if the run passes. */
-export const run = async (drive: Drive, scenario: Scenario, note?: Note): Promise<Violation | null> => {
-  const chronicle = (now: () => number): SimChronicle => ({
-    isKept: note !== undefined,
-    note: (...told) => note?.(now(), ...told)
+export const run = async (harness: Harness, scenario: Scenario, note?: Note): Promise<Violation | null> => {
+  const recorder = (now: () => number): SimRecorder => ({
+    isEnabled: note !== undefined,
+    note: (...event) => note?.(now(), ...event)
   })
-  if (drive === "node") return violationOf(await Effect.runPromiseExit(simulateNodes(scenario, chronicle)))
+  if (harness === "node") return violationOf(await Effect.runPromiseExit(simulateNodes(scenario, recorder)))
   return violationOf(
     await Effect.runPromiseExit(
-      Effect.sync(() => simulate(scenario, { chronicle: (schedule) => chronicle(() => schedule.now) }))
+      Effect.sync(() => simulate(scenario, { recorder: (schedule) => recorder(() => schedule.now) }))
     )
   )
 }

@@ -17,7 +17,7 @@ interface Node {
   readonly offer: (event: Event) => void
 }
 
-export class SimTaking {
+export class SimSnapshotter {
   readonly #node: Node
   readonly #everyMillis: number
   readonly #rng: Rng
@@ -35,7 +35,7 @@ export class SimTaking {
 
   start(): void {
     this.#taken = undefined
-    this.#goOn()
+    this.#scheduleNext()
   }
 
   /** The snapshot that was completed since the last call. */
@@ -45,19 +45,19 @@ export class SimTaking {
     return taken
   }
 
-  #goOn(): void {
+  #scheduleNext(): void {
     if (this.#everyMillis > 0) this.#later(this.#everyMillis * (0.5 + this.#rng.next()), () => this.#take())
   }
 
   #take(): void {
     const { machine, state, syncMillisMax } = this.#node
-    if (!state || machine.index <= (state.snapshot?.index ?? 0)) return this.#goOn()
+    if (!state || machine.index <= (state.snapshot?.index ?? 0)) return this.#scheduleNext()
     const snapshot = snapshotAt(state, LogIndex.make(machine.index))
     const finish = machine.beginImage()
     this.#later(this.#rng.next() * syncMillisMax * 4, () => {
       this.#taken = { snapshot, image: finish() }
       this.#node.offer(Event.SnapshotTaken({ snapshot }))
-      this.#goOn()
+      this.#scheduleNext()
     })
   }
 }

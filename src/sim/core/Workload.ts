@@ -6,7 +6,7 @@ import { LockName } from "../../lock/Identifiers.ts"
 import type { Rng } from "../Rng.ts"
 import type { Clients, Scenario } from "../Scenario.ts"
 
-export interface SimWish {
+export interface AcquireSpec {
   readonly lock: LockName
   readonly owner: string
   readonly mode: "exclusive" | "shared"
@@ -19,7 +19,7 @@ export interface SimWish {
   readonly takeBackMs?: number
 }
 
-export const drawWish = (rng: Rng, { clients, seed }: Scenario, visit: number): SimWish => {
+export const drawAcquire = (rng: Rng, { clients, seed }: Scenario, visit: number): AcquireSpec => {
   const place = rng.between(0, clients.locks - 1)
   const kind = kinds[(place + seed) % kinds.length]!
   return {
@@ -30,7 +30,7 @@ export const drawWish = (rng: Rng, { clients, seed }: Scenario, visit: number): 
     waitMs: Math.floor(rng.next() * clients.waitMillisMax),
     lockDelayMs: rng.chance(0.2) ? 100 : 0,
     ...(rng.chance(0.2) ? { maxHoldMs: Math.ceil(clients.holdMillisMax * 1.5) } : {}),
-    ...(clients.powerRate > 0 ? drawPowers(rng, clients, kind, visit) : {})
+    ...(clients.powerRate > 0 ? drawAdvancedOptions(rng, clients, kind, visit) : {})
   }
 }
 
@@ -43,13 +43,13 @@ export const permitsMax = 4
  * Some acquires force-release the current holders, take several permits, or resize the semaphore. Some send 0 for
  * `takeBackMs`, as a program does for an unset field, which must not revoke anything.
  */
-const drawPowers = (
+const drawAdvancedOptions = (
   rng: Rng,
   clients: Clients,
   kind: (typeof kinds)[number],
   visit: number
-): Partial<SimWish> => {
-  const within = rng.chance(clients.powerRate) ? drawWithin(rng, clients) : undefined
+): Partial<AcquireSpec> => {
+  const within = rng.chance(clients.powerRate) ? drawGraceMillis(rng, clients) : undefined
   const takeBack = within === undefined ? {} : { takeBackMs: visit % 3 === 0 ? 0 : within }
   if (kind === "rw") return takeBack
   // A lock with a limit of 1 rejects a different limit unless it is idle.
@@ -64,7 +64,7 @@ const drawPowers = (
 }
 
 /** The grace period of a force-release. With 0, the holder may not notice that it has lost the lock. */
-export const drawWithin = (rng: Rng, { takesAtOnce, ttlMillis }: Clients): number =>
+export const drawGraceMillis = (rng: Rng, { takesAtOnce, ttlMillis }: Clients): number =>
   takesAtOnce && rng.chance(0.3) ? 0 : rng.between(1, Math.floor(1.5 * ttlMillis))
 
 /** Some renewals change the TTL, but never to more than the session's initial TTL. */

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { type Mutant, mutatedFile, sources } from "./Mutant.ts"
 
-export const plant = (mutant: Mutant): void => {
+export const inject = (mutant: Mutant): void => {
   const source = mutatedFile(mutant)
   const place = pathToFileURL(join(sources, mutant.file)).href
   registerHooks({

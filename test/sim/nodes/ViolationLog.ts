@@ -4,8 +4,8 @@
  */
 import { checked } from "../../../src/sim/Violation.ts"
 
-export class NodeRules {
-  #broken: Error | undefined
+export class ViolationLog {
+  #fail: Error | undefined
 
   /** Runs a check. Only the first failure is kept. */
   check(rule: string, check: () => void): void {
@@ -17,17 +17,17 @@ export class NodeRules {
     try {
       check()
     } catch (cause) {
-      this.#broken ??= cause instanceof Error ? cause : new Error(String(cause))
+      this.#fail ??= cause instanceof Error ? cause : new Error(String(cause))
     }
   }
 
   /** Records a violation. */
-  breaks(words: string): void {
-    this.#broken ??= new Error(words)
+  report(text: string): void {
+    this.#fail ??= new Error(text)
   }
 
   /** Throws the recorded failure, if there is one. */
   assert(): void {
-    if (this.#broken) throw this.#broken
+    if (this.#fail) throw this.#fail
   }
 }

@@ -3,9 +3,9 @@
  */
 import type { Member } from "../raft/Membership.ts"
 import { membersOf } from "../raft/RaftState.ts"
-import type { Turn, Watched } from "./World.ts"
+import type { ObservedNode, Turn } from "./World.ts"
 
-export type NoteKind =
+export type EventKind =
   | "start"
   | "crash"
   | "wipe"
@@ -25,49 +25,49 @@ export type NoteKind =
   | "notice"
   | "deadlock"
   | "client"
-  | "broken"
+  | "violation"
 
-export interface SimChronicle {
-  readonly note: (kind: NoteKind, text: string, node?: number) => void
+export interface SimRecorder {
+  readonly note: (kind: EventKind, text: string, node?: number) => void
   /** False if events are discarded. Callers then skip formatting them, which saves time. */
-  readonly isKept: boolean
+  readonly isEnabled: boolean
 }
 
-export const unread: SimChronicle = { note: () => {}, isKept: false }
+export const noRecorder: SimRecorder = { note: () => {}, isEnabled: false }
 
 /** Records what a turn changed: leadership, membership, and installed snapshots. */
-export const tell = (
-  chronicle: SimChronicle,
-  { actions, after, before, node: { at, id } }: Turn<Watched & { readonly at: number }>
+export const recordTurn = (
+  recorder: SimRecorder,
+  { actions, after, before, node: { at, id } }: Turn<ObservedNode & { readonly at: number }>
 ): void => {
   const [was, is] = [before.role._tag, after.role._tag]
   if (is === "Leader" && (was !== "Leader" || before.term !== after.term)) {
-    chronicle.note("lead", `${id} becomes leader of term ${after.term}`, at)
+    recorder.note("lead", `${id} becomes leader of term ${after.term}`, at)
   }
   if (was === "Leader" && is !== "Leader") {
     const why = after.term > before.term ? `saw term ${after.term}` : "lost its quorum"
-    chronicle.note("depose", `${id} steps down as leader of term ${before.term}: it ${why}`, at)
+    recorder.note("depose", `${id} steps down as leader of term ${before.term}: it ${why}`, at)
   }
   for (const action of actions) {
     if (action._tag === "InstallSnapshot") {
-      chronicle.note("snapshot", `${id} installs the leader's snapshot at entry ${action.snapshot.index}`, at)
+      recorder.note("snapshot", `${id} installs the leader's snapshot at entry ${action.snapshot.index}`, at)
     }
     if (action._tag !== "PersistEntries" || is !== "Leader") continue
     for (const { index, payload } of action.entries) {
       if (payload._tag !== "Config" || index === 1) continue
-      const words = changeOf(membersOf(before), payload.membership.members)
-      if (words !== "") chronicle.note("members", `${id} changes the membership: ${words}`, at)
+      const text = changeOf(membersOf(before), payload.membership.members)
+      if (text !== "") recorder.note("members", `${id} changes the membership: ${text}`, at)
     }
   }
 }
 
 const changeOf = (was: ReadonlyArray<Member>, is: ReadonlyArray<Member>): string => {
-  const words = is.flatMap(({ nodeId, storeId, voter }) => {
+  const text = is.flatMap(({ nodeId, storeId, voter }) => {
     const old = was.find((member) => member.nodeId === nodeId)
     if (!old) return [`${nodeId} joins as a learner`]
     if (voter !== old.voter) return [voter ? `${nodeId} becomes a voter` : `${nodeId} becomes a learner`]
     return storeId === old.storeId ? [] : [`the disk of ${nodeId} is recorded`]
   })
   const gone = was.filter(({ nodeId }) => !is.some((member) => member.nodeId === nodeId))
-  return [...words, ...gone.map(({ nodeId }) => `${nodeId} is removed`)].join(", ")
+  return [...text, ...gone.map(({ nodeId }) => `${nodeId} is removed`)].join(", ")
 }

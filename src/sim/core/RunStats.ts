@@ -12,7 +12,7 @@ import type { Counts } from "./SimClient.ts"
 import type { SimNetwork } from "./SimNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 
-export class Tally {
+export class RunStats {
   turns = 0
   elections = 0
   /** Leaders that stepped down while they were up. */
@@ -26,17 +26,17 @@ export class Tally {
   wipes = 0
   cuts = 0
   pauses = 0
-  stuckDisks = 0
+  diskFaults = 0
   clockSteps = 0
   /** Client activity and outcomes. */
   sessions = 0
   grants = 0
   releases = 0
-  hangUps = 0
+  cancellations = 0
   losses = 0
-  vanished = 0
+  clientCrashes = 0
   clientPauses = 0
-  takeBacks = 0
+  forceReleases = 0
   notices = 0
   deadlocks = 0
   /**
@@ -45,7 +45,7 @@ export class Tally {
   additions = 0
   promotions = 0
   demotions = 0
-  leavings = 0
+  departures = 0
   removals = 0
   transfers = 0
   handovers = 0
@@ -100,17 +100,17 @@ export class Tally {
   #appended(before: RaftState, { index, payload }: Entry): void {
     if (payload._tag !== "Config" || index === 1) return
     const [was, is] = [membersOf(before), payload.membership.members]
-    const change = is.length > was.length ? "additions" : is.length < was.length ? "leavings" : changeOf(was, is)
+    const change = is.length > was.length ? "additions" : is.length < was.length ? "departures" : changeOf(was, is)
     this[change] += 1
   }
 
   faulted(
-    { clockSteps, crashes, cuts, pauses, stuckDisks, wipes }: Faults,
+    { clockSteps, crashes, cuts, pauses, diskFaults, wipes }: Faults,
     { lost, repeated, transfersLost }: SimNetwork,
     nodes: ReadonlyArray<SimNode>
   ): void {
     const resets = nodes.reduce((sum, node) => sum + node.resets, 0)
-    Object.assign(this, { resets, crashes, cuts, pauses, stuckDisks, clockSteps, wipes, lost, repeated, transfersLost })
+    Object.assign(this, { resets, crashes, cuts, pauses, diskFaults, clockSteps, wipes, lost, repeated, transfersLost })
   }
 
   recovered(millis: number): void {
@@ -118,15 +118,16 @@ export class Tally {
   }
 
   clients(
-    { deadlocks, grants, hangUps, losses, notices, pauses, releases, sessions, takeBacks, vanished }: Counts
+    { deadlocks, grants, cancellations, losses, notices, pauses, releases, sessions, forceReleases, clientCrashes }:
+      Counts
   ): void {
-    Object.assign(this, { deadlocks, notices, takeBacks })
-    Object.assign(this, { grants, hangUps, losses, clientPauses: pauses, releases, sessions, vanished })
-    for (const count of [grants, hangUps, losses, pauses, releases, sessions, vanished]) this.#mix(count)
+    Object.assign(this, { deadlocks, notices, forceReleases })
+    Object.assign(this, { grants, cancellations, losses, clientPauses: pauses, releases, sessions, clientCrashes })
+    for (const count of [grants, cancellations, losses, pauses, releases, sessions, clientCrashes]) this.#mix(count)
   }
 
   /** Adds the counts of another run. */
-  add(other: Tally): void {
+  add(other: RunStats): void {
     for (const key of counted) this[key] += other[key]
     this.recoveryMillisMax = Math.max(this.recoveryMillisMax, other.recoveryMillisMax)
     this.#mix(other.hash)
@@ -168,22 +169,22 @@ const counted = [
   "wipes",
   "cuts",
   "pauses",
-  "stuckDisks",
+  "diskFaults",
   "clockSteps",
   "sessions",
   "grants",
   "releases",
-  "hangUps",
+  "cancellations",
   "losses",
-  "vanished",
+  "clientCrashes",
   "clientPauses",
-  "takeBacks",
+  "forceReleases",
   "notices",
   "deadlocks",
   "additions",
   "promotions",
   "demotions",
-  "leavings",
+  "departures",
   "removals",
   "transfers",
   "handovers",

@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { promisify } from "node:util"
 import { type Mutant, mutatedFile } from "./Mutant.ts"
 
-export interface Hunt {
+export interface MutantResult {
   readonly mutant: Mutant
   /** The first seed that detects the bug (0 for a test) and the violation, or null if the mutant survived. */
   readonly found: { readonly seed: number; readonly message: string } | null
@@ -16,11 +16,11 @@ export interface Hunt {
 }
 
 const run = promisify(execFile)
-const program = join(import.meta.dirname, "hunt", "main.ts")
+const program = join(import.meta.dirname, "worker", "main.ts")
 
-export const hunt = async (mutant: Mutant, millisMax: number): Promise<Hunt> => {
-  if (mutant.test !== undefined) return huntByTest(mutant, mutant.test)
-  const env = { ...process.env, HOLDFAST_MUTANT: mutant.name, HOLDFAST_HUNT_MILLIS: String(millisMax) }
+export const runMutant = async (mutant: Mutant, millisMax: number): Promise<MutantResult> => {
+  if (mutant.test !== undefined) return runWithTest(mutant, mutant.test)
+  const env = { ...process.env, HOLDFAST_MUTANT: mutant.name, HOLDFAST_MUTANT_MILLIS: String(millisMax) }
   const options = { env, timeout: 2 * millisMax + 30_000 }
   // A deadlocked run prints its result, but exits with one of Node's own exit codes.
   const { stdout } = await run(process.execPath, [program], options).catch((error: { readonly stdout?: string }) => {
@@ -34,7 +34,7 @@ const root = join(import.meta.dirname, "..", "..")
 const copied = ["src", "test", "scripts", "package.json", "tsconfig.json", "vitest.config.ts"]
 
 /** Vitest loads files itself, so the bug is injected into a copy of the project. */
-const huntByTest = async (mutant: Mutant, test: string): Promise<Hunt> => {
+const runWithTest = async (mutant: Mutant, test: string): Promise<MutantResult> => {
   const began = performance.now()
   const copy = await mkdtemp(join(tmpdir(), "holdfast-mutant-"))
   try {
@@ -52,17 +52,16 @@ const huntByTest = async (mutant: Mutant, test: string): Promise<Hunt> => {
   }
 }
 
-/** Hunts all of them, so many at a time, and tells each as it ends. */
-export const huntAll = async (
+/** Runs all mutants, `width` at a time, and reports each result as it arrives. */
+export const runMutants = async (
   mutants: ReadonlyArray<Mutant>,
-  options: { readonly millisMax: number; readonly width: number; readonly ended: (hunt: Hunt) => void }
+  options: { readonly millisMax: number; readonly width: number; readonly ended: (result: MutantResult) => void }
 ): Promise<void> => {
   const left = [...mutants]
   const work = async (): Promise<void> => {
     for (let mutant = left.shift(); mutant !== undefined; mutant = left.shift()) {
-      // One after the other is the point.
-      // Each worker runs its mutants sequentially.
-      options.ended(await hunt(mutant, options.millisMax))
+      // oxlint-disable-next-line no-await-in-loop -- each worker runs its mutants sequentially
+      options.ended(await runMutant(mutant, options.millisMax))
     }
   }
   await Promise.all(Array.from({ length: options.width }, work))

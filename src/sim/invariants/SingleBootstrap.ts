@@ -3,10 +3,10 @@
  * has log entries.
  */
 import type { Member } from "../../raft/Membership.ts"
-import { broken, type Invariant, type Watched, type World } from "../World.ts"
+import { fail, type Invariant, type ObservedNode, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
-  const named = (members: ReadonlyArray<Member>): ReadonlyArray<Watched> =>
+  const named = (members: ReadonlyArray<Member>): ReadonlyArray<ObservedNode> =>
     world.nodes.filter(({ id }) => members.some(({ nodeId }) => nodeId === id))
   return {
     name: "single bootstrap",
@@ -14,7 +14,7 @@ export const make = (world: World): Invariant => {
       if (before.log.lastIndex > 0 || after.role._tag !== "Leader") return
       const listed = named(node.members).flatMap(({ members }) => named(members))
       const old = listed.find((other) => other !== node && other.disk.log.lastIndex > 0)
-      if (old) broken(`${node.id} bootstraps a cluster, although ${old.id}, which it or a voter lists, has entries`)
+      if (old) fail(`${node.id} bootstraps a cluster, although ${old.id}, which it or a voter lists, has entries`)
     }
   }
 }
