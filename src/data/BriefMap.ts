@@ -1,10 +1,10 @@
 /**
- * A `Map` for entries that come and go quickly. It is replaced by a copy of itself now and then.
+ * A `Map` for short-lived entries, which periodically replaces itself with a copy.
  *
- * When V8 moves a `Map` into a larger or a cleaner table, the old table keeps a pointer to the new one. If the old one
- * has lived for long, V8 finds out only in a rare, full collection that nobody uses it. Until then all that later
- * tables refer to counts as used, too: every entry that was ever added survives, and the program stands still while V8
- * copies it. A copy has tables of its own, which no old table knows.
+ * When V8 grows or compacts a `Map`, the old table keeps a pointer to the new one. If the old table is long-lived, only
+ * a rare full collection discovers that it is garbage. Until then, everything that later tables reference also counts
+ * as live: every entry ever added survives, and the program pauses while V8 copies it. A copy has fresh tables that no
+ * old table points to.
  */
 export class BriefMap<K, V> {
   #map = new Map<K, V>()
@@ -32,7 +32,7 @@ export class BriefMap<K, V> {
     this.#map.set(key, value)
   }
 
-  /** Returns whether the key was there. */
+  /** Returns whether the key existed. */
   delete(key: K): boolean {
     return this.#map.delete(key)
   }
@@ -42,7 +42,7 @@ export class BriefMap<K, V> {
     this.#added = 0
   }
 
-  /** The keys, values and entries are in the order in which they were added. */
+  /** Keys, values and entries are iterated in insertion order. */
   keys(): MapIterator<K> {
     return this.#map.keys()
   }
@@ -56,5 +56,5 @@ export class BriefMap<K, V> {
   }
 }
 
-/** So a copy costs an addition next to nothing. */
+/** Keeps the amortized cost of copying negligible. */
 const addedMin = 32

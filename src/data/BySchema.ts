@@ -1,6 +1,6 @@
 /**
- * Writes values without a byte layout of their own among others that have one: a kind of 0, a length, and the bytes
- * of their schema.
+ * Embeds schema-encoded values among values with a custom byte layout. The encoding is a kind byte of 0, a length, and
+ * the schema's bytes.
  */
 import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"
@@ -9,12 +9,12 @@ import type { ByteWriter } from "./ByteWriter.ts"
 
 export const kindBySchema = 0
 
-/** A value whose fields are set while it is read. */
+/** A value whose fields are assigned during decoding. */
 export type Mutable<A> = { -readonly [Key in keyof A]: A[Key] }
 
 /**
- * `write` also writes the kind; before `read` the kind has been read already. Throws if the value does not fit the
- *   schema.
+ * `write` includes the kind byte, whereas `read` expects that it has already been consumed. Both throw if the value
+ * does not match the schema.
  */
 export const bySchema = <A, E>(schema: Schema.Codec<A, E>) => {
   const codec = SchemaBinary.toCodec(schema)

@@ -1,6 +1,6 @@
 /**
- * Reads what `ByteWriter` wrote. Every read is checked: if the bytes end too soon or contain what no writer writes,
- * it throws a `MalformedSnapshot`. It never fills in missing data.
+ * Decodes the output of `ByteWriter`. Every read is checked: truncated or invalid input throws `MalformedSnapshot`.
+ * Missing data is never filled in.
  */
 import { floatMark, longMark, shortMax } from "./ByteWriter.ts"
 
@@ -16,7 +16,7 @@ export class ByteReader {
   readonly #bytes: Uint8Array
   #at: number
 
-  /** Starts at the first byte, or after some that were read already. */
+  /** Starts reading at offset `from`. */
   constructor(bytes: Uint8Array, from = 0) {
     this.#bytes = bytes
     this.#at = from
@@ -38,7 +38,7 @@ export class ByteReader {
     return this.#long(first - longMark)
   }
 
-  /** A whole number of 0 or more: a count, a length, an order. */
+  /** A non-negative integer, such as a count, a length or an order. */
   count(): number {
     const value = this.number()
     if (!Number.isSafeInteger(value) || value < 0) throw new MalformedSnapshot(`${value} where a count should be`)
@@ -51,7 +51,7 @@ export class ByteReader {
     return header % 2 === 0 ? this.#narrowText(length) : this.#wideText(length)
   }
 
-  /** So many bytes, as a view and not as a copy. */
+  /** The next `length` bytes, as a view rather than a copy. */
   bytes(length: number): Uint8Array {
     this.#need(length)
     this.#at += length
@@ -101,11 +101,11 @@ export class ByteReader {
   }
 }
 
-/** 2^53 has seven bytes. */
+/** 2^53 fits in seven bytes. */
 const longBytesMax = 7
 
-// A string that is built piece by piece would be kept as a tree. So all its units are converted at once, in arrays
-// that are used again.
+// V8 stores a string built by repeated concatenation as a rope, so code units are converted in bulk, using reusable
+// arrays.
 const unitsAtOnce = 1_024
 const scratch: Array<Array<number> | undefined> = []
 

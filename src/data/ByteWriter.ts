@@ -1,9 +1,9 @@
 /**
- * Writes numbers and texts as short bytes that are the same on every machine. `ByteReader` reads them.
+ * A compact, platform-independent encoding of numbers and strings. `ByteReader` decodes it.
  *
- * A whole number below 240 is one byte; a longer one begins with a byte that says how many follow, highest first.
- * Other numbers are rare, and take the eight bytes of IEEE 754. A text is its length and its UTF-16 units, in one
- * byte each if they all fit, so every text comes back unchanged.
+ * A non-negative integer below 240 takes one byte. A larger one has a length byte followed by its big-endian bytes.
+ * Other numbers are rare, and use the eight bytes of IEEE 754. A string is its length followed by its UTF-16 code
+ * units, one byte each if all fit, so every string round-trips unchanged.
  */
 export class ByteWriter {
   #bytes = new Uint8Array(bytesAtFirst)
@@ -15,7 +15,7 @@ export class ByteWriter {
     this.#bytes[this.length++] = value
   }
 
-  /** Writes four bytes, highest first, at a place that was skipped before. */
+  /** Writes a big-endian 32-bit integer at an offset reserved earlier with `skip`. */
   uint32At(at: number, value: number): void {
     this.#view.setUint32(at, value)
   }
@@ -41,7 +41,7 @@ export class ByteWriter {
     const start = this.length
     this.number(text.length * 2)
     this.#reserve(text.length)
-    // Not fields: this runs for every letter of every entry.
+    // Locals are faster than fields, and this loop runs for every character of every entry.
     const bytes = this.#bytes
     let end = this.length
     for (let at = 0; at < text.length; at++) {
@@ -63,7 +63,7 @@ export class ByteWriter {
     return this.#bytes.subarray(start, this.length)
   }
 
-  /** A copy of everything that was written. Then the writer is empty. */
+  /** Returns a copy of everything written, and resets the writer. */
   take(): Uint8Array<ArrayBuffer> {
     const bytes = this.#bytes.slice(0, this.length)
     this.length = 0
@@ -97,7 +97,7 @@ export class ByteWriter {
   }
 }
 
-/** From here on the first byte says how many bytes follow, or that a float follows. */
+/** A first byte of this value or higher gives the number of bytes that follow, or marks a float. */
 export const shortMax = 240
 export const longMark = shortMax - 1
 export const floatMark = 0xff

@@ -1,10 +1,9 @@
 /**
- * CRC-32 (the polynomial of IEEE 802.3) of bytes that come in parts: `crc32(b, crc32(a))` is the checksum of `a`
- * followed by `b`.
+ * Incremental CRC-32 (IEEE 802.3 polynomial): `crc32(b, crc32(a))` is the checksum of `a` followed by `b`.
  *
- * It detects every flipped bit and every burst of up to 32 bits. It protects against accidents, not against attacks.
- * It is implemented here because this layer imports nothing of the machine. It takes eight bytes at a time (Kounavis
- * and Berry, 2005: "slicing-by-8"), because a node that starts has a hundred megabytes to check.
+ * It detects every single-bit error and every burst of up to 32 bits. It protects against accidents, not attacks. It is
+ * implemented here because this layer imports no platform modules. It processes eight bytes at a time (Kounavis and
+ * Berry, 2005: "slicing-by-8"), because a node may have a hundred megabytes to verify at startup.
  */
 export const crc32 = (bytes: Uint8Array, before = 0): number => {
   const end = bytes.length - bytes.length % 8
@@ -29,7 +28,7 @@ const remainderOf = (byte: number): number => {
   return rest
 }
 
-/** At 256 n + b: the remainder of byte b after n zero bytes. */
+/** Index 256 n + b holds the remainder of byte b followed by n zero bytes. */
 const slices = new Int32Array(0x800)
 for (let byte = 0; byte < 0x100; byte++) slices[byte] = remainderOf(byte)
 for (let at = 0x100; at < 0x800; at++) {

@@ -1,7 +1,8 @@
 /**
- * The rules of accounts: how much the sessions of one may have together, and what becomes of them when its keys end.
+ * Account rules: the limits on an account's sessions taken together, and what happens to those sessions when the
+ * account's keys are revoked.
  *
- * A release, a renewal and the end of a session are never limited: their refusal would cost locks.
+ * Releases, renewals and session ends are never limited, because rejecting them would lose locks.
  */
 import type { AccountLimits, AccountUse } from "./AccountUse.ts"
 import { leaveQueues } from "./Leaving.ts"
@@ -16,13 +17,13 @@ type Reached = Extract<LockReply, { readonly _tag: "LimitReached" }>
 const reached = (account: string, limit: keyof AccountLimits, count: number, max = Infinity): Reached | undefined =>
   count < max ? undefined : { _tag: "LimitReached", account, limit, max }
 
-/** Why the account can have no further session. */
+/** Returns `LimitReached` if the account may not open another session. */
 export const noMoreSessions = (state: LockState, account: string): Reached | undefined => {
   const limits = state.accounts.limitsOf(account)
   return limits && reached(account, "sessions", state.accounts.of(account)?.sessions ?? 0, limits.sessions)
 }
 
-/** Why the account can have no further claim. */
+/** Returns `LimitReached` if the account may not add another claim. */
 export const noMoreClaims = (
   state: LockState,
   use: AccountUse,
@@ -38,7 +39,7 @@ export const noMoreClaims = (
     (isFree || waitMs === 0 ? undefined : reached(use.name, "waiters", use.waits, limits.waiters))
 }
 
-/** The client of a session has proven its account only now. */
+/** Assigns an existing session to an account, once its client has authenticated. */
 export const giveTo = (state: LockState, session: Session, account: string): void => {
   const use = state.accounts.enter(account)
   use.holds += session.holds
@@ -49,16 +50,16 @@ export const giveTo = (state: LockState, session: Session, account: string): voi
   state.uses(3)
 }
 
-/** An account without keys. */
+/** An account that has no keys left. */
 export interface Revoked {
   readonly account: string
-  /** Who has revoked them. */
+  /** The caller that revoked the keys. */
   readonly by: string
-  /** Ends its grants at once: then only the fencing token protects what they are for. */
+  /** Ends the account's grants immediately. Only the fencing token then protects the locked resources. */
   readonly isNow: boolean
 }
 
-/** Its waiters leave, and its sessions are not renewed any more. What they hold ends with them. */
+/** Removes the account's waiters and stops renewing its sessions. Their grants end when the sessions do. */
 export const revoke = (state: LockState, { account, by, isNow }: Revoked): void => {
   if (state.accounts.of(account) === undefined) return
   const sessions = [...state.sessionOrder.from(0)].filter((session) => session.account === account)

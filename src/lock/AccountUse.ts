@@ -1,15 +1,15 @@
 /**
- * What the sessions of one account have in all. It follows from the sessions and claims, so no snapshot has it.
+ * Resource usage per account. It is derived from the sessions and claims, so snapshots omit it.
  */
-/** What is absent has no limit. */
+/** An absent field means unlimited. */
 export interface AccountLimits {
   readonly sessions?: number
-  /** Grants and waiters together, so that no waiter is granted more than the account may have. */
+  /** Counts both grants and waiters, so that granting a waiter cannot exceed the limit. */
   readonly locks?: number
   readonly waiters?: number
 }
 
-/** Undefined for who is no account, such as an operator with the cluster key. */
+/** Returns undefined for a caller that is not an account, such as an operator using the cluster key. */
 export type LimitsOf = (account: string) => AccountLimits | undefined
 
 export class AccountUse {
@@ -17,7 +17,7 @@ export class AccountUse {
   sessions = 0
   holds = 0
   waits = 0
-  /** What its sessions take, and its grants and waiters: see Records. */
+  /** Estimated memory of the account's sessions, and of its grants and waiters: see `Records`. */
   sessionBytes = 0
   claimBytes = 0
 
@@ -26,7 +26,7 @@ export class AccountUse {
   }
 }
 
-/** Of the accounts that have sessions. */
+/** The usage of every account that has a session. */
 export class AccountUses {
   readonly #byName = new Map<string, AccountUse>()
   limitsOf: LimitsOf = () => undefined
@@ -35,7 +35,7 @@ export class AccountUses {
     return this.#byName.get(name)
   }
 
-  /** One more session of the account. */
+  /** Counts a new session of the account. */
   enter(name: string): AccountUse {
     const use = this.#byName.get(name) ?? new AccountUse(name)
     this.#byName.set(name, use)
@@ -43,7 +43,7 @@ export class AccountUses {
     return use
   }
 
-  /** A session has ended. What it held keeps the record for as long as it takes to let go of it. */
+  /** Counts the end of a session. Its claims still reference the usage record until they have been removed. */
   leave(use: AccountUse): void {
     if (--use.sessions === 0) this.#byName.delete(use.name)
   }

@@ -1,10 +1,10 @@
 /**
- * The rules of an acquire. It is a copy, a retry, a contradiction, or a new claim; and it gets the lock, waits, or is
- * refused (product rules "Retry", "Exactly once", "Permits", "Order").
+ * Rules for `Acquire`. The command is a duplicate, a retry, a conflict or a new claim, and is granted, queued or
+ * rejected (product rules "Retry", "Exactly once", "Permits", "Order").
  *
- * A new claim always joins the queue. Then claims at the head of the queue are granted as far as possible, and a
- * claim that did not want to wait leaves again. So locks are granted in one place only, and no claim overtakes
- * another.
+ * A new claim always joins the queue. Claims are then granted from the head of the queue while they fit, and a
+ * non-blocking claim that was not granted is removed again. Locks are therefore granted in only one place, and no claim
+ * overtakes another.
  */
 import { noMoreClaims, noMoreSessions } from "./AccountRules.ts"
 import { Claim } from "./Claim.ts"
@@ -37,17 +37,17 @@ export const acquire = (state: LockState, command: Acquire): void => {
     return state.reply(command.request, expiredReply(state, command.session))
   }
   acquireIn(state, session, command)
-  // A minted session without a grant or a waiter is useless: its client never learns the id.
+  // An implicit session without a grant or a waiter is useless: its client never learns the ID.
   if (command.mint !== undefined && session.firstClaim === undefined) state.endSession(session, "closed")
 }
 
-/** A minted session can be used only for the lock for which it was minted. */
+/** An implicit session is valid only for the lock it was created for. */
 const usableSession = (state: LockState, command: Acquire): Session | undefined => {
   const session = state.sessions.get(command.session)
   return session?.boundTo === undefined || session.boundTo === command.lock ? session : undefined
 }
 
-/** A second copy of the command may join only the claim that the first copy made, and never makes another one. */
+/** Creates the implicit session. A duplicate may only join the original command's claim, never create another. */
 const mintedSession = (state: LockState, command: Acquire, mint: Mint): Session | undefined => {
   const session = state.sessions.get(command.session)
   if (session === undefined) return state.openSession(command.session, mint, command)
@@ -68,7 +68,7 @@ const acquireIn = (state: LockState, session: Session, command: Acquire): void =
   const limit = limitFor(present, claim, command)
   const conflict = conflictOf(present, claim, command, limit)
   if (conflict !== undefined) {
-    // If the `seq` already has a waiting claim, that claim decides its outcome.
+    // If the `seq` already has a waiting claim, that claim determines its outcome.
     if (recalled === undefined) state.note(session, seq, { kind: "ModeConflict", lock, owner, ...conflict })
     return state.reply(command.request, { _tag: "ModeConflict", ...conflict })
   }
@@ -79,7 +79,7 @@ const acquireIn = (state: LockState, session: Session, command: Acquire): void =
   enter(state, session, command)
 }
 
-/** Waiters whose `take` exceeds the new limit leave at once. */
+/** Changes the permit limit. Waiters whose `take` exceeds the new limit are rejected immediately. */
 const resize = (state: LockState, lock: Lock, permits: number): void => {
   if (permits === 1) return
   state.changing(lock).resize(permits)
@@ -95,7 +95,7 @@ const resize = (state: LockState, lock: Lock, permits: number): void => {
   state.wake()
 }
 
-/** The same `seq` gets the first outcome again. While its grant lasts, that is a retry like any other. */
+/** A repeated `seq` gets its original outcome. While the grant is still held, it is handled as an ordinary retry. */
 const replay = (
   state: LockState,
   session: Session,
@@ -124,9 +124,9 @@ const replyOf = (state: LockState, session: Session, outcome: AcquireOutcome): L
   }
 }
 
-/** The claim keeps its place and what it first asked for. Only the attempt and the end of the wait change. */
+/** The claim keeps its queue position and original parameters. Only the attempt, deadline and `holding` change. */
 const retry = (state: LockState, claim: Claim, command: Acquire): void => {
-  // A copy of the same attempt, sent again to a new leader, is no newer attempt and replaces nothing.
+  // A duplicate of the current attempt, resent to a new leader, does not supersede it.
   if (claim.attempt !== command.request) state.adopt(claim, command)
   else if (claim.phase === "waiting") return
   if (claim.phase === "held") return state.reply(command.request, grantedReply(claim, state.time))
@@ -159,30 +159,30 @@ const waitOrLeave = (state: LockState, claim: Claim, command: Acquire): void => 
   const circle = isKeeping ? circleOf(claim, (holder) => state.keeping.of(holder)) : undefined
   if (command.waitMs > 0 && circle === undefined) return state.waitUntil(claim, state.time + command.waitMs)
   state.leave(claim, circle === undefined ? { kind: "LockHeld" } : { kind: "Deadlock", circle })
-  // Claims behind it may have waited only because of it. They are served first, so that the reply shows the lock as
-  // it then is.
+  // This claim may have been blocking the claims behind it. Grant them first, so that the reply shows the resulting
+  // state of the lock.
   state.wake()
   const reply: LockReply = circle === undefined ? lockHeldReply(state, command.lock) : { _tag: "Deadlock", circle }
   state.reply(command.request, reply)
 }
 
-/** `shared` has no limit of its own: it counts as a limit of 1, like a lock with a single writer. */
+/** `shared` mode has no permit limit. It counts as a limit of 1, like a lock with a single writer. */
 const permitsOf = ({ wish }: Acquire): number => wish.mode === "shared" ? 1 : wish.permits
 
 /**
- * The limit that applies to this acquire; undefined if it contradicts the present one. A lock that is in use keeps
- * its limit unless the acquire has `resize`. A limit of 1 promises exclusive use, so it never changes.
+ * The permit limit that applies to this acquire, or undefined if it conflicts with the current limit. A lock in use
+ * keeps its limit unless the acquire sets `resize`. A limit of 1 guarantees exclusive use, so it never changes.
  */
 const limitFor = (lock: Lock | undefined, claim: Claim | undefined, command: Acquire): number | undefined => {
   const asked = permitsOf(command)
   if (lock === undefined || lock.permits === asked) return asked
   if (lock.permits === 1 || asked === 1) return undefined
-  // A copy of a command that was done already must not undo later changes.
+  // A duplicate of an applied command must not undo later resizes.
   if (command.wish.resize === true && claim?.attempt !== command.request) return asked
   return lock.isResized ? lock.permits : undefined
 }
 
-/** The mode and permits of the lock or of the claim, if they contradict the command. */
+/** The mode and permits of the lock or claim, if they conflict with the command. */
 const conflictOf = (
   lock: Lock | undefined,
   claim: Claim | undefined,

@@ -1,5 +1,5 @@
 /**
- * Adds a record to the tables of the state: a new one, or one from a snapshot.
+ * Inserts a record, either new or read from a snapshot, into the tables of the lock state.
  */
 import type { Claim } from "./Claim.ts"
 import type { Lock } from "./Lock.ts"

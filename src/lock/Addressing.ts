@@ -1,6 +1,6 @@
 /**
- * Commands as the leader writes them into the log. What depends on the releases of clients and nodes is decided here:
- * once written, a command has the same effect on every node.
+ * Rewrites a command into the form that the leader appends to the log. Everything that depends on client and node
+ * versions is decided here, so that a logged command has the same effect on every node.
  */
 import type { Claim } from "./Claim.ts"
 import { grantsOf, mayTake } from "./FreeRules.ts"
@@ -12,7 +12,7 @@ import { isDisowned } from "./Losses.ts"
 import { accountOf } from "./RoomRules.ts"
 import { asMeant, wishOf } from "./Wish.ts"
 
-/** In a closed cluster no account may harm the locks of another. In an open one, everybody may do everything. */
+/** With authentication enabled, no account may interfere with another's locks. Otherwise nothing is restricted. */
 export const addressed = (state: LockState, command: LockCommand, isClosed: boolean): LockCommand => {
   switch (command._tag) {
     case "RenewSession":
@@ -28,13 +28,15 @@ export const addressed = (state: LockState, command: LockCommand, isClosed: bool
   }
 }
 
-/** A session whose client has to learn by its end that it has lost a lock is not renewed: no session has this hash. */
+/**
+ * If a client can learn of a lost lock only through session expiry, its renewal gets a hash that matches no session.
+ */
 const renewalOf = (state: LockState, command: RenewSession): RenewSession => {
   const session = state.sessions.get(command.session)
   return session !== undefined && isDisowned(session) ? { ...command, session: "" as SessionHash } : command
 }
 
-/** Nodes of other releases pass on what their clients sent. */
+/** Normalizes `takeBackMs`, because nodes of other releases forward it as their clients sent it. */
 const acquireOf = (state: LockState, command: Acquire): Acquire => {
   const { takeBackMs } = command.wish
   if (takeBackMs === undefined) return command
@@ -44,8 +46,8 @@ const acquireOf = (state: LockState, command: Acquire): Acquire => {
 }
 
 /**
- * A caller keeps only grants of its own account. If it could name others, it could make their holders look stuck, and
- * acquires that wait for them would fail. All callers without a key are one account here.
+ * Restricts `holding` to grants of the caller's own account. Otherwise a caller could make other holders appear
+ * deadlocked, and acquires waiting for them would fail. All unauthenticated callers count as one account.
  */
 const keepingOwn = (state: LockState, command: Acquire): Acquire => {
   const { holding } = command.wish
@@ -60,7 +62,7 @@ const keepingOwn = (state: LockState, command: Acquire): Acquire => {
     : { ...command, wish: wishOf({ ...command.wish, holding: holding.filter(isOwn) }) }
 }
 
-/** It gets the token if there is only one holder, so that a copy does not take the lock from the next one. */
+/** Adds the token if exactly one holder matches, so that a duplicate cannot force-release the next holder. */
 const freeOf = (state: LockState, command: Free): Free => {
   const holders = holdersOf(state, command)
   const told = toldOf(holders)
@@ -68,14 +70,14 @@ const freeOf = (state: LockState, command: Free): Free => {
   const [holder, another] = meant
   if (holder === undefined || another !== undefined) return { ...command, ...told }
   const addressed = { ...command, ...told, token: holder.token! }
-  // A caller that may not end the other locks of a session must not take one of them at once either, if the holder's
-  // client hears of it only by the end of the session. Nodes of earlier releases refuse that only if some time is
-  // given.
+  // If the holder's client can learn of the loss only through session expiry, the session's other locks end too. A
+  // caller that may not end those must be rejected even for an immediate force-release. Nodes of earlier releases
+  // reject it only if `withinMs` is positive.
   const isRefused = command.withinMs === 0 && command.dryRun !== true && !mayTake(holder, { ...addressed, withinMs: 1 })
   return isRefused ? { ...addressed, withinMs: 1 } : addressed
 }
 
-/** Of a grant that ends before this entry nothing is left to release, also if the same owner has a later one. */
+/** Resolves `ownToken`. If that grant ends before this entry applies, a later grant of the same owner is unaffected. */
 const releaseOf = (state: LockState, command: Release): Release => {
   const token = claim(state, command.lock, command.session, command.owner ?? "")?.token ?? null
   return token === null ? command : { ...command, token }
@@ -86,7 +88,10 @@ const holdersOf = (state: LockState, { lock }: Acquire | Free): ReadonlyArray<Cl
   return present === undefined ? [] : grantsOf(present)
 }
 
-/** The holders that understand notices, as the leader knows them; and all are to be told until they have answered. */
+/**
+ * Lists the holders that, to the leader's knowledge, support revocation notices. `tells` repeats each notice until the
+ * client acknowledges it.
+ */
 const toldOf = (holders: ReadonlyArray<Claim>): { readonly hearing: Array<FencingToken>; readonly tells: true } => ({
   hearing: holders.filter(({ session }) => session.hears).map(({ token }) => token!),
   tells: true

@@ -1,18 +1,18 @@
 /**
- * The lock state of a new cluster that is made from a backup.
+ * The lock state of a new cluster restored from a backup.
  *
- * The old cluster went on after the backup, and may still be running. So in the new one all sessions have ended and
- * all locks are free, except for grants that outlast the old cluster. Tokens begin above any that it can have given
- * since. No lock is granted until every holder of the backup must have noticed that
- * its lease is over. That time has passed in full at its last millisecond, because the new cluster's clock begins at a
- * whole one.
+ * The old cluster kept running after the backup, and may still be running. In the new cluster, all sessions have
+ * therefore ended and all locks are free, except for grants that outlast the old cluster. Tokens start above any that
+ * the old cluster can have issued since. No lock is granted until every holder in the backup must have noticed that its
+ * lease expired. That delay has fully elapsed at its last millisecond, because the new cluster's clock starts at a
+ * whole millisecond.
  */
 import type { Lock } from "./Lock.ts"
 import { LockState } from "./LockState.ts"
 import { keepOutlasting, outlasts } from "./Outlasting.ts"
 
 export interface RestoreOptions {
-  /** Where the new cluster's clock begins, unless the backup's clock is further. */
+  /** The start time of the new cluster's clock, unless the backup's clock is later. */
   readonly time: number
   /** A token that the old cluster is known to have reached; 0 if none is known. */
   readonly tokensAbove: number
@@ -20,16 +20,16 @@ export interface RestoreOptions {
   readonly grantNow: boolean
 }
 
-/** What the restore reports. */
+/** Summary of a restore. */
 export interface AfterRestore {
   readonly sessionsEnded: number
   readonly locksFreed: number
-  /** They are held without an end, or stay taken after their work. */
+  /** Locks that are held without expiry, or kept for their minimum hold. */
   readonly locksKept: number
   readonly tokensBefore: number
-  /** The first grant has the next token. */
+  /** The first grant gets the token after this one. */
   readonly tokensFrom: number
-  /** For how long no lock is granted, counted from the start of the new cluster, on its replicated clock. */
+  /** How long grants are withheld, measured on the replicated clock from the start of the new cluster. */
   readonly grantsAfterMillis: number
 }
 
@@ -55,7 +55,7 @@ export const afterRestore = (backup: LockState, options: RestoreOptions): readon
   }]
 }
 
-// The old cluster cannot use up a whole range of tokens in any realistic time.
+// The old cluster cannot exhaust a whole range of tokens in any realistic time.
 const nextRange = (token: number): number => {
   const next = (Math.floor(token / tokensPerRange) + 1) * tokensPerRange
   if (Number.isSafeInteger(token) && token >= 0 && next < tokensEnd) return next
@@ -72,8 +72,8 @@ const longestTtl = (backup: LockState): number => {
 }
 
 /**
- * After a snapshot is loaded: collects the locks that wait for `grantsAfter`. `locks` has all locks, in the order of
- * their creation.
+ * Collects the locks that are waiting for `grantsAfter` after a snapshot is loaded. `locks` lists all locks in creation
+ * order.
  */
 export const holdBack = (state: LockState, locks: ReadonlyArray<Lock>): void => {
   if (state.grantsAfter === 0) return
@@ -81,8 +81,8 @@ export const holdBack = (state: LockState, locks: ReadonlyArray<Lock>): void => 
 }
 
 /**
- * Grants the locks that only `grantsAfter` had held back, in the order of their first requests. There may be very
- * many, so each entry grants a part of them.
+ * Grants the locks that were blocked only by `grantsAfter`, in the order they were first requested. There may be very
+ * many, so each entry grants one batch.
  */
 export const serveHeldBack = (state: LockState): void => {
   if (state.time < state.grantsAfter) return
@@ -91,5 +91,5 @@ export const serveHeldBack = (state: LockState): void => {
   }
 }
 
-/** The most locks for one entry, which takes a few milliseconds. */
+/** The batch size per entry. A full batch takes a few milliseconds. */
 const servedMax = 1_000

@@ -1,7 +1,7 @@
 /**
- * Records what happens to locks: as events of the entry that is being applied, and as history when a grant is over.
+ * Records lock activity: events for the entry being applied, and history for grants that have ended.
  *
- * It reads claims and changes nothing that the rules depend on. An event is recorded before its claim is removed.
+ * It only reads claims, and changes nothing that the rules depend on. An event is recorded before its claim is removed.
  */
 import type { Claim, Notice } from "./Claim.ts"
 import { type EndReason, losses } from "./EndReason.ts"
@@ -9,16 +9,16 @@ import type { LockEvent } from "./LockEvent.ts"
 import { provenBy } from "./LockFacts.ts"
 import { LockHistory } from "./LockHistory.ts"
 
-/** What the leader adds to an entry beside the commands. No rule depends on it. */
+/** Metadata that the leader adds to an entry's commands. No rule depends on it. */
 export interface Note {
-  /** The wall-clock time in milliseconds of Unix time. It may go back. */
+  /** The wall-clock time in Unix milliseconds. It is not monotonic. */
   readonly wallMillis: number
-  /** How many ended grants are remembered in all. */
+  /** The total number of ended grants to keep in the history. */
   readonly historyMax: number
 }
 
 export class Chronicle {
-  /** From the latest entry that had it; 0 before. */
+  /** Taken from the latest entry that had a note; initially 0. */
   wallMillis = 0
   history = new LockHistory()
   #events: Array<LockEvent> = []
@@ -35,28 +35,28 @@ export class Chronicle {
     return events
   }
 
-  /** A claim that began to wait at `since` has been granted. */
+  /** Records the grant of a claim that started waiting at `since`. */
   granted(claim: Claim, since: number): void {
     claim.grantedWall = this.wallMillis
     this.#tell("granted", claim, null, claim.since - since)
   }
 
-  /** A claim waits, and its acquire has no answer yet. */
+  /** Records that a claim is waiting and its acquire is still unanswered. */
   queued(claim: Claim): void {
     this.#tell("queued", claim, null, 0)
   }
 
-  /** A holder is asked to release its grant, which ends after `endsInMs` at the latest. */
+  /** Records a revocation notice. The grant ends within `endsInMs`. */
   noticed(claim: Claim, notice: Notice, endsInMs: number): void {
     this.#tell("notice", claim, null, endsInMs, { notice })
   }
 
-  /** A holder has changed what others read beside it. */
+  /** Records that a holder changed the lock's value. */
   changed(claim: Claim): void {
     this.#tell("changed", claim, null, 0)
   }
 
-  /** A claim is about to end. That is an event only if an earlier event has reported the claim. */
+  /** Records that a claim is about to end. Emits an event only if an earlier event reported the claim. */
   ended(claim: Claim, reason: EndReason, time: number): void {
     const millis = time - claim.since
     if (claim.phase !== "held") {
@@ -81,7 +81,7 @@ export class Chronicle {
     const { wallMillis } = this
     const { label } = session
     const event = { kind, lock: lock.name, label, owner, mode, token, reason, millis, queueLength, wallMillis }
-    // To copy an object takes longer than all the rest, so the frequent case has no copy.
+    // Copying the object costs more than everything else here, so the common case avoids it.
     const isWhole = session.account === undefined && more === undefined
     this.#events.push(isWhole ? event : { ...event, ...provenBy(session), ...more })
   }
@@ -97,5 +97,5 @@ export class Chronicle {
 
 const lost: ReadonlySet<EndReason> = new Set(losses)
 
-/** Each new claim is in the queue for a moment. Only one that really waits has an end of its wait, and is reported. */
+/** Every new claim passes through the queue. Only a claim that actually waits has a deadline and is reported. */
 export const isTold = (claim: Claim): boolean => claim.phase === "waiting" && claim.deadline !== Infinity

@@ -1,10 +1,10 @@
 /**
- * The claim of one (session, owner) on one lock. It waits for the lock, holds it, or has held it until its expiry and
- * still blocks it for the lock-delay.
+ * The claim of one (session, owner) pair on one lock. It is waiting for the lock, holding it, or expired and still
+ * blocking it for the lock-delay.
  *
- * A claim goes from waiting to held to delayed, and never back. It is in one list of its lock, and until it is
- * delayed in one list of its session. The meaning of its one deadline depends on its phase. It is a record: only
- * `LockState` changes it (see `changing`). There may be a million claims, so rare fields are in a separate object.
+ * A claim moves from waiting to held to delayed, never backward. It is linked into its lock's list and, until it is
+ * delayed, into its session's list. The meaning of its deadline depends on the phase. Only `LockState` mutates this
+ * record (see `changing`). There may be a million claims, so rarely used fields live in a separate object.
  */
 import type { Created } from "./CreationList.ts"
 import { absent, type Due } from "./DeadlineHeap.ts"
@@ -16,7 +16,7 @@ import type { Wish } from "./Wish.ts"
 
 export type Phase = "waiting" | "held" | "delayed"
 
-/** The part of an acquire that a claim keeps. */
+/** The fields of an acquire that a claim stores. */
 export interface Asked {
   readonly request: RequestId
   readonly owner: Owner
@@ -24,18 +24,18 @@ export interface Asked {
   readonly seq?: number | undefined
 }
 
-/** What a client learns when its grant is taken back. */
+/** The revocation notice that a client receives when its grant is force-released. */
 export interface Notice {
   readonly by: string
   readonly reason?: string | undefined
-  /** Its client is told until it has answered, also when the grant is over: see `LockCommand`. */
+  /** Repeat the notice until the client acknowledges it, even after the grant has ended: see `LockCommand`. */
   readonly tells?: boolean | undefined
 }
 
-/** What people read of it. */
+/** The human-readable fields of a notice. */
 export const noticeOf = ({ by, reason }: Notice): Notice => reason === undefined ? { by } : { by, reason }
 
-/** The fields that hardly any claim has. */
+/** Fields that few claims use. */
 class Rarities {
   notice: Notice | undefined = undefined
   key: ClaimKey | undefined = undefined
@@ -43,7 +43,7 @@ class Rarities {
   olderSeqs: Array<number> | undefined = undefined
 }
 
-/** Shared by most claims. It never changes. */
+/** Shared by most claims, and never mutated. */
 const noRarities: Readonly<Rarities> = new Rarities()
 
 export class Claim implements Due, Created<Session | Lock | Claim> {
@@ -51,8 +51,8 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   readonly session: Session
   readonly owner: Owner
   /**
-   * What was first asked for. Only `holding` is updated by later attempts. After a restore from a snapshot, fields
-   * without use in the claim's phase are missing.
+   * The original acquire parameters. Later attempts update only `holding`. After a snapshot is loaded, fields that the
+   * claim's phase does not use are missing.
    */
   wish: Wish
   readonly order: number
@@ -60,19 +60,19 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   phase: Phase = "waiting"
   /** The fencing token; undefined before the grant. */
   token: FencingToken | undefined = undefined
-  /** When it began to wait; after the grant, when it was granted. */
+  /** When the wait began or, once granted, the time of the grant. */
   since: number
-  /** The time of the grant by the leader's wall clock; 0 if it is unknown. Only for people. */
+  /** The grant time on the leader's wall clock, or 0 if unknown. For display only. */
   grantedWall = 0
   /** The latest acquire for this claim, and its `seq`. */
   attempt: RequestId
   seq: number | undefined
   #rarities: Readonly<Rarities> = noRarities
 
-  // Infinity would take extra memory in every claim, because it is no small integer. So it is stored as undefined.
+  // Infinity is stored as undefined: it is not a V8 small integer, so it would cost extra memory in every claim.
   #deadline: number | undefined = undefined
   slot = absent
-  /** See Records. */
+  /** Estimated memory: see `Records`. */
   bytes = 0
   previous: Claim | undefined = undefined
   next: Claim | undefined = undefined
@@ -96,7 +96,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     return this.wish.mode
   }
 
-  /** How many permits it takes. */
+  /** The number of permits that the claim takes. */
   get take(): number {
     return this.wish.take ?? 1
   }
@@ -110,7 +110,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     this.#deadline = deadline === Infinity ? undefined : deadline
   }
 
-  /** Set if its grant is taken back: then the grant ends at the deadline for this reason. */
+  /** Set if the grant is being force-released. The grant then ends at the deadline, for this reason. */
   get notice(): Notice | undefined {
     return this.#rarities.notice
   }
@@ -119,7 +119,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     if (notice !== this.notice) this.#own().notice = notice
   }
 
-  /** Its state in the key view of etcd clients. */
+  /** The claim's state in the etcd key view. */
   get key(): ClaimKey | undefined {
     return this.#rarities.key
   }
@@ -128,7 +128,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     if (key !== this.key) this.#own().key = key
   }
 
-  /** Earlier attempts that were answered with this grant as well. There are hardly ever any. */
+  /** Earlier attempts that were also answered with this grant. Almost always absent. */
   get olderTold(): Array<RequestId> | undefined {
     return this.#rarities.olderTold
   }
@@ -151,7 +151,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     return this.#rarities
   }
 
-  /** Whether its latest attempt made the session, so that the client does not know the session's id yet. */
+  /** Whether the latest attempt created the session, in which case the client does not know the session ID yet. */
   get isMinting(): boolean {
     return this.session.mintedBy === this.attempt
   }
@@ -162,7 +162,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     return this.seq === undefined ? older : [...older, this.seq]
   }
 
-  /** Another attempt is answered with this grant, beside the earlier ones. */
+  /** Records that another attempt was answered with this grant, in addition to the earlier ones. */
   tell(attempt: RequestId): void {
     const told = (this.olderTold ?? []).filter((older) => older !== attempt)
     told.push(this.attempt)
@@ -170,7 +170,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     this.attempt = attempt
   }
 
-  /** An attempt is withdrawn. Returns whether it was the last one. A waiter has only one. */
+  /** Withdraws an attempt, and returns whether it was the last one. A waiter has only one attempt. */
   untell(attempt: RequestId): boolean {
     if (this.attempt !== attempt) {
       this.olderTold = this.olderTold?.filter((older) => older !== attempt)
@@ -185,8 +185,8 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
 
 const noSeqs: ReadonlyArray<number> = []
 
-/** A client that repeats an acquire over and over must not fill the memory. */
+/** Bounds the memory used by a client that retries an acquire endlessly. */
 const toldMax = 8
 
-/** Stands for attempts whose ids are not kept. No attempt has this id, so it is never withdrawn. */
+/** A placeholder for attempts whose IDs were dropped. No attempt has this ID, so it is never withdrawn. */
 const unnamed = "" as RequestId

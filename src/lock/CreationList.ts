@@ -1,15 +1,14 @@
 /**
- * All records of the state in the order of their creation, independent of their kind. Each record links to its
- * neighbours.
+ * An intrusive doubly linked list of records of any kind, in creation order.
  *
- * A record is added when it is created and removed when it ends, each in O(1). A lock is created before its claims,
- * and a session before its claims. So a reader from the front never meets a reference to a later record. The claims
- * of a lock, and those of a session, are in the same order.
+ * A record is appended when it is created and removed when it ends, both in O(1). Locks and sessions are created before
+ * their claims, so a forward scan never encounters a reference to a later record. The claim lists of locks and sessions
+ * have the same order.
  */
 export interface Created<T> {
-  /** Counts creations, so it is unique. */
+  /** The creation sequence number, which is unique. */
   readonly order: number
-  /** The neighbours among all records. Only the list sets them. */
+  /** The adjacent records. Only the list sets these fields. */
   older: T | undefined
   newer: T | undefined
 }
@@ -22,7 +21,7 @@ export class CreationList<T extends Created<T>> {
     return this.#first
   }
 
-  /** Adds the newest record. */
+  /** Appends the newest record. */
   add(record: T): void {
     record.older = this.#last
     if (this.#last === undefined) this.#first = record

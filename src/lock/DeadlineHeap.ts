@@ -1,28 +1,27 @@
 /**
- * A binary heap of items with deadlines, earliest first. Items with equal deadlines come out in the order of their
- * creation.
+ * A binary min-heap of items ordered by deadline. Ties are broken by creation order.
  *
- * Each item knows its slot in the heap, so a deadline is moved or cancelled in O(log n), and nothing stale stays
- * behind: a session that was renewed a million times has one slot. The order of the items is total, so it does not
- * depend on when they were added.
+ * Each item stores its heap slot, so a deadline can be moved or canceled in O(log n) without leaving stale entries: a
+ * session renewed a million times still occupies one slot. The order is total, so it does not depend on insertion
+ * order.
  */
 export interface Due {
   /** `Infinity` if there is none. Only the heap sets it. */
   deadline: number
-  /** Counts creations, so it is unique. */
+  /** The creation sequence number, which is unique. */
   readonly order: number
-  /** The place in the heap, or `absent`. Only the heap sets it. */
+  /** The index in the heap, or `absent`. Only the heap sets it. */
   slot: number
 }
 
 /**
- * The first stamp at which the deadline has passed for certain. Stamps are rounded down to whole milliseconds, so
- * between two stamps that differ by n only a little more than n - 1 may have passed. So a period of n has passed in
- * full when a stamp is later by more than n.
+ * The first timestamp at which the deadline has certainly passed. Timestamps are rounded down to whole milliseconds, so
+ * two that differ by n may be barely more than n - 1 apart. A period of n has fully elapsed only when the difference
+ * exceeds n.
  */
 export const overAt = (deadline: number): number => deadline + 1
 
-/** The `slot` of an item that is in no heap. */
+/** The `slot` of an item that is not in a heap. */
 export const absent = -1
 
 export class DeadlineHeap<T extends Due> {

@@ -1,19 +1,20 @@
 /**
- * Finds out whether a waiter can ever be granted its lock without a time-out (product rule "Deadlocks").
+ * Deadlock detection: determines whether a waiter can ever be granted its lock without a timeout (product rule
+ * "Deadlocks").
  *
- * A holder is stuck if its caller keeps this grant while it waits for another lock, and that acquire is stuck. An
- * acquire is stuck if the permits of stuck holders are too many for it, or for one before it in the queue. The search
- * first assumes that all of them are stuck. Then it removes each one that could still go on, until nothing changes;
- * the rest is stuck for good (Coffman, Elphick and Shoshani, 1971). A grant is assumed to end if its caller has not
- * said that it waits, or if it is taken back.
+ * A holder is stuck if its caller keeps the grant while waiting for another lock, and that acquire is stuck. An acquire
+ * is stuck if stuck holders leave too few permits for it or for a waiter ahead of it. The search first assumes that all
+ * are stuck, then removes those that could proceed until nothing changes. The remainder is deadlocked (Coffman, Elphick
+ * and Shoshani, 1971). A grant is assumed to end if its caller has not declared a wait, or if it is being
+ * force-released.
  */
 import type { Claim } from "./Claim.ts"
 import type { InCircle } from "./LockReply.ts"
 
-/** Returns the acquires that wait while their callers keep this grant. */
+/** Returns the waiting acquires whose callers keep this grant. */
 type KeptBy = (holder: Claim) => ReadonlyArray<Claim>
 
-/** The circle of holders and waiters that blocks the waiter; undefined if the waiter may still be granted the lock. */
+/** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
 export const circleOf = (waiter: Claim, keptBy: KeptBy): ReadonlyArray<InCircle> | undefined => {
   const stuck = reachable(waiter, keptBy)
   if (stuck === undefined) return undefined
@@ -33,10 +34,10 @@ const reachable = (waiter: Claim, keptBy: KeptBy): Set<Claim> | undefined => {
   return found
 }
 
-/** Bounds the cost of one acquire. Behind more claims than this no deadlock is reported. */
+/** Bounds the cost of one acquire. If more claims than this are reachable, no deadlock is reported. */
 const lookedAtMax = 1_000
 
-/** Grants that do not end by themselves. */
+/** Grants that are not being force-released, and so do not end on their own. */
 function* endless(first: Claim | undefined, end: Claim | undefined): Generator<Claim> {
   for (let claim = first; claim !== end && claim !== undefined; claim = claim.next) {
     if (claim.phase === "held" && claim.notice === undefined && claim.session.takenBack === undefined) yield claim
@@ -44,12 +45,12 @@ function* endless(first: Claim | undefined, end: Claim | undefined): Generator<C
 }
 
 interface Obstacle {
-  /** The waiter itself, or one before it in the queue. */
+  /** The waiter itself, or one ahead of it in the queue. */
   readonly blocked: Claim
   readonly holder: Claim
 }
 
-/** What blocks a waiter for good, if only the claims in `stuck` are stuck. */
+/** What permanently blocks a waiter, assuming that exactly the claims in `stuck` are stuck. */
 const obstacle = (waiter: Claim, keptBy: KeptBy, stuck: ReadonlySet<Claim>): Obstacle | undefined => {
   const { lock } = waiter
   const holders = [...endless(lock.first, lock.firstWaiting)].filter((holder) => isStuck(holder, keptBy, stuck))

@@ -1,6 +1,6 @@
 /**
- * What one log entry does: everything that is due ends, accounts lose what they wait for, and the commands run in
- * order. After each of these steps the waiters that can be granted are granted.
+ * Applies one log entry: expires everything that is due, removes the waiters of revoked accounts, and runs the commands
+ * in order. Eligible waiters are granted after each step.
  */
 import { revoke, type Revoked } from "./AccountRules.ts"
 import { acquire } from "./AcquireRules.ts"
@@ -28,7 +28,7 @@ export const applyEntry = (
   state: LockState,
   { commands, note, revoked = nobody, time }: TableEntry
 ): ReadonlyArray<Settled> => {
-  // Drops the events of the previous entry, if no caller has taken them.
+  // Discard the previous entry's events if no caller has taken them.
   state.chronicle.takeEvents()
   if (note !== undefined) state.chronicle.heed(note)
   state.time = Math.max(state.time, time)
@@ -49,21 +49,21 @@ export const applyEntry = (
 
 const nobody: ReadonlyArray<Revoked> = []
 
-// A period of n milliseconds is over when a stamp is later by more than n: see `overAt`.
+// A period of n milliseconds has elapsed when a timestamp is later by more than n: see `overAt`.
 //
-// Everything that is over ends before any of it is granted again. So no session or waiter gets a lock that this same
-// stamp ends. And if an election has delayed several deadlines, they do not start a chain of grants in the past.
+// Everything due expires before any lock is granted again. A session or waiter that expires at this timestamp therefore
+// never gets a lock, and deadlines delayed by an election do not start a chain of grants in the past.
 const endWhatIsDue = (state: LockState): void => {
   for (let due = state.deadlines.first; due !== undefined && due.deadline < state.time; due = state.deadlines.first) {
     if (due instanceof Claim) endClaim(state, due)
-    // What is over as its client wanted is no loss.
+    // The end of a minimum hold was requested by the client, so it does not count as a loss.
     else state.endSession(due, due.isLeft ? "closed" : "expired")
   }
   state.wake()
   if (state.heldBack.first !== undefined) serveHeldBack(state)
 }
 
-/** The next time at which something changes without a command. */
+/** The next time at which the state changes without a command. */
 export const nextDeadline = ({ deadlines, grantsAfter, heldBack, time }: LockState): number | undefined => {
   const ends = deadlines.first && overAt(deadlines.first.deadline)
   return heldBack.first === undefined ? ends : Math.min(ends ?? Infinity, Math.max(grantsAfter, time + 1))
@@ -106,7 +106,7 @@ const perform = (state: LockState, command: LockCommand): void => {
     case "KeyTxn":
       return applyKeyTxn(state, command)
     case "Tick":
-      // Time was moved already.
+      // Time has already been advanced.
       return
     default:
       command satisfies never

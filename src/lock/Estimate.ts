@@ -1,9 +1,9 @@
 /**
- * Estimates how long the waiters of a lock will have to wait.
+ * Estimates wait times for the waiters of a lock.
  *
- * Nobody can know when a holder will be done. The estimate assumes that each one holds the lock for as long as
- * earlier holders typically did; without usable history there is no estimate. The longest possible wait is a separate
- * value, which is known only if every holder has a `maxHold`.
+ * The estimate assumes that each holder keeps the lock for as long as earlier holders typically did. Without usable
+ * history there is no estimate. The upper bound on the wait is a separate value, known only if every holder has a
+ * `maxHold`.
  */
 import type { Claim } from "./Claim.ts"
 import { overAt } from "./DeadlineHeap.ts"
@@ -12,22 +12,19 @@ import { defaultLimits } from "./Limits.ts"
 import type { Lock } from "./Lock.ts"
 import type { PastHold } from "./LockHistory.ts"
 
-/**
- * The remembered lengths of holds, shortest first. Withdrawn ones are left out, because they were never really used.
- */
+/** Past hold durations, shortest first. Withdrawn grants are excluded, because they were never actually used. */
 export const lengthsOf = (past: ReadonlyArray<PastHold>): ReadonlyArray<number> =>
   past.filter(({ reason }) => reason !== "withdrawn").map(({ heldMs }) => heldMs).toSorted(byLess)
 
-/** Null if there are none. */
+/** Returns null for an empty list. */
 export const medianOf = (lengths: ReadonlyArray<number>): number | null => lengths[lengths.length >> 1] ?? null
 
-/** How long a grant of this claim lasts, from now on or from its grant; Infinity if that is unknown. */
+/** The remaining duration of a grant, or the full duration for a waiter; Infinity if unknown. */
 type HoldOf = (claim: Claim) => number
 
 /**
- * A waiter is assumed to hold the lock for the median of the earlier holds. For a present holder only holds count
- * that were longer than its hold so far. If it has held the lock for longer than any before, there is no estimate. When
- * a lock ends whose client has left is known.
+ * A waiter is assumed to hold the lock for the median of past holds. For a current holder, only past holds longer than
+ * its hold so far count; if there are none, there is no estimate. The end of a minimum hold is known exactly.
  */
 export const typically = (lengths: ReadonlyArray<number>, now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
@@ -39,12 +36,12 @@ export const typically = (lengths: ReadonlyArray<number>, now: number): HoldOf =
   return Math.max(0, Math.min(usual - held, end))
 }
 
-/** The time until the stamp that ends it. */
+/** The time until the first timestamp past the deadline. */
 const left = (deadline: number, now: number): number => Math.max(0, overAt(deadline) - now)
 
 const untilEnd = ({ deadline, session }: Claim, now: number): number => left(Math.min(deadline, session.deadline), now)
 
-/** Each claim takes as long as it may, plus its lock-delay. Infinity if a hold has no `maxHold`. */
+/** The worst case: each claim takes its maximum hold plus its lock-delay. Infinity if it has no `maxHold`. */
 export const atMost = (now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
   if (claim.session.isLeft) return untilEnd(claim, now)
@@ -52,15 +49,15 @@ export const atMost = (now: number): HoldOf => (claim) => {
   return claim.wish.lockDelayMs === 0 ? hold : hold + overAt(claim.wish.lockDelayMs)
 }
 
-/** When each waiter will be granted the lock, counted from now, and when a new acquire would be. */
+/** The time from now until each waiter is granted the lock, and until a new acquire would be. */
 export interface Schedule {
   readonly waiters: ReadonlyArray<number>
   readonly newcomer: number
 }
 
 /**
- * Simulates the queue: no claim overtakes another, and a waiter leaves when its wait ends. Before `earliest` no lock
- * is granted at all.
+ * Simulates the queue: no claim overtakes another, and a waiter leaves when its wait times out. No lock is granted
+ * before `earliest`.
  */
 export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: number, countMax: number): Schedule => {
   const ends: Array<number> = []
@@ -77,14 +74,14 @@ export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: numb
   return { waiters, newcomer: claim === undefined ? play.startOf("exclusive") : Infinity }
 }
 
-/** A client that waits longer than one request allows asks for the maximum and renews it, so it does not time out. */
+/** A client that waits longer than one request allows requests the maximum and repeats it, so it never times out. */
 const isOpenEnded = ({ deadline, since }: Claim): boolean => deadline - since >= defaultLimits.waitMillisMax
 
 class Play {
   readonly #permits: number
   #time: number
   #mode: LockMode | undefined
-  /** When the holders will be done, soonest first. */
+  /** When each holder finishes, earliest first. */
   #ends: Array<number>
 
   constructor({ mode, permits }: Lock, ends: Array<number>, earliest: number) {
@@ -115,5 +112,5 @@ const insert = (sorted: Array<number>, value: number): void => {
   else sorted.splice(at, 0, value)
 }
 
-// The difference of two infinities would be `NaN`.
+// Avoids subtraction, because the difference of two infinities is `NaN`.
 const byLess = (left: number, right: number): number => left < right ? -1 : Number(left > right)

@@ -1,13 +1,13 @@
 /**
- * The rules for taking a lock back from its holder (product rule "Take a lock back").
+ * Rules for force-releasing a lock (product rule "Take a lock back").
  *
- * If the client understands notices, the holder keeps the lock until the given time and its last lease are over. So
- * no other client gets a lock that the holder may still rely on. If it does not, its whole session is taken back, by
- * no longer renewing it, which every client understands. Only `withinMs` 0 ends a grant at once. Then too its client
- * hears of it, by a notice or by the end of its session: see `Losses`.
+ * If the client supports revocation notices, the holder keeps the lock until both the grace period and its last lease
+ * have ended, so no other client gets a lock that the holder may still rely on. Otherwise its whole session is revoked
+ * by rejecting renewals, which every client understands. Only `withinMs` 0 ends a grant immediately. Even then the
+ * client is informed, by a notice or by session expiry: see `Losses`.
  *
- * A session without an end is never renewed, and its holder relies on it for ever. So only the given time counts. On a
- * lock that its client has left nobody relies, and it ends at once.
+ * A session without expiry is never renewed, and its holder relies on it indefinitely, so only the grace period
+ * applies. No client relies on a lock that is kept only for its minimum hold, so such a lock ends immediately.
  */
 import { type Claim, type Notice, noticeOf } from "./Claim.ts"
 import type { FencingToken, LockName } from "./Identifiers.ts"
@@ -32,11 +32,11 @@ export const free = (state: LockState, command: Free): void => {
   state.reply(request, { _tag: "Freed", ...outcome })
 }
 
-/** A client that has left needs no time and hears of nothing, so no other lock has to end with this one. */
+/** A client that has left needs no grace period and no notice, so no other lock has to end with this one. */
 const takingOf = (holder: Claim, taking: Taking): Taking =>
   holder.session.isLeft ? { ...taking, withinMs: 0, tells: false } : taking
 
-/** Which locks the command would end, and when. */
+/** Dry run: which locks the command would end, and when. */
 const foresee = (state: LockState, holder: Claim, taking: Taking) => {
   const { withinMs } = taking
   const { deadline, lock, session } = holder
@@ -53,13 +53,13 @@ const foresee = (state: LockState, holder: Claim, taking: Taking) => {
 const endsAlone = (holder: Claim, taking: Taking): boolean =>
   taking.wholeSession !== true && (endsUntold(taking) || hears(holder, taking))
 
-/** As in entries of earlier releases. */
+/** Whether the grant ends immediately and without a notice, as in entries of earlier releases. */
 const endsUntold = ({ tells, withinMs }: Taking): boolean => withinMs === 0 && tells !== true
 
-/** Whether the caller may also take back the other locks that end with this grant. */
+/** Whether the caller may also force-release the other locks that would end with this grant. */
 export const mayTake = (holder: Claim, taking: Taking): boolean => {
   const { mayEnd, wholeSession, withinMs } = taking
-  // What ends at once was decided by the leader: see `addressed`.
+  // The leader has already checked an immediate force-release: see `addressed`.
   const isDecided = withinMs === 0 && wholeSession !== true
   if (mayEnd === undefined || isDecided || endsAlone(holder, taking)) return true
   return grantsIn(holder.session, Infinity).every(({ lock }) =>
@@ -79,8 +79,8 @@ export const grantsOf = (lock: Lock): Array<Claim> => {
 }
 
 /**
- * Takes back the grants that block a waiter. An acquire that does not wait until they end takes none back. Returns
- * false and does nothing if another lock would end that the caller may not take back.
+ * Force-releases the grants that block a waiter. A non-blocking acquire with a grace period releases none. Returns
+ * false and does nothing if this would end another lock that the caller may not force-release.
  */
 export const takeBackFor = (
   state: LockState,
@@ -97,7 +97,7 @@ export const takeBackFor = (
   return true
 }
 
-/** As many grants as keep the waiter from the lock, the oldest first. */
+/** The oldest grants, as many as must end for the waiter to fit. */
 const blockersOf = ({ lock, mode, take }: Claim): ReadonlyArray<Claim> => {
   const blocking: Array<Claim> = []
   let needed = lock.mode !== mode ? Infinity : lock.permitsTaken + take - lock.permits
@@ -113,11 +113,11 @@ interface Taking extends Notice {
   readonly withinMs: number
   readonly wholeSession?: boolean
   /**
-   * The tokens of the grants whose clients understand notices, as the leader knew them. Without it the session's
-   * state decides.
+   * The tokens of the grants whose clients support notices, as recorded by the leader. If absent, the session's state
+   * decides.
    */
   readonly hearing?: ReadonlyArray<FencingToken> | undefined
-  /** What else may end by it; all if it is absent. */
+  /** The other locks that may end as a side effect. If absent, any lock may. */
   readonly mayEnd?: ReadonlyArray<string> | undefined
 }
 
@@ -139,7 +139,7 @@ const takeAtOnce = (state: LockState, holder: Claim, taking: Taking) => {
 const toldBy = (taking: Taking): Notice =>
   taking.tells === true ? { ...noticeOf(taking), tells: true } : noticeOf(taking)
 
-/** The grant may end sooner than was announced before, and never later. */
+/** A later notice can move the end of the grant earlier, but never later. */
 const takeGrant = (state: LockState, holder: Claim, taking: Taking) => {
   const ends = Math.max(state.time + taking.withinMs, leaseEndOf(holder.session))
   if (ends < holder.deadline) {
@@ -171,19 +171,16 @@ const takeSession = (state: LockState, { lock, session }: Claim, taking: Taking)
   return { endsInMs: lastEndOf(session) - state.time, alsoEnds }
 }
 
-/** It goes on like a session that was just renewed for the last time. */
+/** Gives a session without expiry a TTL, as if it had just been renewed for the last time. */
 const giveEnd = (state: LockState, session: Session, ttlMs: number): void => {
   state.changing(session).ttlMs = ttlMs
   state.restartTtl(session)
 }
 
-/** Until when the holder was promised the lock. */
+/** The time until which the holder was promised the lock. */
 const leaseEndOf = ({ deadline, isEndless }: Session): number => isEndless ? 0 : deadline
 
-/**
- * The latest possible end of a session that is taken back: it may be renewed for the last time at the very end of the
- * given time.
- */
+/** The latest possible end of a revoked session, whose last renewal may come at the very end of the grace period. */
 const lastEndOf = ({ deadline, takenBack, ttlMs }: Session): number =>
   takenBack === undefined ? Infinity : Math.max(deadline, takenBack.until + ttlMs)
 
@@ -196,8 +193,8 @@ const otherLocksOf = (session: Session, name: LockName): ReadonlyArray<LockName>
 const listedMax = 1_000
 
 /**
- * The notices that a session gets with its renewal. Most sessions have none. If the session is taken back, one of its
- * grants may still end sooner than that. What it has lost comes last, with nothing left.
+ * The notices to include in a session's renewal reply. Most sessions have none. In a revoked session, an individual
+ * grant may still end earlier than the session. Grants already lost come last, with `endsInMs` 0.
  */
 export const noticesTo = (
   state: LockState,
@@ -215,12 +212,12 @@ export const noticesTo = (
   return { notices: [...ending, ...over] }
 }
 
-/** Which grants of a lock are taken back, and when each ends at the latest. */
+/** The grants of a lock that are being force-released, with the latest end of each. */
 export const noticesOn = (lock: Lock, now: number): ReadonlyArray<Told> =>
   grantsOf(lock).flatMap((claim) => {
     const notice = claim.notice ?? claim.session.takenBack
     const ends = Math.min(claim.deadline, lastEndOf(claim.session))
-    // What a revoked account holds without an end stays until somebody frees it.
+    // A revoked account's grant without expiry remains until it is force-released.
     return notice === undefined || ends === Infinity ? [] : [toldOf(claim, notice, Math.max(0, ends - now))]
   })
 

@@ -1,8 +1,8 @@
 /**
- * The names and numbers that the lock state machine uses, each with a brand of its own.
+ * Branded types for the names and numbers in the lock state machine.
  *
- * They are checked once, where they enter the system (the API). Here they are plain strings and numbers: checking
- * each field again would double the time to decode a log entry. Session ids never get here, only their hashes.
+ * They are validated once, at the API boundary. Here they are plain strings and numbers, because validating each field
+ * again would double the time to decode a log entry. Session IDs never reach this layer, only their hashes.
  */
 import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"
@@ -11,28 +11,28 @@ import { SchemaBinary } from "effect/encoding"
 export const LockName = Schema.String.pipe(Schema.brand("lock/LockName"))
 export type LockName = typeof LockName.Type
 
-/** The base64url SHA-256 of a session id. The id itself is a credential and stays outside the log. */
+/** The base64url SHA-256 of a session ID. The ID itself is a credential and is never written to the log. */
 export const SessionHash = Schema.String.pipe(Schema.brand("lock/SessionHash"))
 export type SessionHash = typeof SessionHash.Type
 
 /**
- * Identifies one request for ever, such as `node1/3f9a/17`: node, boot, counter. For an acquire it identifies the
+ * A permanently unique request ID, such as `node1/3f9a/17`: node, boot, counter. For an acquire, it identifies the
  * attempt.
  */
 export const RequestId = Schema.String.pipe(Schema.brand("lock/RequestId"))
 export type RequestId = typeof RequestId.Type
 
-/** The fencing token: below 2^53, and higher for each grant in the cluster. */
+/** The fencing token: below 2^53, and increasing with each grant in the cluster. */
 export const FencingToken = Schema.Number.pipe(Schema.brand("lock/FencingToken"))
 export type FencingToken = typeof FencingToken.Type
 
 /**
- * In place of a token in a release: that of the grant which this owner of the session has. The leader knows it, and
- * writes it into the log. No grant has this token, so a release that it finds no grant for ends nothing.
+ * A placeholder token in a release, meaning the grant held by this owner in this session. The leader substitutes the
+ * real token before logging the command. No grant has this token, so an unresolved release has no effect.
  */
 export const ownToken = FencingToken.make(0)
 
-/** Tells the holders of one session apart; `""` unless the client gives another. */
+/** Distinguishes holders within one session. Defaults to `""`. */
 export const Owner = Schema.String
 export type Owner = typeof Owner.Type
 
@@ -40,12 +40,12 @@ export type Owner = typeof Owner.Type
 export const LockMode = Schema.Literals(["exclusive", "shared"])
 export type LockMode = typeof LockMode.Type
 
-/** A length of time in whole milliseconds. */
+/** A duration in whole milliseconds. */
 export const Ms = Schema.Number
 
 /**
- * In bytes a field is identified by the hash of its name (FNV-1a). If a field once had another name, its bytes keep
- * it, so that nodes of all releases understand each other.
+ * The binary encoding identifies a field by the FNV-1a hash of its name. A renamed field keeps its original name in the
+ * encoding, so that nodes of all releases remain compatible.
  */
 export const namedInBytes = (name: string) => {
   let hash = 0x811c_9dc5
@@ -55,8 +55,8 @@ export const namedInBytes = (name: string) => {
 
 export const msNamed = (name: string): typeof Ms => Ms.pipe(namedInBytes(name))
 
-/** How many: a whole number, 0 or more. */
+/** A non-negative integer. */
 export const Count = Schema.Number
 
-/** A request's place in its session: a whole number, counted up by the client. */
+/** A request's sequence number within its session, incremented by the client. */
 export const Seq = Schema.Number

@@ -1,13 +1,13 @@
 /**
- * Finds the acquires whose callers keep a certain grant while they wait. It can be computed from the claims, so no
- * snapshot contains it.
+ * The wait-for index: maps a grant to the acquires whose callers keep that grant while waiting. It is derived from the
+ * claims, so snapshots omit it.
  */
 import type { Claim } from "./Claim.ts"
 
 export class Keeping {
   readonly #byToken = new Map<number, ReadonlyArray<Claim>>()
 
-  /** A claim begins to wait, or its caller has updated `holding`. */
+  /** Call when a claim starts waiting, or when its caller has updated `holding`. */
   add(claim: Claim): void {
     for (const { token } of claim.wish.holding ?? nothing) {
       const others = this.#byToken.get(token) ?? nobody
@@ -15,7 +15,7 @@ export class Keeping {
     }
   }
 
-  /** The claim no longer waits. */
+  /** Call when the claim stops waiting. */
   remove(claim: Claim): void {
     for (const { token } of claim.wish.holding ?? nothing) {
       const others = this.#byToken.get(token)?.filter((other) => other !== claim) ?? nobody
@@ -24,7 +24,7 @@ export class Keeping {
     }
   }
 
-  /** The acquires that wait while their callers keep this grant, in the order of their creation. */
+  /** The waiting acquires whose callers keep this grant, in creation order. */
   of({ lock, token }: Claim): ReadonlyArray<Claim> {
     const waiting = this.#byToken.get(token!)
     if (waiting === undefined) return nobody

@@ -1,6 +1,6 @@
 /**
- * Several waiters leave together. If the attempt that made a session leaves, the session ends. So a waiter may have
- * ended, with an answer, before it is its turn.
+ * Removes several waiters at once. Removing the attempt that created an implicit session ends that session, so a waiter
+ * may already have been answered and removed by the time the loop reaches it.
  */
 import type { Claim } from "./Claim.ts"
 import type { LockReply } from "./LockReply.ts"
@@ -13,7 +13,7 @@ interface Parting {
   readonly departure: Departure
 }
 
-/** `waiters` must not change while the claims leave. */
+/** `waiters` must not be mutated while the claims are removed. */
 export const leaveAll = (
   state: LockState,
   waiters: ReadonlyArray<Claim>,
@@ -27,7 +27,7 @@ export const leaveAll = (
   }
 }
 
-/** The session leaves all queues, because nobody would use what it gets there. */
+/** Removes the session from all queues, because no client would use its grants. */
 export const leaveQueues = (state: LockState, { firstClaim }: Session): void => {
   const waiters: Array<Claim> = []
   for (let claim = firstClaim; claim !== undefined; claim = claim.nextOfSession) {

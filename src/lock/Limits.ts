@@ -1,7 +1,6 @@
 /**
- * The limits of one request, as plain data: how long, large and many its parts may be. Each limit is a setting of the
- * node that receives the request. After that node no limit is checked again, so nodes may have different limits and
- * still the same state.
+ * Limits on the durations, sizes and counts in one request. Each is a setting of the node that receives the request. No
+ * limit is checked again after that, so nodes with different limits still reach the same state.
  */
 
 export interface Limits {
@@ -17,7 +16,7 @@ export interface Limits {
   readonly lockDelayMillisMax: number
   readonly maxHoldMillisMin: number
   readonly maxHoldMillisMax: number
-  /** How many locks or sessions a page has by default. */
+  /** The default number of locks or sessions per page. */
   readonly pageLengthDefault: number
   readonly pageLengthMax: number
 }

@@ -1,35 +1,34 @@
 /**
- * One lock that is in use: its holders, its waiters and its limit.
+ * A lock that is in use: its holders, its waiters and its permit limit.
  *
- * All its claims are in one list: first those that hold it or are in lock-delay, in the order of their grants, then
- * the waiters in the order of their arrival. So a grant only moves the border between the two, and no claim overtakes
- * another. Claims are found by (session, owner) and by token in O(1): a short list is walked, a long one has an
- * index. It is a record: only `LockState` changes it (see `changing`).
+ * All claims are in one list: first the held and delayed claims in grant order, then the waiters in arrival order. A
+ * grant only moves the boundary between the two, so no claim overtakes another. Lookup by (session, owner) or by token
+ * is O(1): a short list is scanned, and a long one is indexed. Only `LockState` mutates this record (see `changing`).
  */
 import type { Claim } from "./Claim.ts"
 import type { Created } from "./CreationList.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 import type { Session } from "./Session.ts"
 
-/** Up to this many claims are found by walking the list. Most locks have one claim, and a Map would cost more. */
+/** Lists up to this length are scanned. Most locks have one claim, for which a Map would cost more. */
 const walkedMax = 8
 
-/** The fields that hardly any lock has. */
+/** Fields that few locks use. */
 class Rarities {
   delayed = 0
   delayEnds = 0
   isResized = false
-  /** The permits that its grants take beyond one each. */
+  /** Permits taken in excess of one per grant. */
   more = 0
   index: Map<FencingToken | string, Claim> | undefined = undefined
 }
 
-/** Shared by most locks. It never changes. */
+/** Shared by most locks, and never mutated. */
 const noRarities: Readonly<Rarities> = new Rarities()
 
 export class Lock implements Created<Session | Lock | Claim> {
   readonly name: LockName
-  /** How many permits exclusive claims may take together. */
+  /** The total number of permits available to exclusive claims. */
   permits: number
   readonly order: number
   first: Claim | undefined = undefined
@@ -53,12 +52,12 @@ export class Lock implements Created<Session | Lock | Claim> {
     return this.#rarities.delayed
   }
 
-  /** When the last of the running lock-delays ends. No lock-delay is ever shortened. */
+  /** When the last active lock-delay ends. A lock-delay is never shortened. */
   get delayEnds(): number {
     return this.#rarities.delayEnds
   }
 
-  /** Its limit was changed while it was in use. Until it is idle, acquires with another limit get the present one. */
+  /** Whether the limit was changed while in use. If so, acquires with another limit get the current one until idle. */
   get isResized(): boolean {
     return this.#rarities.isResized
   }
@@ -72,23 +71,23 @@ export class Lock implements Created<Session | Lock | Claim> {
     return this.first === undefined
   }
 
-  /** The mode of its holders and lock-delays, which is the same for all of them. */
+  /** The mode shared by all held and delayed claims. */
   get mode(): LockMode | undefined {
     return this.taken === 0 ? undefined : this.first!.mode
   }
 
-  /** How many permits are taken, lock-delays included. */
+  /** The number of permits taken, including lock-delays. */
   get permitsTaken(): number {
     return this.taken + this.#rarities.more
   }
 
-  /** Whether a claim can hold the lock beside the present holders. */
+  /** Whether the claim is compatible with the current holders. */
   admits({ mode, take }: Pick<Claim, "mode" | "take">): boolean {
     if (this.taken === 0) return true
     return this.mode === mode && (mode === "shared" || this.permitsTaken + take <= this.permits)
   }
 
-  /** Whether the first waiter can have it now. */
+  /** Whether the first waiter can be granted now. */
   get admitsNext(): boolean {
     return this.firstWaiting !== undefined && this.admits(this.firstWaiting)
   }
@@ -103,7 +102,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     return undefined
   }
 
-  /** The present holder with this token. */
+  /** The current holder with this token. */
   findHolder(token: FencingToken): Claim | undefined {
     const { index } = this.#rarities
     if (index !== undefined) return index.get(token)
@@ -113,7 +112,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     return undefined
   }
 
-  /** Adds a claim at the end: a new one, or one of any phase from a snapshot. */
+  /** Appends a new claim, or a claim of any phase read from a snapshot. */
   append(claim: Claim): void {
     claim.previous = this.last
     if (this.last === undefined) this.first = claim
@@ -141,7 +140,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     return claim
   }
 
-  /** Turns a holder into a lock-delay, in the same place. */
+  /** Turns a holder into a lock-delay, keeping its position in the list. */
   delay(claim: Claim, ends: number): void {
     this.#unindex(claim)
     claim.phase = "delayed"
@@ -192,7 +191,7 @@ export class Lock implements Created<Session | Lock | Claim> {
   }
 }
 
-// An order is a number, so it contains no "/". The owner after it may contain any character.
+// `order` is a number and contains no "/", so the key is unambiguous for any owner.
 const ownerKey = (session: Session, owner: Owner): string => `${session.order}/${owner}`
 
 const indexOf = (first: Claim): Map<FencingToken | string, Claim> => {

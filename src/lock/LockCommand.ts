@@ -1,8 +1,8 @@
 /**
- * The commands of the lock state machine. The payload of a log entry is a batch of them.
+ * The commands of the lock state machine. The payload of a log entry is a batch of commands.
  *
- * Every command has the id of its `request`, made by the node that received the call, and the reply repeats it. A
- * command contains no clock reading: the entry has a stamp, and all times in commands are lengths.
+ * Every command has a `request` ID, assigned by the node that received the call and echoed in the reply. Commands
+ * contain no clock readings: the entry has a timestamp, and times in commands are durations.
  */
 import { Schema } from "effect"
 import { FencingToken, LockName, Ms, msNamed, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
@@ -10,29 +10,29 @@ import { KeyTxn } from "./keys/KeySchema.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
 import { isShort, Wish, wishOf } from "./Wish.ts"
 
-/** Whose a session is, if its client has shown a key. The first key comes into the log when all members know this. */
+/** The session's account, if its client is authenticated. No key is logged until all members support this field. */
 const account = Schema.optionalKey(Schema.String)
 
-/** The session that an acquire makes: see `mint` of Acquire. With a TTL of Infinity the grant has no end. */
+/** The implicit session that an acquire creates: see `mint` in `Acquire`. A TTL of Infinity means no expiry. */
 export const Mint = Schema.Struct({ ttlMs: msNamed("ttlMillis"), label: Schema.String, account })
 export type Mint = typeof Mint.Type
 
 /**
- * The tokens of the holders whose clients understand notices. The leader writes it: a node that ran an older release
- * for a while may not know it, and all nodes have to do the same.
+ * The tokens of the holders whose clients support revocation notices. The leader records them, because a node that ran
+ * an older release for a while may lack this information, and all nodes must apply the command identically.
  */
 const hearing = Schema.optionalKey(Schema.Array(FencingToken))
 
 /**
- * Names of locks, or beginnings of names that end in `*`: what may end besides the lock that is taken back. The node
- * that was asked writes the rights of its caller here. Without it all may end.
+ * The locks that may end in addition to the force-released one, as names or as prefixes ending in `*`. The receiving
+ * node fills this in from its caller's permissions. If absent, any lock may end.
  */
 const mayEnd = Schema.optionalKey(Schema.Array(Schema.String))
 
 /**
- * A client that loses a grant by this hears of it with each renewal until it has answered. The leader writes it.
- * Entries of earlier releases lack it, and go on ending grants without a word. Nodes of these releases skip it: it
- * decides what clients are told, and never who holds a lock.
+ * Set by the leader: a client that loses a grant to this command is notified with each renewal until it acknowledges
+ * the loss. Entries of earlier releases lack the field, and still end grants silently. Nodes of those releases can skip
+ * it, because it affects only notifications, never who holds a lock.
  */
 const tells = Schema.optionalKey(Schema.Boolean)
 
@@ -63,23 +63,23 @@ const LockChange = Schema.TaggedUnion({
 })
 export type LockChange = typeof LockChange.Type
 
-/** Commands in the form in which nodes forward them. Here the fields of a wish are among those of the acquire. */
+/** Commands as nodes forward them. In this form, the acquire parameters are flattened into the `Acquire` command. */
 export const FlatCommand = Schema.TaggedUnion({
-  /** Starts a session. If it exists already, the command is a copy and changes nothing. */
+  /** Opens a session. If the session already exists, the command is a duplicate and changes nothing. */
   OpenSession: {
     request: RequestId,
     session: SessionHash,
     ttlMs: msNamed("ttlMillis"),
     label: Schema.String,
-    /** The client understands notices that a lock is taken back. Older nodes skip this field. */
+    /** Whether the client supports revocation notices. Older nodes skip this field. */
     notices: Schema.optionalKey(Schema.Boolean),
     account
   },
   /**
-   * Starts the TTL of a living session anew. If the session belongs to nobody yet, `account` has it from then on. With
-   * `ttlMs` the session gets another TTL: see SessionRules. Infinity takes its end away. With `leaves` its client has
-   * done its work and relies on nothing any more: the locks stay taken until the TTL has run. A late copy, which its
-   * `seq` shows, changes neither.
+   * Restarts the TTL of a live session. A session without an account is assigned to `account`. `ttlMs` changes the TTL
+   * (see `ttlFor`), and Infinity removes the expiry. `leaves` starts a minimum hold: the client has finished and no
+   * longer relies on its locks, which stay taken until the TTL elapses. A delayed duplicate, recognized by its `seq`,
+   * applies neither `ttlMs` nor `leaves`.
    */
   RenewSession: {
     request: RequestId,
@@ -93,8 +93,8 @@ export const FlatCommand = Schema.TaggedUnion({
   /** Releases all locks of the session, withdraws its waiters, and ends it. */
   EndSession: { request: RequestId, session: SessionHash },
   /**
-   * Asks for a lock. `request` is the id of this attempt. With `waitMs` 0 it does not wait. With `mint` it also makes
-   * the session, for this lock alone.
+   * Requests a lock. `request` identifies this attempt. With `waitMs` 0 the request is non-blocking. With `mint` it
+   * also creates an implicit session, valid only for this lock.
    */
   Acquire: {
     request: RequestId,
@@ -120,16 +120,16 @@ export const FlatCommand = Schema.TaggedUnion({
     seq: Schema.optionalKey(Seq),
     seqDone: Schema.optionalKey(Seq)
   },
-  /** Gives a grant another value. Only its session can do that. */
+  /** Changes the value of a grant. Only the grant's session may do so. */
   SetValue: { request: RequestId, lock: LockName, session: SessionHash, token: FencingToken, value: Schema.String },
   /**
-   * Withdraws `attempt`. A waiter leaves the queue if this is the latest attempt of its (lock, session, owner). A
-   * grant ends if no other attempt was answered with it. Otherwise nothing happens, because the client has the answer
-   * from another attempt.
+   * Withdraws `attempt`. A waiter leaves the queue if this is the latest attempt of its (lock, session, owner). A grant
+   * ends if no other attempt was answered with it. Otherwise nothing happens, because the client has the reply to
+   * another attempt.
    */
   Abandon: { request: RequestId, lock: LockName, session: SessionHash, owner: Owner, attempt: RequestId },
   /**
-   * Takes a lock back from a holder, who has `withinMs` to release it. Without `token` the lock must have exactly one
+   * Force-releases a lock. The holder has `withinMs` to release it. Without `token`, the lock must have exactly one
    * holder.
    */
   Free: {
@@ -137,12 +137,12 @@ export const FlatCommand = Schema.TaggedUnion({
     lock: LockName,
     token: Schema.optionalKey(FencingToken),
     withinMs: Ms,
-    /** The name of the caller that takes it back, and the reason, for people to read. */
+    /** The caller's name and reason, for display. */
     by: Schema.String,
     reason: Schema.optionalKey(Schema.String),
-    /** Takes back the whole session, even if its client understands notices. */
+    /** Revokes the whole session, even if its client supports notices. */
     wholeSession: Schema.optionalKey(Schema.Boolean),
-    /** Only answers what the command would do. */
+    /** Reports what the command would do, without doing it. */
     dryRun: Schema.optionalKey(Schema.Boolean),
     hearing,
     mayEnd,
@@ -152,7 +152,7 @@ export const FlatCommand = Schema.TaggedUnion({
   Transact: { request: RequestId, expect: Schema.Array(Expectation), changes: Schema.Array(LockChange) },
   /** A transaction of an etcd client: see `keys/`. */
   KeyTxn: { request: RequestId, txn: KeyTxn },
-  /** Moves time, as every entry does, and does nothing else. It has no reply. */
+  /** Only advances time, as every entry does. It has no reply. */
   Tick: {}
 })
 export type FlatCommand = typeof FlatCommand.Type
@@ -187,8 +187,8 @@ export const gatherAcquire = (flat: FlatAcquire): Acquire => {
 }
 
 /**
- * The format of snapshots that came with what the command asks for. A node that does not know this format would misread
- * the command too.
+ * The snapshot format introduced with the features that the command uses. A node that does not support this format
+ * would also misread the command.
  */
 export const formatFor = (command: LockCommand): FormatVersion => {
   switch (command._tag) {
@@ -209,13 +209,12 @@ export const formatFor = (command: LockCommand): FormatVersion => {
   }
 }
 
-/** Whether it only starts the TTL anew, as all renewals of earlier releases do. */
+/** Whether the renewal only restarts the TTL, like all renewals of earlier releases. */
 export const isPlainRenewal = ({ leaves, ttlMs }: RenewSession): boolean => leaves === undefined && ttlMs === undefined
 
 /**
- * The batch with its renewals first, and everything else in order. So no client loses its session because of commands
- * that piled up while the server was paused. A renewal never moves before the command of the same batch that makes
- * its session.
+ * Moves renewals to the front of the batch and keeps the other commands in order, so that no session expires because of
+ * commands that accumulated during a server pause. A renewal never moves ahead of the command that creates its session.
  */
 export const renewalsFirst = (commands: ReadonlyArray<LockCommand>): ReadonlyArray<LockCommand> => {
   const made = new Set<SessionHash>()

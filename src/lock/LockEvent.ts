@@ -1,15 +1,15 @@
 /**
- * Events of locks: grants, the ends of grants, and claims that begin or stop waiting.
+ * Lock events: grants, ends of grants, and claims that start or stop waiting.
  *
- * The same entry produces the same events in the same order on every node and in every replay. They name no session,
- * and no rule depends on them: the caller that applies an entry may ignore them.
+ * An entry produces the same events in the same order on every node and in every replay. Events do not identify
+ * sessions, and no rule depends on them, so the caller that applies an entry may ignore them.
  */
 import type { Notice } from "./Claim.ts"
 import type { EndReason } from "./EndReason.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 
 export interface LockEvent {
-  /** `changed` is a grant that has another value. Only this node itself hears of it, and tells those who observe it. */
+  /** `changed` reports a new value. It is internal to the node, which uses it to notify observers of the lock. */
   readonly kind: "granted" | "released" | "expired" | "queued" | "left" | "notice" | "changed"
   readonly lock: LockName
   readonly label: string
@@ -17,19 +17,19 @@ export interface LockEvent {
   readonly mode: LockMode
   /** The token of the grant; null for a waiter. */
   readonly token: FencingToken | null
-  /** Null if a grant or a wait begins. */
+  /** Null when a grant or a wait begins. */
   readonly reason: EndReason | null
   /**
-   * Depending on the kind: how long the claim had waited, how long the grant was held, or how long the holder still
-   * has after a notice.
+   * Depending on the kind: how long the claim waited, how long the grant was held, or how much time the holder has left
+   * after a notice.
    */
   readonly millis: number
-  /** How many claims wait for the lock after this event. */
+  /** The number of waiters after this event. */
   readonly queueLength: number
-  /** The time by the leader's wall clock, in milliseconds of Unix time; 0 if it is unknown. Only for people. */
+  /** The leader's wall-clock time in Unix milliseconds, or 0 if unknown. For display only. */
   readonly wallMillis: number
-  /** For a grant that is taken back: from whom the request comes, and why. */
+  /** For a force-release: who requested it, and why. */
   readonly notice?: Notice
-  /** The name that its client has proven; absent if there is none. */
+  /** The client's authenticated account, if any. */
   readonly account?: string
 }

@@ -1,8 +1,7 @@
 /**
- * The present facts about claims, locks and sessions, from which replies and views are made.
+ * Derives the fields of replies and views from the current claims, locks and sessions.
  *
- * Remaining times are never negative: a claim past its deadline is shown with 0 left, until an entry of the log ends
- * it.
+ * Remaining times are never negative: a claim past its deadline shows 0 until a log entry ends it.
  */
 import type { Claim } from "./Claim.ts"
 import type { LockName, SessionHash } from "./Identifiers.ts"
@@ -14,13 +13,13 @@ import type { Session } from "./Session.ts"
 
 const millisLeft = (deadline: number, now: number): number => Math.max(0, deadline - now)
 
-/** The name that its client has proven, where there is one. */
+/** The client's authenticated account, if any. */
 export const provenBy = ({ use }: Session): { readonly account?: string } | undefined => use && { account: use.name }
 
-/** Whether its locks only stay taken, because its client has left. */
+/** Marks a session whose client has left, so that its locks are kept only for their minimum hold. */
 export const keptBy = ({ isLeft }: Session): { readonly kept?: true } | undefined => isLeft ? { kept: true } : undefined
 
-/** Stands for no end where a number is needed: the longest time for which a timer of JavaScript can be set. */
+/** Represents "no expiry" where a number is required: the longest delay of a JavaScript timer. */
 const endlessMs = 2 ** 31 - 1
 
 interface End {
@@ -35,10 +34,10 @@ const endOf = (deadline: number, now: number): End =>
 
 export const ttlOf = ({ isEndless, ttlMs }: Session): number => isEndless ? endlessMs : ttlMs
 
-/** The TTL of a session, and what is left of it. */
+/** A session's TTL and remaining time. */
 export const lease = (session: Session, now: number) => ({ ttlMs: ttlOf(session), ...endOf(session.deadline, now) })
 
-/** The reply to a request that needs a living session. One that lives is taken back, or was made for another lock. */
+/** The reply when a request has no usable session. A session that still exists is revoked or bound to another lock. */
 export const expiredReply = ({ sessions, time }: LockState, hash: SessionHash): LockReply => {
   const living = sessions.get(hash)
   if (living === undefined || living.isLeft) return { _tag: "SessionExpired" }
@@ -55,7 +54,7 @@ export const grantedReply = (claim: Claim, now: number): Granted => ({
   ...holdLeft(claim, now)
 })
 
-/** What is remembered of a grant for its `seq`, without times. */
+/** The outcome stored for a grant's `seq`. It contains no times. */
 export const grantOutcome = (claim: Claim): AcquireOutcome => ({
   kind: "Granted",
   lock: claim.lock.name,
@@ -64,7 +63,7 @@ export const grantOutcome = (claim: Claim): AcquireOutcome => ({
   token: claim.token!
 })
 
-/** What is remembered of a wait that ended without a grant. The order of the fields is that of a snapshot. */
+/** The outcome stored for a wait that ended without a grant. The field order matches the snapshot's. */
 export const departureOutcome = ({ kind, ...facts }: Departure, { lock, owner }: Claim): AcquireOutcome =>
   ({ kind, lock: lock.name, owner, ...facts }) as AcquireOutcome
 
@@ -78,11 +77,11 @@ export const lockHeldReply = (state: LockState, name: LockName): LockHeld => {
   }
 }
 
-/** The rest of the lock's own delays, or of the delay that all locks have after a restore. */
+/** The time left of the lock's own lock-delays, or of the delay that applies to all locks after a restore. */
 export const lockDelayLeft = (state: LockState, lock: Lock | undefined, now: number): number =>
   millisLeft(Math.max(state.grantsAfter, lock === undefined || lock.delayed === 0 ? 0 : lock.delayEnds), now)
 
-/** The present holders in the order of their grants. Claims in lock-delay are not holders. */
+/** The current holders in grant order. Claims in lock-delay are not holders. */
 export const holdersOf = (lock: Lock, now: number, countMax = Infinity): Array<Holder> => {
   const holders: Array<Holder> = []
   for (let claim = lock.first; claim !== lock.firstWaiting && holders.length < countMax; claim = claim!.next) {
@@ -91,7 +90,7 @@ export const holdersOf = (lock: Lock, now: number, countMax = Infinity): Array<H
   return holders
 }
 
-/** The same with what tells a living holder from a dead one. */
+/** Adds the time since each holder's last renewal, which distinguishes a live holder from a dead one. */
 export const withRenewals = (lock: Lock, holders: ReadonlyArray<Holder>, now: number): ReadonlyArray<Holder> =>
   holders.map((holder) => {
     const { deadline, isEndless, ttlMs } = lock.findHolder(holder.token)!.session

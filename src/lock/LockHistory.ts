@@ -1,42 +1,39 @@
 /**
- * The latest ended grants of each lock, for people who want to know later who held a lock and how that ended.
+ * The most recent ended grants of each lock, which show who held a lock and how each hold ended.
  *
- * The history is part of the state: it is the same on every node and in every snapshot. No rule depends on it. It has
- * two bounds. Each lock keeps its latest few grants, and when there are too many in all, the locks whose last grant
- * ended longest ago are forgotten first. The log has the total number to keep, from the leader's settings.
+ * The history is replicated state: it is identical on every node and included in every snapshot. No rule depends on it.
+ * It has two bounds. Each lock keeps only its latest few grants, and when the total is exceeded, the locks whose last
+ * grant ended longest ago are evicted first. The total comes from the leader's settings, through the log.
  */
 import { type Created, CreationList } from "./CreationList.ts"
 import type { EndReason } from "./EndReason.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 import { ShardedMap } from "./ShardedMap.ts"
 
-/** An ended grant. It never changes. */
+/** An ended grant. Immutable. */
 export interface PastHold {
   readonly token: FencingToken
   readonly label: string
   readonly owner: Owner
   readonly mode: LockMode
-  /**
-   * The time of the grant by the leader's wall clock, in milliseconds of Unix time; 0 if it is unknown. Only for
-   * people.
-   */
+  /** The grant time on the leader's wall clock in Unix milliseconds, or 0 if unknown. For display only. */
   readonly grantedWall: number
   readonly endedWall: number
-  /** By the replicated clock. */
+  /** Measured on the replicated clock. */
   readonly heldMs: number
   readonly reason: EndReason
-  /** The name that its client had proven; absent if there was none. */
+  /** The client's authenticated account, if any. */
   readonly account?: string
 }
 
 const none: ReadonlyArray<PastHold> = []
 
-/** The remembered grants of one lock, the latest last. */
+/** The recorded grants of one lock, oldest first. */
 export class LockPast implements Created<LockPast> {
   readonly name: LockName
   readonly order = 0
   holds: ReadonlyArray<PastHold> = none
-  /** Somebody else may have the list too, such as a snapshot. Then it is copied before it changes. */
+  /** Whether `holds` may be shared, for example with a snapshot. If so, it is copied on write. */
   isShared = true
   older: LockPast | undefined = undefined
   newer: LockPast | undefined = undefined
@@ -53,7 +50,7 @@ export class LockHistory {
   #count = 0
   #max = 0
 
-  /** How many grants are kept in all; 0 until an entry says how many. */
+  /** The total number of grants to keep; 0 until an entry sets it. */
   get max(): number {
     return this.#max
   }
@@ -79,7 +76,7 @@ export class LockHistory {
     this.#forget()
   }
 
-  /** The whole history as it is now, however it changes later: first the lock whose last grant ended longest ago. */
+  /** A point-in-time view of the whole history, starting with the lock whose last grant ended longest ago. */
   contents(): Array<Pick<LockPast, "name" | "holds">> {
     const contents = []
     for (let past = this.#pasts.first; past !== undefined; past = past.newer) {
@@ -89,7 +86,7 @@ export class LockHistory {
     return contents
   }
 
-  /** Adds a lock from a snapshot, in the order of `contents`. False if the lock is there already. */
+  /** Adds a lock from a snapshot, in the order of `contents`. Returns false if the lock already exists. */
   restore(name: LockName, holds: ReadonlyArray<PastHold>): boolean {
     if (this.#byName.get(name) !== undefined) return false
     this.#enter(name).holds = holds
@@ -113,7 +110,7 @@ export class LockHistory {
   }
 }
 
-/** To copy the list for each grant took a busy node a seventh of its time in the lock table. */
+/** Copies only a shared list. Copying on every grant costs a busy node a seventh of its time in the lock table. */
 const ownHolds = (past: LockPast): Array<PastHold> => {
   if (past.isShared) {
     past.holds = [...past.holds]
@@ -122,5 +119,5 @@ const ownHolds = (past: LockPast): Array<PastHold> => {
   return past.holds as Array<PastHold>
 }
 
-/** A lock that is taken a thousand times a second must not displace all others. */
+/** Prevents a lock that is acquired a thousand times per second from evicting all others. */
 export const perLockMax = 32

@@ -1,8 +1,8 @@
 /**
- * Two detailed views of one lock: its queue with estimates of the wait, and its present and past holders.
+ * Two detailed views of a lock: its queue with wait estimates, and its current and past holders.
  *
- * Times are lengths in milliseconds from the reader's `now`. Wall times are Unix times by the leader's clock, or 0 if
- * unknown. Like all reads these are copies, and name no session.
+ * Durations are in milliseconds, relative to the reader's `now`. Wall times are Unix times on the leader's clock, or 0
+ * if unknown. Like all reads, these views are copies and do not identify sessions.
  */
 import { Schema } from "effect"
 import { circleOf } from "./Deadlock.ts"
@@ -23,28 +23,28 @@ const Waiter = Schema.Struct({
   owner: Owner,
   mode: LockMode,
   waitedMs: msNamed("waitedMillis"),
-  /** Until it leaves the queue without a grant. */
+  /** The time until the wait times out. */
   waitEndsInMs: msNamed("waitEndsInMillis"),
-  /** Until its grant; null if there is no estimate. */
+  /** The estimated time until the grant; null if there is no estimate. */
   estimatedWaitMs: Schema.NullOr(Ms).pipe(namedInBytes("estimateMillis")),
   account
 })
 
 export const LockExplained = Schema.Struct({
   view: LockView,
-  /** In the order of the queue; at most the first thousand. */
+  /** The first 1,000 waiters, in queue order. */
   queue: Schema.Array(Waiter),
-  /** The median of the remembered holds, or null without any, and their number. */
+  /** The median of the recorded holds (null if there are none), and their number. */
   typicalHoldMs: Schema.NullOr(Ms).pipe(namedInBytes("typicalHoldMillis")),
   holdsSeen: Count,
-  /** For a new exclusive acquire: the estimated wait, and the longest possible one. */
+  /** For a new exclusive acquire: the estimated wait and its upper bound. */
   waitMs: Schema.NullOr(Ms).pipe(namedInBytes("estimateMillis")),
   atMostMs: Schema.NullOr(Ms).pipe(namedInBytes("atMostMillis")),
-  /** The grants that are taken back; absent if there are none. */
+  /** The grants that are being force-released; absent if there are none. */
   notices: Schema.optionalKey(Schema.Array(Notice)),
-  /** The circle of holders and waiters, if a part of the queue can end only by a time-out. */
+  /** The wait-for cycle, if part of the queue is deadlocked and can only time out. */
   circle: Schema.optionalKey(Schema.Array(InCircle)),
-  /** What its holder waits for: see `waitingOn`. Absent if that is nothing. */
+  /** The locks that the holder is waiting for, if any: see `waitingOn`. */
   waitingOn: Schema.optionalKey(Schema.Array(WaitingStep))
 })
 export type LockExplained = typeof LockExplained.Type
@@ -72,9 +72,9 @@ const PastHold = Schema.Struct({
 })
 
 export const LockPastAndPresent = Schema.Struct({
-  /** In the order of their grants; at most the first hundred. */
+  /** The first 100 holders, in grant order. */
   present: Schema.Array(PresentHold),
-  /** The latest to end comes first. */
+  /** Most recently ended first. */
   past: Schema.Array(PastHold)
 })
 export type LockPastAndPresent = typeof LockPastAndPresent.Type

@@ -1,6 +1,5 @@
 /**
- * The queries that a reader can send to the lock table, and their answers. Both travel between nodes, so they are
- * schemas. A query changes nothing.
+ * Read-only queries of the lock table, and their results. Both are sent between nodes, so they are schemas.
  */
 import { Schema } from "effect"
 import { Count, FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
@@ -14,19 +13,19 @@ export const LockQuery = Schema.TaggedUnion({
   Lock: { lock: LockName },
   Locks: { prefix: Schema.String, limit: Count, cursor: Schema.NullOr(LockName) },
   Sessions: { limit: Count, cursor: Schema.NullOr(Count) },
-  /** Is this the token of a present holder? */
+  /** Checks whether the token belongs to a current holder. */
   Check: { lock: LockName, token: FencingToken },
-  /** The holders with their sessions. Nodes of earlier releases do not know it. */
+  /** The holders with their sessions. Not supported by nodes of earlier releases. */
   Holders: { lock: LockName },
-  /** What this owner of the session holds or waits for. Nodes of earlier releases do not know it. */
+  /** The grant or waiter of this session and owner. Not supported by nodes of earlier releases. */
   Claim: { lock: LockName, session: SessionHash, owner: Owner },
-  /** One session. Nodes of earlier releases do not know this query. */
+  /** One session. Not supported by nodes of earlier releases. */
   Session: { session: SessionHash },
-  /** A part of a search. Nodes of earlier releases do not know it. */
+  /** One step of a search. Not supported by nodes of earlier releases. */
   Search: SearchQuery,
-  /** The lock, its queue, and estimates of the wait. */
+  /** The lock, its queue, and wait estimates. */
   Explain: { lock: LockName },
-  /** The present and past holders of the lock. */
+  /** The current and past holders of the lock. */
   History: { lock: LockName },
   /** Several locks in one state. This query and the next need peer protocol 5. */
   Keys: { locks: Schema.Array(LockName) },
@@ -57,7 +56,7 @@ export const LockAnswer = Schema.TaggedUnion({
 })
 export type LockAnswer = typeof LockAnswer.Type
 
-/** Answers from the applied state, with times as of `now` on the replicated clock. */
+/** Runs a query against the applied state, with times relative to `now` on the replicated clock. */
 export const answer = (table: LockTable, query: LockQuery, now: number): LockAnswer => {
   switch (query._tag) {
     case "Lock":

@@ -1,8 +1,8 @@
 /**
- * Reads of the lock tables: one lock, pages of locks and of sessions, and the check of a token.
+ * Reads of the lock tables: a single lock, pages of locks and sessions, and token checks.
  *
- * A read is a copy, changes nothing, and costs as much as it shows. None but `holders` contains the id or hash of a
- * session: a reader must not be able to act as one of the sessions in a list.
+ * A read returns a copy, changes nothing, and costs time proportional to its result. Only `holders` exposes session
+ * hashes, and none exposes session IDs: a reader must not be able to impersonate a listed session.
  */
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
@@ -31,7 +31,7 @@ export const lock = (state: LockState, name: LockName, now: number): LockView =>
 export const locks = (state: LockState, options: LockPageOptions, now: number): LockPage => {
   const { cursor = "", limit, prefix = "" } = options
   const page: Array<LockView> = []
-  // All names with the prefix follow each other, and none of them is before the prefix itself.
+  // Names with the prefix are contiguous, and none sorts before the prefix itself.
   for (const found of state.lockOrder.from(compareUtf8(cursor, prefix) < 0 ? prefix : cursor)) {
     if (!found.name.startsWith(prefix)) break
     if (found.name === options.cursor) continue
@@ -61,7 +61,7 @@ export const holders = (state: LockState, name: LockName, now: number): Readonly
 export const check = (state: LockState, name: LockName, token: FencingToken): boolean =>
   state.locks.get(name)?.findHolder(token) !== undefined
 
-/** What this owner of the session holds or waits for; null if that is nothing. */
+/** The grant or waiter of this session and owner; null if there is none. */
 export const claim = (state: LockState, name: LockName, hash: SessionHash, owner: Owner): OwnClaim | null => {
   const session = state.sessions.get(hash)
   const found = session && state.locks.get(name)?.find(session, owner)
@@ -82,7 +82,7 @@ export const session = (state: LockState, hash: SessionHash, now: number): Sessi
   return { ...lease(found, now), claims }
 }
 
-/** The place of this owner of the session in the queue; null if it does not wait. The cost grows with the place. */
+/** The queue position of this session and owner; null if it is not waiting. The cost is linear in the position. */
 export const place = (
   state: LockState,
   name: LockName,
@@ -104,7 +104,7 @@ export const place = (
   }
 }
 
-/** A lock without holders and waiters takes no memory, and all such locks look the same. */
+/** An idle lock is not stored, so all idle locks have the same view. */
 const idleView = (state: LockState, name: LockName, now: number): LockView => ({
   name,
   mode: null,

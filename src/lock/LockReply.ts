@@ -1,44 +1,44 @@
 /**
- * The replies of the lock state machine: one case for every outcome that a caller can get, with the facts it needs.
+ * The replies of the lock state machine, with one case for each possible outcome.
  *
- * Times are lengths in milliseconds, counted from the replicated time of the entry that settled the request, and
- * never negative. No reply names a session: the node that received the call knows it.
+ * Times are non-negative durations in milliseconds, relative to the replicated time of the entry that settled the
+ * request. Replies do not identify the session, because the node that received the call already knows it.
  */
 import { Schema } from "effect"
 import { Count, FencingToken, LockMode, LockName, Ms, msNamed, Owner, RequestId } from "./Identifiers.ts"
 import { KeyOutcome } from "./keys/KeySchema.ts"
 
-/** The name that a client has proven with its key; absent if it has shown none. */
+/** The client's authenticated account; absent if it presented no key. */
 export const account = Schema.optionalKey(Schema.String)
 
 /**
- * There is no end. Then the times beside it, which have to be numbers for earlier releases, are `endlessMs`: see
- * LockFacts.
+ * Present if there is no expiry. Earlier releases require the accompanying times to be numbers, so they are set to
+ * `endlessMs`: see `LockFacts`.
  */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 
 /**
- * The client has done its work, and the lock stays taken until `expiresInMs` has passed. Absent while somebody relies
- * on the lock.
+ * Present during a minimum hold: the client has finished, and the lock stays taken for `expiresInMs`. Absent while a
+ * client relies on the lock.
  */
 export const kept = Schema.optionalKey(Schema.Literal(true))
 
-/** One present grant of a lock, as others may see it. */
+/** A current grant, as visible to other clients. */
 export const Holder = Schema.Struct({
   label: Schema.String,
   owner: Owner,
   mode: LockMode,
   token: FencingToken,
   heldMs: msNamed("heldMillis"),
-  /** Until the session ends unless it is renewed, or until the hold ends if that is sooner. */
+  /** The time until the session expires unless renewed, or until the hold ends, whichever is sooner. */
   expiresInMs: msNamed("expiresInMillis"),
   expires,
-  /** Present if the holder asked for a `maxHoldMs`. */
+  /** Present if the holder requested a `maxHoldMs`. */
   holdEndsInMs: Schema.optionalKey(msNamed("holdEndsInMillis")),
   value: Schema.optionalKey(Schema.String),
-  /** How many permits it has; absent for one. */
+  /** The number of permits held; absent if 1. */
   take: Schema.optionalKey(Count),
-  /** How long ago its client has renewed the session. Only detailed views of locks have it. */
+  /** The time since the session was last renewed. Present only in detailed lock views. */
   renewedMs: Schema.optionalKey(Ms),
   kept,
   account
@@ -46,8 +46,8 @@ export const Holder = Schema.Struct({
 export type Holder = typeof Holder.Type
 
 /**
- * One step of a deadlock: this client holds the lock, or waits for it if `token` is null, and it waits for the next
- * one.
+ * One step of a wait-for cycle. This client holds the lock (or waits for it, if `token` is null) and is blocked by the
+ * next step.
  */
 export const InCircle = Schema.Struct({
   name: LockName,
@@ -56,7 +56,7 @@ export const InCircle = Schema.Struct({
 })
 export type InCircle = typeof InCircle.Type
 
-/** A grant that is taken back, as its client learns of it. */
+/** A revocation notice for one grant, as sent to its client. */
 export const Notice = Schema.Struct({
   lock: LockName,
   token: FencingToken,
@@ -72,18 +72,18 @@ export const LockReply = Schema.TaggedUnion({
     ttlMs: msNamed("ttlMillis"),
     expiresInMs: msNamed("expiresInMillis"),
     expires,
-    /** The grants that are taken back; absent if there are none. */
+    /** The grants that are being force-released; absent if there are none. */
     notices: Schema.optionalKey(Schema.Array(Notice))
   },
   /**
-   * Also the reply to every waiting acquire of a session when that session ends. `lives` says why a session that has
-   * not ended is refused: it was made for another lock, or it is taken back and not renewed any more.
+   * Also sent to every waiting acquire of a session when that session ends. If the session still exists, `lives` gives
+   * the reason for the rejection: it is bound to another lock, or it was revoked and can no longer be renewed.
    */
   SessionExpired: { lives: Schema.optionalKey(Schema.Literals(["for-another-lock", "taken-back"])) },
   SessionEnded: {},
   /**
-   * The grant, for a first request or a repeated one. `expiresInMs` is 0 if a repeated `seq` had a grant that is
-   * over.
+   * The grant, for an original or a retried request. `expiresInMs` is 0 if the grant of a repeated `seq` has already
+   * ended.
    */
   Granted: {
     mode: LockMode,
@@ -94,16 +94,16 @@ export const LockReply = Schema.TaggedUnion({
     expires,
     holdEndsInMs: Schema.optionalKey(msNamed("holdEndsInMillis"))
   },
-  /** The acquire did not wait. Lists the oldest `holdersListedMax` grants. */
+  /** A non-blocking acquire failed. Lists the oldest `holdersListedMax` grants. */
   LockHeld: { holders: Schema.Array(Holder), queueLength: Count, lockDelayLeftMs: msNamed("lockDelayLeftMillis") },
   WaitTimedOut: {},
-  /** The present mode and permits of the lock, or those that this (session, owner) has asked for already. */
+  /** The current mode and permits of the lock, or those that this (session, owner) has already requested. */
   ModeConflict: { mode: LockMode, permits: Count },
-  /** A newer attempt of the same (session, owner) has replaced this one, and gets its outcome. */
+  /** A newer attempt of the same (session, owner) has replaced this one and will receive the outcome. */
   Superseded: {},
   /**
-   * `ended` says whether this request has ended the grant, or an earlier one had. It is absent in the answer to a copy,
-   * and from nodes of earlier releases.
+   * `ended` is true if this request ended the grant, and false if an earlier one did. It is absent in the reply to a
+   * duplicate, and in replies from nodes of earlier releases.
    */
   Released: { ended: Schema.optionalKey(Schema.Boolean) },
   ValueSet: {},
@@ -113,27 +113,27 @@ export const LockReply = Schema.TaggedUnion({
   Conflict: {},
   KeyTxnDone: { outcome: KeyOutcome },
   NotHolder: {},
-  /** The `seq` is at or below a `seqDone`, or belongs to another request. Nothing was done. */
+  /** The `seq` is at or below a `seqDone`, or belongs to another request. Nothing was changed. */
   RequestStale: {},
-  /** The session has 4,096 outcomes that no `seqDone` covers. Nothing was done. */
+  /** The session has 4,096 outcomes that no `seqDone` covers. Nothing was changed. */
   TooManyOutcomes: {},
   /**
-   * To an Abandon: whether the waiter left or the grant ended. To the withdrawn attempt, if it was still waiting:
-   * true.
+   * In reply to `Abandon`: whether the waiter left or the grant ended. A withdrawn attempt that was still waiting also
+   * gets this reply, with true.
    */
   Abandoned: { withdrawn: Schema.Boolean },
-  /** The grant ends after `endsInMs`, and with it the other listed locks of its session. */
+  /** The grant ends after `endsInMs`, together with the listed locks of the same session. */
   Freed: { endsInMs: Ms, alsoEnds: Schema.Array(LockName) },
-  /** Other locks would end too, and the caller may not take back all of them. Nothing was done. */
+  /** Other locks would also end, and the caller may not force-release all of them. Nothing was changed. */
   EndsOthers: {},
   /** Several clients hold the lock, and the request has no token. */
   TokenNeeded: { holders: Count },
-  /** The lock can never be granted without a time-out. */
+  /** The acquire is deadlocked: it cannot be granted unless a wait times out. */
   Deadlock: { circle: Schema.Array(InCircle) },
-  /** The account has as much as it may have. Nothing was done. */
+  /** The account has reached a limit. Nothing was changed. */
   LimitReached: { account: Schema.String, limit: Schema.Literals(["sessions", "locks", "waiters"]), max: Count },
   /**
-   * This member of the cluster could not read the command in its log, or is `unheard` and may not. Nothing was done.
+   * This member cannot read the command from its log or, if `unheard`, is not known to be able to. Nothing was changed.
    */
   NodeTooOld: { node: Schema.String, unheard: Schema.optionalKey(Schema.Boolean) }
 })
@@ -143,9 +143,9 @@ export type Granted = typeof LockReply.cases.Granted.Type
 export type Deadlock = typeof LockReply.cases.Deadlock.Type
 export type LockHeld = typeof LockReply.cases.LockHeld.Type
 
-/** A reply, with the id of its request. */
+/** A reply with its request ID. */
 export const Settled = Schema.Struct({ request: RequestId, reply: LockReply })
 export type Settled = typeof Settled.Type
 
-/** A refused acquire lists at most this many holders, so that polling a wide semaphore stays cheap. */
+/** A rejected acquire lists at most this many holders, so that polling a large semaphore stays cheap. */
 export const holdersListedMax = 100

@@ -1,8 +1,8 @@
 /**
- * Finds locks by any part of their names and by their holders, and those that come first in some order.
+ * Searches locks by substrings of their names and holders, and returns the top matches in a given order.
  *
- * One query looks at a bounded number of locks and says where the next one goes on. So a large table holds nobody up:
- * the caller lets others have their turn between two queries, and keeps the best of all.
+ * Each query scans a bounded number of locks and returns a cursor, so a large table does not block the node. The caller
+ * yields between queries and merges the results.
  */
 import { Schema } from "effect"
 import { Count, LockName, Ms } from "./Identifiers.ts"
@@ -17,13 +17,13 @@ import { waitingOn, WaitingStep } from "./WaitingOn.ts"
 export const LockOrder = Schema.Literals(["name", "holder", "held", "waiting", "waited"])
 export type LockOrder = typeof LockOrder.Type
 
-/** The last lock that was looked at: by its name, or by its first waiter if only locks with a queue are wanted. */
+/** The cursor: the name of the last lock scanned or, when scanning only queues, the `order` of its first waiter. */
 const Place = Schema.Union([LockName, Count])
 
 export const SearchQuery = {
-  /** Names, and beginnings of names that end in `*`. */
+  /** Lock names, or prefixes ending in `*`. */
   within: Schema.Array(Schema.String),
-  /** Parts of the name and of the holder, in lower case. */
+  /** Lowercase substrings of the name and of the holder. */
   contains: Schema.String,
   holder: Schema.String,
   order: LockOrder,
@@ -35,25 +35,25 @@ export type SearchQuery = typeof Query.Type
 
 const FoundLock = Schema.Struct({
   ...LockView.fields,
-  /** Of the first in the queue; absent if nobody waits. */
+  /** How long the first waiter has waited; absent if the queue is empty. */
   longestWaitMs: Schema.optionalKey(Ms),
-  /** What its holder waits for: see `waitingOn`. Absent if that is nothing. */
+  /** The locks that the holder is waiting for, if any: see `waitingOn`. */
   waitingOn: Schema.optionalKey(Schema.Array(WaitingStep))
 })
 
-/** A lock with its place in the order: lower ranks come first, and equal ones stay as they were found. */
+/** A lock with its sort key. Lower ranks come first, and ties keep their scan order. */
 const Ranked = Schema.Struct({ rank: Schema.Union([Schema.Number, Schema.String]), lock: FoundLock })
 export type Ranked = typeof Ranked.Type
 
 export const SearchAnswer = {
   found: Schema.Array(Ranked),
-  /** Where the next query goes on; null if all was looked at. */
+  /** The cursor for the next query; null if the scan is complete. */
   after: Schema.NullOr(Place)
 }
 const Answer = Schema.Struct(SearchAnswer)
 export type SearchAnswer = typeof Answer.Type
 
-/** Locks come in these orders by themselves, so a search ends as soon as it has enough. */
+/** Whether the scan already yields this order, so that a search can stop as soon as it has enough matches. */
 export const isSorted = (order: LockOrder): boolean => order === "name" || order === "waited"
 
 export const first = <A extends Pick<Ranked, "rank">>(found: ReadonlyArray<A>, limit: number): ReadonlyArray<A> =>
@@ -82,19 +82,19 @@ interface Match {
   readonly lock: Lock
 }
 
-/** Takes about a millisecond. */
+/** Scanning this many locks takes about a millisecond. */
 const lookedAtMax = 4_000
 
 type Places = Iterable<readonly [place: LockName | number, lock: Lock]>
 
-/** These orders show only locks that somebody waits for. */
+/** These orders include only locks that have waiters. */
 const isOfQueues = (order: LockOrder): boolean => order === "waiting" || order === "waited"
 
 function* queues({ fronts }: LockState, { after }: SearchQuery): Places {
   for (const { lock, order } of fronts.from(typeof after === "number" ? after + 1 : 0)) yield [order, lock]
 }
 
-/** All that are `within`, in the order of their names. */
+/** The locks that match `within`, in name order. */
 function* names({ lockOrder }: LockState, { after, within }: SearchQuery): Places {
   for (const scope of within.toSorted((left, right) => compareUtf8(beginningOf(left), beginningOf(right)))) {
     const begins = beginningOf(scope)
@@ -120,7 +120,7 @@ const ranks: Readonly<Record<LockOrder, (lock: Lock) => number | string>> = {
   holder: ({ first, taken }) => taken === 0 ? last : `${first!.session.label}/${first!.owner}`.toLowerCase()
 }
 
-/** Free locks come after all that have a holder. */
+/** Sorts locks without a holder last. */
 const last = "\uffff"
 
 const matches = (lock: Lock, { contains, holder, order, within }: SearchQuery): boolean =>
@@ -138,7 +138,7 @@ const isHeldBy = ({ first, firstWaiting }: Lock, part: string): boolean => {
   return false
 }
 
-/** A lock may have very many holders. */
+/** Bounds the scan, because a lock may have very many holders. */
 const holdersMax = 100
 
 const viewOf = (state: LockState, lock: Lock, now: number): Ranked["lock"] => {

@@ -1,11 +1,11 @@
 /**
- * The tables of the lock state machine, and the few transitions from which all its rules are made.
+ * The tables of the lock state machine, and the primitive transitions from which all rules are built.
  *
- * Each transition keeps the tables consistent. The rules (AcquireRules, ReleaseRules, LockTable) choose the
- * transitions and never change a record themselves. After a claim has left a lock, the next claim is granted only in
- * `wake`. So everything that ends together ends before any of it is granted again.
+ * Each transition keeps the tables consistent. The rules (`AcquireRules`, `ReleaseRules`, `LockTable`) choose
+ * transitions and never mutate a record themselves. After a claim leaves a lock, the next claim is granted only in
+ * `wake`, so claims that end together all end before any of their locks is granted again.
  *
- * A snapshot may be under way, so each change or removal of a record begins with `changing`.
+ * A snapshot may be in progress, so every change or removal of a record starts with `changing`.
  */
 import { AccountUses } from "./AccountUse.ts"
 import { addClaim, addLock, addSession } from "./Adding.ts"
@@ -34,16 +34,16 @@ import { compareUtf8 } from "./Utf8Order.ts"
 import { wishOf } from "./Wish.ts"
 
 export class LockState {
-  /** The stamp of the entry that is being applied. */
+  /** The timestamp of the entry being applied. */
   time = 0
   lastToken = 0
-  /** How many sessions, locks and claims were made so far. Each gets its `order` from it. */
+  /** The number of sessions, locks and claims created so far, which supplies each record's `order`. */
   created = 0
   /** No lock is granted before this time: after a restore, holders of the old cluster may still rely on their locks. */
   grantsAfter = 0
-  /** The earliest format of snapshots that has room for all that was used so far: see `formatFor`. */
+  /** The oldest snapshot format that supports every feature used so far: see `formatFor`. */
   format: FormatVersion = 2
-  /** The snapshot under way, which needs each record before it changes. */
+  /** The snapshot in progress, which must copy each record before it changes. */
   snapshot: Snapshotting | undefined = undefined
   readonly records = new Records()
   readonly sessions = new ShardedMap<SessionHash, Session>()
@@ -51,7 +51,7 @@ export class LockState {
   /** Only the locks that are in use. */
   readonly locks = new ShardedMap<LockName, Lock>()
   readonly lockOrder = new OrderedIndex<string, Lock>((lock) => lock.name, compareUtf8)
-  /** All locks that admit their next waiter, which happens only because of `grantsAfter`. */
+  /** Locks whose first waiter fits but is blocked by `grantsAfter`. */
   readonly heldBack = new OrderedIndex<number, Lock>((lock) => lock.order, (left, right) => left - right)
   readonly deadlines = new DeadlineHeap<Session | Claim>()
   readonly chronicle = new Chronicle()
@@ -59,7 +59,7 @@ export class LockState {
   readonly keeping = new Keeping()
   readonly fronts = new Fronts()
   readonly accounts = new AccountUses()
-  /** The grants that are taken back, and the sessions that still have to learn of it. */
+  /** The grants that are being force-released, and the sessions that have yet to be notified. */
   readonly noticed = new Noticed()
   readonly toTell = new Set<SessionHash>()
   held = 0
@@ -78,12 +78,12 @@ export class LockState {
     return settled
   }
 
-  /** A feature is used that came with this format of snapshots. */
+  /** Records the use of a feature that requires this snapshot format. */
   uses(format: FormatVersion): void {
     if (format > this.format) this.format = format
   }
 
-  /** Call this before you change a record: it saves the present content for the snapshot. */
+  /** Call before mutating a record, to preserve its current content for the snapshot. */
   changing<R extends Session | Lock | Claim>(record: R): R {
     this.snapshot?.keep(record)
     return record
@@ -114,7 +114,7 @@ export class LockState {
     return this.changing(session).recall(request)
   }
 
-  /** Sets what the `seq`, if there is one, stands for from now on. */
+  /** Associates the `seq`, if any, with a waiting claim or an outcome. */
   note(session: Session, seq: number | undefined, what: Claim | Outcome): void {
     if (seq !== undefined) this.records.growSession(session, this.changing(session).note(seq, what))
   }
@@ -138,7 +138,7 @@ export class LockState {
     }
   }
 
-  /** Adds a new claim at the end of the lock's queue. If the lock was idle, the claim sets its limit. */
+  /** Appends a new claim to the lock's queue. If the lock was idle, the claim sets its permit limit. */
   enqueue(session: Session, command: Acquire, permits: number): Claim {
     const lock = this.locks.get(command.lock) ?? this.#newLock(command.lock, permits)
     const claim = new Claim(lock, session, command, ++this.created, this.time)
@@ -147,7 +147,7 @@ export class LockState {
     return claim
   }
 
-  /** Sets when the claim's wait ends without a grant. */
+  /** Sets the deadline of the claim's wait. */
   waitUntil(claim: Claim, deadline: number): void {
     const isNew = !isTold(claim)
     this.deadlines.schedule(this.changing(claim), deadline)
@@ -156,7 +156,7 @@ export class LockState {
     this.chronicle.queued(claim)
   }
 
-  /** A newer attempt joins the claim. It replaces the attempt of a waiter, and is answered with a grant like others. */
+  /** Attaches a newer attempt to the claim. It supersedes a waiter's attempt, or shares an existing grant. */
   adopt(claim: Claim, command: Acquire): void {
     this.changing(claim).olderSeqs = claim.session.memory?.seqsOf(claim, command.seq)
     claim.seq = command.seq
@@ -177,16 +177,16 @@ export class LockState {
     this.chronicle.changed(claim)
   }
 
-  /** A waiter leaves without a grant. The outcome of its requests is remembered. */
+  /** Removes a waiter without a grant, and stores the outcome of its requests. */
   leave(claim: Claim, departure: Departure): void {
     this.#settleSeqs(claim, departureOutcome(departure, claim))
     this.#withdraw(claim, departure.kind === "WaitTimedOut" ? "timeout" : "withdrawn")
   }
 
   /**
-   * An attempt is withdrawn because its client hung up. A waiter leaves if this is its latest attempt. A grant ends if
-   * no other attempt was answered with it: the client may have the answer to an attempt over another link. Returns
-   * whether the claim is gone, as if it had never existed.
+   * Withdraws an attempt whose client disconnected. A waiter leaves if this is its latest attempt. A grant ends only if
+   * no other attempt was answered with it, because the client may have received that reply over another connection.
+   * Returns whether the claim was removed, as if it had never existed.
    */
   abandon(claim: Claim, attempt: RequestId): boolean {
     if (!this.changing(claim).untell(attempt)) return false
@@ -196,7 +196,7 @@ export class LockState {
     return true
   }
 
-  /** A grant ends that its client did not release. Work that still relies on it has the lock-delay to notice that. */
+  /** Ends a grant that its client did not release. The lock-delay gives work that relies on it time to notice. */
   expire(claim: Claim, reason: EndReason): void {
     lose(this, claim)
     const { lockDelayMs } = claim.wish
@@ -208,7 +208,7 @@ export class LockState {
     this.deadlines.schedule(claim, ends)
   }
 
-  /** A grant or a wait ends, without a lock-delay. */
+  /** Ends a grant or a wait without a lock-delay. */
   end(claim: Claim, reason: EndReason): void {
     this.chronicle.ended(claim, reason, this.time)
     this.free(claim)
@@ -226,7 +226,7 @@ export class LockState {
     this.#left.push(claim.lock)
   }
 
-  /** Grants the locks that claims have left, as far as possible, and removes those that are idle. */
+  /** Grants eligible waiters on the locks that claims have left, and removes locks that are now idle. */
   wake(): void {
     if (this.#left.length === 0) return
     for (const lock of this.#left) {
@@ -266,7 +266,7 @@ export class LockState {
     const { maxHoldMs } = claim.wish
     if (maxHoldMs === undefined) this.deadlines.cancel(claim)
     else this.deadlines.schedule(claim, this.time + maxHoldMs)
-    // The client learns of the session only now.
+    // The client only now learns of its implicit session, so the TTL starts now.
     if (claim.isMinting) this.restartTtl(claim.session)
     this.#settleSeqs(claim, grantOutcome(claim))
     this.reply(claim.attempt, grantedReply(claim, this.time))
@@ -274,7 +274,7 @@ export class LockState {
     this.revisions.granted(claim)
   }
 
-  // If the withdrawn attempt has made the session, the session ends too: its client never learns the id.
+  // If the withdrawn attempt created the session, the session ends too: its client never learns the ID.
   #withdraw(claim: Claim, reason: EndReason): void {
     this.end(claim, reason)
     if (claim.isMinting) this.endSession(claim.session, "closed")
@@ -285,13 +285,13 @@ export class LockState {
     if (claim.phase === "waiting") this.keeping.remove(claim)
     else if (claim.notice !== undefined) this.noticed.remove(claim)
     claim.session.detach(claim)
-    // Nobody else would end it.
+    // Such a session exists only for its locks, and no client would close it.
     if ((claim.session.isEndless || claim.session.isLeft) && claim.session.firstClaim === undefined) {
       this.endSession(claim.session, "closed")
     }
   }
 
-  /** Counts a claim that begins or ends to wait or to hold. */
+  /** Updates the counters when a claim starts or stops waiting or holding. */
   count(session: Session, phase: "waiting" | "held", by: 1 | -1): void {
     this[phase] += by
     session.count(phase === "waiting" ? "waits" : "holds", by)
@@ -303,7 +303,7 @@ export class LockState {
     return lock
   }
 
-  // If several claims have left a lock together, this is called once for each of them.
+  // Called once for each claim that left the lock, so the lock may already have been removed.
   #removeLock(lock: Lock): void {
     if (!this.locks.delete(lock.name)) return
     this.records.remove(this.changing(lock))

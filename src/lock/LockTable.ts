@@ -1,8 +1,9 @@
 /**
- * The lock state machine: which session holds locks and waits for locks. Only log entries change it.
+ * The lock state machine, which tracks the sessions that hold and wait for locks. Only log entries change it.
  *
- * The same entries give the same state, replies and tokens on every node and in every replay. It reads no clock: its
- * time is the stamp of the latest entry. It does no IO, throws for no command, and returns only copies.
+ * It is deterministic: the same entries produce the same state, replies and tokens on every node and in every replay.
+ * It reads no clock; its time is the timestamp of the latest entry. It performs no I/O, never throws on a command, and
+ * returns only copies.
  */
 import type { Revoked } from "./AccountRules.ts"
 import type { LimitsOf } from "./AccountUse.ts"
@@ -45,14 +46,14 @@ import { lockKeys } from "./TransactRules.ts"
 
 export interface LockTable {
   /**
-   * Applies one log entry with the stamp `time`, in whole milliseconds of the replicated clock. First everything with
-   * an earlier deadline ends, in the order of deadlines. Then waiting claims are granted as far as possible. Then the
-   * commands run in order. A deadline at exactly `time` may not have passed in full, so it ends with a later stamp.
-   * A stamp before the latest one counts as the latest: time never falls. The note is only for the history.
+   * Applies one log entry with the timestamp `time`, in whole milliseconds of the replicated clock. First, everything
+   * with an earlier deadline expires, in deadline order, and eligible waiters are granted. Next, accounts whose keys
+   * this entry revoked lose their waiters. Then the commands run in order. A deadline equal to `time` may not have
+   * fully elapsed, so it expires with a later entry. Time never decreases: an older timestamp counts as the latest one.
+   * The note affects only the history.
    *
-   * Returns the replies of all requests that settle now, including those of earlier entries that waited. An acquire
-   * that waits has no reply until it settles.
-   * Accounts whose keys this entry has revoked lose what they wait for before the commands run.
+   * Returns the replies to all requests that settle now, including waiting requests from earlier entries. A waiting
+   * acquire has no reply until it settles.
    */
   readonly apply: (
     time: number,
@@ -60,44 +61,44 @@ export interface LockTable {
     note?: Note,
     revoked?: ReadonlyArray<Revoked>
   ) => ReadonlyArray<Settled>
-  /** From now on accounts have these limits. The function follows the same log. */
+  /** Sets the source of account limits. The function must be driven by the same log. */
   readonly limit: (limitsOf: LimitsOf) => void
   /** The events of the latest entry, in order. A second call returns none. */
   readonly takeEvents: () => ReadonlyArray<LockEvent>
-  /** The sessions whose clients should renew at once, because the answer has a notice for them. */
+  /** The sessions whose clients should renew immediately, because the reply will contain a revocation notice. */
   readonly takeToTell: () => ReadonlyArray<SessionHash>
-  /** A command in the form in which the leader has to write it into the log. */
+  /** Rewrites a command into the form that the leader must append to the log. */
   readonly addressed: (command: LockCommand, isClosed: boolean) => LockCommand
-  /** The stamp of the latest entry. */
+  /** The timestamp of the latest entry. */
   readonly time: number
   readonly hasSessions: boolean
   readonly hasSession: (session: SessionHash) => boolean
-  /** Whether grants are held back after a restore from a backup. Then the leader has to keep time moving. */
+  /** How much longer grants are withheld after a restore. Until then, the leader must keep advancing time. */
   readonly heldBackMillis: number
   /** The numbers of locks, sessions, grants and waiters. */
   readonly totals: () => Totals
-  /** About how much memory sessions and claims take. The history has a limit of its own. */
+  /** The estimated memory of sessions and claims. The history has its own limit. */
   readonly bytes: () => number
   /**
-   * Whether the state would outgrow `bytesMax` if this command were done, or its account its share of them. `underway`
-   * is what earlier commands and this one will add: see RoomRules. Undefined if there is room.
+   * Checks whether the command would make the state exceed `bytesMax`, or its account exceed its share. `underway` is
+   * the number of bytes that in-flight commands, including this one, will add. Returns undefined if the command fits.
    */
   readonly noRoomFor: (command: LockCommand, underway: number, bytesMax: number) => NoRoom | undefined
-  /** The earliest time at which an entry would end something, even without commands. */
+  /** The earliest time at which even an empty entry would expire something. */
   readonly nextDeadline: () => number | undefined
-  /** A name that is idle or was never used is a free lock. */
+  /** An idle or unknown name is reported as a free lock. */
   readonly lock: (name: LockName, now: number) => LockView
   /** The locks that are held, waited for or in lock-delay, ordered by the UTF-8 bytes of their names. */
   readonly locks: (options: LockPageOptions, now: number) => LockPage
-  /** A part of the locks that match, the first of them in some order: see LockSearch. */
+  /** One step of a search, with its top matches in the requested order: see `LockSearch`. */
   readonly search: (query: SearchQuery, now: number) => SearchAnswer
-  /** In the order of their creation. */
+  /** In creation order. */
   readonly sessions: (options: SessionPageOptions, now: number) => SessionPage
-  /** The lock with its queue, and estimates of the wait. */
+  /** The lock with its queue and wait estimates. */
   readonly explain: (name: LockName, now: number) => LockExplained
-  /** The present and the remembered past holders of the lock. */
+  /** The current holders of the lock and its recorded past holders. */
   readonly history: (name: LockName, now: number) => LockPastAndPresent
-  /** The present holders with the hashes of their sessions. */
+  /** The current holders with their session hashes. */
   readonly holders: (name: LockName, now: number) => ReadonlyArray<HolderInside>
   /** The first holders of several locks. */
   readonly keys: (names: ReadonlyArray<LockName>, now: number) => LockKeys
@@ -105,48 +106,48 @@ export interface LockTable {
   readonly readKeys: (txn: KeyTxn) => KeyOutcome
   readonly keyEvents: (query: KeyEventsQuery) => KeyEventPage
   readonly touchedKeys: (after: number | null) => TouchedKeys
-  /** Whether the token belongs to a present holder. */
+  /** Whether the token belongs to a current holder. */
   readonly check: (name: LockName, token: FencingToken) => boolean
-  /** What this owner of the session holds or waits for; null if that is nothing. */
+  /** The grant or waiter of this session and owner; null if there is none. */
   readonly claim: (name: LockName, session: SessionHash, owner: Owner) => OwnClaim | null
   readonly session: (session: SessionHash, now: number) => SessionInside | null
-  /** The place of this owner of the session in the queue; null if it does not wait. */
+  /** The queue position of this session and owner; null if it is not waiting. */
   readonly place: (name: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
-  /** The whole state as text. Two tables with equal text will always give equal answers. */
+  /** The whole state as text. Two tables with equal digests behave identically. */
   readonly digest: () => string
   /**
-   * Begins a snapshot of the present state, which is cheap. The snapshot is read while later entries are applied.
-   * Until it is read, each record that changes is first copied. Only one snapshot can be under way. A block has about
-   * `blockBytes`. The snapshot also contains `parts`, unchanged: the data of other state machines that follow the
-   * same log. `TableRestoring` returns them.
+   * Starts a snapshot of the current state, which is cheap. The snapshot is read while later entries are applied;
+   * records not yet read are copied on write. Only one snapshot can be in progress. Blocks are about `blockBytes` long.
+   * The snapshot also stores `parts` verbatim: the data of other state machines driven by the same log.
+   * `TableRestoring` returns them.
    */
   readonly snapshot: (blockBytes?: number, parts?: ReadonlyArray<Part>) => SnapshotReader
   /**
-   * The earliest format of snapshots that has room for all that was used so far. A node that does not know it cannot
-   * follow this log.
+   * The oldest snapshot format that supports every feature used so far. A node that does not support it cannot apply
+   * this log.
    */
   readonly format: FormatVersion
-  /** Changes a state from a backup for its new cluster: see `AfterRestore`. Call it before any entry is applied. */
+  /** Adapts a state from a backup to its new cluster: see `AfterRestore`. Call it before applying any entry. */
   readonly afterRestore: (options: RestoreOptions) => AfterRestore
 }
 
 export interface SnapshotReader {
   /**
-   * The next piece, or null at the end. A piece takes a millisecond or two and has at most 256 KiB. Its bytes are
-   * overwritten when the next one is read.
+   * The next chunk, or null at the end. A chunk takes one or two milliseconds and is at most 256 KiB. Its buffer is
+   * overwritten by the next call.
    */
   readonly next: () => Uint8Array | null
-  /** Ends the snapshot, whether or not it was read. May be called again. */
+  /** Ends the snapshot, whether or not it was fully read. Idempotent. */
   readonly end: () => void
 }
 
-/** A table that is restored piece by piece, beside the one in use. */
+/** A table that is restored chunk by chunk, separately from the one in use. */
 export interface TableRestoring {
-  /** Takes the pieces of a snapshot in order; they may be cut anywhere. Throws if it cannot read one. */
+  /** Accepts the chunks of a snapshot in order, split at any offset. Throws if a chunk is malformed. */
   readonly add: (piece: Uint8Array) => void
   /** The restored table. Throws if the snapshot is incomplete. */
   readonly finish: () => LockTable
-  /** The other parts of the snapshot. They are complete when the snapshot is. */
+  /** The snapshot's data for other state machines. Complete once the whole snapshot has been added. */
   readonly parts: () => ReadonlyArray<Part>
 }
 
@@ -231,7 +232,7 @@ const readsOf = (state: () => LockState) =>
     touchedKeys: (after) => touchedKeys(state(), after)
   }) satisfies Partial<LockTable>
 
-/** Takes about a millisecond. */
+/** Writing a block of this size takes about a millisecond. */
 const blockBytesDefault = 65_536
 
 const noSessions: ReadonlyArray<SessionHash> = []

@@ -1,8 +1,8 @@
 /**
- * What readers see of the lock table. Views are copies: changing one does not change the table.
+ * Read-only views of the lock table. Views are copies, so mutating one does not affect the table.
  *
- * Times are lengths in milliseconds from the reader's `now`, and never negative. A view ends nothing: a claim past
- * its deadline is shown with 0 left, until an entry of the log ends it.
+ * Times are non-negative durations in milliseconds, relative to the reader's `now`. A read expires nothing: a claim
+ * past its deadline shows 0 until a log entry ends it.
  */
 import { Schema } from "effect"
 import { Count, FencingToken, LockMode, LockName, Ms, msNamed, Owner, SessionHash } from "./Identifiers.ts"
@@ -13,26 +13,23 @@ export const LockView = Schema.Struct({
   /** The mode of its holders or lock-delays; null if there are none. */
   mode: Schema.NullOr(LockMode),
   permits: Count,
-  /** In the order of their grants. */
+  /** In grant order. */
   holders: Schema.Array(Holder),
   queueLength: Count,
-  /** Until the last lock-delay of this lock ends. */
+  /** The time until the lock's last lock-delay ends. */
   lockDelayLeftMs: msNamed("lockDelayLeftMillis"),
   /** The token of the latest grant since the lock was last idle. */
   lastToken: Schema.NullOr(FencingToken)
 })
 export type LockView = typeof LockView.Type
 
-/**
- * A holder with the hash of its session, by which it can be released and renewed. Only for callers inside the server:
- * it is shown to nobody.
- */
+/** A holder with its session hash, which is enough to release or renew it. Internal to the server; never exposed. */
 export const HolderInside = Schema.Struct({ ...Holder.fields, session: SessionHash })
 export type HolderInside = typeof HolderInside.Type
 
 /** Several locks in one state, for callers inside the server that base a `Transact` on it. */
 export const LockKeys = Schema.Struct({
-  /** For how long no lock is granted after a restore. */
+  /** How much longer grants are withheld after a restore. */
   heldBackMs: Ms,
   keys: Schema.Array(Schema.Struct({
     /** The first holder. `deadline` is when its session ends on the replicated clock; absent if it never does. */
@@ -45,15 +42,15 @@ export const LockKeys = Schema.Struct({
 })
 export type LockKeys = typeof LockKeys.Type
 
-/** What one owner of a session has of a lock, for callers inside the server. */
+/** The claim of one session and owner on a lock. Internal to the server. */
 export const OwnClaim = Schema.Struct({
-  /** Null if it waits. */
+  /** Null while waiting. */
   token: Schema.NullOr(FencingToken),
   value: Schema.optionalKey(Schema.String)
 })
 export type OwnClaim = typeof OwnClaim.Type
 
-/** A session with all that it holds or waits for, for callers inside the server. */
+/** A session with all its grants and waiters. Internal to the server. */
 export const SessionInside = Schema.Struct({
   ttlMs: Ms,
   expiresInMs: Ms,
@@ -61,15 +58,15 @@ export const SessionInside = Schema.Struct({
 })
 export type SessionInside = typeof SessionInside.Type
 
-/** A waiter's place in the queue, for the node that serves its client. */
+/** A waiter's queue position, for the node that serves its client. */
 export interface Place {
-  /** 1 is next. */
+  /** 1 is the head of the queue. */
   readonly position: number
   readonly waitedMs: number
   readonly ttlMs: number
-  /** Until its session ends unless it is renewed. */
+  /** The time until the session expires unless renewed. */
   readonly expiresInMs: number
-  /** Whether an acquire made the session, for this lock alone. */
+  /** Whether the session is implicit: created by an acquire, for this lock only. */
   readonly isMinted: boolean
 }
 
@@ -85,7 +82,7 @@ export interface LockPageOptions {
   readonly cursor?: LockName | undefined
 }
 
-/** The sizes of the whole table, which are counted as it changes. */
+/** Table-wide counts, maintained incrementally. */
 export interface Totals {
   readonly sessions: number
   /** The locks that are in use. */
@@ -93,11 +90,11 @@ export interface Totals {
   /** The numbers of grants and of waiting acquires. */
   readonly held: number
   readonly waiting: number
-  /** When the longest present wait began; absent if nobody waits. */
+  /** When the longest current wait began; absent if there are no waiters. */
   readonly waitingSince?: number
 }
 
-/** A session without its id and hash, because other clients could misuse either. */
+/** A session without its ID and hash, either of which other clients could misuse. */
 export const SessionView = Schema.Struct({
   label: Schema.String,
   ttlMs: msNamed("ttlMillis"),
@@ -112,7 +109,7 @@ export type SessionView = typeof SessionView.Type
 
 export interface SessionPage {
   readonly sessions: ReadonlyArray<SessionView>
-  /** Counts creations, so it reveals nothing about the sessions. */
+  /** A creation sequence number, which reveals nothing about the sessions. */
   readonly cursor: number | null
 }
 

@@ -1,6 +1,6 @@
 /**
- * The grants that are taken back, by session: a renewal finds its own at once. They can be computed from the claims,
- * so no snapshot contains them.
+ * Pending force-releases, indexed by session so that a renewal finds its notices without a scan. The index is derived
+ * from the claims, so snapshots omit it.
  */
 import type { Claim } from "./Claim.ts"
 import type { Session } from "./Session.ts"
@@ -19,7 +19,7 @@ export class Noticed {
     if (claims?.delete(claim) === true && claims.size === 0) this.#bySession.delete(claim.session)
   }
 
-  /** The grants of a session, in the order of their creation; undefined if there are none. */
+  /** The session's grants with a pending notice, in creation order; undefined if there are none. */
   of(session: Session): ReadonlyArray<Claim> | undefined {
     const claims = this.#bySession.get(session)
     return claims && [...claims].toSorted((left, right) => left.order - right.order)

@@ -1,10 +1,9 @@
 /**
- * Items in the order of their keys: a B+ tree with insertion, removal and a walk from any key, each O(log n).
+ * A generic B+ tree of items ordered by key. Insertion, removal and seeking to a key are O(log n).
  *
- * No two items have the same key. A node is removed when it is empty, and is never merged before (Johnson and Shasha,
- * 1993: "why free-at-empty is better than merge-at-half"). Keys that arrive in order cost a few comparisons each and
- * fill their nodes. New items wait outside of the tree until somebody reads, so an item that soon leaves again costs
- * next to nothing. This module knows nothing of locks.
+ * Keys are unique. Nodes are freed when empty and never merged (Johnson and Shasha, 1993: "why free-at-empty is better
+ * than merge-at-half"). Keys inserted in order cost a few comparisons each and fill their nodes. New items are buffered
+ * outside the tree until the next read, so a short-lived item costs almost nothing.
  */
 import { BriefMap } from "../data/BriefMap.ts"
 
@@ -49,13 +48,13 @@ export class OrderedIndex<K, T> {
     return this.#isAt(node, this.#itemAt(node, key), key)
   }
 
-  /** The items from this key on, in order. The index must not change during the walk. */
+  /** Iterates in order, starting at this key. The index must not change during iteration. */
   from(key: K): Generator<T> {
     this.#settle()
     return this.#walk(this.#root, key)
   }
 
-  /** Puts the new items into the tree. */
+  /** Flushes the buffered items into the tree. */
   #settle(): void {
     if (this.#fresh.size === 0) return
     for (const [key, item] of this.#fresh) {
@@ -116,7 +115,7 @@ export class OrderedIndex<K, T> {
     return at < leaf.items.length && this.#compare(this.#keyOf(leaf.items[at]!), key) === 0
   }
 
-  /** The place of the first item at or after the key. */
+  /** The index of the first item at or after the key. */
   #itemAt(leaf: Leaf<T>, key: K): number {
     let low = 0
     let high = leaf.items.length
@@ -143,7 +142,7 @@ export class OrderedIndex<K, T> {
 
 const nodeSizeMax = 64
 
-/** To put so many into the tree takes less than a millisecond. */
+/** Flushing this many items takes less than a millisecond. */
 const freshMax = 1_024
 
 interface Leaf<T> {
@@ -166,8 +165,8 @@ interface Split<K, T> {
 const isBranch = <K, T>(node: Node<K, T>): node is Branch<K, T> => "children" in node
 
 /**
- * Where a full node is split: in the middle, or before the new item if that is the last one. So keys that arrive in
- * order leave full nodes behind.
+ * Where to split a full node: in the middle, or before the new item if it is last. Keys inserted in order thus produce
+ * full nodes.
  */
 const splitPoint = ({ length }: ReadonlyArray<unknown>, inserted: number): number =>
   inserted === length - 1 ? inserted : length >> 1

@@ -1,9 +1,9 @@
 /**
- * The grants that a cluster keeps when it is made from a backup. What else the old state has is left behind.
+ * The grants that survive a restore from a backup. The rest of the old state is discarded.
  *
- * Nothing tells the holder of a grant without an end that the old cluster is gone, so it may rely on its lock for ever.
- * And on a lock whose client has left nobody relies: it stays taken for the rest of its time, and no other lock waits
- * for that.
+ * The holder of a grant without expiry never learns that the old cluster is gone, so it may rely on its lock forever. A
+ * lock in its minimum hold has no client relying on it: it stays taken for its remaining time, without delaying other
+ * locks.
  */
 import { addClaim, addLock, addSession } from "./Adding.ts"
 import { Claim } from "./Claim.ts"
@@ -11,7 +11,7 @@ import { Lock } from "./Lock.ts"
 import type { LockState } from "./LockState.ts"
 import { Session } from "./Session.ts"
 
-/** The copies have the same places in the order of creation. */
+/** Copies the surviving records, preserving their creation order. */
 export const keepOutlasting = (from: LockState, to: LockState): void => {
   for (let record = from.records.first; record !== undefined; record = record.newer) {
     if (record instanceof Claim) keepClaim(to, record)
@@ -20,7 +20,7 @@ export const keepOutlasting = (from: LockState, to: LockState): void => {
   }
 }
 
-/** Whether its grants are kept, so that nobody has to wait until they have run out. */
+/** Whether the session's grants survive, so that the new cluster need not wait for them to expire. */
 export const outlasts = ({ isEndless, isLeft }: Session): boolean => isEndless || isLeft
 
 const isKept = ({ phase, session }: Claim): boolean => phase === "held" && outlasts(session)

@@ -1,9 +1,9 @@
 /**
- * All records of the state in the order of their creation, and an estimate of the memory that they take.
+ * All records of the state in creation order, with an estimate of their memory use.
  *
- * The estimate is a sum that changes with each record, so nobody ever counts the records. A claim counts with its
- * lock, because most locks have one claim; a long queue is estimated too high. No rule depends on it: the leader
- * looks at it before it writes a command into the log. `test/lock/Records.test.ts` compares it with V8's heap.
+ * The estimate is a running sum, so it never requires a scan. Each claim includes the cost of its lock, because most
+ * locks have one claim; long queues are overestimated. No rule depends on the estimate: the leader checks it before
+ * logging a command. `test/lock/Records.test.ts` compares it with V8's heap.
  */
 import { Claim } from "./Claim.ts"
 import { CreationList } from "./CreationList.ts"
@@ -59,7 +59,7 @@ export const bytesOfKey = (key: ClaimKey | undefined): number =>
 
 const nothing: NonNullable<Wish["holding"]> = []
 
-// With their places in the tables, and the heads of their texts.
+// These sizes include table entries and string headers.
 const sessionBytes = 400
 const claimBytes = 520
 const wishBytes = 120

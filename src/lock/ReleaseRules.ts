@@ -1,9 +1,9 @@
 /**
- * What a client does with its grant: it changes the value, or gives the lock back. That is a release, which is
- * remembered, or the withdrawal of an attempt whose client hung up, which leaves no trace (product rules "Exactly
- * once", "Hang-up").
+ * Rules for a client's operations on its own grant: setting the value and giving up the lock. A lock is given up by a
+ * release, which is remembered, or by withdrawing an attempt whose client disconnected, which leaves no trace (product
+ * rules "Exactly once", "Hang-up").
  *
- * Neither starts a lock-delay. Both end a grant only if it is named exactly: by session, token, and owner or attempt.
+ * Neither starts a lock-delay. Both end a grant only on an exact match: by session, token, and owner or attempt.
  */
 import { Claim } from "./Claim.ts"
 import { ownToken } from "./Identifiers.ts"
@@ -41,7 +41,7 @@ const releaseIn = (state: LockState, session: Session, command: Release): LockRe
   return kind === "Released" ? { _tag: kind, ended: isTheirs } : nothingFor(command)
 }
 
-/** Who names no grant does not believe to have one, so it is no holder that comes too late. */
+/** A release without a token does not claim to hold the lock, so it succeeds instead of returning `NotHolder`. */
 const nothingFor = ({ token }: Release): LockReply =>
   token === ownToken ? { _tag: "Released", ended: false } : { _tag: "NotHolder" }
 

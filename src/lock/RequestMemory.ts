@@ -1,10 +1,9 @@
 /**
- * What a session remembers of its requests, so that a copy gets the same answer and is not done again.
+ * Per-session request deduplication: a duplicate gets the original outcome and is not applied again.
  *
- * For a request with a `seq` the outcome is kept in a short form, until a `seqDone` covers it. The latest releases
- * are remembered without a `seq` too. Both are bounded: above `outcomesMax` requests are refused, and above
- * `releasesMax` the oldest release is forgotten. Facts that change with time, such as the time left, are not kept but
- * computed anew.
+ * The outcome of a request with a `seq` is stored in compact form until a `seqDone` covers it. Recent releases are
+ * stored even without a `seq`. Both are bounded: beyond `outcomesMax` requests are rejected, and beyond `releasesMax`
+ * the oldest release is evicted. Time-dependent fields, such as the time left, are recomputed rather than stored.
  */
 import { BriefMap } from "../data/BriefMap.ts"
 import type { Claim } from "./Claim.ts"
@@ -53,23 +52,23 @@ export interface ReleaseOutcome {
 
 export type Outcome = AcquireOutcome | ReleaseOutcome
 
-/** The fields of an acquire or release that identify a copy. */
+/** The fields of an acquire or release that identify a duplicate. */
 export interface Numbered {
   readonly seq?: number
   readonly seqDone?: number
 }
 
-/** What the session knows of a `seq`: the claim while it waits, the outcome, or why the request is refused. */
+/** The result of looking up a `seq`: its waiting claim, its outcome, or the reason for rejecting the request. */
 export type Recalled = Claim | Outcome | "Stale" | "Full" | undefined
 
 export class RequestMemory {
-  /** The highest `seqDone` so far; below any valid `seq` before the first. */
+  /** The highest `seqDone` so far; initially below any valid `seq`. */
   #seqDone = -1
   readonly #outcomes = new BriefMap<number, Claim | Outcome>()
   readonly #releases: Array<ReleaseOutcome> = []
   #releaseCount = 0
   #releasesBytes = 0
-  /** What the largest present outcome takes. All are counted like it: mostly there are one or two. */
+  /** The size of the largest stored outcome. All are counted at this size; there are usually only one or two. */
   #largestBytes = 0
   #bytes = 0
 
@@ -85,7 +84,7 @@ export class RequestMemory {
     return seq !== undefined && this.#outcomes.has(seq)
   }
 
-  /** Sets what the `seq` stands for: a claim while it waits, then its outcome. */
+  /** Associates the `seq` with a waiting claim, and later with its outcome. */
   note(seq: number, what: Claim | Outcome): number {
     if (seq > this.#seqDone) this.#outcomes.set(seq, what)
     if ("kind" in what) this.#largestBytes = Math.max(this.#largestBytes, bytesOfOutcome(what))
@@ -97,7 +96,7 @@ export class RequestMemory {
     this.#outcomes.delete(seq)
   }
 
-  /** Each `seq` that waits with this claim, except for the newest. */
+  /** The `seq` values waiting on this claim, except for the newest. */
   seqsOf({ seq, olderSeqs = [] }: Claim, newest: number | undefined): Array<number> | undefined {
     const waiting = seq === undefined ? olderSeqs : [...olderSeqs, seq]
     const others = waiting.filter((other) => other !== newest && other > this.#seqDone)
@@ -118,15 +117,15 @@ export class RequestMemory {
     )
   }
 
-  /** By how many bytes it has grown since the last call. */
+  /** The growth in bytes since the last call. */
   #growth(): number {
     const before = this.#bytes
     this.#bytes = this.#releasesBytes + this.#outcomes.size * this.#largestBytes
     return this.#bytes - before
   }
 
-  // The numbers mostly follow each other, so it steps from the old mark to the new one. After a jump it goes through
-  // the remembered ones instead, so that the jump costs no more than these.
+  // Sequence numbers are usually consecutive, so step from the old `seqDone` to the new one. After a large jump, scan
+  // the stored outcomes instead, which bounds the cost by their number.
   #forgetThrough(seqDone: number): void {
     if (seqDone - this.#seqDone <= this.#outcomes.size) {
       for (let seq = this.#seqDone + 1; seq <= seqDone; seq++) this.#outcomes.delete(seq)
@@ -137,7 +136,7 @@ export class RequestMemory {
     if (this.#outcomes.size === 0) this.#largestBytes = 0
   }
 
-  /** The whole memory, for the text of the state: outcomes in the order of their `seq`, the oldest release first. */
+  /** The full contents, for serializing the state: outcomes in `seq` order, and releases oldest first. */
   contents() {
     const oldest = this.#releaseCount <= releasesMax ? 0 : this.#releaseCount % releasesMax
     return {
@@ -158,5 +157,5 @@ const bytesOfOutcome = (outcome: Outcome): number => {
 
 const nobody: Deadlock["circle"] = []
 
-/** With its place in the memory, and the heads of its texts. */
+/** Includes the table entry and string headers. */
 const outcomeBytes = 120

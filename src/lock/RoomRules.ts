@@ -1,9 +1,9 @@
 /**
- * Whether the memory of the nodes has room for what a command adds to the state.
+ * The memory quota: checks whether the nodes have capacity for what a command adds to the state.
  *
- * The leader asks before it writes the command into its log, so an entry has the same effect on all nodes, however
- * much memory they have. Only what makes a session or a claim, or gives it a value, is ever refused: all else makes
- * room, or keeps what is there. A copy of an earlier request adds nothing, and gets its answer.
+ * The leader checks before logging the command, so an entry has the same effect on all nodes regardless of their
+ * memory. Only commands that create a session or claim, or set a value, can be rejected; all others free memory or
+ * leave it unchanged. A duplicate request adds nothing, and gets its reply.
  */
 import type { KeyOperation } from "./keys/KeySchema.ts"
 import type { LockChange, LockCommand } from "./LockCommand.ts"
@@ -12,10 +12,10 @@ import type { LockState } from "./LockState.ts"
 import { bytesOfClaim, bytesOfKey, bytesOfSession, bytesOfWish } from "./Records.ts"
 import { plain } from "./Wish.ts"
 
-/** `full` if there is no room for anybody, or the reply if there is none for this account. */
+/** `full` if the whole quota is exhausted, or the reply to send if only this account's share is. */
 export type NoRoom = "full" | Extract<LockReply, { readonly _tag: "LimitReached" }>
 
-/** The most that the command adds. */
+/** An upper bound on the bytes that the command adds. */
 export const bytesAskedBy = (command: LockCommand): number => {
   if (command._tag === "OpenSession") return bytesOfSession(command.label)
   if (command._tag === "SetValue") return bytesOfWish({ ...plain, value: command.value })
@@ -39,7 +39,7 @@ const bytesOfPut = (operation: KeyOperation): number => {
   return bytesOfClaim(start, { owner: lease?.owner ?? "", wish: { ...plain, value } }) + bytesOfKey({ name: start })
 }
 
-/** `bytes` is the size of the state with all that is under way, this command included. */
+/** `bytes` is the size of the state plus all in-flight commands, including this one. */
 export const noRoomFor = (
   state: LockState,
   command: LockCommand,
@@ -47,12 +47,12 @@ export const noRoomFor = (
   bytesMax: number
 ): NoRoom | undefined => {
   const share = bytesMax * shareOfAccount
-  // Then no account can have more than its share either.
+  // If the total is within one share, no account can exceed its share.
   if (bytes <= share || !isNew(state, command)) return undefined
   return bytes > bytesMax ? "full" : beyondShare(state, accountOf(state, command), share)
 }
 
-/** If there is no such session, the answer to an acquire is that it has expired. */
+/** Whether the command adds to the state. An acquire for an unknown session does not: it gets `SessionExpired`. */
 const isNew = (state: LockState, command: LockCommand): boolean => {
   if (command._tag === "SetValue") return true
   if (command._tag === "Transact" || command._tag === "KeyTxn") return bytesAskedBy(command) > 0
@@ -63,7 +63,7 @@ const isNew = (state: LockState, command: LockCommand): boolean => {
   return state.locks.get(command.lock)?.find(session, command.owner) === undefined
 }
 
-/** Whose session the command is in, or makes; undefined for a client without a key. */
+/** The account of the session that the command uses or creates; undefined for an unauthenticated client. */
 export const accountOf = (state: LockState, command: LockCommand): string | undefined => {
   if (command._tag === "OpenSession") return command.account
   if (command._tag === "SetValue") return state.sessions.get(command.session)?.account
@@ -76,7 +76,7 @@ export const accountOf = (state: LockState, command: LockCommand): string | unde
   return command.mint === undefined ? state.sessions.get(command.session)?.account : command.mint.account
 }
 
-/** What an account has a limit for does not count: it may have as much as that says. */
+/** Resources with an explicit account limit do not count toward the share: that limit applies instead. */
 const beyondShare = (state: LockState, account: string | undefined, share: number): NoRoom | undefined => {
   const use = account === undefined ? undefined : state.accounts.of(account)
   const limits = use && state.accounts.limitsOf(use.name)

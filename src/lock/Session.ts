@@ -1,9 +1,9 @@
 /**
- * A client's lease, and everything that ends with it: its grants, its waiters, and the memory of its requests.
+ * A client's lease, and everything that ends with it: its grants, its waiters and its deduplication state.
  *
- * A minted session was made by an acquire without a session. It can be used for that lock only. While the acquire's
- * attempt is the latest, the client does not know the session's id. It is a record: only `LockState` changes it (see
- * `changing`).
+ * An implicit (minted) session is created by an acquire without a session, and is valid only for that lock. While the
+ * creating attempt is the latest one, the client does not know the session ID. Only `LockState` mutates this record
+ * (see `changing`).
  */
 import type { AccountUse } from "./AccountUse.ts"
 import type { Claim, Notice } from "./Claim.ts"
@@ -15,14 +15,14 @@ import type { Lock } from "./Lock.ts"
 import type { Lost } from "./Losses.ts"
 import { type Numbered, type Outcome, type Recalled, type ReleaseOutcome, RequestMemory } from "./RequestMemory.ts"
 
-/** The whole session is taken back: it is renewed until this time, and ends when its TTL has run. */
+/** A revocation of the whole session: renewals are accepted up to `until`, and it ends when its TTL elapses. */
 export interface TakenBack extends Notice {
   readonly until: number
 }
 
 const nothing: ReadonlyArray<Lost> = []
 
-/** The acquire that makes a session. */
+/** The acquire that creates an implicit session. */
 export interface Minting {
   readonly lock: LockName
   readonly request: RequestId
@@ -31,22 +31,22 @@ export interface Minting {
 export class Session implements Due, Created<Session | Lock | Claim> {
   /** Only a transaction changes it: see `newSession`. */
   hash: SessionHash
-  /** A renewal can change it. Infinity: the session lasts until its lock is given back or taken back. */
+  /** A renewal can change the TTL. With Infinity, the session lasts until its lock is released or force-released. */
   ttlMs: number
   readonly label: string
   readonly order: number
-  /** For a minted session: the only lock it can be used for, and the attempt that made it. */
+  /** For an implicit session: the only lock it is valid for, and the attempt that created it. */
   readonly boundTo: LockName | undefined
   readonly mintedBy: RequestId | undefined
 
-  /** The account that it belongs to; undefined if its client has shown no key. */
+  /** The usage record of the owning account; undefined if the client is unauthenticated. */
   use: AccountUse | undefined = undefined
-  /** Whether its client understands notices that a lock is taken back. */
+  /** Whether the client supports revocation notices. */
   hears = false
   takenBack: TakenBack | undefined = undefined
-  /** Its client has done its work, and relies on nothing any more. The locks stay taken until the session ends. */
+  /** Whether the client has finished and no longer relies on its locks. They stay taken until the session ends. */
   isLeft = false
-  /** What its client has lost and not answered, the oldest first: see `Losses`. */
+  /** Lost grants that the client has not acknowledged, oldest first: see `Losses`. */
   lost: ReadonlyArray<Lost> = nothing
   holds = 0
   waits = 0
@@ -54,7 +54,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   lastClaim: Claim | undefined = undefined
   deadline = Infinity
   slot = absent
-  /** What it takes itself, and its claims: see Records. */
+  /** Estimated memory of the session itself and of its claims: see `Records`. */
   bytes = 0
   claimBytes = 0
   older: Session | Lock | Claim | undefined = undefined
@@ -70,7 +70,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     this.mintedBy = mint?.request
   }
 
-  /** The name that its client has proven. */
+  /** The client's authenticated account. */
   get account(): string | undefined {
     return this.use?.name
   }
@@ -84,27 +84,27 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     if (this.use !== undefined) this.use[phase] += by
   }
 
-  /** Whether it is no longer renewed, because the time that its client was given has passed in full. */
+  /** Whether renewals are rejected because the grace period of a revocation has fully elapsed. */
   isOver(time: number): boolean {
     return this.takenBack !== undefined && this.takenBack.until < time
   }
 
-  /** The reason for the loss of its locks, if the session ends now by itself. */
+  /** The reason to report for the session's locks if it expires now. */
   lossAt(time: number): Loss {
     return this.isOver(time) ? "freed" : "session-expired"
   }
 
-  /** The memory of its requests; undefined while it is empty. */
+  /** The request deduplication state; undefined until first used. */
   get memory(): RequestMemory | undefined {
     return this.#memory
   }
 
-  /** See RequestMemory. Most sessions never need one. */
+  /** See `RequestMemory`, which most sessions never allocate. */
   recall(request: Numbered): Recalled {
     return this.#remember().recall(request)
   }
 
-  /** This and `noteRelease` return by how many bytes the memory has grown since the last time. */
+  /** Like `noteRelease`, returns the growth in bytes since the last call. */
   note(seq: number, what: Claim | Outcome): number {
     return this.#remember().note(seq, what)
   }
@@ -117,7 +117,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     return this.#remember().noteRelease(release)
   }
 
-  /** Drops the memory: a lock-delay may refer to an ended session for a while, and does not need it. */
+  /** Drops the deduplication state. A lock-delay may keep an ended session reachable, and does not need it. */
   forgetAll(): void {
     this.#memory = undefined
   }

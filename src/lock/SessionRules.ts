@@ -1,5 +1,5 @@
 /**
- * The rules of sessions: to open one, to renew it, and to end it.
+ * Rules for opening, renewing and ending sessions.
  */
 import { giveTo, noMoreSessions } from "./AccountRules.ts"
 import { noticesTo } from "./FreeRules.ts"
@@ -23,7 +23,7 @@ export const openSession = (state: LockState, command: OpenSession): void => {
 export const renewSession = (state: LockState, command: RenewSession): void => {
   const { account, leaves = false, request, session } = command
   const living = state.sessions.get(session)
-  // Only a copy of the renewal by which its client has left gets an answer again.
+  // Only a copy of the renewal that started the minimum hold is accepted after the client has left.
   if (living === undefined || living.isOver(state.time) || (living.isLeft && !leaves)) {
     return state.reply(request, expiredReply(state, session))
   }
@@ -34,7 +34,7 @@ export const renewSession = (state: LockState, command: RenewSession): void => {
   state.reply(request, { _tag: "SessionRenewed", ...lease(living, state.time), ...noticesTo(state, living) })
 }
 
-/** A session whose client has left is only there for the locks that stay taken. */
+/** Once its client has left, a session exists only for its grants. Removes its waiters, and ends it if it has none. */
 const keepsAnything = (state: LockState, session: Session): boolean => {
   leaveQueues(state, session)
   if (session.firstClaim === undefined) state.endSession(session, "closed")
@@ -43,7 +43,7 @@ const keepsAnything = (state: LockState, session: Session): boolean => {
 
 const prolong = (state: LockState, session: Session, command: RenewSession): void => {
   const { leaves = false, ttlMs } = command
-  // A late copy must not undo what its client has asked for since.
+  // A delayed duplicate must not undo the client's later changes.
   if (!isPlainRenewal(command) && state.recall(session, command) !== "Stale") {
     if (ttlMs !== undefined) state.changing(session).ttlMs = ttlFor(session, ttlMs)
     state.changing(session).isLeft = leaves
@@ -52,18 +52,18 @@ const prolong = (state: LockState, session: Session, command: RenewSession): voi
 }
 
 /**
- * The TTL that counts when this one is asked for; the reply says it. The other locks of a session keep what they were
- * promised, so only a session with one lock gets a shorter TTL. A session that is taken back gets no longer TTL,
- * because the other side was told how long it lasts at most.
+ * The effective TTL for a requested one, as reported in the reply. Only a session with at most one claim can shorten
+ * its TTL, because its other locks keep the time they were promised. A revoked session cannot extend its TTL, because
+ * the revoking caller was given an upper bound.
  */
 export const ttlFor = ({ firstClaim, lastClaim, takenBack, ttlMs }: Session, asked: number): number => {
-  // A session lasts without an end only for the sake of its locks.
+  // A session without locks must keep an expiry.
   if (asked === Infinity && firstClaim === undefined) return ttlMs
   const ttl = firstClaim === lastClaim ? asked : Math.max(ttlMs, asked)
   return takenBack === undefined ? ttl : Math.min(ttlMs, ttl)
 }
 
-// If the session is gone already, the reply is the same: it has ended.
+// Idempotent: the reply is the same if the session has already ended.
 export const endSession = (state: LockState, { request, session }: EndSession): void => {
   const living = state.sessions.get(session)
   if (living !== undefined) state.endSession(living, "closed")

@@ -1,14 +1,13 @@
 /**
- * A map from strings that never pauses to grow. When it is large it consists of many small maps, and the hash of a key
- * selects one.
+ * A string-keyed map that grows without long pauses. Once large, it is split into many small maps selected by key hash.
  *
- * A `Map` that outgrows its table copies the whole table at once. With a million keys that stops a node for a tenth
- * of a second or more. Here each step of growth copies a small part. Do not rely on any order.
+ * A `Map` that outgrows its table rehashes all entries at once. With a million keys, that stalls a node for 100 ms or
+ * more. Here each resize copies only one shard. The order of entries is unspecified.
  */
 import { BriefMap } from "../data/BriefMap.ts"
 
 export class ShardedMap<K extends string, T> {
-  /** One at first; `shardCount` once that one is full. */
+  /** Initially one shard; `shardCount` once that shard is full. */
   #shards: ReadonlyArray<BriefMap<K, T>> = [new BriefMap()]
   #size = 0
 
@@ -29,7 +28,7 @@ export class ShardedMap<K extends string, T> {
     this.#size += shard.size
   }
 
-  /** Returns whether the key was there. */
+  /** Returns whether the key existed. */
   delete(key: K): boolean {
     const isFound = this.#shardOf(key).delete(key)
     if (isFound) this.#size--
@@ -47,13 +46,13 @@ export class ShardedMap<K extends string, T> {
   }
 }
 
-/** As many keys are copied within a fraction of a millisecond. */
+/** Copying this many keys takes a fraction of a millisecond. */
 const unshardedMax = 4_096
 
-/** A power of two. With a million keys a shard has four thousand. */
+/** A power of two. With a million keys, each shard has about 4,000. */
 const shardCount = 256
 
-// FNV-1a over the last characters: names with a counter differ there.
+// FNV-1a over the last characters, which is where numbered names differ.
 const hashOf = (key: string): number => {
   let hash = 0x811c_9dc5
   for (let at = Math.max(0, key.length - hashedLength); at < key.length; at++) {

@@ -1,9 +1,8 @@
 /**
- * The whole state of the lock machine as lines of text, one for each record, in an order that only the state decides.
+ * Renders the whole lock state as text, one line per record, in an order determined only by the state.
  *
- * Tables with equal lines will always give equal answers; that is how replicas are compared. What can be computed
- * from the rest (counts, indexes, the heap) is left out. The lines contain hashes of sessions, so they are not for
- * users.
+ * Tables with equal lines behave identically, which is how replicas are compared. Derived data (counts, indexes, the
+ * heap) is omitted. The lines contain session hashes, so they must not be shown to users.
  */
 import { Claim } from "./Claim.ts"
 import type { Lock } from "./Lock.ts"
@@ -61,10 +60,10 @@ const claimFields = (claim: Claim) => {
   const { mode, order, phase, since, token } = claim
   const deadline = claim.deadline === Infinity ? undefined : claim.deadline
   const key = claim.key && [claim.key.name, claim.key.lease, claim.key.queuedAt, claim.key.changedAt, claim.key.changes]
-  // Only the place, the mode and the end of a lock-delay matter.
+  // For a lock-delay, only the position, mode and deadline matter.
   if (phase === "delayed") return { order, phase, mode, deadline, key }
   const { attempt, grantedWall, olderSeqs, olderTold, owner, seq, session, wish } = claim
-  // The lock has the permits, and the deadline of a grant includes its maxHold.
+  // The permits are stored on the lock, and a grant's deadline already includes its `maxHold`.
   const kept = { ...wish, permits: undefined, maxHoldMs: phase === "waiting" ? wish.maxHoldMs : undefined }
   const asked = { session: session.order, owner, attempt, olderTold, seq, olderSeqs, wish: kept }
   const notice = claim.notice && [claim.notice.by, claim.notice.reason, claim.notice.tells]

@@ -1,5 +1,5 @@
 /**
- * How much memory the characters of a text take: V8 needs two bytes for each if one of them is beyond Latin-1.
+ * The memory used by a string's characters. V8 stores two bytes per character if any character is outside Latin-1.
  */
 export const bytesOf = (text: string): number => isWide.test(text) ? 2 * text.length : text.length
 

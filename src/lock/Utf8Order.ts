@@ -1,18 +1,17 @@
 /**
- * Compares strings by the bytes of their UTF-8, which is the order of their code points.
+ * Compares strings by their UTF-8 bytes, which is code point order.
  *
- * JavaScript's own `<` compares UTF-16 units. It puts every code point above U+FFFF, which is written as two
- * surrogates from U+D800 on, before U+E000 to U+FFFF. No string is encoded here: it is enough to rank the surrogates
- * last.
+ * JavaScript's `<` compares UTF-16 code units. It sorts code points above U+FFFF, which are encoded as surrogate pairs
+ * starting at U+D800, before U+E000 to U+FFFF. Ranking surrogates last corrects this without encoding the strings.
  */
 export const compareUtf8 = (left: string, right: string): number => {
   if (left === right) return 0
-  // Units and code points differ in order only if both strings have a unit from U+D800 on where they first differ.
+  // The two orders differ only if both strings have a code unit of U+D800 or above at their first difference.
   if (!pastSurrogates.test(left)) return left < right ? -1 : 1
   return compareRanks(left, right)
 }
 
-// Most names have only characters below U+0100, and strings of these are rejected without a search.
+// Most names contain only characters below U+0100, and such strings fail this test without being scanned.
 const pastSurrogates = /[\ud800-\uffff]/
 
 const compareRanks = (left: string, right: string): number => {

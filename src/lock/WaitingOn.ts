@@ -1,8 +1,8 @@
 /**
- * What the holder of a lock waits for itself, and so on up to the client on whom all of it hangs.
+ * Follows the wait-for chain from a lock's holder to the client that ultimately blocks it.
  *
- * A client may have told which locks its acquire keeps. If it has not, an acquire of the same session counts, unless
- * that session has so many claims that it belongs to many jobs: a wait of one says nothing of the others.
+ * An acquire may declare which locks its caller keeps. If none does, a waiting acquire of the same session is used,
+ * unless the session has so many claims that it must be shared by unrelated jobs.
  */
 import { Schema } from "effect"
 import type { Claim } from "./Claim.ts"
@@ -10,18 +10,18 @@ import { Count, LockName, Owner } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import type { LockState } from "./LockState.ts"
 
-/** The holder before waits for this lock, which the named one has. */
+/** The previous holder in the chain waits for this lock, which the named client holds. */
 export const WaitingStep = Schema.Struct({
   name: LockName,
-  /** In its queue; absent if it is far behind. */
+  /** The waiter's queue position; absent if it is far back. */
   position: Schema.optionalKey(Count),
-  /** Both are absent while nobody holds it. */
+  /** Both are absent while the lock has no holder. */
   label: Schema.optionalKey(Schema.String),
   owner: Schema.optionalKey(Owner)
 })
 export type WaitingStep = typeof WaitingStep.Type
 
-/** Empty if its holder waits for nothing. A circle is walked once. */
+/** Returns an empty list if the holder is not waiting. A cycle is traversed once. */
 export const waitingOn = (state: LockState, from: Lock): ReadonlyArray<WaitingStep> => {
   const steps: Array<WaitingStep> = []
   const seen = new Set([from])
@@ -35,7 +35,7 @@ export const waitingOn = (state: LockState, from: Lock): ReadonlyArray<WaitingSt
   return steps
 }
 
-/** A lock with several permits is free again as soon as any of its holders gives one back. */
+/** Ignores semaphores, which become available as soon as any holder releases a permit. */
 const heldUpBy = (state: LockState, { first, firstWaiting, permits }: Lock): Claim | undefined => {
   if (permits > 1) return undefined
   let looked = 0

@@ -1,17 +1,17 @@
 /**
- * The layout of a snapshot of the lock state, for both writer and reader.
+ * The layout of a lock state snapshot, shared by the writer and the reader.
  *
- * First the preamble, then blocks: length (4 bytes), content, CRC-32 (4 bytes). Each CRC covers everything before it
- * except earlier CRCs. So a block that is damaged, missing, repeated or misplaced is noticed before it is used. The
- * first block begins with the moment of the snapshot. The records follow in the order of their creation, each after
- * its distance in that order from the one before; no record is split between blocks. They end with a distance of 0
- * and the number of records. Then come the number of locks with a history, and these histories. Pieces may be cut
- * anywhere.
+ * A preamble is followed by blocks: length (4 bytes), content, CRC-32 (4 bytes). Each CRC covers everything before it
+ * except earlier CRCs, so a corrupt, missing, repeated or misplaced block is detected before use. The first block
+ * starts with the `Moment`. Records follow in creation order, each prefixed with the difference between its `order` and
+ * the previous record's; no record spans blocks. They end with a difference of 0 and the record count. Then come the
+ * number of locks with a history, and those histories. The stream may be split into chunks at any offset.
  *
- * Each later format is written from the first use of a feature that came with it, so that until then a node can go back
- * to an earlier release. Formats from 3 on have `Additions` after the moment.
- * Format 3 has room for what came after the first release. Format 4 adds TTLs that change, grants without an end, and
- * sessions that their clients have left. Format 5 adds whether revisions are on, and the keys of claims.
+ * A newer format is written only from the first use of a feature that needs it, so that a node can be downgraded until
+ * then. Formats 3 and later have `Additions` after the moment.
+ * - Format 3 supports the features added after the first release.
+ * - Format 4 adds changeable TTLs, grants without expiry, and sessions in their minimum hold.
+ * - Format 5 adds whether revisions are enabled, and the keys of claims.
  */
 import { Schema } from "effect"
 import { bySchema } from "../../data/BySchema.ts"
@@ -30,15 +30,15 @@ export const formatVersions: ReadonlyArray<FormatVersion> = [2, 3, 4, 5]
 export const preambleOf = (version: FormatVersion): Uint8Array => new Uint8Array([0x48, 0x46, 0x4c, 0x54, version])
 export const preambleLength = 5
 
-/** Data of another part of the node that shares the snapshot: a name, and bytes that only this part reads. */
+/** Named data of another component that shares the snapshot. Only that component interprets the bytes. */
 export interface Part {
   readonly name: string
   readonly bytes: Uint8Array
 }
 
-/** What formats from 3 on have after the moment. */
+/** The fields that follow the moment in formats 3 and later. */
 export interface Additions {
-  /** Whether the lock state itself needs the format, and not only the parts. */
+  /** Whether the lock state itself requires this format, rather than only the parts. */
   readonly isNeeded: boolean
   /** Only in format 5. */
   readonly hasRevisions: boolean
@@ -60,7 +60,7 @@ export const writeAdditions = (to: ByteWriter, { hasRevisions, isNeeded, parts }
 export const readAdditions = (from: ByteReader): Additions => {
   const flags = from.byte()
   const parts: Array<Part> = []
-  // Copied, because the caller may use the buffer again.
+  // The bytes are copied, because the caller may reuse the buffer.
   for (let left = from.count(); left > 0; left--) {
     parts.push({ name: from.text(), bytes: from.bytes(from.count()).slice() })
   }
@@ -103,11 +103,11 @@ export const recordKinds = { session: 1, lock: 2, claim: 3 } as const
 const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
 
 /**
- * Fields for which a record has no room. They come before it, from format 3 on. A release skips those that it does not
- * know, so a new one that decides who holds a lock needs a new format.
+ * Extension fields that do not fit a record's layout. They precede the record, in formats 3 and later. A release skips
+ * unknown fields, so a new field that affects who holds a lock requires a new format.
  */
 const Beyond = Schema.Struct({
-  /** The whole wish of a claim. */
+  /** For a claim: its complete acquire parameters. */
   wish: Schema.optionalKey(Wish),
   notice: Schema.optionalKey(Schema.Struct({ ...notice, tells: Schema.optionalKey(Schema.Boolean) })),
   /** For a claim, in format 5: see `ClaimKey`. */
@@ -118,11 +118,11 @@ const Beyond = Schema.Struct({
     changedAt: Schema.optionalKey(Schema.Number),
     changes: Schema.optionalKey(Schema.Number)
   })),
-  /** For a session: for how long it is still renewed. */
+  /** For a revoked session: how much longer renewals are accepted. */
   takenBack: Schema.optionalKey(Schema.Struct({ ...notice, forMs: Schema.Number })),
   /** For a lock. */
   isResized: Schema.optionalKey(Schema.Boolean),
-  /** For a session: what its client has lost and not answered. */
+  /** For a session: the lost grants that its client has not acknowledged. */
   lost: Schema.optionalKey(Schema.Array(Schema.Struct({ lock: LockName, token: FencingToken, ...notice })))
 })
 export type Beyond = typeof Beyond.Type
@@ -137,7 +137,7 @@ export const claimFlags = { shared: 4, deadline: 8, value: 16, maxHold: 32, seq:
 export const endReasonMask = 7
 export const pastFlags = { shared: 8, account: 16 } as const
 
-/** The first release ignores `hears`, and does not keep it. `account` is there from format 3 on, `left` from 4 on. */
+/** The first release ignores and drops `hears`. `account` exists since format 3, and `left` since format 4. */
 export const sessionFlags = { minted: 1, memory: 2, hears: 4, account: 8, left: 16 } as const
 
 /** The three lowest bits of an outcome's flags are its kind. */

@@ -1,5 +1,5 @@
 /**
- * Writes and reads the history of one lock. Tokens and times are distances from the moment of the snapshot.
+ * Encodes and decodes the history of one lock. Tokens and times are stored relative to the snapshot's `Moment`.
  */
 import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"

@@ -1,8 +1,8 @@
 /**
- * Reads the records that `RecordWriter` wrote, and adds them to the tables one after the other.
+ * Decodes the records written by `RecordWriter`, and adds them to the tables one at a time.
  *
- * The bytes come from this program and have checksums. Still they are not trusted: a reference to a missing record, a
- * record in an impossible place, or a duplicate throws. Until the end no other code sees the tables.
+ * The bytes are checksummed and come from this program, but are still validated: a dangling reference, a misplaced
+ * record or a duplicate throws. No other code sees the tables until reading is complete.
  */
 import { kindBySchema } from "../../data/BySchema.ts"
 import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
@@ -32,10 +32,10 @@ import {
 export class RecordReader {
   readonly #state: LockState
   readonly #moment: Moment
-  // In the order of their creation, which is the order in which they are read.
+  // In creation order, which is also the order in which they are read.
   readonly #sessions: Array<Session> = []
   readonly #locks: Array<Lock> = []
-  /** How many locks have no claim so far. */
+  /** The number of locks that have no claim yet. */
   #idle = 0
 
   constructor(state: LockState, moment: Moment) {
@@ -53,7 +53,7 @@ export class RecordReader {
     else throw new MalformedSnapshot(`a record of kind ${kind}`)
   }
 
-  /** All records were read. Returns the locks in the order of their creation. */
+  /** Call after the last record. Returns the locks in creation order. */
   finish(): ReadonlyArray<Lock> {
     if (this.#idle > 0) throw new MalformedSnapshot(`${this.#idle} locks that nobody holds or waits for`)
     return this.#locks
@@ -155,7 +155,7 @@ export class RecordReader {
     if (phase === "delayed") lock.noteDelay(deadline)
     if (phase !== "waiting") return
     this.#state.fronts.begin(claim)
-    // While a claim waits, its `seq` values stand for it.
+    // While a claim waits, its `seq` values map to it.
     for (const seq of claim.seqs) this.#state.note(session, seq, claim)
   }
 
@@ -186,7 +186,7 @@ export class RecordReader {
   }
 }
 
-/** The session of every lock-delay: the real one may be gone, and is not needed any more. */
+/** A placeholder session for all lock-delays. The real session may have ended, and is no longer needed. */
 const ended = new Session("" as SessionHash, 0, "", 0, undefined)
 
 const unasked = { owner: "", request: "" as RequestId }
@@ -208,7 +208,7 @@ const readOlder = (from: ByteReader, claim: Claim): void => {
   claim.olderTold = readList(from, () => from.text() as RequestId)
 }
 
-/** An empty list and a missing one are different. */
+/** The encoding distinguishes an empty list from a missing one. */
 const readList = <A>(from: ByteReader, read: () => A): Array<A> | undefined => {
   const header = from.count()
   if (header === 0) return undefined
@@ -246,7 +246,7 @@ const readRelease = (from: ByteReader): ReleaseOutcome => {
   return outcome
 }
 
-/** Finds the record with this order in an ordered list. */
+/** Binary search for the record with this `order`. */
 const withOrder = <T extends { readonly order: number }>(records: ReadonlyArray<T>, order: number): T | undefined => {
   let low = 0
   let high = records.length

@@ -1,9 +1,9 @@
 /**
- * Writes one record of the state as bytes, from which `RecordReader` makes the record again.
+ * Encodes one record of the state. `RecordReader` decodes it.
  *
- * The bytes of a record do not depend on when it is written: orders, tokens and times are distances from the moment
- * of the snapshot, which also makes them short. What can be computed from other records (lists, counts, indexes, the
- * claim of a waiting `seq`) is left out.
+ * The encoding does not depend on when the record is written: orders, tokens and times are relative to the snapshot's
+ * `Moment`, which also keeps them short. Derived data (lists, counts, indexes, the claim of a waiting `seq`) is
+ * omitted.
  */
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { Claim } from "../Claim.ts"
@@ -68,7 +68,7 @@ const writeClaim = (to: ByteWriter, claim: Claim, moment: Moment): void => {
   to.byte(flags)
   to.number(claim.order - claim.lock.order)
   if (flags & claimFlags.deadline) to.number(claim.deadline - moment.time)
-  // Only the place, the mode and the end of a lock-delay are written: its session may be gone.
+  // For a lock-delay, only the position, mode and deadline are written, because its session may have ended.
   if (claim.phase === "delayed") return
   if (claim.phase === "held") to.number(moment.lastToken - claim.token!)
   to.number(claim.order - claim.session.order)

@@ -1,8 +1,8 @@
 /**
- * Makes a lock state from the pieces of a snapshot. Each piece takes a short time.
+ * Rebuilds a lock state incrementally from the chunks of a snapshot. Each chunk takes only a short time.
  *
- * No other code sees the state before `finish`, which refuses an incomplete snapshot. After a piece that it cannot
- * read, it reads no further ones.
+ * No other code sees the state before `finish`, which rejects an incomplete snapshot. After a malformed chunk, all
+ * further chunks are rejected.
  */
 import { ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
 import { crc32 } from "../../data/Checksum.ts"
@@ -36,10 +36,10 @@ export class Restoring {
   #moment: Moment | undefined = undefined
   #pastsLeft = 0
   #version: FormatVersion = 2
-  /** The other parts of the snapshot. */
+  /** The snapshot's data for other components. */
   parts: ReadonlyArray<Part> = []
 
-  /** Takes the pieces in order; they may be cut anywhere. Throws if it cannot read one. */
+  /** Accepts chunks in order, split at any offset. Throws if a chunk is malformed. */
   add(piece: Uint8Array): void {
     try {
       this.#read(piece)
@@ -49,7 +49,7 @@ export class Restoring {
     }
   }
 
-  /** All pieces were added. Returns the state. */
+  /** Call after the last chunk. Returns the state. */
   finish(): LockState {
     if (this.#phase !== "complete" || this.#unread.length > 0) {
       throw new MalformedSnapshot(this.#phase === "broken" ? "a piece of it could not be read" : "its end is missing")
@@ -70,7 +70,7 @@ export class Restoring {
     this.#wait(this.#readBlocks(bytes))
   }
 
-  // Copied, because the caller may use the buffer again.
+  // The bytes are copied, because the caller may reuse the buffer.
   #wait(bytes: Uint8Array): void {
     this.#unread = bytes.slice()
   }
@@ -151,7 +151,7 @@ const versionOf = (bytes: Uint8Array): FormatVersion => {
   throw new MalformedSnapshot(`snapshot format ${version} is unknown to this release, which knows ${known}`)
 }
 
-/** Where the checksum of the first block is, or will be once it has arrived. */
+/** The offset of the first block's checksum, which may not have arrived yet. */
 const endOfBlock = (bytes: Uint8Array): number => {
   if (bytes.length < blockLengthBytes) return Infinity
   const length = uint32At(bytes, 0)
@@ -161,7 +161,7 @@ const endOfBlock = (bytes: Uint8Array): number => {
 
 const uint32At = (bytes: Uint8Array, at: number): number => new DataView(bytes.buffer, bytes.byteOffset).getUint32(at)
 
-/** Far above the size of any block: a session with a full memory of the longest names has a few million bytes. */
+/** Far larger than any valid block: a session with the most outcomes and the longest names takes a few megabytes. */
 const blockBytesMax = 0x1000_0000
 
 const joined = (left: Uint8Array, right: Uint8Array): Uint8Array => {

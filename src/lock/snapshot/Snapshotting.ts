@@ -1,9 +1,9 @@
 /**
- * A snapshot of the lock state that is under way. It is read piece by piece, while later entries are applied.
+ * A lock state snapshot in progress. It is read chunk by chunk while later entries are applied.
  *
- * It shows the moment at which it began. A record that changes before it was read is first copied (copy-on-write). So
- * an entry pays only for the records that it changes, and never for a whole lock or session. The bytes are the same
- * whether or not anything changed meanwhile.
+ * The snapshot reflects the state at its start. A record that changes before it has been read is copied first
+ * (copy-on-write), so an entry pays only for the records it changes, never for a whole lock or session. The output is
+ * identical whether or not the state changes in the meantime.
  */
 import { ByteWriter } from "../../data/ByteWriter.ts"
 import { crc32 } from "../../data/Checksum.ts"
@@ -33,10 +33,10 @@ interface Copy {
   readonly bytes: Uint8Array
 }
 
-/** What a snapshot begins with. */
+/** The inputs of a snapshot, captured at its start. */
 export interface Begun {
   readonly moment: Moment
-  /** The earliest format that has room for the lock state. */
+  /** The oldest format that can represent the lock state. */
   readonly format: FormatVersion
   readonly hasRevisions: boolean
   readonly parts: ReadonlyArray<Part>
@@ -48,14 +48,14 @@ export interface Begun {
 export class Snapshotting {
   readonly #moment: Moment
   readonly #blockBytes: number
-  /** One buffer for all blocks: V8 would run its garbage collector between them if each had its own. */
+  /** Reused for all blocks. A buffer per block would trigger V8's garbage collector between blocks. */
   readonly #writer = new ByteWriter()
   readonly #copies = new OrderedIndex<number, Copy>((copy) => copy.order, (left, right) => left - right)
   readonly #copyWriter = new ByteWriter()
-  /** Copies follow each other here. It is freed when none of them is left. */
+  /** The arena in which copies are packed. It is freed once no copy refers to it. */
   #shelf = new Uint8Array(0)
   #shelved = 0
-  /** The oldest present record that was not read yet. */
+  /** The oldest live record that has not been read yet. */
   #next: Record | undefined
   /** The order of the latest record that was read. */
   #read = 0
@@ -64,7 +64,7 @@ export class Snapshotting {
   #areRecordsWritten = false
   readonly #pasts: ReadonlyArray<Past>
   #pastCount = 0
-  /** The rest of a block that was too long for one piece. */
+  /** The remainder of a block that was too long for one chunk. */
   #rest: Uint8Array | undefined = undefined
 
   constructor({ blockBytes, first, format, hasRevisions, moment, parts, pasts }: Begun) {
@@ -82,12 +82,12 @@ export class Snapshotting {
   /** Call this before a record changes or is removed. */
   keep(record: Record): void {
     if (record.order > this.#moment.created || record.order <= this.#read) return
-    // The record may be removed, so `#next` moves on.
+    // The record may be removed, so advance `#next` past it.
     if (record === this.#next) this.#next = record.newer
     if (!this.#copies.has(record.order)) this.#copies.add({ order: record.order, bytes: this.#bytesOf(record) })
   }
 
-  /** The next piece, or null at the end. Its bytes are overwritten when the next one is read. */
+  /** The next chunk, or null at the end. Its buffer is overwritten by the next call. */
   next(): Uint8Array | null {
     const rest = this.#rest ?? this.#block()
     if (rest === undefined) return null
@@ -132,7 +132,7 @@ export class Snapshotting {
     } else this.#end()
   }
 
-  /** Records that are younger than the snapshot do not belong to it. */
+  /** The next live record, excluding those created after the snapshot began. */
   #living(): Record | undefined {
     return this.#next !== undefined && this.#next.order <= this.#moment.created ? this.#next : undefined
   }
@@ -150,7 +150,7 @@ export class Snapshotting {
     this.#areRecordsWritten = true
   }
 
-  // Very many records may end at once, so their copies take no more room than they need.
+  // Very many records may end at once, so their copies are packed tightly.
   #bytesOf(record: Record): Uint8Array {
     this.#copyWriter.length = 0
     writeRecord(this.#copyWriter, record, this.#moment)

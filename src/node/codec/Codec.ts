@@ -1,8 +1,8 @@
 /**
- * The bytes of commands, replies, queries and answers, in log entries and between nodes.
+ * Binary encodings of commands, replies, queries and query results, for log entries and peer messages.
  *
- * The payload of an entry begins with the version of its format, so that other releases recognise it. Invalid bytes
- * throw, because they were checked before they got here.
+ * An entry's payload starts with its format version, so that other releases can recognize it. Invalid bytes throw,
+ * because they were verified before reaching this module.
  */
 import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"
@@ -28,7 +28,7 @@ const make = <A, E>(schema: Schema.Codec<A, E>): Codec<A> => {
   const codec = SchemaBinary.toCodec(schema)
   const encode = Schema.encodeSync(codec)
   const decode = Schema.decodeSync(codec)
-  // The encoder uses its buffer again, so its bytes are copied.
+  // The encoder reuses its buffer, so the result is copied.
   return { encode: (value) => encode(value).slice(), decode: (bytes) => decode(bytes as Bytes) }
 }
 
@@ -39,7 +39,7 @@ export const command: Codec<Command> = {
 }
 export const query = make(Schema.Union([LockQuery, AccessQuery]))
 
-/** The outcome of a request: a reply of the state machine, or the answer to a query. */
+/** The outcome of a request: a state machine reply or a query result. */
 export const outcome = make(Schema.Union([LockReply, LockAnswer, AccessReply, AccessAnswer]))
 
 const flatCommands = make(Schema.Array(FlatCommand))
@@ -57,15 +57,14 @@ export interface Batch {
 export const accessState = make(AccessState)
 
 /**
- * The payload of an entry begins with the version of its format.
- * - Format 3 is written: the note as two numbers, and the commands in a layout of their own.
- * - Format 4 is format 3 with later fields or commands. The first release must refuse it, because it would misread it.
- * - Format 5 is format 4 with commands of the access table, by their schema, before those of the lock table.
- * - Formats 6 and 7 are 4 and 5 with commands that came with format 4 of lock snapshots. Earlier releases must refuse
- *   them.
- * - Format 8 is format 7 with the commands that came with format 5 of lock snapshots. Its access commands may have a
- *   length of 0.
- * - Format 1 is only read: the commands by their schema. Only the first release has written it.
+ * An entry's payload starts with its format version.
+ * - Format 3 is the default: the note as two numbers, then the commands in a custom layout.
+ * - Format 4 is format 3 with later fields or commands. The first release would misread them, so it must reject it.
+ * - Format 5 is format 4 with schema-encoded access table commands before the lock table commands.
+ * - Formats 6 and 7 are formats 4 and 5 with commands introduced with lock snapshot format 4. Earlier releases must
+ *   reject them.
+ * - Format 8 is format 7 with commands introduced with lock snapshot format 5. Its access section may have length 0.
+ * - Format 1 is read-only: schema-encoded commands. Only the first release wrote it.
  */
 export const batch = {
   encode: ({ access, commands, note }: Batch & { readonly note: Note }): Bytes => {
@@ -90,7 +89,7 @@ export const batch = {
   }
 }
 
-/** Whether an entry has commands of the access table, which nearly none has. */
+/** Whether an entry contains access table commands, which is rare. */
 export const hasAccess = (bytes: Uint8Array): boolean =>
   bytes[0] === 8 ? readHead(new ByteReader(bytes, 1), 8).accessLength > 0 : bytes[0] === 5 || bytes[0] === 7
 

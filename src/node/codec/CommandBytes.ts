@@ -1,7 +1,7 @@
 /**
- * The byte layout of an entry's commands. The few frequent kinds have a layout of their own, in which repeated
- * sessions and boots are written only once. All other kinds are written by their schemas. Every node reads and writes
- * these bytes for every command, so the layout has to be fast.
+ * The byte layout of an entry's commands. The few frequent kinds have a custom layout, which stores repeated session
+ * hashes and boot IDs only once. All other kinds are schema-encoded. Every node encodes and decodes every command, so
+ * the layout must be fast.
  */
 import { bySchema, kindBySchema, type Mutable } from "../../data/BySchema.ts"
 import type { ByteReader } from "../../data/ByteReader.ts"
@@ -19,10 +19,10 @@ import {
 import { isShort, plain, type Wish, wishOf } from "../../lock/Wish.ts"
 
 /**
- * Numbers and texts are as `ByteWriter` writes them. A known text is 0 and the text where it first appears in the
- * entry, and its place among those, counted from 1, from then on. A request such as `node1/3f9a/17` is the known text
- * before its last slash and 1 more than the number behind it; another is a known text and 0. A byte of flags says what
- * is there of that which may be absent.
+ * Numbers and strings are encoded by `ByteWriter`. An interned string is written as 0 and the string at its first
+ * occurrence in the entry, and as its 1-based index afterward. A request ID such as `node1/3f9a/17` is the interned
+ * string before its last slash, followed by its counter plus 1. Any other ID is an interned string followed by 0. A
+ * flags byte indicates which optional fields are present.
  *
  *     commands      count, commands
  *     Acquire       1, request, flags, lock, session, owner, permits, waitMs, lockDelayMs,
@@ -111,7 +111,7 @@ const writeRequest = (to: ByteWriter, known: Map<string, number>, request: strin
   to.number(count === undefined ? 0 : count + 1)
 }
 
-/** The number that the text ends with; undefined if the number would be written in another way. */
+/** The decimal number at the end of the string; undefined if it would not round-trip. */
 const countFrom = (text: string, start: number): number | undefined => {
   const length = text.length - start
   if (length === 0 || length > digitsMax || (length > 1 && text.charCodeAt(start) === digitZero)) return undefined
@@ -126,7 +126,7 @@ const countFrom = (text: string, start: number): number | undefined => {
 
 const digitZero = 48
 
-/** A number with so many digits is a safe integer. */
+/** Any number with this many digits is a safe integer. */
 const digitsMax = 15
 
 const readRequest = (from: ByteReader, known: Array<string>): RequestId => {
