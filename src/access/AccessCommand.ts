@@ -1,58 +1,55 @@
 /**
- * The commands that change accounts, keys and rights. They are in the same log as those of the lock table. Entries
- * with such a command also have the wall clock of the leader, only for people.
+ * The commands that change accounts, keys and permissions. They share the log with lock commands. Their entries also
+ * carry the leader's wall clock, for display only.
  */
 import { Schema } from "effect"
 import { AccountLimits } from "./AccessState.ts"
 
-/** Changes those limits that it has; 0 lifts one. */
+/** Changes only the limits that are present; 0 removes one. */
 const limits = Schema.optionalKey(AccountLimits)
 
 /**
- * The log of access shows the limits as well. Older entries lack it, and older nodes skip it: it decides what
- * people read, and never who may do what.
+ * Whether the access log shows the limits. Older entries lack this field and older nodes skip it, which is safe because
+ * it affects only what is displayed.
  */
 const showsLimits = Schema.optionalKey(Schema.Boolean)
 
-/**
- * Who sent the command: an account, or `operator` for a client that has shown the cluster key; and the address from
- * which it came.
- */
-const asked = { request: Schema.String, by: Schema.String, from: Schema.String }
+/** The sender: an account, or `operator` for the cluster key, and its address. */
+const sender = { request: Schema.String, by: Schema.String, from: Schema.String }
 
 export const AccessCommand = Schema.TaggedUnion({
-  /** Adds a key to an account. With `may` the account is created if it does not exist. */
+  /** Adds a key to an account. With `may`, creates the account if it does not exist. */
   MakeKey: {
-    ...asked,
+    ...sender,
     account: Schema.String,
     may: Schema.NullOr(Schema.Array(Schema.String)),
     /** The hash of the key: see `AccessKey.hashOf`. */
     hash: Schema.String,
-    /** By the wall clock; null means never. */
+    /** Wall-clock expiry; null means never. */
     endsAt: Schema.NullOr(Schema.Number),
-    /** The cluster key that it names: see `AccessKey.pin`. */
+    /** The pinned cluster key: see `AccessKey.pin`. */
     pin: Schema.optionalKey(Schema.String),
     limits,
     showsLimits
   },
-  /** Replaces the rights of an account. */
-  SetRights: { ...asked, account: Schema.String, may: Schema.Array(Schema.String), limits, showsLimits },
-  /** Ends one key, or the account with all its keys. With `now` all that the account holds ends as well. */
+  /** Replaces an account's permissions. */
+  SetRights: { ...sender, account: Schema.String, may: Schema.Array(Schema.String), limits, showsLimits },
+  /** Revokes one key, or the account with all its keys. With `now`, the account's locks end as well. */
   Revoke: {
-    ...asked,
+    ...sender,
     account: Schema.String,
     key: Schema.NullOr(Schema.String),
     now: Schema.optionalKey(Schema.Boolean)
   },
   /**
-   * Whether members take only peers that have the cluster key. It is the first step of closing: when all of them have
-   * this on their disks, none is a way in any more.
+   * Sets whether members accept only peers with the cluster key. This is the first phase of enabling authentication:
+   * once every member has stored it, none is a back door.
    */
-  RequireKey: { ...asked, isRequired: Schema.Boolean },
-  /** From now on clients without a key may do only what `anonymous` is given afterwards. */
-  Close: { ...asked },
-  /** Clients without a key may do again what they may in a cluster without keys. */
-  Open: { ...asked }
+  RequireKey: { ...sender, isRequired: Schema.Boolean },
+  /** Enables authentication. Clients without a key get only the permissions that `anonymous` is given afterward. */
+  Close: { ...sender },
+  /** Disables authentication. Clients without a key are treated as in a cluster without keys. */
+  Open: { ...sender }
 })
 export type AccessCommand = typeof AccessCommand.Type
 
@@ -69,14 +66,14 @@ export const AccessRefusal = Schema.Literals([
 export type AccessRefusal = typeof AccessRefusal.Type
 
 export const AccessReply = Schema.TaggedUnion({
-  /** Done. If the state of a node has had as many changes, it includes this one. */
+  /** A node whose change count has reached `changes` has applied this change. */
   AccessChanged: { changes: Schema.Number },
   /** Nothing was done. */
   AccessRefused: { reason: AccessRefusal }
 })
 export type AccessReply = typeof AccessReply.Type
 
-/** How many changes the leader has made. A node whose state has had as many knows every key. */
+/** The leader's change count. A node that has reached it knows every key. */
 export const AccessQuery = Schema.TaggedUnion({ AccessChanges: {} })
 export type AccessQuery = typeof AccessQuery.Type
 

@@ -1,7 +1,6 @@
 /**
- * The access key of a program, as people copy it: `hfk_` and 48 characters. It contains a secret that proves the
- * program to the cluster, the first half of the pin that proves the cluster to the program, and a checksum. So a
- * typing error is found before anything is sent.
+ * The text form of an access key: `hfk_` and 48 characters. It contains a secret that authenticates the client, the
+ * first half of the pin that authenticates the cluster, and a checksum that catches typos before anything is sent.
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
@@ -10,10 +9,7 @@ import { hash } from "node:crypto"
 export interface AccessKey {
   /** Sixteen random bytes, in hex. The cluster knows only their hash. */
   readonly secret: string
-  /**
-   * The first half of the cluster's pin, in hex. Null if the client checks the certificate by its chain and name
-   * instead.
-   */
+  /** The first half of the cluster's pin, in hex. Null if the client verifies the certificate's chain and name. */
   readonly pin: string | null
 }
 
@@ -24,7 +20,7 @@ const partBytes = 16
 const checksumBytes = 4
 const noPin = "0".repeat(2 * partBytes)
 
-/** Makes a key from sixteen random bytes, for the cluster whose key has this pin. The pin may be given in full. */
+/** Builds a key from sixteen random bytes and the cluster's pin, which may be given in full. */
 export const make = (random: Uint8Array, pin: string | null): AccessKey => ({
   secret: Buffer.from(random).toString("hex"),
   pin: pin === null ? null : pin.slice(0, 2 * partBytes)
@@ -35,17 +31,14 @@ export const format = ({ pin, secret }: AccessKey): string => {
   return prefix + Buffer.concat([content, checksumOf(content)]).toString("base64url")
 }
 
-/**
- * Reads a key, which may have white space around it, as in a file. If it is wrong, the error does not contain any of
- * its text.
- */
+/** Ignores surrounding whitespace, as in a file. An error never contains any part of the input. */
 export const parse = (text: string): Result.Result<AccessKey, string> => {
   const key = text.trim()
-  if (!shape.test(key)) return Result.fail(`is no access key: that is ${prefix} and 48 characters`)
+  if (!shape.test(key)) return Result.fail(`is not an access key: expected ${prefix} followed by 48 characters`)
   const bytes = Buffer.from(key.slice(prefix.length), "base64url")
   const content = bytes.subarray(0, 2 * partBytes)
   if (!checksumOf(content).equals(bytes.subarray(2 * partBytes))) {
-    return Result.fail("has a slip in it: copy the access key once more")
+    return Result.fail("has an invalid checksum: copy the access key again")
   }
   const pin = content.toString("hex", partBytes)
   return Result.succeed({ secret: content.toString("hex", 0, partBytes), pin: pin === noPin ? null : pin })

@@ -1,6 +1,6 @@
 /**
- * Accounts, their keys and their rights, as immutable records. A change replaces a record, so a reader that holds a
- * record sees one moment.
+ * Accounts, keys and permissions as immutable records. A change replaces a record, so a reader always has a consistent
+ * view.
  */
 import { Schema } from "effect"
 
@@ -8,21 +8,21 @@ export const Key = Schema.Struct({
   hash: Schema.String,
   madeAt: Schema.Number,
   endsAt: Schema.NullOr(Schema.Number),
-  /** The cluster key that it names: see `AccessKey.pin`. */
+  /** The pinned cluster key: see `AccessKey.pin`. */
   pin: Schema.optionalKey(Schema.String)
 })
 export type Key = typeof Key.Type
 
-/** A short id for people. It is long enough to tell the keys of one account apart. */
+/** A short ID for display, long enough to distinguish the keys of one account. */
 export const idOf = ({ hash }: Pick<Key, "hash">): string => hash.slice(0, 8)
 
-/** How much an account may have. What is absent has no limit. */
+/** An account's quotas. An absent field means no limit. */
 export const AccountLimits = Schema.Struct({
   sessions: Schema.optionalKey(Schema.Number),
-  /** Those that it holds or waits for. */
+  /** Locks held or waited for. */
   locks: Schema.optionalKey(Schema.Number),
   waiters: Schema.optionalKey(Schema.Number),
-  /** Acquires a second, at each node. */
+  /** Acquires per second, on each node. */
   rate: Schema.optionalKey(Schema.Number)
 })
 export type AccountLimits = typeof AccountLimits.Type
@@ -36,7 +36,7 @@ export const Account = Schema.Struct({
 })
 export type Account = typeof Account.Type
 
-/** A change by an administrator, as the log of access shows it. */
+/** An entry of the access log: one change by an administrator. */
 export const Act = Schema.Struct({
   at: Schema.Number,
   by: Schema.String,
@@ -44,29 +44,30 @@ export const Act = Schema.Struct({
   does: Schema.Literals(["make-key", "set-rights", "revoke", "close", "open"]),
   account: Schema.NullOr(Schema.String),
   may: Schema.NullOr(Schema.Array(Schema.String)),
-  /** The hashes of the keys that were made or ended. */
+  /** The hashes of the keys that were created or revoked. */
   keys: Schema.Array(Schema.String),
-  /** Those that were changed; 0 stands for one that was lifted. */
+  /** The limits that changed; 0 means removed. */
   limits: Schema.optionalKey(AccountLimits)
 })
 export type Act = typeof Act.Type
 
-/** The whole content of a table at one moment. */
+/** A snapshot of the access table. */
 export const AccessState = Schema.Struct({
+  /** Whether authentication is enabled. */
   isClosed: Schema.Boolean,
-  /** Whether members take only peers that have the cluster key. It comes before the cluster is closed. */
+  /** Whether members accept only peers with the cluster key. It is set before `isClosed`. */
   needsKey: Schema.Boolean,
-  /** How many commands have changed the table. Before the first one the cluster behaves as one without keys. */
+  /** How many commands have changed the table. */
   changes: Schema.Number,
   accounts: Schema.Array(Account),
-  /** The latest, oldest first. */
+  /** The most recent entries of the access log, oldest first. */
   acts: Schema.Array(Act)
 })
 export type AccessState = typeof AccessState.Type
 
 export const empty: AccessState = { isClosed: false, needsKey: false, changes: 0, accounts: [], acts: [] }
 
-/** Of a cluster that was founded with a cluster key. */
+/** The initial state of a cluster that was bootstrapped with a cluster key. */
 export const foundedClosed: AccessState = { ...empty, isClosed: true, needsKey: true }
 
 /** The account of all clients without a key. */

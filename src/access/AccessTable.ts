@@ -1,9 +1,8 @@
 /**
- * The access state machine: the accounts with their keys and rights, and whether the cluster is closed.
+ * The access state machine: accounts with their keys and permissions, and whether authentication is enabled.
  *
- * It is beside the lock table: commands in the same log change it, and the same snapshots contain it. It reads no
- * clock. The times in it come from the entries, and are for people. The node that gets a request decides whether a
- * key has ended, never this table.
+ * It shares the log and the snapshots with the lock table. It reads no clock: its timestamps come from the entries.
+ * Key expiry is decided by the node that receives a request, never by this table.
  */
 import type { AccessCommand, AccessRefusal, AccessReply } from "./AccessCommand.ts"
 import {
@@ -21,7 +20,7 @@ import {
 } from "./AccessState.ts"
 import { Rights, rightsMax } from "./Rights.ts"
 
-/** The account that a key belongs to, and the key. */
+/** A key and its account. */
 export interface Holder {
   readonly account: Account
   readonly key: Key
@@ -38,7 +37,7 @@ export class AccessTable {
   #needsKey: boolean
   #changes: number
 
-  /** Without a state the table is that of a cluster without keys. */
+  /** The default state is that of a cluster without keys. */
   constructor(state: AccessState = empty) {
     this.#isClosed = state.isClosed
     this.#needsKey = state.needsKey
@@ -47,7 +46,7 @@ export class AccessTable {
     for (const account of state.accounts) this.#put(account)
   }
 
-  /** The present state. Later changes do not affect it. */
+  /** A snapshot, which later changes do not affect. */
   get state(): AccessState {
     return {
       isClosed: this.#isClosed,
@@ -62,7 +61,7 @@ export class AccessTable {
     return this.#changes
   }
 
-  /** Whether there is anything to keep of it. Until then it is that of a cluster that knows no keys. */
+  /** Whether the table must be persisted. Until then, it equals that of a cluster without keys. */
   get isKept(): boolean {
     return this.#changes > 0 || this.#isClosed
   }
@@ -83,7 +82,7 @@ export class AccessTable {
     return this.#holders.get(hash)
   }
 
-  /** The act that revoked a key, if the table still remembers it. */
+  /** The entry that revoked a key, if the access log still has it. */
   revocationOf(hash: string): Act | undefined {
     return this.#acts.findLast(({ does, keys }) => does === "revoke" && keys.includes(hash))
   }
@@ -96,15 +95,15 @@ export class AccessTable {
     return rights
   }
 
-  /** `wallMillis` is the wall clock of the leader. */
+  /** `wallMillis` is the leader's wall clock. */
   apply(command: AccessCommand, wallMillis: number): AccessReply {
-    const refusal = this.#perform(command, wallMillis)
-    if (refusal !== null) return { _tag: "AccessRefused", reason: refusal }
+    const rejection = this.#perform(command, wallMillis)
+    if (rejection !== null) return { _tag: "AccessRefused", reason: rejection }
     this.#changes += 1
     return { _tag: "AccessChanged", changes: this.#changes }
   }
 
-  /** The commands of one entry, in order, with the accounts that have no key left or are to lose what they hold. */
+  /** Applies one entry's commands. `revoked` lists the accounts that lost their last key or must lose their locks. */
   applyAll(commands: ReadonlyArray<AccessCommand>, wallMillis: number) {
     const revoked: Array<{ readonly account: string; readonly by: string; readonly isNow: boolean }> = []
     const replies = commands.map((command) => {
@@ -118,7 +117,7 @@ export class AccessTable {
     return { replies, revoked }
   }
 
-  /** Two tables with the same digest will always give the same answers. */
+  /** Two tables with the same digest behave identically. */
   digest(): string {
     return JSON.stringify(this.state, inOrder)
   }
@@ -136,7 +135,7 @@ export class AccessTable {
         return null
       case "Close":
       case "Open":
-        return this.#turn(command, now)
+        return this.#setAuthentication(command, now)
     }
   }
 
@@ -151,8 +150,8 @@ export class AccessTable {
     const account = found ?? { name, madeAt: now, may: may ?? [], keys: [] }
     if (account.keys.length >= keysMax) return "too-many-keys"
     const key = { hash, madeAt: now, endsAt, ...(pin !== undefined && { pin }) }
-    this.#put(limited({ ...account, keys: [...account.keys, key] }, limits))
-    this.#note(command, now, {
+    this.#put(withLimits({ ...account, keys: [...account.keys, key] }, limits))
+    this.#record(command, now, {
       does: "make-key",
       account: name,
       may: account.may,
@@ -167,8 +166,8 @@ export class AccessTable {
     const account = this.#accounts.get(name) ?? (name === anonymous ? { name, madeAt: now, keys: [] } : undefined)
     if (account === undefined) return "no-such-account"
     if (may.length > rightsMax) return "too-many-rights"
-    this.#put(limited({ ...account, may }, limits))
-    this.#note(command, now, { does: "set-rights", account: name, may, keys: [], ...limitsShown(command) })
+    this.#put(withLimits({ ...account, may }, limits))
+    this.#record(command, now, { does: "set-rights", account: name, may, keys: [], ...limitsShown(command) })
     return null
   }
 
@@ -180,17 +179,16 @@ export class AccessTable {
     if (key !== null && ended.length === 0) return "no-such-key"
     if (key === null) this.#drop(account)
     else this.#put({ ...account, keys: account.keys.filter((one) => !ended.includes(one)) })
-    this.#note(command, now, { does: "revoke", account: name, may: null, keys: ended.map(({ hash }) => hash) })
+    this.#record(command, now, { does: "revoke", account: name, may: null, keys: ended.map(({ hash }) => hash) })
     return null
   }
 
-  // The rights of `anonymous` in an open cluster are not valid in a closed one, nor the other way round.
-  #turn(command: Of<"Close" | "Open">, now: number): null {
-    const given = this.#accounts.get(anonymous)
-    if (given !== undefined) this.#drop(given)
+  // The permissions of `anonymous` do not carry over from one mode to the other.
+  #setAuthentication(command: Of<"Close" | "Open">, now: number): null {
+    this.#drop(this.#accounts.get(anonymous))
     this.#isClosed = command._tag === "Close"
     this.#needsKey = this.#isClosed
-    this.#note(command, now, { does: this.#isClosed ? "close" : "open", account: null, may: null, keys: [] })
+    this.#record(command, now, { does: this.#isClosed ? "close" : "open", account: null, may: null, keys: [] })
     return null
   }
 
@@ -205,7 +203,7 @@ export class AccessTable {
     if (account !== undefined && !isReplaced) this.#accounts.delete(account.name)
   }
 
-  #note({ by, from }: AccessCommand, at: number, done: Omit<Act, "at" | "by" | "from">): void {
+  #record({ by, from }: AccessCommand, at: number, done: Omit<Act, "at" | "by" | "from">): void {
     this.#acts = [...this.#acts.slice(1 - actsMax), { at, by, from, ...done }]
   }
 }
@@ -213,7 +211,7 @@ export class AccessTable {
 const limitsShown = ({ limits, showsLimits }: Of<"MakeKey" | "SetRights">): Pick<Act, "limits"> =>
   limits === undefined || showsLimits !== true ? {} : { limits }
 
-const limited = ({ limits: before, ...account }: Account, changed: AccountLimits = {}): Account => {
+const withLimits = ({ limits: before, ...account }: Account, changed: AccountLimits = {}): Account => {
   const entries = Object.entries({ ...before, ...changed }).filter(([, max]) => max > 0)
   return entries.length === 0 ? account : { ...account, limits: Object.fromEntries(entries) }
 }

@@ -1,16 +1,15 @@
 /**
- * The rights of an account, as people write them: `acquire:jobs/*`, `look:*`, `see`.
+ * Parses and evaluates an account's permissions, such as `acquire:jobs/*`, `look:*` and `see`.
  *
- * Rights only add up, so their order does not matter. Older nodes do not know `backup`: they keep the
- * word, and allow nothing by it.
+ * Permissions are additive, so their order does not matter. Older nodes store `backup` but grant nothing for it.
  */
 import { Result } from "effect"
 
-/** Rights to locks, by their names. Each includes those before it. */
+/** Lock permissions, which apply to a name or prefix. Each implies the preceding ones. */
 export const lockKinds = ["look", "acquire", "free"] as const
 export type LockKind = (typeof lockKinds)[number]
 
-/** Rights to the cluster, each with all that it includes. `admin` also includes all rights to locks. */
+/** Cluster permissions, each with those that it implies. `admin` also implies all lock permissions. */
 const powers = {
   see: ["see"],
   backup: ["backup"],
@@ -19,38 +18,38 @@ const powers = {
 } as const
 export type Power = keyof typeof powers
 
-/** Whether this power includes the right. */
+/** Whether a cluster permission implies another permission. */
 export const includes = (power: Power, right: string): boolean => powers[power].some((one) => one === right)
 
-/** All rights, as a sentence lists them. */
+/** All permissions, for use in a message. */
 export const words = "look:NAME, acquire:NAME, free:NAME, see, backup, operate or admin"
 
 export const rightsMax = 64
 
-/** The name of a lock has at most 512 bytes, unless a node is configured otherwise. */
+/** By default, a lock name has at most 512 bytes. */
 const rightLengthMax = 1_024
 
 const isPower = (text: string): text is Power => Object.hasOwn(powers, text)
 const isLockKind = (text: string): text is LockKind => lockKinds.some((kind) => kind === text)
 
-/** The right that a text stands for, or what is wrong with the text. */
+/** Validates a permission. Fails with a description of the error. */
 export const checked = (text: string): Result.Result<string, string> => {
   if (isPower(text)) return Result.succeed(text)
   const at = text.indexOf(":")
   const name = text.slice(at + 1)
-  if (at < 0 || !isLockKind(text.slice(0, at)) || name === "") return Result.fail(noRight(text))
-  if (text.length > rightLengthMax) return Result.fail("a right is longer than the name of any lock")
+  if (at < 0 || !isLockKind(text.slice(0, at)) || name === "") return Result.fail(notAPermission(text))
+  if (text.length > rightLengthMax) return Result.fail("a permission is longer than any lock name")
   const star = name.indexOf("*")
   return star < 0 || star === name.length - 1
     ? Result.succeed(text)
     : Result.fail(`${JSON.stringify(text)} has a * that is not at its end`)
 }
 
-const noRight = (text: string): string => `${JSON.stringify(text)} is no right: use ${words}`
+const notAPermission = (text: string): string => `${JSON.stringify(text)} is not a permission: use ${words}`
 
 /** Compiled once for each account, and shared by all its connections. */
 export class Rights {
-  /** The highest kind that is allowed for a name, for a beginning of names, and for any name. */
+  /** The highest level allowed for each name, for each prefix, and (`#highest`) for any lock. */
   readonly #names = new Map<string, number>()
   readonly #prefixes: Array<readonly [prefix: string, level: number]> = []
   readonly #powers: ReadonlySet<Power>
@@ -72,7 +71,7 @@ export class Rights {
     else this.#names.set(name, Math.max(level, this.#names.get(name) ?? -1))
   }
 
-  /** Whether the account may do this with the lock of that name. */
+  /** Whether the account has this permission for the named lock. */
   allows(kind: LockKind, name: string): boolean {
     const level = lockKinds.indexOf(kind)
     if (level > this.#highest) return false
@@ -80,31 +79,31 @@ export class Rights {
     return this.#prefixes.some(([prefix, allowed]) => allowed >= level && name.startsWith(prefix))
   }
 
-  /** Whether there can be a lock with which the account may do this. */
+  /** Whether the account has this permission for at least one lock. */
   allowsSome(kind: LockKind): boolean {
     return lockKinds.indexOf(kind) <= this.#highest
   }
 
-  /** Whether the account may do this with every lock whose name begins with this text. */
-  allowsAll(kind: LockKind, beginning: string): boolean {
+  /** Whether the account has this permission for every lock whose name starts with `start`. */
+  allowsAll(kind: LockKind, start: string): boolean {
     const level = lockKinds.indexOf(kind)
-    return this.#prefixes.some(([prefix, allowed]) => allowed >= level && beginning.startsWith(prefix))
+    return this.#prefixes.some(([prefix, allowed]) => allowed >= level && start.startsWith(prefix))
   }
 
   /**
-   * The names that begin so and with which it may do this, in few words: whole names, and beginnings that end in `*`.
-   * No two of them have a name in common.
+   * The locks that start with `start` and for which the account has this permission, as disjoint names and prefixes
+   * (which end in `*`).
    */
-  within(kind: LockKind, beginning: string): ReadonlyArray<string> {
+  within(kind: LockKind, start: string): ReadonlyArray<string> {
     const level = lockKinds.indexOf(kind)
-    if (this.allowsAll(kind, beginning)) return [`${beginning}*`]
+    if (this.allowsAll(kind, start)) return [`${start}*`]
     const prefixes = this.#prefixes.flatMap(([prefix, allowed]) => allowed >= level ? [prefix] : [])
       .filter((prefix, at, all) =>
-        prefix.startsWith(beginning) &&
+        prefix.startsWith(start) &&
         !all.some((other, place) => prefix.startsWith(other) && (other !== prefix || place < at))
       )
     const names = [...this.#names].flatMap(([name, allowed]) => allowed >= level ? [name] : [])
-      .filter((name) => name.startsWith(beginning) && !prefixes.some((prefix) => name.startsWith(prefix)))
+      .filter((name) => name.startsWith(start) && !prefixes.some((prefix) => name.startsWith(prefix)))
     return [...prefixes.map((prefix) => `${prefix}*`), ...names]
   }
 

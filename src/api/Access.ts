@@ -1,21 +1,20 @@
 /**
- * Access over HTTP: accounts, their keys, and what they may do. Only the answer to the request that makes a key
- * contains the key.
+ * The HTTP endpoints for accounts, keys and permissions. A key appears only in the response that creates it.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
 import { AccountLimits, Act } from "../access/AccessState.ts"
 import type { Fields } from "./Fields.ts"
-import { word } from "./KnownWord.ts"
+import { openEnum } from "./KnownWord.ts"
 import { AccessRefused } from "./LaterProblems.ts"
-import { InvalidRequest, NodeTooOld, NotFound, refusedBody, refusedChange, unavailable } from "./Problems.ts"
+import { bodyErrors, InvalidRequest, NodeTooOld, NotFound, unavailable, writeErrors } from "./Problems.ts"
 
 const KeyView = Schema.Struct({
   id: Schema.String,
   madeAt: Schema.NullOr(Schema.String),
   endsAt: Schema.NullOr(Schema.String),
   pin: Schema.NullOr(Schema.String),
-  /** At this node, since its start; null if it was not used there. Absent from nodes of earlier releases. */
+  /** On this node, since it started; null if the key was not used there. Earlier releases omit it. */
   lastUsedAt: Schema.optionalKey(Schema.NullOr(Schema.String))
 }).annotate({ identifier: "Key" })
 
@@ -78,7 +77,7 @@ export const AccessView = Schema.Struct({
   nodeId: Schema.String,
   since: Schema.NullOr(Schema.String),
   callers: Schema.Array(Stranger),
-  /** Of the cluster keys that this node has, the present one first. Absent from nodes of earlier releases. */
+  /** The pins of this node's cluster keys, the current one first. Earlier releases omit it. */
   pins: Schema.optionalKey(Schema.Array(Schema.String))
 }).annotate({ identifier: "Access" })
 export type AccessView = typeof AccessView.Type
@@ -87,11 +86,11 @@ const ActView = Schema.Struct({
   at: Schema.NullOr(Schema.String),
   by: Schema.String,
   from: Schema.String,
-  does: word(Act.fields.does.literals),
+  does: openEnum(Act.fields.does.literals),
   account: Schema.NullOr(Schema.String),
   may: Schema.NullOr(Schema.Array(Schema.String)),
   keys: Schema.Array(Schema.String),
-  /** Those that were changed; 0 stands for one that was lifted. */
+  /** The limits that changed; 0 means removed. */
   limits: Schema.optionalKey(AccountLimits)
 }).annotate({ identifier: "Act" })
 export type ActView = typeof ActView.Type
@@ -104,58 +103,55 @@ const Closed = Schema.Struct({ closed: Schema.Boolean }).annotate({ identifier: 
 export const makeAccessGroup = (fields: Fields) => {
   const params = { account: fields.account }
   return HttpApiGroup.make("access")
-    .annotate(OpenApi.Description, "Accounts, their keys, and what they may do.")
+    .annotate(OpenApi.Description, "Accounts, keys and permissions.")
     .add(
       HttpApiEndpoint.get("whoAmI", "/access/whoami", { success: WhoAmI, error: InvalidRequest })
-        .annotate(OpenApi.Summary, "What the key of this request may do"),
-      HttpApiEndpoint.post("logIn", "/access/login", { success: WhoAmI, error: [InvalidRequest, ...refusedChange] })
-        .annotate(
-          OpenApi.Summary,
-          "Let a browser stay logged in for twelve hours by a cookie, with the key of this request"
-        ),
+        .annotate(OpenApi.Summary, "Show the caller's account and permissions"),
+      HttpApiEndpoint.post("logIn", "/access/login", { success: WhoAmI, error: [InvalidRequest, ...writeErrors] })
+        .annotate(OpenApi.Summary, "Exchange the key for a login cookie that is valid for twelve hours"),
       HttpApiEndpoint.post("logOut", "/access/logout", {
         success: LoggedOut,
-        error: [InvalidRequest, ...refusedChange]
+        error: [InvalidRequest, ...writeErrors]
       })
-        .annotate(OpenApi.Summary, "End the login of a browser"),
+        .annotate(OpenApi.Summary, "Log a browser out"),
       HttpApiEndpoint.get("accounts", "/access/accounts", { success: Accounts, error: InvalidRequest })
-        .annotate(OpenApi.Summary, "List accounts with their rights and keys"),
+        .annotate(OpenApi.Summary, "List accounts with their permissions and keys"),
       HttpApiEndpoint.post("makeKey", "/access/keys", {
         payload: makeNewKey(fields),
         success: KeyMade.pipe(HttpApiSchema.status(201)),
-        error: [AccessRefused, NodeTooOld, ...unavailable, ...refusedBody]
-      }).annotate(OpenApi.Summary, "Make a key, and its account if that is new"),
+        error: [AccessRefused, NodeTooOld, ...unavailable, ...bodyErrors]
+      }).annotate(OpenApi.Summary, "Create a key, and its account if that is new"),
       HttpApiEndpoint.put("setRights", "/access/accounts/:account/rights", {
         params,
         payload: Schema.Struct({ may: fields.may, limits: Schema.optionalKey(fields.limits) }).annotate({
           identifier: "Rights"
         }),
         success: RightsSet,
-        error: [AccessRefused, NodeTooOld, NotFound, ...unavailable, ...refusedBody]
-      }).annotate(OpenApi.Summary, "Replace what an account may do"),
+        error: [AccessRefused, NodeTooOld, NotFound, ...unavailable, ...bodyErrors]
+      }).annotate(OpenApi.Summary, "Replace an account's permissions"),
       HttpApiEndpoint.delete("revoke", "/access/accounts/:account", {
         params,
         query: { now: Schema.optionalKey(fields.now) },
         success: Revoked,
-        error: [NodeTooOld, NotFound, ...unavailable, ...refusedChange]
-      }).annotate(OpenApi.Summary, "End an account and all its keys"),
+        error: [NodeTooOld, NotFound, ...unavailable, ...writeErrors]
+      }).annotate(OpenApi.Summary, "Revoke an account and all its keys"),
       HttpApiEndpoint.delete("revokeKey", "/access/accounts/:account/keys/:key", {
         params: { ...params, key: fields.key },
         query: { now: Schema.optionalKey(fields.now) },
         success: Revoked,
-        error: [NodeTooOld, NotFound, ...unavailable, ...refusedChange]
-      }).annotate(OpenApi.Summary, "End one key of an account"),
+        error: [NodeTooOld, NotFound, ...unavailable, ...writeErrors]
+      }).annotate(OpenApi.Summary, "Revoke one key of an account"),
       HttpApiEndpoint.get("strangers", "/access", { success: AccessView, error: InvalidRequest })
-        .annotate(OpenApi.Summary, "Who has come to this node without a key"),
+        .annotate(OpenApi.Summary, "Show the authentication status and this node's unauthenticated clients"),
       HttpApiEndpoint.get("acts", "/access/log", { success: ActsView, error: InvalidRequest })
-        .annotate(OpenApi.Summary, "The last 1,000 administrative acts, oldest first"),
+        .annotate(OpenApi.Summary, "List the last 1,000 access changes, oldest first"),
       HttpApiEndpoint.post("close", "/access/close", {
         success: Closed,
-        error: [AccessRefused, NodeTooOld, ...unavailable, ...refusedChange]
-      }).annotate(OpenApi.Summary, "Refuse requests without a key from now on"),
+        error: [AccessRefused, NodeTooOld, ...unavailable, ...writeErrors]
+      }).annotate(OpenApi.Summary, "Enable authentication: reject requests without a key"),
       HttpApiEndpoint.post("open", "/access/open", {
         success: Closed,
-        error: [AccessRefused, NodeTooOld, ...unavailable, ...refusedChange]
-      }).annotate(OpenApi.Summary, "Accept requests without a key again")
+        error: [AccessRefused, NodeTooOld, ...unavailable, ...writeErrors]
+      }).annotate(OpenApi.Summary, "Disable authentication: accept requests without a key")
     )
 }

@@ -1,6 +1,5 @@
 /**
- * Addresses as people write them: `host:port`, with brackets around an IPv6 address. This module only parses them,
- * and does not check whether anything listens there.
+ * Parses and formats addresses: `host:port`, with brackets around an IPv6 address. It does not check reachability.
  */
 import { Option, Schema } from "effect"
 import { formatAddress, parseAddress as parse } from "../data/Address.ts"
@@ -8,7 +7,7 @@ import { formatAddress, parseAddress as parse } from "../data/Address.ts"
 export interface HostAndPort {
   readonly host: string
   readonly port: number
-  /** The name behind which the host was found, if there was one. A certificate has to name it, and not the host. */
+  /** The DNS name that resolved to `host`, if any. A certificate must match this name instead of the host. */
   readonly name?: string
 }
 

@@ -1,15 +1,14 @@
 /**
- * The HTTP API, defined once: the server implements it, clients are derived from it, and `/openapi.json` is printed
- * from it.
+ * The definition of the HTTP API. The server implements it, and clients and `/openapi.json` are derived from it.
  *
- * It is made from the limits in force, so that the checks, the description and the error messages agree. Its types do
- * not depend on the limits, so a client can use `Api`.
+ * It is built from the node's limits, so that validation, documentation and error messages agree. Its types do not
+ * depend on the limits, so a client can use `Api`.
  */
 import { HttpApi, HttpApiMiddleware, OpenApi } from "effect/http-api"
 import { makeAccessGroup } from "./Access.ts"
 import { Authentication } from "./Authentication.ts"
 import { makeClusterGroup } from "./Cluster.ts"
-import { mend } from "./Description.ts"
+import { transformOpenApi } from "./Description.ts"
 import { makeEventsGroup } from "./Events.ts"
 import { makeFields } from "./Fields.ts"
 import { HealthGroup } from "./Health.ts"
@@ -18,7 +17,7 @@ import { makeLocksGroup } from "./Locks.ts"
 import { InternalError } from "./Problems.ts"
 import { makeSessionsGroup } from "./Sessions.ts"
 
-/** Wraps every endpoint, and turns an invalid request or a defect of the node into a problem. */
+/** Wraps every endpoint, and turns invalid requests and defects into problems. */
 export class RequestCheck extends HttpApiMiddleware.Service<RequestCheck>()("api/RequestCheck", {
   error: InternalError
 }) {}
@@ -36,17 +35,17 @@ export const makeApi = (limits: Limits) => {
     .middleware(Authentication)
     .add(HealthGroup)
     .middleware(RequestCheck)
-    // A misspelt field, such as `maxholdMs`, must not be ignored silently.
+    // A misspelled field, such as `maxholdMs`, must not be ignored silently.
     .annotate(HttpApi.PayloadParseOptions, { onExcessProperty: "error" })
     .annotate(OpenApi.Title, "Holdfast")
     .annotate(OpenApi.Version, "1")
     .annotate(OpenApi.Servers, [{ url: "/" }])
     .annotate(OpenApi.License, { name: "MIT", url: "https://opensource.org/license/mit" })
-    .annotate(OpenApi.Transform, mend(limits))
+    .annotate(OpenApi.Transform, transformOpenApi(limits))
     .annotate(
       OpenApi.Description,
       "A distributed lock service: sessions, locks with fencing tokens, FIFO queues. An optional field counts as " +
-        "left out if it is `null`, or if it is 0 or an empty text and this is none of its values."
+        "omitted if it is `null`, or if it is 0 or an empty string and that value is invalid for it."
     )
 }
 

@@ -1,6 +1,5 @@
 /**
- * Wraps each endpoint that is not public, and finds out which account sends the request. Each of these endpoints can
- * refuse its caller.
+ * The middleware that identifies the caller of every non-public endpoint. Each such endpoint can deny a request.
  */
 import { HttpApiMiddleware } from "effect/http-api"
 import { Forbidden, Unauthenticated } from "./LaterProblems.ts"
@@ -10,19 +9,19 @@ export class Authentication extends HttpApiMiddleware.Service<Authentication>()(
   error: [Unauthenticated, Forbidden, ...unreadable]
 }) {}
 
-/** Browsers take one of this name only from the host itself, over an encrypted connection or from the same machine. */
+/** Browsers accept a cookie with this prefix only from the host itself, over TLS or on localhost. */
 export const cookieName = "__Host-holdfast"
 
-/** Where the key stands if a proxy takes `Authorization` for itself. */
+/** An alternative header for the key, for when a proxy consumes `Authorization`. */
 export const keyHeader = "holdfast-key"
 
-/** How callers say who they are, as OpenAPI has it. */
+/** The OpenAPI security schemes. */
 export const securitySchemes = {
-  key: { type: "http", scheme: "bearer", description: "An access key, as `holdfast key new` prints it." },
+  key: { type: "http", scheme: "bearer", description: "An access key, as printed by `holdfast key new`." },
   login: {
     type: "apiKey",
     in: "cookie",
     name: cookieName,
-    description: "The login of a browser, from `POST /access/login`."
+    description: "A browser's login cookie, from `POST /access/login`."
   }
 }

@@ -1,52 +1,52 @@
 /**
- * The cluster as one node sees it, and the changes that an operator can make.
+ * The HTTP endpoints for cluster status and administration.
  *
- * The node that gets a read answers it from its own state, with or without a leader. Changes are made by the leader,
- * one at a time; any node forwards them.
+ * A node serves reads from its own state, with or without a leader. It forwards changes to the leader, which makes one
+ * at a time.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
 import type { Fields } from "./Fields.ts"
-import { NodePast, NodeView, Overview, Past, standing } from "./Overview.ts"
+import { NodePast, NodeView, Overview, Past, raftState } from "./Overview.ts"
 import {
+  bodyErrors,
   ChangeInProgress,
   ChangeRefused,
   InvalidRequest,
   NotFound,
-  refusedBody,
-  refusedChange,
   SnapshotFailed,
-  unavailable
+  unavailable,
+  writeErrors
 } from "./Problems.ts"
 
-/** A member as the answering node knows it. Addresses are `host:port`; a peer reports its own when it connects. */
+/** A member, according to the responding node. Addresses are `host:port`; a peer reports its own when it connects. */
 const Member = Schema.Struct({
   nodeId: Schema.String,
   raft: Schema.String,
   http: Schema.NullOr(Schema.String),
   rpc: Schema.NullOr(Schema.String),
   voter: Schema.Boolean,
-  /** Whether this is the node that answers. */
+  /** Whether this is the responding node. */
   self: Schema.Boolean
 }).annotate({ identifier: "Member" })
 
 const Memory = Schema.Struct({ usedBytes: Schema.Natural, maxBytes: Schema.Natural }).annotate({ identifier: "Memory" })
 
 export const Status = Schema.Struct({
-  ...standing,
+  ...raftState,
   members: Schema.Array(Member),
   uptimeMs: Schema.Natural,
   version: Schema.String,
-  /** Absent if no node has a limit, and from nodes of earlier releases. */
+  /** Absent if no node has a limit, and in earlier releases. */
   memory: Schema.optionalKey(Memory),
-  /** Why there is no leader, or that the disk of this node is full; and what to do. */
+  /** Why the node cannot make progress (no leader, or a full disk), and what to do. */
   waitsFor: Schema.optionalKey(Schema.String),
-  /** The cluster is made from a backup, and grants no lock until so much time has passed. */
+  /** The time until a cluster that was restored from a backup grants locks again. */
   grantsInMs: Schema.optionalKey(Schema.Natural)
 }).annotate({ identifier: "Status" })
 export type Status = typeof Status.Type
 
-/** The version that the first three releases all report. Their commits tell them apart. */
+/** The version that the first three releases all report. Only their commits distinguish them. */
 export const firstRelease = "0.1.0"
 
 /** Earlier releases, oldest first, each with the latest lock snapshot format that it reads. */
@@ -89,59 +89,59 @@ export const SnapshotTaken = Schema.Struct({ index: Schema.Natural, bytes: Schem
 })
 export type SnapshotTaken = typeof SnapshotTaken.Type
 
-/** The reasons why a change of the cluster cannot be made now, or at all. */
-const refusals = [ChangeInProgress, ChangeRefused] as const
+/** The errors for a cluster change that is impossible now or at all. */
+const changeErrors = [ChangeInProgress, ChangeRefused] as const
 
 export const makeClusterGroup = (fields: Fields) =>
   HttpApiGroup.make("cluster")
-    .annotate(OpenApi.Description, "Nodes: their state, and the members of the cluster.")
+    .annotate(OpenApi.Description, "Node status and cluster membership.")
     .add(
       HttpApiEndpoint.get("status", "/cluster/status", { success: Status, error: InvalidRequest }).annotate(
         OpenApi.Summary,
-        "The cluster as this node sees it"
+        "Show the cluster status according to this node"
       ),
       HttpApiEndpoint.get("view", "/cluster/view", { success: NodeView, error: InvalidRequest }).annotate(
         OpenApi.Summary,
-        "This node at a glance: its links, its state and its counts"
+        "Show this node's state, links and counters"
       ),
       HttpApiEndpoint.get("overview", "/cluster/overview", { success: Overview, error: InvalidRequest }).annotate(
         OpenApi.Summary,
-        "All nodes at a glance, as this one reaches them"
+        "Show the state of all nodes that this node can reach"
       ),
       HttpApiEndpoint.get("viewPast", "/cluster/view/past", { success: NodePast, error: InvalidRequest }).annotate(
         OpenApi.Summary,
-        "This node in the last 15 minutes"
+        "Show this node's samples of the last 15 minutes"
       ),
       HttpApiEndpoint.get("overviewPast", "/cluster/overview/past", { success: Past, error: InvalidRequest }).annotate(
         OpenApi.Summary,
-        "All nodes in the last 15 minutes, as each has recorded itself"
+        "Show all nodes' samples of the last 15 minutes"
       ),
       HttpApiEndpoint.get("members", "/cluster/members", { success: Members, error: InvalidRequest }).annotate(
         OpenApi.Summary,
-        "The members that this node knows"
+        "List the members according to this node"
       ),
       HttpApiEndpoint.post("addMember", "/cluster/members", {
         payload: makeNewMember(fields),
         success: makeNewMember(fields).pipe(HttpApiSchema.status(202)),
-        error: [...refusals, ...unavailable, ...refusedBody]
-      }).annotate(OpenApi.Summary, "Add a node: first as a learner, and as a voter when it has caught up"),
+        error: [...changeErrors, ...unavailable, ...bodyErrors]
+      }).annotate(OpenApi.Summary, "Add a node as a learner, which becomes a voter once it has caught up"),
       HttpApiEndpoint.delete("removeMember", "/cluster/members/:id", {
         params: { id: fields.id },
         success: MemberRemoved,
-        error: [NotFound, ...refusals, ...unavailable, ...refusedChange]
+        error: [NotFound, ...changeErrors, ...unavailable, ...writeErrors]
       }).annotate(OpenApi.Summary, "Remove a node"),
       HttpApiEndpoint.post("transferLeadership", "/cluster/leader/transfer", {
-        // `curl -X POST` without data sends no body at all. That means any node.
+        // `curl -X POST` without data sends no body, which means any node.
         payload: [makeTransfer(fields), Schema.Null],
         success: Leadership,
-        error: [NotFound, ...refusals, ...unavailable, ...refusedBody]
-      }).annotate(OpenApi.Summary, "Transfer leadership to the named voter, or to the one with most of the log"),
+        error: [NotFound, ...changeErrors, ...unavailable, ...bodyErrors]
+      }).annotate(OpenApi.Summary, "Transfer leadership to the named voter, or to the most up-to-date one"),
       HttpApiEndpoint.post("takeSnapshot", "/cluster/snapshot", {
         success: SnapshotTaken,
-        error: [SnapshotFailed, ...refusedChange]
-      }).annotate(OpenApi.Summary, "Let this node take a snapshot now"),
+        error: [SnapshotFailed, ...writeErrors]
+      }).annotate(OpenApi.Summary, "Take a snapshot on this node"),
       HttpApiEndpoint.get("downloadSnapshot", "/cluster/snapshot", {
         success: HttpApiSchema.StreamUint8Array(),
         error: [SnapshotFailed, InvalidRequest]
-      }).annotate(OpenApi.Summary, "A fresh snapshot of this node, as the file that `holdfast snapshot` reads")
+      }).annotate(OpenApi.Summary, "Download a new snapshot of this node, in the format of `holdfast snapshot`")
     )

@@ -1,52 +1,49 @@
 /**
- * Events of locks as they happen: server-sent events over HTTP, and the same events as a stream over client RPC.
+ * Lock events: server-sent events over HTTP, and the same events as a stream over client RPC.
  *
- * The id of an event is its place in the log, which is the same on every node. A watcher that sends the id of its
- * last event continues after it, at the same node or at another. If events are missing, or if the watcher reads too
- * slowly, the node says so.
+ * An event's ID is its position in the log, which is the same on every node. A watcher resumes on any node by sending
+ * the ID of its last event. The stream reports missing events, and reports when the watcher is too slow.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
 import { departures, losses, returns } from "../lock/EndReason.ts"
-import { type Fields, LockMode, proven } from "./Fields.ts"
-import { word } from "./KnownWord.ts"
-import { InvalidRequest, OverloadedAnswer } from "./Problems.ts"
+import { type Fields, LockMode, optionalAccount } from "./Fields.ts"
+import { openEnum } from "./KnownWord.ts"
+import { InvalidRequest, OverloadedResponse } from "./Problems.ts"
 
-const about = {
+const lockFields = {
   name: Schema.String,
   mode: LockMode,
   label: Schema.String,
   owner: Schema.String,
-  // Missing also if a node of an earlier release sends the event.
+  // Earlier releases always omit it.
   at: Schema.optionalKey(Schema.String),
-  account: proven
+  account: optionalAccount
 }
 const token = Schema.Natural
 const queueLength = Schema.Natural
 
 /** All events, by name. */
-const told = {
-  granted: Schema.Struct({ ...about, token, waitedMs: Schema.Natural, queueLength }),
+const payloads = {
+  granted: Schema.Struct({ ...lockFields, token, waitedMs: Schema.Natural, queueLength }),
   released: Schema.Struct({
-    ...about,
+    ...lockFields,
     token,
     heldMs: Schema.Natural,
-    reason: word(returns),
+    reason: openEnum(returns),
     queueLength
   }),
   expired: Schema.Struct({
-    ...about,
+    ...lockFields,
     token,
     heldMs: Schema.Natural,
-    reason: word(losses),
+    reason: openEnum(losses),
     queueLength
   }),
-  queued: Schema.Struct({ ...about, queueLength }),
-  /**
-   * A lock is taken back from its holder. A reader that knows only old words does not get this event.
-   */
+  queued: Schema.Struct({ ...lockFields, queueLength }),
+  /** A revocation notice. Sent only with `words=2`. */
   notice: Schema.Struct({
-    ...about,
+    ...lockFields,
     token,
     endsInMs: Schema.Natural,
     by: Schema.String,
@@ -54,32 +51,32 @@ const told = {
     queueLength
   }),
   left: Schema.Struct({
-    ...about,
+    ...lockFields,
     waitedMs: Schema.Natural,
-    reason: word(departures),
+    reason: openEnum(departures),
     queueLength
   }),
   leader: Schema.Struct({ term: Schema.Natural, leaderId: Schema.NullOr(Schema.String) }),
-  /** Events are missing between the id that the watcher sent and the id of this event, for this reason. */
-  gap: Schema.Struct({ after: Schema.String, reason: word(["forgotten", "snapshot", "unknown"]) }),
-  /** Nothing else has happened up to here. */
+  /** Events are missing between the ID that the watcher sent and the ID of this event. */
+  gap: Schema.Struct({ after: Schema.String, reason: openEnum(["forgotten", "snapshot", "unknown"]) }),
+  /** A progress marker: there are no other events up to this ID. */
   at: Schema.Struct({}),
   /** The last event of a stream that the node ends. */
-  "cut-off": Schema.Struct({ reason: word(["too-slow", "stopping"]) })
+  "cut-off": Schema.Struct({ reason: openEnum(["too-slow", "stopping"]) })
 } as const
 
-type Told = typeof told
-type Name = keyof Told
+type Payloads = typeof payloads
+type Name = keyof Payloads
 
 const asJson = <const N extends Name>(event: N) =>
-  Schema.Struct({ id: Schema.String, event: Schema.Literal(event), data: Schema.fromJsonString(told[event]) })
+  Schema.Struct({ id: Schema.String, event: Schema.Literal(event), data: Schema.fromJsonString(payloads[event]) })
 
 const asIs = <const N extends Name>(event: N) =>
-  Schema.Struct({ id: Schema.String, event: Schema.Literal(event), data: told[event] })
+  Schema.Struct({ id: Schema.String, event: Schema.Literal(event), data: payloads[event] })
 
 /**
- * An event of a later release, which is passed on unchanged. A node that sends new events has to encode them in this
- * form: an unknown name in any other would end the reader's stream.
+ * An event of a later release, which is passed through unchanged. A node must encode new events in this form, because
+ * an unknown name in any other form fails the reader's stream.
  */
 const later = <Data extends Schema.Top>(data: Data) =>
   Schema.Struct({ id: Schema.String, event: Schema.String, data }) as unknown as Schema.Never
@@ -98,7 +95,7 @@ const ServerSentEvent = Schema.Union([
   later(Schema.fromJsonString(Schema.Unknown))
 ])
 
-/** The same, where numbers need not be text. */
+/** The same events, with `data` as an object instead of a JSON string. */
 export const WatchEvent = Schema.Union([
   asIs("granted"),
   asIs("released"),
@@ -115,17 +112,17 @@ export const WatchEvent = Schema.Union([
 export type WatchEvent = typeof WatchEvent.Type
 
 export interface WatchOptions {
-  /** Only events of locks whose names begin with this. Every watcher gets the events about the leader. */
+  /** Selects the locks whose names start with this. Every watcher gets the leader events. */
   readonly prefix: string
-  /** Starts after this event. If it is missing, the stream starts with new events. */
+  /** Resumes after this event. Default: only new events. */
   readonly after?: string | undefined
-  /** With 2 the watcher knows the events of this release; without it, only old words. */
+  /** 2 opts in to the events and reasons that were added after the first release. */
   readonly words?: 2 | undefined
 }
 
 export const makeEventsGroup = (fields: Fields) =>
   HttpApiGroup.make("events")
-    .annotate(OpenApi.Description, "Events of locks, as they happen.")
+    .annotate(OpenApi.Description, "A live stream of lock events.")
     .add(
       HttpApiEndpoint.get("watch", "/v1/events", {
         query: {
@@ -135,6 +132,6 @@ export const makeEventsGroup = (fields: Fields) =>
         },
         headers: { "last-event-id": Schema.optionalKey(fields.lastEventId) },
         success: HttpApiSchema.StreamSse({ events: ServerSentEvent }),
-        error: [OverloadedAnswer, InvalidRequest]
-      }).annotate(OpenApi.Summary, "Watch locks: events as they happen")
+        error: [OverloadedResponse, InvalidRequest]
+      }).annotate(OpenApi.Summary, "Watch lock events")
     )

@@ -1,8 +1,8 @@
 /**
- * The fields of requests: a schema and a sentence for each, made from the limits in force.
+ * The schema and the constraint text of each request field, built from the node's limits.
  *
- * The sentence completes "`ttlMs` must be …". It is in the API description and in every 400, so both say the same. A
- * session id is a credential: its schema keeps it `Redacted` from the moment it is decoded.
+ * The text completes "`ttlMs` must be …", in both the API description and every 400 response. A session ID is a
+ * credential, so it is `Redacted` as soon as it is decoded.
  */
 import { Effect, Redacted, Result, Schema, type SchemaAST, SchemaTransformation } from "effect"
 import { checked, rightsMax, words } from "../access/Rights.ts"
@@ -14,12 +14,12 @@ import type { Limits } from "./Limits.ts"
 export { NodeId }
 
 export const LockMode = Schema.Literals(["exclusive", "shared"])
-// In full, because the declarations of the package have this type without the schema.
+// Spelled out, because the package's declarations have this type without the schema.
 export type LockMode = "exclusive" | "shared"
 
 const isRedactedText = (value: unknown): value is Redacted.Redacted<string> => Redacted.isRedacted(value)
 
-/** Text on the wire. `Schema.Redacted` would do the same but takes ten times as long: 3 µs, twice in every acquire. */
+/** A string on the wire. `Schema.Redacted` is equivalent but ten times slower: 3 µs, twice per acquire. */
 export const SessionId = Schema.String.pipe(
   Schema.decodeTo(
     Schema.declare(isRedactedText, { identifier: "SessionId" }),
@@ -28,24 +28,24 @@ export const SessionId = Schema.String.pipe(
 )
 export type SessionId = typeof SessionId.Type
 
-/** `stale` reads what the answering node has applied; `linearizable` reads what the cluster has agreed on. */
+/** `stale` reads what the responding node has applied; `linearizable` reads what the cluster has committed. */
 export const Consistency = Schema.Literals(["linearizable", "stale"])
 export type Consistency = typeof Consistency.Type
 
-/** The name that a client has proven with its key. Absent if it has shown none, and in answers of earlier releases. */
-export const proven = Schema.optionalKey(Schema.String)
+/** The client's authenticated account. Absent without a key, and in earlier releases. */
+export const optionalAccount = Schema.optionalKey(Schema.String)
 
-/** There is no end. The numbers beside it are 2,147,483,647, for clients that know only numbers. */
+/** Marks a grant or session without an expiry. Its durations are then 2,147,483,647, for clients that ignore this. */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 
-/** The client has done its work, and the lock only stays taken. Absent in answers of earlier releases. */
+/** The client has finished, and the lock is held only for its minimum hold. Earlier releases omit it. */
 export const kept = Schema.optionalKey(Schema.Literal(true))
 
-const nodeName = "the name of a node: 1 to 64 letters, digits, dots, dashes or underscores, the first a letter or digit"
+const nodeName = "a node name: 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit"
 
-const eventId = "the id of an event that a watcher has heard: <log index>.<n>"
+const eventId = "the ID of a received event: <log index>.<n>"
 
-/** A lock that the caller keeps while its acquire waits. */
+/** A lock that the caller holds while its acquire waits. */
 const Kept = Schema.Struct({ name: Schema.String, token: Schema.Natural }).annotate({ identifier: "Kept" })
 
 /** One day, the default limit of `maxHoldMs`. */
@@ -53,54 +53,54 @@ const withinMillisMax = 86_400_000
 const heldNamesMax = 64
 const reasonBytesMax = 512
 
-/** What each field must be, as the end of a sentence after "must be". */
+/** The constraint of each field, as the end of a sentence after "must be". */
 export const makeSentences = (limits: Limits) => ({
   body: "a JSON object",
   name: `1 to ${count(limits.nameBytesMax)} bytes of UTF-8, percent-encoded in a URL, other than "." and "..", ` +
     "and without NUL",
-  session: "a session id, as a string",
-  ttlMs: wholeNumber(limits.ttlMillisMin, limits.ttlMillisMax, "milliseconds"),
-  label: textOf(limits.labelBytesMax),
-  owner: textOf(limits.ownerBytesMax),
+  session: "a session ID, as a string",
+  ttlMs: integerText(limits.ttlMillisMin, limits.ttlMillisMax, "milliseconds"),
+  label: stringText(limits.labelBytesMax),
+  owner: stringText(limits.ownerBytesMax),
   mode: `"exclusive" or "shared"`,
-  permits: `${wholeNumber(1, limits.permitsMax)}, and 1 for a shared lock`,
-  waitMs: `${wholeNumber(0, limits.waitMillisMax, "milliseconds")}, or any longer with \`pollMs\``,
-  pollMs: wholeNumber(pollMillisMin, pollMillisMax, "milliseconds"),
-  lockDelayMs: wholeNumber(0, limits.lockDelayMillisMax, "milliseconds"),
-  maxHoldMs: wholeNumber(limits.maxHoldMillisMin, limits.maxHoldMillisMax, "milliseconds"),
-  value: textOf(limits.valueBytesMax),
-  take: `${wholeNumber(1, limits.permitsMax)}, no more than \`permits\`, and 1 for a shared lock`,
+  permits: `${integerText(1, limits.permitsMax)}, and 1 for a shared lock`,
+  waitMs: `${integerText(0, limits.waitMillisMax, "milliseconds")}, or longer with \`pollMs\``,
+  pollMs: integerText(pollMillisMin, pollMillisMax, "milliseconds"),
+  lockDelayMs: integerText(0, limits.lockDelayMillisMax, "milliseconds"),
+  maxHoldMs: integerText(limits.maxHoldMillisMin, limits.maxHoldMillisMax, "milliseconds"),
+  value: stringText(limits.valueBytesMax),
+  take: `${integerText(1, limits.permitsMax)}, no more than \`permits\`, and 1 for a shared lock`,
   resize: "true or false",
-  takeBackMs: wholeNumber(0, withinMillisMax, "milliseconds"),
+  takeBackMs: integerText(0, withinMillisMax, "milliseconds"),
   holding: `at most ${heldNamesMax} locks, each with its \`name\` and \`token\``,
-  withinMs: wholeNumber(0, withinMillisMax, "milliseconds"),
-  reason: textOf(reasonBytesMax),
+  withinMs: integerText(0, withinMillisMax, "milliseconds"),
+  reason: stringText(reasonBytesMax),
   scope: `"lock" or "session"`,
   notices: "true or false",
   leaves: "true or false",
   dryRun: "true or false",
   words: "2",
-  seq: wholeNumber(0, Number.MAX_SAFE_INTEGER),
-  seqDone: wholeNumber(0, Number.MAX_SAFE_INTEGER),
-  token: `a fencing token: ${wholeNumber(1, Number.MAX_SAFE_INTEGER)}`,
+  seq: integerText(0, Number.MAX_SAFE_INTEGER),
+  seqDone: integerText(0, Number.MAX_SAFE_INTEGER),
+  token: `a fencing token: ${integerText(1, Number.MAX_SAFE_INTEGER)}`,
   prefix: `at most ${count(limits.nameBytesMax)} bytes of UTF-8, percent-encoded, and without NUL`,
-  contains: textOf(limits.nameBytesMax),
-  holder: textOf(limits.labelBytesMax),
+  contains: stringText(limits.nameBytesMax),
+  holder: stringText(limits.labelBytesMax),
   order: `"name", "holder", "held", "waiting" or "waited"`,
-  limit: wholeNumber(1, limits.pageLengthMax),
-  cursor: "a `cursor` that an earlier page of this list gave; lists in another order than that of names have one page",
+  limit: integerText(1, limits.pageLengthMax),
+  cursor: "the `cursor` of an earlier page of this list; only lists ordered by name have more than one page",
   consistency: `"linearizable" or "stale"`,
   "last-event-id": eventId,
   lastEventId: eventId,
   id: nodeName,
   nodeId: nodeName,
   account: `${nodeName.replace("a node", "an account")}; not "operator", which stands for the cluster key`,
-  key: "the id of a key, as a list of accounts has it: 8 hexadecimal digits",
-  may: `a list of 1 to 64 rights: ${words}; NAME may end in *`,
-  expiresInMs: wholeNumber(1, 3_650 * 86_400_000, "milliseconds"),
-  limits: `an object with any of "sessions", "locks", "waiters" and "rate": each ${wholeNumber(0, limitMax)}`,
+  key: "a key ID from the list of accounts: 8 hexadecimal digits",
+  may: `a list of 1 to 64 permissions: ${words}; NAME may end in *`,
+  expiresInMs: integerText(1, 3_650 * 86_400_000, "milliseconds"),
+  limits: `an object with any of "sessions", "locks", "waiters" and "rate": each ${integerText(0, limitMax)}`,
   now: "true or false",
-  raft: `where the Raft port of the node is: host:port, and [host]:port for IPv6`,
+  raft: `the node's Raft address: host:port, or [host]:port for IPv6`,
   to: nodeName
 })
 
@@ -118,61 +118,62 @@ export type Field = keyof ReturnType<typeof makeSentences>
 
 export type Fields = ReturnType<typeof makeFields>
 
-/** The id of an event: `<log index>.<n>`. */
+/** An event ID: `<log index>.<n>`. */
 export const EventId = Schema.String.check(Schema.isPattern(/^(0|[1-9]\d{0,14})\.(0|[1-9]\d{0,8})$/))
 
 export const makeFields = (limits: Limits) => {
   const sentences = makeSentences(limits)
-  const said = <S extends Schema.Top>(field: Field, schema: S) => schema.annotate({ description: sentences[field] })
+  const described = <S extends Schema.Top>(field: Field, schema: S) =>
+    schema.annotate({ description: sentences[field] })
   return {
-    name: said("name", text(1, limits.nameBytesMax, hasNoNul, isNoDotSegment)),
-    session: said("session", SessionId),
-    ttlMs: said("ttlMs", whole(limits.ttlMillisMin, limits.ttlMillisMax)),
-    label: said("label", text(0, limits.labelBytesMax)),
-    owner: said("owner", text(0, limits.ownerBytesMax)),
-    mode: said("mode", LockMode),
-    permits: said("permits", whole(1, limits.permitsMax)),
-    waitMs: said("waitMs", Schema.Int.check(Schema.isGreaterThanOrEqualTo(0))),
+    name: described("name", text(1, limits.nameBytesMax, hasNoNul, isNoDotSegment)),
+    session: described("session", SessionId),
+    ttlMs: described("ttlMs", integer(limits.ttlMillisMin, limits.ttlMillisMax)),
+    label: described("label", text(0, limits.labelBytesMax)),
+    owner: described("owner", text(0, limits.ownerBytesMax)),
+    mode: described("mode", LockMode),
+    permits: described("permits", integer(1, limits.permitsMax)),
+    waitMs: described("waitMs", Schema.Int.check(Schema.isGreaterThanOrEqualTo(0))),
     waitIsWithinLimit: waitIsWithin(limits.waitMillisMax),
-    pollMs: said("pollMs", whole(pollMillisMin, pollMillisMax)),
-    lockDelayMs: said("lockDelayMs", whole(0, limits.lockDelayMillisMax)),
-    maxHoldMs: said("maxHoldMs", whole(limits.maxHoldMillisMin, limits.maxHoldMillisMax)),
-    value: said("value", text(0, limits.valueBytesMax)),
-    take: said("take", whole(1, limits.permitsMax)),
-    resize: said("resize", Schema.Boolean),
-    takeBackMs: said("takeBackMs", whole(0, withinMillisMax)),
-    holding: said("holding", Schema.Array(Kept).check(Schema.isMaxLength(heldNamesMax))),
-    withinMs: said("withinMs", whole(0, withinMillisMax)),
-    reason: said("reason", text(0, reasonBytesMax)),
-    scope: said("scope", Schema.Literals(["lock", "session"])),
-    notices: said("notices", Schema.Boolean),
-    leaves: said("leaves", Schema.Boolean),
-    dryRun: said("dryRun", Schema.Boolean),
-    words: said("words", Schema.Literal("2")),
-    seq: said("seq", whole(0, Number.MAX_SAFE_INTEGER)),
-    seqDone: said("seqDone", whole(0, Number.MAX_SAFE_INTEGER)),
-    token: said("token", whole(1, Number.MAX_SAFE_INTEGER)),
-    prefix: said("prefix", text(0, limits.nameBytesMax, hasNoNul)),
-    contains: said("contains", text(0, limits.nameBytesMax)),
-    holder: said("holder", text(0, limits.labelBytesMax)),
-    order: said("order", LockOrder),
-    limit: orElse(said("limit", whole(1, limits.pageLengthMax)), limits.pageLengthDefault),
-    consistency: orElse(said("consistency", Consistency), "linearizable"),
-    lastEventId: said("last-event-id", EventId),
-    id: said("id", NodeId),
-    nodeId: said("nodeId", NodeId),
-    account: said("account", Schema.String.check(Schema.isPattern(/^(?!operator$)[A-Za-z0-9][\w.-]{0,63}$/))),
-    key: said("key", Schema.String.check(Schema.isPattern(/^[0-9a-f]{8}$/))),
-    may: said("may", Schema.Array(Schema.String.check(isRight)).check(Schema.isBetweenLength(1, rightsMax))),
-    expiresInMs: said("expiresInMs", whole(1, 3_650 * 86_400_000)),
-    limits: said("limits", AccountLimits),
-    now: said("now", Schema.Literals(["true", "false"])),
-    raft: said("raft", Address),
-    to: said("to", NodeId)
+    pollMs: described("pollMs", integer(pollMillisMin, pollMillisMax)),
+    lockDelayMs: described("lockDelayMs", integer(0, limits.lockDelayMillisMax)),
+    maxHoldMs: described("maxHoldMs", integer(limits.maxHoldMillisMin, limits.maxHoldMillisMax)),
+    value: described("value", text(0, limits.valueBytesMax)),
+    take: described("take", integer(1, limits.permitsMax)),
+    resize: described("resize", Schema.Boolean),
+    takeBackMs: described("takeBackMs", integer(0, withinMillisMax)),
+    holding: described("holding", Schema.Array(Kept).check(Schema.isMaxLength(heldNamesMax))),
+    withinMs: described("withinMs", integer(0, withinMillisMax)),
+    reason: described("reason", text(0, reasonBytesMax)),
+    scope: described("scope", Schema.Literals(["lock", "session"])),
+    notices: described("notices", Schema.Boolean),
+    leaves: described("leaves", Schema.Boolean),
+    dryRun: described("dryRun", Schema.Boolean),
+    words: described("words", Schema.Literal("2")),
+    seq: described("seq", integer(0, Number.MAX_SAFE_INTEGER)),
+    seqDone: described("seqDone", integer(0, Number.MAX_SAFE_INTEGER)),
+    token: described("token", integer(1, Number.MAX_SAFE_INTEGER)),
+    prefix: described("prefix", text(0, limits.nameBytesMax, hasNoNul)),
+    contains: described("contains", text(0, limits.nameBytesMax)),
+    holder: described("holder", text(0, limits.labelBytesMax)),
+    order: described("order", LockOrder),
+    limit: orElse(described("limit", integer(1, limits.pageLengthMax)), limits.pageLengthDefault),
+    consistency: orElse(described("consistency", Consistency), "linearizable"),
+    lastEventId: described("last-event-id", EventId),
+    id: described("id", NodeId),
+    nodeId: described("nodeId", NodeId),
+    account: described("account", Schema.String.check(Schema.isPattern(/^(?!operator$)[A-Za-z0-9][\w.-]{0,63}$/))),
+    key: described("key", Schema.String.check(Schema.isPattern(/^[0-9a-f]{8}$/))),
+    may: described("may", Schema.Array(Schema.String.check(isRight)).check(Schema.isBetweenLength(1, rightsMax))),
+    expiresInMs: described("expiresInMs", integer(1, 3_650 * 86_400_000)),
+    limits: described("limits", AccountLimits),
+    now: described("now", Schema.Literals(["true", "false"])),
+    raft: described("raft", Address),
+    to: described("to", NodeId)
   }
 }
 
-/** A field that may be missing. Then it has this value. */
+/** An optional field with a default value. */
 export const orElse = <S extends Schema.Top & Schema.WithoutConstructorDefault & { readonly Rebuild: S }>(
   schema: S,
   value: S["Type"] & S["Encoded"] & S["~type.make.in"]
@@ -182,9 +183,9 @@ export const orElse = <S extends Schema.Top & Schema.WithoutConstructorDefault &
     Schema.withConstructorDefault(Effect.succeed(value))
   )
 
-const whole = (minimum: number, maximum: number) => Schema.Int.check(Schema.isBetween({ minimum, maximum }))
+const integer = (minimum: number, maximum: number) => Schema.Int.check(Schema.isBetween({ minimum, maximum }))
 
-/** The limit applies to a single request that stays open. With `pollMs` a wait consists of several short requests. */
+/** The limit applies to one open request. With `pollMs`, a wait consists of several short requests. */
 const waitIsWithin = (waitMillisMax: number) =>
   Schema.makeFilter(({ pollMs, waitMs }: { readonly pollMs?: number; readonly waitMs: number }) =>
     pollMs !== undefined || waitMs <= waitMillisMax ? undefined : { path: ["waitMs"], issue: "is too long" }
@@ -197,11 +198,11 @@ const pollMillisMin = 1_000
 /** Many proxies end a request after 60 s without data. */
 const pollMillisMax = 60_000
 
-// The length comes last, because the API description shows what the last check says.
+// The length check comes last, because the API description shows the last check.
 const text = (minimum: number, maximum: number, ...checks: ReadonlyArray<SchemaAST.Check<string>>) =>
   Schema.String.check(isUtf8Within(maximum), ...checks, Schema.isBetweenLength(minimum, maximum))
 
-// A length counts UTF-16 units, and a limit counts bytes of UTF-8. A lone surrogate cannot be encoded.
+// `length` counts UTF-16 code units, but limits count UTF-8 bytes. A lone surrogate cannot be encoded.
 const isUtf8Within = (bytesMax: number) =>
   Schema.makeFilter((text: string) => text.isWellFormed() && utf8Length(text) <= bytesMax)
 
@@ -221,7 +222,7 @@ const utf8Length = (text: string): number => {
 
 const count = (n: number) => n.toLocaleString("en-US")
 
-const wholeNumber = (minimum: number, maximum: number, of = "") =>
-  `a whole number from ${count(minimum)} to ${count(maximum)}${of === "" ? "" : ` (${of})`}`
+const integerText = (minimum: number, maximum: number, of = "") =>
+  `an integer from ${count(minimum)} to ${count(maximum)}${of === "" ? "" : ` (${of})`}`
 
-const textOf = (bytesMax: number) => `text of at most ${count(bytesMax)} bytes of UTF-8`
+const stringText = (bytesMax: number) => `a string of at most ${count(bytesMax)} bytes of UTF-8`

@@ -1,10 +1,10 @@
 /**
- * A present grant of a lock, wherever one is shown.
+ * The representation of a lock's holder, shared by reads and errors.
  */
 import { Schema } from "effect"
-import { expires, kept, LockMode, proven } from "./Fields.ts"
+import { expires, kept, LockMode, optionalAccount } from "./Fields.ts"
 
-/** One present grant of a lock, as others may see it. */
+/** A current grant of a lock, without its session ID. */
 export const Holder = Schema.Struct({
   label: Schema.String,
   owner: Schema.String,
@@ -18,8 +18,8 @@ export const Holder = Schema.Struct({
   value: Schema.optionalKey(Schema.String),
   take: Schema.optionalKey(Schema.Natural),
   kept,
-  /** Only searches and `explain` tell it. */
+  /** Present only in searches and `explain`. */
   renewedMs: Schema.optionalKey(Schema.Natural),
-  account: proven
+  account: optionalAccount
 }).annotate({ identifier: "Holder" })
 export type Holder = typeof Holder.Type

@@ -1,21 +1,20 @@
 /**
- * `instanceof` for error classes that may exist twice: the package contains one `LockHeld` with its own copy of
- *   `effect`, for programs that use promises, and one that uses the program's copy. So an error is recognised by the
- *   name of its class.
+ * Makes `instanceof` work for error classes that exist twice. The promise API bundles its own copy of `effect`, and
+ * with it a second `LockHeld` and so on. An error is therefore recognized by its class name.
  */
 const className = Symbol.for("holdfast/error")
 
-/** How Node prints an object. Without it an error is printed as any other: its class, its message, and its stack. */
+/** Node's custom inspection hook. Without it, an error prints in the usual way: class, message and stack. */
 const inspect = Symbol.for("nodejs.util.inspect.custom")
 
-/** Makes each class recognise the errors of its counterpart with the same name, and lets Node print them as errors. */
+/** Makes each class recognize instances of its counterpart with the same name, and lets Node print them as errors. */
 export const knowEachOther = (classes: Readonly<Record<string, abstract new(...given: never) => Error>>): void => {
   for (const [name, one] of Object.entries(classes)) {
     Object.defineProperty(one.prototype, className, { value: name })
     Object.defineProperty(one.prototype, inspect, { value: undefined })
     Object.defineProperty(one, Symbol.hasInstance, {
       value(this: unknown, error: unknown): boolean {
-        // A class that a program derives from this one recognises only its own errors.
+        // A user's subclass recognizes only its own instances.
         return ordinary.call(this, error) || (this === one && nameOf(error) === name)
       }
     })

@@ -1,8 +1,9 @@
 /**
- * A word from a list that may grow. Nodes send only words from the list. A reader accepts any other word unchanged,
- * because it comes from a later release.
+ * An enum that later releases may extend. A node sends only the listed values, and a reader accepts any string.
  */
 import { Schema } from "effect"
 
-export const word = <const Known extends ReadonlyArray<string>>(known: Known): Schema.Codec<Known[number], string> =>
+export const openEnum = <const Known extends ReadonlyArray<string>>(
+  known: Known
+): Schema.Codec<Known[number], string> =>
   Schema.String.check(Schema.makeFilter(() => true, { toJsonSchema: () => ({ enum: known }) })) as never

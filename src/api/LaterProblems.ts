@@ -1,6 +1,6 @@
 /**
- * Problems that not every client knows (see `src/older/`). So they are answers only to requests that such clients
- * cannot make.
+ * The problems that were added after the first release. Its clients cannot decode them (see `src/older/`), so they
+ * occur only in response to requests that those clients cannot send.
  */
 import { Schema } from "effect"
 import { HttpApiError } from "effect/http-api"
@@ -8,59 +8,59 @@ import { AccessRefusal } from "../access/AccessCommand.ts"
 import { knowEachOther } from "./KnownErrors.ts"
 import { detail, kind } from "./ProblemKinds.ts"
 
-/** One step of a deadlock: this client holds the lock, or waits for it, and it waits for the next one. */
+/** One step of a wait-for cycle: this client holds or waits for the lock, and also waits for the next step's lock. */
 export const InCircle = Schema.Struct({
-  /** Both are null for a lock that the caller may not look at. */
+  /** Both are null for a lock that the caller may not read. */
   name: Schema.NullOr(Schema.String),
   label: Schema.NullOr(Schema.String),
-  /** Null if this client waits in the queue before the caller. */
+  /** Null if this client is a waiter ahead of the caller. */
   token: Schema.NullOr(Schema.Natural)
 }).annotate({ identifier: "InCircle" })
 
 /**
- * The lock can never be granted without a time-out: its holders wait for locks that the caller holds. An acquire with
- * a bounded wait fails with `WaitTimeout` instead.
+ * The lock cannot be granted until something times out: its holders are waiting for locks that the caller holds. An
+ * acquire with a bounded wait fails with `WaitTimeout` instead.
  * @example
  * ```ts
  * import { createClient, Deadlock } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.withLock("a", () => client.withLock("a", () => {})).catch((error) => error)
- * if (refusal instanceof Deadlock) console.log(refusal.circle.map(({ label, name }) => `${label} has ${name}`))
+ * const failure: unknown = await client.withLock("a", () => client.withLock("a", () => {})).catch((error) => error)
+ * if (failure instanceof Deadlock) console.log(failure.circle.map(({ label, name }) => `${label} has ${name}`))
  * ```
  */
 export class Deadlock extends HttpApiError.Problem<Deadlock>()("Deadlock", kind("deadlock"), {
-  detail: detail("The holders of the lock wait for what the caller holds. The request has left the queue."),
-  /** Who waits for whom, until it comes back to the caller. */
+  detail: detail("The lock's holders are waiting for locks that the caller holds. The request has left the queue."),
+  /** The wait-for cycle, ending at the caller. */
   circle: Schema.Array(InCircle)
 }) {}
 
 /**
- * One node runs an older release that cannot do this. Upgrade all nodes first. Nothing was done.
+ * A node runs an older release that does not support the request. Upgrade all nodes first. Nothing was done.
  * @example
  * ```ts
  * import { createClient, NodeTooOld } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.acquire("pool", { permits: 8, take: 2 }).catch((error: unknown) => error)
- * if (refusal instanceof NodeTooOld) console.log(`upgrade ${refusal.node} first`)
+ * const failure: unknown = await client.acquire("pool", { permits: 8, take: 2 }).catch((error: unknown) => error)
+ * if (failure instanceof NodeTooOld) console.log(`upgrade ${failure.node} first`)
  * ```
  */
 export class NodeTooOld extends HttpApiError.Problem<NodeTooOld>()("NodeTooOld", kind("node-too-old"), {
   detail: Schema.String,
-  /** The first node that cannot do it. */
+  /** The first node that does not support the request. */
   node: Schema.String
 }) {}
 
 /**
- * The request needs an access key, and has none or an invalid one. The client does not retry it.
+ * The request requires an access key, and its key is missing or invalid. The client does not retry it.
  * @example
  * ```ts
  * import { createClient, Unauthenticated } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
- * if (refusal instanceof Unauthenticated) console.log(refusal.detail)
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * if (failure instanceof Unauthenticated) console.log(failure.detail)
  * ```
  */
 export class Unauthenticated
@@ -68,14 +68,14 @@ export class Unauthenticated
 {}
 
 /**
- * The account of this key lacks a right, which `detail` names. The client does not retry the request.
+ * The key's account lacks the permission named in `detail`. The client does not retry the request.
  * @example
  * ```ts
  * import { createClient, Forbidden } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
- * if (refusal instanceof Forbidden) console.log(refusal.detail)
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * if (failure instanceof Forbidden) console.log(failure.detail)
  * ```
  */
 export class Forbidden extends HttpApiError.Problem<Forbidden>()("Forbidden", kind("forbidden"), {
@@ -90,7 +90,7 @@ export const isNotAllowed = (value: unknown): value is NotAllowed =>
 
 export class AccessRefused extends HttpApiError.Problem<AccessRefused>()("AccessRefused", kind("access-refused"), {
   detail: Schema.String,
-  /** `not-ready`: a member keeps the cluster from being closed. */
+  /** `not-ready`: a member prevents authentication from being enabled. */
   reason: Schema.Literals([...AccessRefusal.literals, "not-ready"])
 }) {}
 

@@ -1,13 +1,14 @@
 /**
- * The limits of requests that are in force. The API's schemas, its description and its error messages are made from
- * them.
+ * The node's request limits. The API's schemas, description and error messages are built from them.
  */
-import { Context } from "effect"
+import { Context, Layer } from "effect"
 import * as Data from "../lock/Limits.ts"
 
 export type Limits = Data.Limits
 
 export const defaults = Data.defaultLimits
 
-/** The limits in force: `defaults`, unless the node is configured otherwise. */
-export const Limits = Context.Reference<Limits>("api/Limits", { defaultValue: () => defaults })
+export const Limits = Context.Service<Limits>("api/Limits")
+
+/** For a node without settings, such as the in-memory node of `holdfast/testing`. */
+export const layerDefaultLimits = Layer.succeed(Limits, defaults)

@@ -1,12 +1,12 @@
 /**
- * Two detailed views of one lock in the API: its queue with estimates of the wait, and its present and past holders.
+ * Two detailed views of a lock: its queue with estimated waits, and its current and past holders.
  *
- * Points in time are only for people: they come from the wall clocks of leaders, which may differ and may be set.
+ * Timestamps are for display only. They come from the leaders' wall clocks, which may disagree or jump.
  */
 import { Schema } from "effect"
 import { losses, returns } from "../lock/EndReason.ts"
-import { LockMode, proven } from "./Fields.ts"
-import { word } from "./KnownWord.ts"
+import { LockMode, optionalAccount } from "./Fields.ts"
+import { openEnum } from "./KnownWord.ts"
 import { InCircle } from "./LaterProblems.ts"
 import { Holder } from "./Problems.ts"
 import { Notice } from "./Sessions.ts"
@@ -19,7 +19,7 @@ const Waiter = Schema.Struct({
   waitedMs: Schema.Natural,
   waitEndsInMs: Schema.Natural,
   estimatedWaitMs: Schema.NullOr(Schema.Natural),
-  account: proven
+  account: optionalAccount
 }).annotate({ identifier: "Waiter" })
 
 const Estimate = Schema.Struct({
@@ -30,8 +30,8 @@ const Estimate = Schema.Struct({
 }).annotate({ identifier: "Estimate" })
 
 /**
- * What the holder waits for itself, and so on: each step is a lock with its holder, and all hangs on the last one. A
- * lock that the caller may not look at has no name. Absent if the holder waits for nothing.
+ * The chain of locks that blocks the holder. Each step is a lock with its holder, and the last step is the root cause.
+ * A lock that the caller may not read has no name. Absent if the holder is not waiting.
  */
 export const waitingOn = Schema.optionalKey(Schema.Array(
   Schema.Struct({
@@ -66,8 +66,8 @@ const Hold = Schema.Struct({
   grantedAt: Schema.NullOr(Schema.String),
   endedAt: Schema.NullOr(Schema.String),
   heldMs: Schema.Natural,
-  ended: Schema.NullOr(word([...returns, ...losses])),
-  account: proven
+  ended: Schema.NullOr(openEnum([...returns, ...losses])),
+  account: optionalAccount
 }).annotate({ identifier: "Hold" })
 export type Hold = typeof Hold.Type
 

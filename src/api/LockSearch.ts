@@ -1,5 +1,5 @@
 /**
- * What can be asked of a list of locks: by pages in the order of names, or the first ones in another order.
+ * The query options for listing locks: paginated by name, or the top results in another order.
  */
 import { Schema } from "effect"
 import type { Fields } from "./Fields.ts"
@@ -16,6 +16,6 @@ export const makeSearchOptions = (fields: Fields) =>
     holder: Schema.optionalKey(fields.holder),
     order: Schema.optionalKey(fields.order)
   }).check(Schema.makeFilter(({ cursor, order = "name" }) =>
-    cursor === undefined || order === "name" ? undefined : { path: ["cursor"], issue: "needs the order of names" }
+    cursor === undefined || order === "name" ? undefined : { path: ["cursor"], issue: "requires ordering by name" }
   ))
 export type SearchOptions = ReturnType<typeof makeSearchOptions>["Type"]

@@ -1,8 +1,8 @@
 /**
- * Locks over HTTP: acquire, release, check and read.
+ * The HTTP endpoints for locks: acquire, release, force-release, check and read.
  *
- * An acquire either names a session, or has the fields for a session of its own; the field `session` alone tells the
- * two apart. Fields with a default are always present after decoding.
+ * An acquire either names a session or has the fields for an implicit one; only `session` distinguishes the two. Fields
+ * with a default are always present after decoding.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
@@ -11,6 +11,7 @@ import { Explanation, History, waitingOn } from "./LockInsight.ts"
 import { makeSearchOptions } from "./LockSearch.ts"
 import { lockCursor } from "./Pages.ts"
 import {
+  bodyErrors,
   Deadlock,
   Holder,
   InvalidRequest,
@@ -18,7 +19,6 @@ import {
   ModeConflict,
   NodeTooOld,
   NotHolder,
-  refusedBody,
   RequestStale,
   SessionExpired,
   unavailable,
@@ -47,7 +47,7 @@ const acquireFields = (fields: Fields) => ({
   ...sequenceFields(fields)
 })
 
-// A shared lock with several permits would exclude nobody.
+// Shared holders do not exclude each other, so a number of permits would be meaningless.
 const sharedHasOnePermit = Schema.makeFilter(
   ({ mode, permits, take = 1 }: { readonly mode: LockMode; readonly permits: number; readonly take?: number }) => {
     if (mode === "shared" && permits > 1) return { path: ["permits"], issue: "must be 1 for a shared lock" }
@@ -57,7 +57,7 @@ const sharedHasOnePermit = Schema.makeFilter(
 
 const ignored = Schema.optionalKey(Schema.Unknown.annotate({ description: "Ignored: the session has its own" }))
 
-/** An acquire in a session that the client has opened, or that an earlier request of the same wait has made. */
+/** An acquire in a session that the client opened, or that an earlier request of the same wait opened implicitly. */
 const inSessionFields = (fields: Fields) => ({
   session: fields.session,
   ttlMs: ignored,
@@ -65,8 +65,8 @@ const inSessionFields = (fields: Fields) => ({
   ...acquireFields(fields)
 })
 
-/** An acquire for which the node makes a session. */
-const aloneFields = (fields: Fields) => ({
+/** An acquire with an implicit session. */
+const implicitSessionFields = (fields: Fields) => ({
   session: Schema.optionalKey(Schema.Never),
   ttlMs: fields.ttlMs,
   label: orElse(fields.label, ""),
@@ -79,7 +79,7 @@ const makeAcquireInSession = (fields: Fields) =>
     .annotate({ identifier: "AcquireInSession" })
 
 const makeAcquireAlone = (fields: Fields) =>
-  Schema.Struct(aloneFields(fields))
+  Schema.Struct(implicitSessionFields(fields))
     .check(sharedHasOnePermit, fields.waitIsWithinLimit)
     .annotate({ identifier: "AcquireAlone" })
 
@@ -94,7 +94,7 @@ const makeAcquireNamed = (fields: Fields) => {
     Schema.Struct({ name, ...inSessionFields(fields) })
       .check(sharedHasOnePermit, fields.waitIsWithinLimit)
       .annotate({ identifier: "AcquireNamedInSession" }),
-    Schema.Struct({ name, ...aloneFields(fields) })
+    Schema.Struct({ name, ...implicitSessionFields(fields) })
       .check(sharedHasOnePermit, fields.waitIsWithinLimit)
       .annotate({ identifier: "AcquireNamedAlone" })
   ])
@@ -125,7 +125,7 @@ export type Free = ReturnType<typeof makeFree>["Type"]
 const Freed = Schema.Struct({
   freed: Schema.Literal(true),
   endsInMs: Schema.Natural,
-  /** Null stands for a lock that the caller may not look at. */
+  /** Null stands for a lock that the caller may not read. */
   alsoEnds: Schema.Array(Schema.NullOr(Schema.String))
 }).annotate({ identifier: "Freed" })
 export type Freed = typeof Freed.Type
@@ -142,7 +142,7 @@ export const Grant = Schema.Struct({
 }).annotate({ identifier: "Grant" })
 export type Grant = typeof Grant.Type
 
-/** The lock is not granted yet. The node keeps the place in the queue for the next request. */
+/** The lock is not granted yet. The node keeps the queue position for the next request. */
 export class Waiting extends Schema.Error<Waiting>("Waiting")({
   waiting: Schema.tag(true),
   session: SessionId,
@@ -150,7 +150,7 @@ export class Waiting extends Schema.Error<Waiting>("Waiting")({
   position: Schema.Natural,
   expiresInMs: Schema.Natural
 }, { httpApiStatus: 202 }) {
-  // Not part of the answer, where the status identifies it.
+  // Not part of the response body, because the status identifies it.
   get _tag() {
     return "Waiting" as const
   }
@@ -164,7 +164,7 @@ export const LockView = Schema.Struct({
   queueLength: Schema.Natural,
   lockDelayLeftMs: Schema.Natural,
   lastToken: Schema.NullOr(Schema.Natural),
-  /** Only searches tell it, of locks that somebody waits for. */
+  /** Present only in searches, for locks with waiters. */
   longestWaitMs: Schema.optionalKey(Schema.Natural),
   waitingOn
 }).annotate({ identifier: "Lock" })
@@ -179,7 +179,7 @@ export type LockPage = typeof LockPage.Type
 const Released = Schema.Struct({ released: Schema.Literal(true) }).annotate({ identifier: "Released" })
 const Checked = Schema.Struct({ valid: Schema.Boolean }).annotate({ identifier: "Checked" })
 
-const refusedAcquire = [
+const acquireErrors = [
   Waiting,
   LockHeld,
   WaitTimeout,
@@ -189,24 +189,24 @@ const refusedAcquire = [
   NodeTooOld,
   RequestStale,
   ...unavailable,
-  ...refusedBody
+  ...bodyErrors
 ] as const
-const refusedRelease = [NotHolder, RequestStale, ...unavailable, ...refusedBody] as const
-const refusedFree = [NotHolder, NodeTooOld, ...unavailable, ...refusedBody] as const
-const refusedCheck = [...unreadable, ...refusedBody] as const
-const refusedLook = [...unreadable, InvalidRequest] as const
+const releaseErrors = [NotHolder, RequestStale, ...unavailable, ...bodyErrors] as const
+const freeErrors = [NotHolder, NodeTooOld, ...unavailable, ...bodyErrors] as const
+const checkErrors = [...unreadable, ...bodyErrors] as const
+const readErrors = [...unreadable, InvalidRequest] as const
 
 export const makeLocksGroup = (fields: Fields) =>
   HttpApiGroup.make("locks")
     .annotate(OpenApi.Description, "Locks, read/write locks and semaphores, with fencing tokens and FIFO queues.")
     .add(
       ...operations(fields),
-      ...looks(fields),
+      ...reads(fields),
       ...namedOperations(fields),
-      ...namedLooks(fields)
+      ...namedReads(fields)
     )
 
-/** The operations that change a lock, and the check of a token. */
+/** The operations that change a lock, and the token check. */
 const operations = (fields: Fields) => {
   const params = { name: fields.name }
   return [
@@ -214,48 +214,51 @@ const operations = (fields: Fields) => {
       params,
       payload: makeAcquire(fields),
       success: Grant,
-      error: refusedAcquire
-    }).annotate(OpenApi.Summary, "Acquire a lock, in your session or in one that the node makes"),
+      error: acquireErrors
+    }).annotate(OpenApi.Summary, "Acquire a lock, in your session or in an implicit one"),
     HttpApiEndpoint.post("release", "/v1/locks/:name/release", {
       params,
       payload: makeRelease(fields),
       success: Released,
-      error: refusedRelease
+      error: releaseErrors
     }).annotate(OpenApi.Summary, "Release a lock"),
     HttpApiEndpoint.post("free", "/v1/locks/:name/free", {
       params,
       payload: makeFree(fields),
       success: Freed,
-      error: refusedFree
-    }).annotate(OpenApi.Summary, "Take a lock back from its holder"),
+      error: freeErrors
+    }).annotate(OpenApi.Summary, "Force-release a lock"),
     HttpApiEndpoint.post("check", "/v1/locks/:name/check", {
       params,
       payload: Schema.Struct({ token: fields.token }).annotate({ identifier: "Check" }),
       success: Checked,
-      error: refusedCheck
-    }).annotate(OpenApi.Summary, "Is this the token of a present holder?")
+      error: checkErrors
+    }).annotate(OpenApi.Summary, "Check whether a token belongs to a current holder")
   ] as const
 }
 
-const withWords = <Query extends object, Asked extends { readonly query: Query }>(fields: Fields, asked: Asked) => ({
-  ...asked,
-  query: { ...asked.query, words: Schema.optionalKey(fields.words) }
+const withWords = <Query extends object, Options extends { readonly query: Query }>(
+  fields: Fields,
+  options: Options
+) => ({
+  ...options,
+  query: { ...options.query, words: Schema.optionalKey(fields.words) }
 })
 
-const looks = (fields: Fields) => {
-  const asked = { params: { name: fields.name }, query: { consistency: fields.consistency }, error: refusedLook }
+const reads = (fields: Fields) => {
+  const options = { params: { name: fields.name }, query: { consistency: fields.consistency }, error: readErrors }
   return [
-    HttpApiEndpoint.get("get", "/v1/locks/:name", { ...asked, success: LockView })
+    HttpApiEndpoint.get("get", "/v1/locks/:name", { ...options, success: LockView })
       .annotate(OpenApi.Summary, "Read one lock"),
-    HttpApiEndpoint.get("explain", "/v1/locks/:name/explain", { ...asked, success: Explanation })
-      .annotate(OpenApi.Summary, "The holders and the queue of a lock, with estimates of the wait"),
-    HttpApiEndpoint.get("history", "/v1/locks/:name/history", { ...withWords(fields, asked), success: History })
-      .annotate(OpenApi.Summary, "The present and past holders of a lock, the latest first"),
+    HttpApiEndpoint.get("explain", "/v1/locks/:name/explain", { ...options, success: Explanation })
+      .annotate(OpenApi.Summary, "Show a lock's holders and queue, with estimated waits"),
+    HttpApiEndpoint.get("history", "/v1/locks/:name/history", { ...withWords(fields, options), success: History })
+      .annotate(OpenApi.Summary, "List a lock's current and past holders, newest first"),
     HttpApiEndpoint.get("list", "/v1/locks", {
       query: makeSearchOptions(fields),
       success: LockPage,
-      error: [NodeTooOld, ...refusedLook]
-    }).annotate(OpenApi.Summary, "List the locks that are held or waited for, or search them")
+      error: [NodeTooOld, ...readErrors]
+    }).annotate(OpenApi.Summary, "List or search the locks that are held or waited for")
   ] as const
 }
 
@@ -266,34 +269,34 @@ const namedOperations = (fields: Fields) => {
     HttpApiEndpoint.post("acquireNamed", "/v1/locks/acquire", {
       payload: makeAcquireNamed(fields),
       success: Grant,
-      error: refusedAcquire
-    }).annotate(OpenApi.Summary, "Acquire a lock that the body names"),
+      error: acquireErrors
+    }).annotate(OpenApi.Summary, "Acquire a lock, with its name in the body"),
     HttpApiEndpoint.post("releaseNamed", "/v1/locks/release", {
       payload: Schema.Struct({ name, ...releaseFields(fields) }).annotate({ identifier: "ReleaseNamed" }),
       success: Released,
-      error: refusedRelease
-    }).annotate(OpenApi.Summary, "Release a lock that the body names"),
+      error: releaseErrors
+    }).annotate(OpenApi.Summary, "Release a lock, with its name in the body"),
     HttpApiEndpoint.post("freeNamed", "/v1/locks/free", {
       payload: Schema.Struct({ name, ...freeFields(fields) }).annotate({ identifier: "FreeNamed" }),
       success: Freed,
-      error: refusedFree
-    }).annotate(OpenApi.Summary, "Take a lock that the body names back from its holder"),
+      error: freeErrors
+    }).annotate(OpenApi.Summary, "Force-release a lock, with its name in the body"),
     HttpApiEndpoint.post("checkNamed", "/v1/locks/check", {
       payload: Schema.Struct({ name, token: fields.token }).annotate({ identifier: "CheckNamed" }),
       success: Checked,
-      error: refusedCheck
-    }).annotate(OpenApi.Summary, "Is this the token of a present holder of the lock that the body names?")
+      error: checkErrors
+    }).annotate(OpenApi.Summary, "Check a token, with the lock's name in the body")
   ] as const
 }
 
-const namedLooks = (fields: Fields) => {
-  const asked = { query: { name: fields.name, consistency: fields.consistency }, error: refusedLook }
+const namedReads = (fields: Fields) => {
+  const options = { query: { name: fields.name, consistency: fields.consistency }, error: readErrors }
   return [
-    HttpApiEndpoint.get("getNamed", "/v1/lock", { ...asked, success: LockView })
-      .annotate(OpenApi.Summary, "Read the lock that the query names"),
-    HttpApiEndpoint.get("explainNamed", "/v1/lock/explain", { ...asked, success: Explanation })
-      .annotate(OpenApi.Summary, "The holders and the queue of the lock that the query names"),
-    HttpApiEndpoint.get("historyNamed", "/v1/lock/history", { ...withWords(fields, asked), success: History })
-      .annotate(OpenApi.Summary, "The present and past holders of the lock that the query names")
+    HttpApiEndpoint.get("getNamed", "/v1/lock", { ...options, success: LockView })
+      .annotate(OpenApi.Summary, "Read a lock, with its name in the query"),
+    HttpApiEndpoint.get("explainNamed", "/v1/lock/explain", { ...options, success: Explanation })
+      .annotate(OpenApi.Summary, "Show a lock's holders and queue, with its name in the query"),
+    HttpApiEndpoint.get("historyNamed", "/v1/lock/history", { ...withWords(fields, options), success: History })
+      .annotate(OpenApi.Summary, "List a lock's current and past holders, with its name in the query")
   ] as const
 }

@@ -1,263 +1,250 @@
 /**
- * What each field of the API means, in a sentence or two for the API description. Which values are valid is not here
- * but in `Fields`.
+ * The OpenAPI description of each field. Its valid values are described in `Fields.ts`.
  *
- * A field means the same everywhere, unless it has an entry under the name of its schema. A test finds fields without
- * an entry.
+ * A field has the same description everywhere, unless it has an entry under its schema's name. A test fails for a field
+ * without an entry.
  */
 
-export const meaningOf = (schema: string, field: string): string | undefined =>
-  meanings[`${schema}.${field}`] ?? meanings[field]
+export const fieldDescription = (schema: string, field: string): string | undefined =>
+  descriptions[`${schema}.${field}`] ?? descriptions[field]
 
-const meanings: Readonly<Record<string, string>> = {
+const descriptions: Readonly<Record<string, string>> = {
   // Problems.
-  type: "The kind of problem: the path of a page on this node that explains it and says what to do.",
+  type: "The problem type: the path of a page on this node that explains the problem and the remedy.",
   status: "The HTTP status.",
-  title: "The problem in a few words, the same each time.",
-  detail: "What was wrong this time, as a sentence for people.",
-  instance: "Identifies this occurrence. Nodes leave it out.",
-  field: "The wrong field, or `body` or `request` for the whole.",
-  reason: "Why the change would do harm or is impossible. The page of the problem explains each reason.",
-  circle: "The circle of a deadlock: each client holds this lock and waits for the next one, the last of them for " +
-    "the first.",
-  node: "The first node that cannot do this.",
-  retryAfterMs: "After how many milliseconds to send the request again.",
-  "retry-after": "After how many seconds to send the request again.",
+  title: "A short summary, which is the same for every problem of this type.",
+  detail: "A human-readable explanation of this occurrence.",
+  instance: "Identifies this occurrence. Nodes omit it.",
+  field: "The invalid field, or `body` or `request` if the error concerns no single field.",
+  reason: "Why the change is unsafe or impossible. The problem's page explains each reason.",
+  circle: "The wait-for cycle of a deadlock: each client holds this lock and waits for the next one, and the last " +
+    "waits for the first.",
+  node: "The first node that does not support the request.",
+  retryAfterMs: "Milliseconds to wait before retrying.",
+  "retry-after": "Seconds to wait before retrying.",
 
   // Sessions.
-  session:
-    "The id of a client's lease. It is a credential: with it anyone can renew the session, end it, and release " +
-    "its locks.",
-  "AcquireAlone.session": "Missing: the node makes a session for this lock, and the answer has its id.",
+  session: "The ID of a client's lease. It is a credential: anyone who has it can renew or end the session, and " +
+    "release its locks.",
+  "AcquireAlone.session": "Absent: the node opens an implicit session for this lock, and returns its ID.",
   "AcquireInSession.session": "The session that will hold the lock, for as long as it is renewed.",
-  ttlMs: "How many milliseconds the session lives after its last renewal.",
+  ttlMs: "How many milliseconds the session lasts after its last renewal.",
   "AcquireInSession.ttlMs": "Ignored: the session has its own.",
-  label: "A name for people, which everyone can see. It need not be unique.",
+  label: "A display name, which everyone can see. It need not be unique.",
   "AcquireInSession.label": "Ignored: the session has its own.",
-  expiresInMs: "Milliseconds until the session ends, unless it is renewed.",
+  expiresInMs: "Milliseconds until the session expires, unless it is renewed.",
   holds: "How many locks the session holds.",
-  waits: "How many locks the session waits for.",
-  sessions: "The sessions of this page in the order of their creation, without their ids.",
+  waits: "How many locks the session is waiting for.",
+  sessions: "The sessions on this page in creation order, without their IDs.",
 
   // Access.
-  account: "The account: it decides what its keys may do, and it owns the locks that they take.",
-  "WhoAmI.account": "The account of the key; null for a request without a key.",
-  accounts: "All accounts, in the order of their creation.",
-  may: "What the account may do. Each right includes those before it: look, acquire, free; and see, operate, admin. " +
-    "`admin` includes `backup` too.",
-  keys: "The valid keys, by their ids. The keys themselves are not shown.",
-  key: "The id of the key, as lists show it.",
-  "KeyMade.key": "The access key. No later answer shows it again.",
-  madeAt: "When the key was made, by the clock of the leader.",
+  account: "The account, which defines the permissions of its keys and owns the locks that they acquire.",
+  "WhoAmI.account": "The key's account; null for a request without a key.",
+  accounts: "All accounts, in creation order.",
+  may: "The account's permissions. Each implies the preceding ones: look, acquire, free; and see, operate, admin. " +
+    "`admin` also implies `backup`.",
+  keys: "The valid keys, by ID. The keys themselves are not shown.",
+  key: "The key's ID, as shown in the list of accounts.",
+  "KeyMade.key": "The access key. It is never shown again.",
+  madeAt: "When the key was created, by the leader's clock.",
   endsAt: "When the key expires; null if it never does.",
-  "Key.pin":
-    "The first half of the SHA-256 of the cluster's public key, in hex, as the access key names it; null if it names " +
-    "none.",
-  "Access.nodeId": "The node that answers.",
-  lastUsedAt: "When this node last took the key, since its own start; null if it has not. Each node knows its own.",
-  "Access.pins": "The pins of the cluster keys that this node has, the present one first.",
-  "Access.since": "Since when this node notes callers without a key; null if it has no cluster key and notes none.",
-  callers: "Those that showed no key, by their addresses. The last 1,000 are kept.",
-  "Stranger.may": "The rights that a key needs for what this caller did.",
-  lastAt: "When it last asked for something.",
-  acts: "The oldest act is first.",
-  "Act.at": "When it was done, by the clock of the leader.",
-  "Act.by": "The account that did it, or `operator` for a caller that showed the cluster key.",
-  from: "The address of the caller, which may be that of a proxy.",
-  does: "What was done.",
-  "Act.account": "The account that it was done to; null if it was done to the cluster.",
-  "Act.may": "The rights of the account from then on; null if they did not change.",
-  "Act.keys": "The ids of the keys that were made or revoked.",
-  revoked: "Always true: no node accepts it any more.",
-  limits: "How much the account may have. What is missing has no limit. In a request 0 removes a limit.",
-  "AccountLimits.sessions": "How many sessions it may have.",
-  "AccountLimits.locks": "How many locks it may hold or wait for.",
-  waiters: "How many of its requests may wait for locks.",
-  rate: "How many acquires a second each node accepts from it.",
-  now: "With `true` all that the account holds ends at once. Then only fencing tokens protect the resources.",
-  loggedOut: "Always true: the browser has been told to forget its login.",
-  closed: "Whether nodes refuse requests without a key.",
-  "NewKey.expiresInMs": "After how many milliseconds the key expires. If it is missing, the key never does.",
+  "Key.pin": "The pin in the access key: the first half of the SHA-256 hash of the cluster's public key, in hex. " +
+    "Null if the key has no pin.",
+  "Access.nodeId": "The responding node.",
+  lastUsedAt: "When the key was last used on this node; null if not since the node started. Each node tracks its own.",
+  "Access.pins": "The pins of this node's cluster keys, the current one first.",
+  "Access.since": "When this node began recording unauthenticated clients; null if it has no cluster key and " +
+    "records none.",
+  callers: "The last 1,000 clients without a key, by address.",
+  "Stranger.may": "The permissions that a key would need for this client's requests.",
+  lastAt: "The time of the client's last request.",
+  acts: "The entries of the access log, oldest first.",
+  "Act.at": "When the change was made, by the leader's clock.",
+  "Act.by": "The account that made the change, or `operator` for the cluster key.",
+  from: "The caller's address, which may be that of a proxy.",
+  does: "The action.",
+  "Act.account": "The affected account; null if the change applies to the whole cluster.",
+  "Act.may": "The account's new permissions; null if they did not change.",
+  "Act.keys": "The IDs of the keys that were created or revoked.",
+  revoked: "Always true: no node accepts the key anymore.",
+  limits: "The account's quotas. An absent field means no limit. In a request, 0 removes a limit.",
+  "AccountLimits.sessions": "The maximum number of sessions.",
+  "AccountLimits.locks": "The maximum number of locks held or waited for.",
+  waiters: "The maximum number of waiting acquires.",
+  rate: "The maximum number of acquires per second on each node.",
+  now: "With `true`, all of the account's locks end immediately. Only fencing tokens then protect the resources.",
+  loggedOut: "Always true: the response clears the login cookie.",
+  closed: "Whether authentication is enabled, so that nodes reject requests without a key.",
+  "NewKey.expiresInMs": "Milliseconds until the key expires. If absent, the key never expires.",
 
   // Locks.
   name: "The name of the lock.",
-  owner: "Tells the holders within a session apart: two owners exclude each other. Default: empty.",
-  "Release.owner": "The owner that holds the lock. Without it, session and token identify the grant.",
+  owner: "Distinguishes holders within a session: two owners exclude each other. Default: empty.",
+  "Release.owner": "The owner that holds the lock. If absent, the session and token identify the grant.",
   mode: "`exclusive` for one holder, or as many as there are permits; `shared` for any number of readers.",
-  "Lock.mode": "The mode of the present holders or lock-delays; null if there are none.",
-  permits: "How many may hold the lock at once. With more than 1 it is a semaphore. The number stays until the lock " +
-    "is idle.",
-  waitMs: "How many milliseconds to wait in the queue. With 0 or without it the request does not wait, and leaves " +
-    "the queue.",
-  pollMs: "If the lock is not granted after this many milliseconds, the answer is 202. To keep your place in the " +
-    "queue, send the same request again with the `session` and `owner` of that answer. `waitMs` counts from " +
-    "the first request.",
-  waiting: "Always true: the lock is not granted yet, and the session keeps its place in the queue while it lives.",
-  "Waiting.session": "The session that waits: send it with the next request.",
-  "Waiting.expiresInMs":
-    "Milliseconds until the session ends. If the node made the session, your next request renews it; if you " +
-    "opened it, renew it yourself.",
-  lockDelayMs:
-    "For how many milliseconds nobody can get the lock after this grant has expired. After a release there is " +
-    "no such delay.",
-  maxHoldMs: "After how many milliseconds this grant ends, even if it is renewed. Without it there is no such limit.",
-  value: "A text of the holder, which everyone who reads the lock can see.",
+  "Lock.mode": "The mode of the current holders or lock-delays; null if there are none.",
+  permits: "The maximum number of concurrent holders. More than 1 makes the lock a semaphore. The number stays in " +
+    "effect until the lock is idle.",
+  waitMs:
+    "How many milliseconds to wait in the queue. If 0 or absent, the request does not wait, and leaves the queue.",
+  pollMs: "If the lock is not granted within this many milliseconds, the response is 202. To keep your queue " +
+    "position, repeat the request with the `session` and `owner` from that response. `waitMs` counts from the " +
+    "first request.",
+  waiting: "Always true: the lock is not granted yet, and the session keeps its queue position while it is alive.",
+  "Waiting.session": "The waiting session. Send it with the next request.",
+  "Waiting.expiresInMs": "Milliseconds until the session expires. Your next request renews an implicit session; " +
+    "renew your own session yourself.",
+  lockDelayMs: "How many milliseconds the lock stays unavailable after this grant expires. A release causes no delay.",
+  maxHoldMs: "The maximum duration of this grant in milliseconds, even if it is renewed. Default: unlimited.",
+  value: "A string set by the holder, visible to everyone who reads the lock.",
   take: "How many permits the grant takes. Default: 1.",
-  resize: "Makes `permits` the limit of a lock that is in use. Later requests with another limit then get this one.",
-  takeBackMs:
-    "Takes the lock back from its holders, as `free` does: they have this many milliseconds to release it, and " +
-    "this request waits for it in the queue. With 0 or without it nothing is taken: only `free` ends a grant at once.",
-  holding: "The locks that the caller keeps until this request is answered. With them the cluster can find a " +
-    "deadlock, and refuses the request.",
-  withinMs: "How many milliseconds the holder has to release the lock. 0 ends the grant at once.",
-  "Free.reason": "Why the lock is taken back, for its holder.",
-  "FreeNamed.reason": "Why the lock is taken back, for its holder.",
-  "Notice.reason": "Why the lock is taken back, if a reason was given.",
-  "Free.label": "The name of the caller, for the holder.",
-  "FreeNamed.label": "The name of the caller, for the holder.",
-  "Free.token": "The grant to end. Needed only if several hold the lock.",
-  "FreeNamed.token": "The grant to end. Needed only if several hold the lock.",
-  scope: "`session` takes back all that the session of the holder has. Clients that do not understand " +
-    "notices always lose the whole session.",
-  dryRun: "Only answers what would end and when.",
-  freed: "Always true: if nobody holds the lock, the answer is a problem.",
+  resize: "Applies `permits` to a lock that is in use. Later requests with another number then get this one.",
+  takeBackMs: "Force-releases the lock, like `free`: its holders have this many milliseconds to release it, while " +
+    "this request waits in the queue. If 0 or absent, nothing is force-released: only `free` ends a grant immediately.",
+  holding: "The locks that the caller holds until this request completes. The cluster uses them to detect a " +
+    "deadlock and reject the request.",
+  withinMs: "How many milliseconds the holder has to release the lock. 0 ends the grant immediately.",
+  "Free.reason": "The reason for the force-release, which is shown to the holder.",
+  "FreeNamed.reason": "The reason for the force-release, which is shown to the holder.",
+  "Notice.reason": "The reason for the force-release, if one was given.",
+  "Free.label": "The caller's name, which is shown to the holder.",
+  "FreeNamed.label": "The caller's name, which is shown to the holder.",
+  "Free.token": "The grant to end. Required only if the lock has several holders.",
+  "FreeNamed.token": "The grant to end. Required only if the lock has several holders.",
+  scope: "`session` revokes the holder's whole session. Clients that do not support revocation notices always lose " +
+    "the whole session.",
+  dryRun: "Reports what would end and when, without changing anything.",
+  freed: "Always true: if the lock has no holder, the response is a problem.",
   endsInMs: "Milliseconds until the grant ends at the latest.",
-  alsoEnds: "The other locks that end as well, because the whole session is taken back.",
-  words: "With 2 the answer has all words of this release, such as `freed`. Without it the answer has only those of " +
-    "release 0.1.0.",
-  notices: "The locks of the session that are taken back. Missing if there are none.",
-  "Explanation.notices":
-    "The grants of the lock that are taken back, and when each ends at the latest. Missing if there are none.",
-  "OpenSession.notices":
-    "The client reads `notices` in the answers to its renewals. So a single lock can be taken back from it, " +
-    "and not only the whole session.",
-  leaves:
-    "The client has done its work, and asks for nothing more in the session. Its locks stay taken until the TTL has " +
-    "run, and can be taken back at once.",
-  kept: "The client has done its work, and the lock stays taken until `expiresInMs` has passed. Missing otherwise.",
+  alsoEnds: "The other locks that also end, because the whole session is revoked.",
+  words: "2 opts in to the enum values that were added after the first release, such as `freed`.",
+  notices: "The revocation notices for the session's locks. Absent if there are none.",
+  "Explanation.notices": "The grants that are being force-released, and when each ends at the latest. Absent if " +
+    "there are none.",
+  "OpenSession.notices": "Declares that the client reads `notices` in renewal responses, so that a force-release " +
+    "can end one lock instead of the whole session.",
+  leaves: "Declares that the client has finished and will send no more requests in the session. Its locks stay held " +
+    "until the TTL expires, and can be force-released immediately.",
+  kept: "The client has finished, and the lock stays held until `expiresInMs` has passed. Absent otherwise.",
   lock: "The name of the lock.",
-  by: "The caller that takes it back.",
-  seq: "The number of this request within its session, counted up. If you send a request again with the same " +
-    "number, it takes effect once.",
-  seqDone: "The client needs no outcome up to this `seq` any more, so the session forgets them.",
-  token: "The fencing token of the grant. Every later grant, of any lock, has a greater one. Send it to the " +
-    "resource that the lock protects.",
+  by: "The caller that is force-releasing the lock.",
+  seq: "An increasing sequence number within the session. A request that is retried with the same number takes " +
+    "effect once.",
+  seqDone: "Acknowledges all outcomes up to this `seq`, so that the session can discard them.",
+  token: "The grant's fencing token. Every later grant, of any lock, has a greater one. Send it to the resource " +
+    "that the lock protects.",
   "Grant.expiresInMs": "Milliseconds until the grant ends, with its session or by `maxHoldMs`.",
-  expires: "`never` if there is no end. Then the numbers beside it are 2,147,483,647 and mean nothing.",
+  expires: "`never` if there is no expiry. The related durations are then 2,147,483,647 and have no meaning.",
   "Holder.expiresInMs": "Milliseconds until the grant ends, with its session or by `maxHoldMs`.",
-  holdEndsInMs: "Milliseconds until `maxHoldMs` ends the grant. Missing without a `maxHoldMs`.",
-  heldMs: "For how many milliseconds the holder has held the lock.",
-  holders: "The present holders, in the order of their grants.",
-  "LockHeld.holders": "The present holders, in the order of their grants; at most the first hundred.",
-  queueLength: "How many requests wait for the lock.",
-  at: "When it happened, by the clock of the leader at that time. Missing if it was not recorded.",
-  lockDelayLeftMs: "For how many milliseconds a lock-delay still blocks the lock; 0 without one.",
-  "NodeView.longestWaitMs": "How long the longest present wait for a lock has lasted; 0 if nobody waits.",
-  "NodeSample.longestWaitMs": "How long the longest wait had lasted then; 0 if nobody waited.",
-  longestWaitMs: "How long the first in the queue has waited. Only a search tells it, of locks with a queue.",
-  waitingOn: "What the holder of the lock waits for itself: a lock with its holder, what that one waits for, and so " +
-    "on. All of it hangs on the last one. Absent if the holder waits for nothing.",
-  renewedMs: "How long ago the holder renewed its session. Only a search and `explain` tell it.",
-  lastToken:
-    "The token of the latest grant of the lock. Null if the lock was never used, or is idle and forgotten; its " +
-    "next token is greater all the same.",
-  valid: "Whether the token belongs to a present holder.",
-  released: "Always true: if nothing could be released, the answer is a problem.",
-  locks: "The locks of this page, by `order`, or else by the UTF-8 bytes of their names.",
+  holdEndsInMs: "Milliseconds until `maxHoldMs` ends the grant. Absent without a `maxHoldMs`.",
+  heldMs: "How many milliseconds the holder has held the lock.",
+  holders: "The current holders, in grant order.",
+  "LockHeld.holders": "The first 100 current holders, in grant order.",
+  queueLength: "How many requests are waiting for the lock.",
+  at: "When the event occurred, by the clock of the leader at that time. Absent if it was not recorded.",
+  lockDelayLeftMs: "The remaining lock-delay in milliseconds; 0 if there is none.",
+  "NodeView.longestWaitMs": "The duration of the longest current wait for a lock; 0 if there are no waiters.",
+  "NodeSample.longestWaitMs": "The duration of the longest wait at that time; 0 if there were no waiters.",
+  longestWaitMs: "How long the first waiter has waited. Present only in searches, for locks with a queue.",
+  waitingOn: "The chain of locks that blocks the holder: the lock that it waits for, the lock that that lock's " +
+    "holder waits for, and so on. The last one is the root cause. Absent if the holder is not waiting.",
+  renewedMs: "Milliseconds since the holder renewed its session. Present only in searches and `explain`.",
+  lastToken: "The token of the lock's latest grant. Null if the lock was never used, or was idle and has been " +
+    "evicted; its next token is still greater.",
+  valid: "Whether the token belongs to a current holder.",
+  released: "Always true: if nothing could be released, the response is a problem.",
+  locks: "The locks on this page, sorted by `order`, or else by the UTF-8 bytes of their names.",
 
-  queue: "The waiting requests, in the order in which they will be served; at most the first thousand.",
-  position: "The place in the queue: 1 is next.",
-  waitedMs: "For how many milliseconds it has waited.",
-  waitEndsInMs: "Milliseconds until it leaves the queue without the lock.",
-  estimatedWaitMs: "Milliseconds until it gets the lock, if holds take as long as usual; null if there is no estimate.",
+  queue: "The first 1,000 waiting requests, in the order in which they will be served.",
+  position: "The position in the queue: 1 is next.",
+  waitedMs: "How many milliseconds the request has waited.",
+  waitEndsInMs: "Milliseconds until the request times out.",
+  estimatedWaitMs: "The estimated milliseconds until the grant, based on typical holds; null if there is no estimate.",
   estimate: "How long a new exclusive acquire would wait.",
-  "Estimate.waitMs":
-    "Milliseconds until it would get the lock, if holds take as long as usual. Null if there is no estimate: " +
-    "no earlier hold is remembered, or the present one has lasted longer than all of them.",
-  atMostMs: "The longest possible wait in milliseconds; null unless all requests before it have a `maxHoldMs`.",
-  typicalHoldMs: "The median of the remembered holds of this lock; null without any.",
-  holdsSeen: "How many remembered holds the median is based on.",
-  history: "The grants of the lock: first the present ones, then past ones, the latest to end first.",
-  grantedAt: "When it was granted, by the clock of the leader at that time; null if it was not recorded.",
-  endedAt: "When it ended, by the clock of the leader at that time; null while it lasts.",
-  "Hold.heldMs": "For how many milliseconds the lock was held, or has been held so far.",
-  ended: "How it ended; null while it lasts. `withdrawn`: the client hung up before it got the answer.",
+  "Estimate.waitMs": "The estimated milliseconds until the grant, based on typical holds. Null if no earlier hold " +
+    "is recorded, or the current hold has outlasted all of them.",
+  atMostMs: "The longest possible wait in milliseconds; null unless all requests ahead have a `maxHoldMs`.",
+  typicalHoldMs: "The median duration of this lock's recorded holds; null if there are none.",
+  holdsSeen: "How many recorded holds the median is based on.",
+  history: "The lock's grants: current ones first, then past ones, most recently ended first.",
+  grantedAt: "When the lock was granted, by the clock of the leader at that time; null if it was not recorded.",
+  endedAt: "When the grant ended, by the clock of the leader at that time; null while it lasts.",
+  "Hold.heldMs": "How many milliseconds the lock was held, or has been held so far.",
+  ended: "How the grant ended; null while it lasts. `withdrawn`: the client disconnected before the response.",
 
   // Lists and reads.
-  cursor: "Where the next page starts: repeat it as `cursor` in the next request. Null on the last page.",
-  contains: "Lists only locks with this in their names, in small or capital letters.",
-  holder: "Lists only locks whose holder has this in its label or its owner.",
-  order: "What comes first: `name`, `holder`, `held` (the longest hold), `waiting` (the longest queue) or `waited` " +
-    "(the longest wait). The last two list only locks that somebody waits for. Only a list by name has further pages.",
-  prefix: "Lists only locks whose names begin with this.",
-  limit: "The most entries on a page.",
-  consistency:
-    "`linearizable` reads what the cluster has agreed on, `stale` what the answering node has applied so far.",
+  cursor: "The start of the next page. Send it as `cursor` in the next request. Null on the last page.",
+  contains: "Lists only locks whose names contain this string, ignoring case.",
+  holder: "Lists only locks with a holder whose label or owner contains this string.",
+  order: "The sort order: `name`, `holder`, `held` (longest hold), `waiting` (longest queue) or `waited` (longest " +
+    "wait). The last two list only locks with waiters. Only `name` supports further pages.",
+  prefix: "Selects only locks whose names start with this.",
+  limit: "The maximum number of entries on a page.",
+  consistency: "`linearizable` reads what the cluster has committed, and `stale` what the responding node has applied.",
 
   // Events.
-  event: "What has happened. `gap`: events are missing here. `at`: nothing else has happened up to here. `cut-off`: " +
-    "the node ends the stream.",
-  data: "The facts of the event, as JSON.",
-  "last-event-id": "The id of the last event that you got: the stream continues after it. Browsers send it themselves.",
-  lastEventId: "The same as the header `Last-Event-ID`, for a browser's first request, which cannot send that header.",
+  event: "The event type. `gap`: events are missing here. `at`: there are no other events up to this ID. `cut-off`: " +
+    "the node is ending the stream.",
+  data: "The event's payload, as JSON.",
+  "last-event-id": "The ID of the last received event, after which the stream resumes. Browsers send it automatically.",
+  lastEventId: "Equivalent to the `Last-Event-ID` header, which a browser cannot send with its first request.",
 
   // The cluster.
   nodeId: "The name of the node.",
   id: "The name of the member to remove.",
-  to: "The node that should become leader. Without it, the voter that lacks the fewest entries.",
-  state: "The role of the node in its term. A learner takes no part in elections.",
-  term: "The term of Raft: each election begins one, and each has at most one leader.",
+  to: "The node that should become leader. Default: the most up-to-date voter.",
+  state: "The node's role in its term. A learner does not take part in elections.",
+  term: "The Raft term. Each election starts a term, and each term has at most one leader.",
   leaderId: "The leader of this term; null while none is known.",
-  commitIndex: "The last committed entry of the log, as far as the node knows.",
-  lastApplied: "The last entry of the log that the node has applied.",
-  lastLogIndex: "The last entry in the log of the node.",
-  members: "The members of the cluster, as far as the node knows.",
-  uptimeMs: "For how many milliseconds the node has run.",
-  version: "The version of Holdfast that the node runs.",
-  memory: "The memory for locks and sessions. Each node of the cluster has all of them.",
-  usedBytes: "About how many bytes they take.",
-  maxBytes: "How many they may take on the node with the least memory. Beyond it new ones are refused.",
-  waitsFor: "Why the node cannot go on, and what to do: there is no leader, or no room on its disk. Absent otherwise.",
-  grantsInMs: "The cluster is made from a backup, and grants no lock until so much time has passed. Absent otherwise.",
-  raft: "The address at which the node listens for other nodes, `host:port`.",
-  http: "The address at which it listens for HTTP, `host:port`; null for a peer that has not reported it yet.",
-  rpc: "The address at which it listens for client RPC, `host:port`; null for a peer that has not reported it yet.",
-  voter: "Whether it has a vote; a learner does not have one yet.",
-  self: "Whether this is the node that answers.",
-  removed: "Always true: if the member could not be removed, the answer is a problem.",
-  index: "The last entry of the log that the snapshot covers.",
-  bytes: "The size of the snapshot's file.",
+  commitIndex: "The index of the last log entry that the node knows to be committed.",
+  lastApplied: "The index of the last log entry that the node has applied.",
+  lastLogIndex: "The index of the last entry in the node's log.",
+  members: "The cluster's members, according to the node.",
+  uptimeMs: "The node's uptime in milliseconds.",
+  version: "The Holdfast version that the node runs.",
+  memory: "The memory for locks and sessions. Every node stores all of them.",
+  usedBytes: "The estimated size of all locks and sessions.",
+  maxBytes: "The quota of the node with the least memory. Beyond it, new locks and sessions are rejected.",
+  waitsFor: "Why the node cannot make progress (no leader, or a full disk), and what to do. Absent otherwise.",
+  grantsInMs: "Milliseconds until a cluster that was restored from a backup grants locks again. Absent otherwise.",
+  raft: "The node's address for other nodes, as `host:port`.",
+  http: "The node's HTTP address, as `host:port`; null for a peer that has not reported it yet.",
+  rpc: "The node's client RPC address, as `host:port`; null for a peer that has not reported it yet.",
+  voter: "Whether the node is a voter, rather than a learner.",
+  self: "Whether this is the responding node.",
+  removed: "Always true: if the member could not be removed, the response is a problem.",
+  index: "The index of the last log entry that the snapshot covers.",
+  bytes: "The size of the snapshot file.",
 
-  snapshotIndex: "The last entry that the latest snapshot of the node covers; 0 without one.",
-  stalled: "Why the node accepts no writes; null while it does.",
-  dev: "Whether `holdfast dev` runs the node, so that its dashboard can cause faults.",
-  peers: "The other members, as this node reaches them.",
-  leaderMs: "For how long `leaderId` has been so. Nodes of earlier releases do not say it.",
-  linkMs: "For how long that has been so, as far as this node has run. Nodes of earlier releases do not say it.",
-  linked: "Whether the node and the peer are connected, in both directions.",
-  lagEntries: "How many entries of the log the peer has not acknowledged; null unless this node leads.",
-  cut: "Whether the link was cut on purpose, which only `holdfast dev` can do.",
-  lockCount: "How many locks are held or waited for.",
-  heldCount: "How many grants there are.",
-  waitingCount: "How many acquires wait.",
-  sessionCount: "How many sessions there are.",
-  counts: "What the node has counted since it started.",
-  grants: "Grants of locks.",
-  releases: "Grants that the clients released.",
-  expiries: "Grants that ended before they were released.",
-  waitSeconds: "For how many seconds all these grants together had waited.",
-  commits: "Entries that this node has proposed as leader, and applied.",
-  commitSeconds: "How many seconds these took together.",
-  appends: "Writes to the log, each with a sync.",
-  appendSeconds: "How many seconds these took together.",
+  snapshotIndex: "The index of the last entry in the node's latest snapshot; 0 if it has none.",
+  stalled: "Why the node rejects writes; null while it accepts them.",
+  dev: "Whether `holdfast dev` runs the node, so that its dashboard can inject faults.",
+  peers: "This node's links to the other members.",
+  leaderMs: "Milliseconds since `leaderId` changed. Earlier releases omit it.",
+  linkMs: "Milliseconds since `linked` changed, or since this node started. Earlier releases omit it.",
+  linked: "Whether the node and the peer are connected in both directions.",
+  lagEntries: "How many log entries the peer has not acknowledged; null unless this node is the leader.",
+  cut: "Whether the link was cut deliberately, which only `holdfast dev` can do.",
+  lockCount: "The number of locks that are held or waited for.",
+  heldCount: "The number of current grants.",
+  waitingCount: "The number of waiting acquires.",
+  sessionCount: "The number of sessions.",
+  counts: "The node's counters since it started.",
+  grants: "Locks granted.",
+  releases: "Grants that their clients released.",
+  expiries: "Grants that ended without a release.",
+  waitSeconds: "The total wait time of all grants, in seconds.",
+  commits: "Entries that this node proposed as leader, and applied.",
+  commitSeconds: "The total duration of these commits, in seconds.",
+  appends: "Log writes, each with an fsync.",
+  appendSeconds: "The total duration of these writes, in seconds.",
   nodes: "All members, ordered by name.",
-  samples: "The state of the node every few seconds, the oldest first. Empty if it does not answer or has just " +
-    "started.",
-  agoMs: "How many milliseconds ago that was.",
-  view: "What the node reports about itself; null if it does not answer.",
-  silence: "Why the node does not answer; null if it does.",
+  samples: "The node's state every few seconds, oldest first. Empty if the node does not respond or has just started.",
+  agoMs: "The age of the sample in milliseconds.",
+  view: "The node's own report; null if it does not respond.",
+  silence: "Why the node does not respond; null if it does.",
 
   // Health.
-  alive: "Always true: a dead node does not answer.",
-  ready: "Always true: a node that is not ready answers 503."
+  alive: "Always true: a dead node does not respond.",
+  ready: "Always true: a node that is not ready returns 503."
 }

@@ -1,16 +1,15 @@
 /**
- * What pages about the cluster need at a glance: the state of one node and its links, and the same for all nodes,
- * which the answering node asks.
+ * The dashboard's responses: the state and links of one node, and the same for all nodes.
  *
- * These answers are for display. Counts begin with the start of the node; the reader computes rates.
+ * They are for display. Counters reset when a node starts, and the reader computes rates.
  */
 import { Schema } from "effect"
-import { word } from "./KnownWord.ts"
+import { openEnum } from "./KnownWord.ts"
 
-const NodeState = word(["LEADER", "FOLLOWER", "CANDIDATE", "PRE_CANDIDATE", "LEARNER"])
+const NodeState = openEnum(["LEADER", "FOLLOWER", "CANDIDATE", "PRE_CANDIDATE", "LEARNER"])
 
-/** The position of a node, wherever it is reported. */
-export const standing = {
+/** A node's Raft state, shared by several responses. */
+export const raftState = {
   nodeId: Schema.String,
   state: NodeState,
   term: Schema.Natural,
@@ -40,7 +39,7 @@ const Counts = Schema.Struct({
 }).annotate({ identifier: "Counts" })
 
 export const NodeView = Schema.Struct({
-  ...standing,
+  ...raftState,
   leaderMs: Schema.optionalKey(Schema.Natural),
   snapshotIndex: Schema.Natural,
   uptimeMs: Schema.Natural,
@@ -83,7 +82,7 @@ const NodeSample = Schema.Struct({
   counts: Counts
 }).annotate({ identifier: "NodeSample" })
 
-/** The samples that one node has kept about itself, oldest first. */
+/** One node's samples, oldest first. */
 export const NodePast = Schema.Struct({ nodeId: Schema.String, samples: Schema.Array(NodeSample) }).annotate({
   identifier: "NodePast"
 })

@@ -1,9 +1,8 @@
 /**
- * Long lists come in pages. A page ends with a cursor, which the request for the next page repeats.
+ * Pagination. A page ends with a cursor, which the request for the next page repeats.
  *
- * A cursor is opaque to the caller: base64url, so that its content may change. It says where to continue, and the
- * node stores nothing. If the list changes between two pages, each entry that was there throughout is shown exactly
- * once.
+ * A cursor is opaque base64url, so its content may change. The node stores no state for it. If the list changes between
+ * two pages, each entry that exists throughout appears exactly once.
  */
 import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
 import type { Fields } from "./Fields.ts"
@@ -24,17 +23,17 @@ const opaque = Schema.Uint8ArrayFromBase64Url.pipe(
   )
 )
 
-const description = "Opaque: where the next page goes on"
+const description = "An opaque cursor for the next page"
 
 /** The name of the last lock on the page. */
 export const lockCursor = opaque.annotate({ description })
 
-/** The number in the order of creation of the last session on the page. */
+/** The creation number of the last session on the page. */
 export const sessionCursor = opaque.pipe(
   Schema.decodeTo(Schema.Natural, SchemaTransformation.numberFromString)
 ).annotate({ description })
 
-/** The query of a list: the length of the page, where it starts, and the consistency of the read. */
+/** The query of a list: the page size, the cursor and the read consistency. */
 export const pageQuery = <Cursor extends Schema.Top>(fields: Fields, cursor: Cursor) => ({
   limit: fields.limit,
   cursor: Schema.optionalKey(cursor),

@@ -1,8 +1,10 @@
 /**
- * Everything that can go wrong, as callers see it: RFC 9457 problems, with which the services behind the API fail too.
+ * The API's errors, as RFC 9457 problems. The services behind the API fail with the same classes.
  *
- * A problem says that nothing was done, and why, or that the outcome is unknown. Every other answer means success. No
- * problem contains a session id.
+ * A problem means either that nothing was done, or that the outcome is unknown. No problem contains a session ID.
+ *
+ * Released CLIs compare `detail` with the defaults of `SessionExpired`, `Overloaded` and `NoLeader` to tell the general
+ * case from specific ones, so these three strings must not change.
  */
 import { Effect, Schema } from "effect"
 import { HttpApiError, HttpApiSchema } from "effect/http-api"
@@ -15,23 +17,23 @@ import { detail, kind, problems, type Slug } from "./ProblemKinds.ts"
 export { Deadlock, Holder, NodeTooOld, problems, type Slug }
 
 /**
- * Another client holds the lock, waits for it, or held it until a moment ago, and this request did not wait.
+ * Another client holds the lock or is waiting for it, or its lock-delay has not passed, and this request did not wait.
  * @example
  * ```ts
  * import { createClient, LockHeld } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
- * if (refusal instanceof LockHeld) console.log("held by", refusal.holders.map(({ label, token }) => [label, token]))
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * if (failure instanceof LockHeld) console.log("held by", failure.holders.map(({ label, token }) => [label, token]))
  * ```
  */
 export class LockHeld extends HttpApiError.Problem<LockHeld>()("LockHeld", kind("lock-held"), {
-  detail: detail("Somebody holds the lock, waits for it, or held it until a moment ago, and the request did not wait."),
-  /** The present holders. */
+  detail: detail("The lock is held, has waiters or is in its lock-delay, and the request did not wait."),
+  /** The current holders. */
   holders: Schema.Array(Holder),
   /** How many acquires wait for the lock. */
   queueLength: Schema.Natural,
-  /** Milliseconds until the lock can be granted again after its holder has died. */
+  /** The remaining lock-delay after a holder's expiry, in milliseconds. */
   lockDelayLeftMs: Schema.Natural
 }) {}
 
@@ -42,40 +44,40 @@ export class LockHeld extends HttpApiError.Problem<LockHeld>()("LockHeld", kind(
  * import { createClient, WaitTimeout } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.acquire("report", { wait: "2 seconds" }).catch((error: unknown) => error)
- * if (refusal instanceof WaitTimeout) console.log("another client has held it for two seconds")
+ * const failure: unknown = await client.acquire("report", { wait: "2 seconds" }).catch((error: unknown) => error)
+ * if (failure instanceof WaitTimeout) console.log("another client has held it for two seconds")
  * ```
  */
 export class WaitTimeout extends HttpApiError.Problem<WaitTimeout>()("WaitTimeout", kind("wait-timeout"), {
   detail: detail("The lock was not granted within `waitMs`, and the request has left the queue."),
-  /** The circle of holders and waiters, if the holders of the lock wait for locks that the caller holds. */
+  /** The wait-for cycle, if the lock's holders are waiting for locks that the caller holds. */
   circle: Schema.optionalKey(Schema.Array(InCircle))
 }) {}
 
 /**
  * The lock is in use with another number of permits, or this owner uses it in another mode. `mode` and `permits` show
- * the present use. Nothing was done.
+ * the lock's current values. Nothing was done.
  * @example
  * ```ts
  * import { createClient, ModeConflict } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * await client.semaphore("pool", 3)
- * const refusal: unknown = await client.semaphore("pool", 4).catch((error: unknown) => error)
- * if (refusal instanceof ModeConflict) console.log(`it is a semaphore of ${refusal.permits}`)
+ * const failure: unknown = await client.semaphore("pool", 4).catch((error: unknown) => error)
+ * if (failure instanceof ModeConflict) console.log(`it is a semaphore of ${failure.permits}`)
  * ```
  */
 export class ModeConflict extends HttpApiError.Problem<ModeConflict>()("ModeConflict", kind("mode-conflict"), {
-  detail: detail("The lock has another limit of permits, or this owner holds or waits for it in another mode."),
-  /** The present mode. */
+  detail: detail("The lock has a different number of permits, or this owner holds or waits for it in another mode."),
+  /** The current mode. */
   mode: LockMode,
-  /** How many may hold the lock at once. */
+  /** The maximum number of concurrent holders. */
   permits: Schema.Natural
 }) {}
 
 /**
- * The release ended nothing, because the lock is not held by this session with this token. The client library never
- * fails with this error: the lock that it releases may have ended before.
+ * The release had no effect, because this session does not hold the lock with this token. The client library never
+ * fails with this error, because a lock may already have ended when it is released.
  * @example
  * ```ts
  * import { Effect } from "effect"
@@ -93,20 +95,20 @@ export class ModeConflict extends HttpApiError.Problem<ModeConflict>()("ModeConf
  * ```
  */
 export class NotHolder extends HttpApiError.Problem<NotHolder>()("NotHolder", kind("not-holder"), {
-  detail: detail("No present grant of this lock has this session, owner and token. Nothing was released.")
+  detail: detail("No current grant of this lock has this session, owner and token. Nothing was released.")
 }) {}
 
 export class RequestStale extends HttpApiError.Problem<RequestStale>()("RequestStale", kind("request-stale"), {
-  detail: detail("The session is done with this `seq`, or used it for another request. Nothing was done.")
+  detail: detail("The session has acknowledged this `seq`, or used it for another request. Nothing was done.")
 }) {}
 
 export class ChangeInProgress
   extends HttpApiError.Problem<ChangeInProgress>()("ChangeInProgress", kind("change-in-progress"), {
-    detail: detail("The cluster makes one change at a time, and another one is under way. Nothing was done.")
+    detail: detail("The cluster makes one change at a time, and another one is in progress. Nothing was done.")
   })
 {}
 
-/** The reasons why a change of the cluster would do harm or is impossible. */
+/** Why a cluster change is unsafe or impossible. */
 export const RefusalReason = Schema.Literals([
   "last-voter",
   "already-member",
@@ -128,8 +130,8 @@ export class ChangeRefused extends HttpApiError.Problem<ChangeRefused>()("Change
  * import { createClient, SessionExpired } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.acquire("report", { wait: "2 seconds" }).catch((error: unknown) => error)
- * if (refusal instanceof SessionExpired) console.log("the session ended while it waited, and there was no time left")
+ * const failure: unknown = await client.acquire("report", { wait: "2 seconds" }).catch((error: unknown) => error)
+ * if (failure instanceof SessionExpired) console.log("the session ended while it waited, and there was no time left")
  * ```
  */
 export class SessionExpired extends HttpApiError.Problem<SessionExpired>()("SessionExpired", kind("session-expired"), {
@@ -137,14 +139,14 @@ export class SessionExpired extends HttpApiError.Problem<SessionExpired>()("Sess
 }) {}
 
 /**
- * Until the deadline the nodes had more requests than their limits allow. Nothing was done.
+ * The nodes were overloaded until the request's deadline. Nothing was done.
  * @example
  * ```ts
  * import { createClient, Overloaded } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
- * if (refusal instanceof Overloaded) console.log(`too much to do; ask again in ${refusal.retryAfterMs} ms`)
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * if (failure instanceof Overloaded) console.log(`overloaded; retry in ${failure.retryAfterMs} ms`)
  * ```
  */
 export class Overloaded extends HttpApiError.Problem<Overloaded>()("Overloaded", kind("overloaded"), {
@@ -154,14 +156,14 @@ export class Overloaded extends HttpApiError.Problem<Overloaded>()("Overloaded",
 }) {}
 
 /**
- * Until the deadline the nodes that answered had no leader. Nothing was done.
+ * No responding node had a leader before the request's deadline. Nothing was done.
  * @example
  * ```ts
  * import { createClient, NoLeader } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
- * if (refusal instanceof NoLeader) console.log(`no majority of nodes; ask again in ${refusal.retryAfterMs} ms`)
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * if (failure instanceof NoLeader) console.log(`no quorum; retry in ${failure.retryAfterMs} ms`)
  * ```
  */
 export class NoLeader extends HttpApiError.Problem<NoLeader>()("NoLeader", kind("no-leader"), {
@@ -171,29 +173,29 @@ export class NoLeader extends HttpApiError.Problem<NoLeader>()("NoLeader", kind(
 }) {}
 
 /**
- * Until the deadline no node could say whether the request was done. The client withdraws it, in case it was.
+ * No node could confirm the outcome before the deadline. The client withdraws the request, in case it took effect.
  * @example
  * ```ts
  * import { createClient, OutcomeUnknown } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
- * if (refusal instanceof OutcomeUnknown) console.log("perhaps granted; the client gives it back when it hears of it")
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * if (failure instanceof OutcomeUnknown) console.log("possibly granted; if so, the client releases the lock")
  * ```
  */
 export class OutcomeUnknown extends HttpApiError.Problem<OutcomeUnknown>()("OutcomeUnknown", kind("outcome-unknown"), {
-  detail: detail("The request may or may not take effect. With the same `seq` it can be sent again safely.")
+  detail: detail("The request may or may not take effect. It can be retried safely with the same `seq`.")
 }) {}
 
 /**
- * The request is invalid. `field` names the wrong field or option. Nothing was done.
+ * The request is invalid. `field` names the invalid field or option. Nothing was done.
  * @example
  * ```ts
  * import { createClient, InvalidRequest } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.tryAcquire("report", { ttl: -1 }).catch((error: unknown) => error)
- * if (refusal instanceof InvalidRequest) console.log(refusal.field, refusal.detail)
+ * const failure: unknown = await client.tryAcquire("report", { ttl: -1 }).catch((error: unknown) => error)
+ * if (failure instanceof InvalidRequest) console.log(failure.field, failure.detail)
  * ```
  */
 export class InvalidRequest extends HttpApiError.Problem<InvalidRequest>()("InvalidRequest", kind("invalid-request"), {
@@ -225,8 +227,8 @@ export class UnsupportedMediaType
 export class ForbiddenOrigin
   extends HttpApiError.Problem<ForbiddenOrigin>()("ForbiddenOrigin", kind("forbidden-origin"), {
     detail: detail(
-      "The browser sent this for a page of another origin than this node's own, and such a page may not change " +
-        "anything here. The setting `ownOrigins` names origins that may."
+      "The browser sent this request from a page of another origin, which may not change anything here. The " +
+        "`ownOrigins` setting lists the origins that may."
     )
   })
 {}
@@ -246,29 +248,29 @@ const retryAfter = (error: { readonly retryAfterMs: number }) => ({
   "retry-after": Math.ceil(error.retryAfterMs / 1000)
 })
 
-export const OverloadedAnswer = Overloaded.pipe(HttpApiSchema.encodeToWithHeaders({ body: Overloaded, headers }, {
+export const OverloadedResponse = Overloaded.pipe(HttpApiSchema.encodeToWithHeaders({ body: Overloaded, headers }, {
   decode: ({ body }) => body,
   encode: (body) => ({ body, headers: retryAfter(body) })
 }))
 
-export const NoLeaderAnswer = NoLeader.pipe(HttpApiSchema.encodeToWithHeaders({ body: NoLeader, headers }, {
+export const NoLeaderResponse = NoLeader.pipe(HttpApiSchema.encodeToWithHeaders({ body: NoLeader, headers }, {
   decode: ({ body }) => body,
   encode: (body) => ({ body, headers: retryAfter(body) })
 }))
 
 /** The problems of a read that needs the cluster. */
-export const unreadable = [OverloadedAnswer, NoLeaderAnswer] as const
+export const unreadable = [OverloadedResponse, NoLeaderResponse] as const
 export type Unreadable = Overloaded | NoLeader
 
 /** The problems of a change that needs the cluster: nothing was done, or the outcome is unknown. */
-export const unavailable = [OverloadedAnswer, NoLeaderAnswer, OutcomeUnknown] as const
+export const unavailable = [OverloadedResponse, NoLeaderResponse, OutcomeUnknown] as const
 export type Unavailable = Unreadable | OutcomeUnknown
 
-/** A change may come from a page of another origin, or have an invalid query. */
-export const refusedChange = [ForbiddenOrigin, InvalidRequest] as const
+/** A write may be cross-origin, or have an invalid query. */
+export const writeErrors = [ForbiddenOrigin, InvalidRequest] as const
 
-/** The additional problems of a request with a body: it may be too large, no JSON, or invalid. */
-export const refusedBody = [...refusedChange, TooLarge, UnsupportedMediaType] as const
+/** A body may also be too large, not JSON, or invalid. */
+export const bodyErrors = [...writeErrors, TooLarge, UnsupportedMediaType] as const
 
 // All problems of this file that the package exports.
 knowEachOther({

@@ -1,21 +1,20 @@
 /**
- * Sessions over HTTP: a client's lease, which renewals keep alive.
+ * The HTTP endpoints for sessions. A session is a client's lease, which renewals keep alive.
  *
- * Only the answer that makes the session contains its id, which is a credential from then on. Lists show labels
- * instead.
+ * A session ID is a credential, and appears only in the response that opens the session. Lists show labels instead.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
-import { expires, type Fields, kept, orElse, proven, SessionId } from "./Fields.ts"
+import { expires, type Fields, kept, optionalAccount, orElse, SessionId } from "./Fields.ts"
 import { pageQuery, sessionCursor } from "./Pages.ts"
 import {
+  bodyErrors,
   InvalidRequest,
   NodeTooOld,
-  refusedBody,
-  refusedChange,
   SessionExpired,
   unavailable,
-  unreadable
+  unreadable,
+  writeErrors
 } from "./Problems.ts"
 
 const makeOpenSession = (fields: Fields) =>
@@ -33,7 +32,7 @@ export const SessionOpened = Schema.Struct({
 }).annotate({ identifier: "SessionOpened" })
 export type SessionOpened = typeof SessionOpened.Type
 
-/** A lock that is taken back from its holder. */
+/** A revocation notice: the lock is being force-released. */
 export const Notice = Schema.Struct({
   lock: Schema.String,
   token: Schema.Natural,
@@ -48,7 +47,7 @@ const SessionRenewed = Schema.Struct({
   notices: Schema.optionalKey(Schema.Array(Notice))
 }).annotate({ identifier: "SessionRenewed" })
 
-/** A session without its id. */
+/** A session without its ID. */
 const SessionView = Schema.Struct({
   label: Schema.String,
   ttlMs: Schema.Natural,
@@ -57,7 +56,7 @@ const SessionView = Schema.Struct({
   holds: Schema.Natural,
   waits: Schema.Natural,
   kept,
-  account: proven
+  account: optionalAccount
 }).annotate({ identifier: "SessionView" })
 
 export const SessionPage = Schema.Struct({
@@ -72,11 +71,11 @@ export type SessionPageOptions = ReturnType<typeof makeSessionPageOptions>["Type
 const makeRenewal = (fields: Fields) =>
   Schema.Struct({
     session: fields.session,
-    /** Another TTL for the session. A shorter one counts only while it has one lock, so that the others are kept. */
+    /** A new TTL. A shorter one applies only while the session has a single lock, so that it endangers no others. */
     ttlMs: Schema.optionalKey(fields.ttlMs),
-    /** The client has done its work: the locks stay taken until the TTL has run, and nobody relies on them. */
+    /** The client has finished: its locks stay held until the TTL expires, but nothing relies on them. */
     leaves: Schema.optionalKey(fields.leaves),
-    /** With these, a late copy of a renewal does not bring an earlier `ttlMs` back. */
+    /** These prevent a delayed duplicate from restoring an earlier `ttlMs`. */
     seq: Schema.optionalKey(fields.seq),
     seqDone: Schema.optionalKey(fields.seqDone)
   }).annotate({ identifier: "Renewal" })
@@ -86,37 +85,37 @@ export const makeSessionsGroup = (fields: Fields) => {
   const params = { session: fields.session }
   const payload = Schema.Struct(params).annotate({ identifier: "Session" })
   return HttpApiGroup.make("sessions")
-    .annotate(OpenApi.Description, "Leases of clients. What a session holds ends with it.")
+    .annotate(OpenApi.Description, "Client leases. A session's locks end with it.")
     .add(
       HttpApiEndpoint.post("open", "/v1/sessions", {
         payload: makeOpenSession(fields),
         success: SessionOpened.pipe(HttpApiSchema.status(201)),
-        error: [...unavailable, ...refusedBody]
-      }).annotate(OpenApi.Summary, "Make a session"),
+        error: [...unavailable, ...bodyErrors]
+      }).annotate(OpenApi.Summary, "Open a session"),
       HttpApiEndpoint.post("renewGiven", "/v1/sessions/renew", {
         payload: makeRenewal(fields),
         success: SessionRenewed,
-        error: [SessionExpired, NodeTooOld, ...unavailable, ...refusedBody]
-      }).annotate(OpenApi.Summary, "Start the TTL of a session anew, or give it another TTL"),
+        error: [SessionExpired, NodeTooOld, ...unavailable, ...bodyErrors]
+      }).annotate(OpenApi.Summary, "Renew a session, and optionally change its TTL"),
       HttpApiEndpoint.post("endGiven", "/v1/sessions/end", {
         payload,
         success: HttpApiSchema.NoContent,
-        error: [...unavailable, ...refusedBody]
-      }).annotate(OpenApi.Summary, "End a session: its locks are released and its waiters leave"),
+        error: [...unavailable, ...bodyErrors]
+      }).annotate(OpenApi.Summary, "End a session, which releases its locks and cancels its waits"),
       HttpApiEndpoint.post("renew", "/v1/sessions/:session/renew", {
         params,
         success: SessionRenewed,
-        error: [SessionExpired, ...unavailable, ...refusedChange]
-      }).annotate(OpenApi.Summary, "The same with the id in the URL, where the logs of proxies show it"),
+        error: [SessionExpired, ...unavailable, ...writeErrors]
+      }).annotate(OpenApi.Summary, "Renew a session with its ID in the URL, where proxies may log it"),
       HttpApiEndpoint.delete("end", "/v1/sessions/:session", {
         params,
         success: HttpApiSchema.NoContent,
-        error: [...unavailable, ...refusedChange]
-      }).annotate(OpenApi.Summary, "End a session whose id is in the URL, where the logs of proxies show it"),
+        error: [...unavailable, ...writeErrors]
+      }).annotate(OpenApi.Summary, "End a session with its ID in the URL, where proxies may log it"),
       HttpApiEndpoint.get("list", "/v1/sessions", {
         query: makeSessionPageOptions(fields),
         success: SessionPage,
         error: [...unreadable, InvalidRequest]
-      }).annotate(OpenApi.Summary, "List sessions, in order of their creation")
+      }).annotate(OpenApi.Summary, "List sessions in creation order")
     )
 }

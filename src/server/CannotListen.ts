@@ -1,5 +1,5 @@
 /**
- * A port on which this node cannot serve. `message` says why and what to do, for the person who starts the node.
+ * The error for a port that this node cannot bind. `message` gives the operator the cause and the remedy.
  */
 import { Schema } from "effect"
 import { formatAddress } from "../api/Address.ts"
@@ -26,8 +26,8 @@ export const cannotListen = (
 
 const advice: Readonly<Record<string, (port: number, protocol: string) => string>> = {
   EADDRINUSE: (port, protocol) =>
-    `port ${port} is in use. Stop what listens there, or choose another port for ${protocol}.`,
+    `port ${port} is in use. Stop the process that listens on it, or choose another port for ${protocol}.`,
   EACCES: (port) => `this user may not listen on port ${port}. Choose a port from 1024 up.`,
-  EADDRNOTAVAIL: () => "this machine has no such address. Choose one that it has, such as 127.0.0.1.",
-  ENOTFOUND: () => "no address is known for this host name."
+  EADDRNOTAVAIL: () => "this machine has no such address. Choose a local address, such as 127.0.0.1.",
+  ENOTFOUND: () => "the host name cannot be resolved."
 }

@@ -1,6 +1,6 @@
 /**
- * One node of a cluster that `holdfast dev` runs. It is the same as in production, but its links can be cut, and its
- * dashboard reaches the process of `holdfast dev`.
+ * A node as `holdfast dev` runs it. It differs from production in two ways: its links can be cut, and its dashboard
+ * can control the `holdfast dev` process.
  */
 import { Layer } from "effect"
 import { LinkCuts, makeLinkCuts } from "../node/transport/LinkCuts.ts"

@@ -1,6 +1,6 @@
 /**
- * Watches what has an end date: your own certificate and access keys. The metrics always show these dates. The log
- * warns thirty days, seven days and one day before.
+ * Tracks the expiry of the operator's certificate and of access keys. The metrics always show the dates, and the log
+ * warns 30 days, 7 days and 1 day in advance.
  */
 import { Clock, DateTime, Effect, Layer } from "effect"
 import type { AccessState } from "../access/AccessState.ts"
@@ -15,8 +15,8 @@ export interface Ending {
 const dayMillis = 86_400_000
 
 /**
- * An account ends with its last key. A key that was made for a short time ends as it was meant to, and after a week the
- * end is no news any more.
+ * An account expires with its last key. Short-lived keys are omitted, because they are meant to expire, and so are keys
+ * that expired more than a week ago.
  */
 export const endingsOf = (
   files: ReadonlyMap<string, FileState>,
@@ -33,29 +33,29 @@ export const endingsOf = (
   return endings
 }
 
-/** Each stage is told once. */
+/** The days before an expiry at which one warning is logged. */
 const stages = [0, 1, 7, 30]
 
 export const layer = Layer.effectDiscard(Effect.gen(function*() {
   const { access } = yield* RaftNode
   const files = yield* FileStates
   const clock = yield* Clock.Clock
-  const told = new Map<string, string>()
-  const tell = Effect.suspend(() => {
+  const logged = new Map<string, string>()
+  const check = Effect.suspend(() => {
     const now = clock.currentTimeMillisUnsafe()
-    const endings = endingsOf(files, access().state, now)
-    const present = new Set(endings.map(({ what }) => what))
-    for (const what of told.keys()) if (!present.has(what)) told.delete(what)
-    return Effect.forEach(endings, ({ endsAtMillis, what }) => {
+    const expiries = endingsOf(files, access().state, now)
+    const current = new Set(expiries.map(({ what }) => what))
+    for (const what of logged.keys()) if (!current.has(what)) logged.delete(what)
+    return Effect.forEach(expiries, ({ endsAtMillis, what }) => {
       const stage = stages.find((days) => endsAtMillis - now <= days * dayMillis)
-      const news = `${endsAtMillis} ${stage}`
-      if (stage === undefined || told.get(what) === news) return Effect.void
-      told.set(what, news)
+      const warning = `${endsAtMillis} ${stage}`
+      if (stage === undefined || logged.get(what) === warning) return Effect.void
+      logged.set(what, warning)
       const log = stage === 0
         ? Effect.logWarning("A certificate or access key has expired: replace it")
         : Effect.logWarning("A certificate or access key expires soon: replace it")
       return Effect.annotateLogs(log, { what, endsAt: DateTime.formatIso(DateTime.makeUnsafe(endsAtMillis)) })
     }, { discard: true })
   })
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(tell, Effect.sleep("10 minutes"))))
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(check, Effect.sleep("10 minutes"))))
 }))

@@ -1,6 +1,6 @@
 /**
- * Asks other nodes over their HTTP. A node that has the cluster key proves it, and has the other node prove the same
- * before anything is said: so a closed cluster answers its own nodes, and no stranger answers for one.
+ * An HTTP client for requests to other nodes. With a cluster key, both sides authenticate over TLS first. A cluster
+ * that requires authentication thus serves its own nodes, and no outsider can impersonate one.
  */
 import { Context, Effect, Layer } from "effect"
 import type { HttpClient, HttpClientError, HttpClientRequest, HttpClientResponse } from "effect/http"
@@ -13,11 +13,11 @@ import { dialNode } from "../net/Tls.ts"
 import { ClusterKeys } from "../node/keys/ClusterKeys.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 
-type Asked = Effect.Effect<HttpClientResponse.HttpClientResponse, HttpClientError.HttpClientError>
+type Response = Effect.Effect<HttpClientResponse.HttpClientResponse, HttpClientError.HttpClientError>
 
 export class PeerHttp extends Context.Service<PeerHttp, {
   /** Sends a request, whose URL is a path, to the node at `host:port`. */
-  readonly ask: (http: string, request: HttpClientRequest.HttpClientRequest) => Asked
+  readonly send: (http: string, request: HttpClientRequest.HttpClientRequest) => Response
 }>()("server/PeerHttp") {
   static readonly layer = Layer.effect(PeerHttp, Effect.suspend(() => make))
 }
@@ -35,20 +35,20 @@ const make = Effect.gen(function*() {
   })
 
   return PeerHttp.of({
-    ask: (http, request) =>
+    send: (http, request) =>
       Effect.flatMap(keys, (all) => {
         const at = (scheme: string) => Request.prependUrl(request, `${scheme}://${http}`)
-        // While the cluster changes its key, a node may know the old one alone; and before it is closed, none.
-        const ways = [
-          ...all.map((key): Asked => Effect.flatMap(clientOf(key), (client) => client.execute(at("https")))),
+        // During a key rotation, a peer may have only the old key. Before authentication is enabled, it may have none.
+        const attempts = [
+          ...all.map((key): Response => Effect.flatMap(clientOf(key), (client) => client.execute(at("https")))),
           ...(all.length === 0 || !access().isClosed ? [plain.execute(at("http"))] : [])
         ]
-        return ways.reduce((before, next) => before.pipe(Effect.catch(() => next)))
+        return attempts.reduce((before, next) => before.pipe(Effect.catch(() => next)))
       })
   })
 })
 
-/** By its name a node knows that its client has the key too, and asks for the proof. */
+/** The server name signals that the client has the key too, so the node requests a client certificate. */
 const dialerWith = (key: ClusterKey): ProvenHttp.Dial => (to) =>
   dialNode(
     key,

@@ -1,6 +1,6 @@
 /**
- * A port of this node for clients: it listens, and has places for connections. All ports show the cluster's keys;
- * those for programs of other makers also show the certificate from the settings.
+ * What all client ports share: the listener, the connection limit and TLS. Every port presents the cluster keys. Ports
+ * for third-party clients also present the configured certificate.
  */
 import { Effect, type Scope } from "effect"
 import type { Server } from "node:net"
@@ -14,7 +14,7 @@ export interface Options
   extends Partial<Omit<Entrance.Options, "keys" | "certificate">>, Omit<Places.Options, "enter">
 {}
 
-/** Its connections end with the scope, when they have written what they have to say. */
+/** The connections close with the scope, after their pending writes. */
 export const makePlaces = Effect.fnUntraced(function*(
   { asksForKey = false, connectionsMax, makeRoom, ...entry }: Options
 ): Effect.fn.Return<Places.Places, never, ClusterKeys | OwnCertificate | Scope.Scope> {
@@ -36,7 +36,7 @@ export const listen = (
 ): Effect.Effect<void, CannotListen, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.callback((resume) => {
-      // The listener stays: without one, a connection that cannot be accepted would end the process.
+      // The listener is never removed: without one, a failed accept would crash the process.
       server.on("error", (cause) => resume(Effect.fail(cannotListen(protocol, { host, port }, cause))))
       server.listen({ host, port }, () => resume(Effect.void))
     }),

@@ -1,6 +1,6 @@
 /**
- * One node of a cluster, as it runs in production: SQLite for the log, TCP between nodes, and HTTP and client RPC for
- * clients. It needs a `NodeConfig` and no other service.
+ * Assembles a production node: SQLite for the log, TCP between nodes, the guarded services, and the client ports. It
+ * requires only a `NodeConfig`.
  */
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -15,24 +15,24 @@ import { RaftNode } from "../node/RaftNode.ts"
 import * as SnapshotStoreFile from "../node/snapshotstore/SnapshotStoreFile.ts"
 import * as LinkCuts from "../node/transport/LinkCuts.ts"
 import * as TransportTcp from "../node/transport/TransportTcp.ts"
-import * as AccessAdminNode from "./access/AccessAdminNode.ts"
+import { AccessAdmin } from "./access/AccessAdmin.ts"
 import { PlainHttp } from "./access/Caller.ts"
 import { Guard } from "./access/Guard.ts"
 import * as Guarded from "./access/Guarded.ts"
 import * as OpenPorts from "./access/OpenPorts.ts"
-import * as ClusterAdminNode from "./ClusterAdminNode.ts"
-import * as ClusterStatusNode from "./ClusterStatusNode.ts"
-import * as ClusterViewNode from "./ClusterViewNode.ts"
+import { ClusterAdmin } from "./ClusterAdmin.ts"
+import { ClusterStatus } from "./ClusterStatus.ts"
+import { ClusterView } from "./ClusterView.ts"
 import * as EtcdPort from "./etcd/EtcdPort.ts"
-import * as EventsNode from "./EventsNode.ts"
+import { Events } from "./Events.ts"
 import * as Expiring from "./Expiring.ts"
 import * as HttpRoutes from "./http/HttpRoutes.ts"
 import * as HttpServerNode from "./http/HttpServerNode.ts"
 import { OwnOrigins } from "./http/Origin.ts"
 import { LocalNode } from "./LocalNode.ts"
 import * as LocksCluster from "./LocksCluster.ts"
-import { makeTraffic, Traffic } from "./metrics/Traffic.ts"
-import * as MetricsNode from "./MetricsNode.ts"
+import { Metrics } from "./Metrics.ts"
+import { layerTraffic } from "./metrics/Traffic.ts"
 import { PeerHttp } from "./PeerHttp.ts"
 import * as RedisPort from "./redis/RedisPort.ts"
 import * as RestorePeriod from "./RestorePeriod.ts"
@@ -78,28 +78,28 @@ const node = RaftNode.layer.pipe(
   Layer.provide([LockStore.layer, Layer.provideMerge(snapshotStore, logStore), transport])
 )
 
-/** Closed before all services, so that requests are still answered while another node takes over. */
-const handsOver = Layer.effectDiscard(
+/** Finalized first, so that the node still serves requests while it transfers leadership. */
+const leadershipTransfer = Layer.effectDiscard(
   Effect.flatMap(RaftNode, ({ handOver }) => Effect.addFinalizer(() => handOver))
 )
 
 const services = Layer.mergeAll(
   LocksCluster.layer,
-  EventsNode.layer,
-  ClusterAdminNode.layer,
-  AccessAdminNode.layer,
-  MetricsNode.layer,
-  Layer.provide(ClusterViewNode.layer, PeerHttp.layer)
-).pipe(Layer.provideMerge(ClusterStatusNode.layer))
+  Events.layer,
+  ClusterAdmin.layer,
+  AccessAdmin.layer,
+  Metrics.layer,
+  Layer.provide(ClusterView.layer, PeerHttp.layer)
+).pipe(Layer.provideMerge(ClusterStatus.layer))
 
-/** All services that callers can reach. */
+/** The services that the ports use. */
 const guarded = Guarded.layer.pipe(Layer.provide(services), Layer.provideMerge(Guard.layer))
 
-const layer = handsOver.pipe(
+const layer = leadershipTransfer.pipe(
   Layer.provideMerge(Layer.mergeAll(http, rpc, redis, etcd, Expiring.layer, OpenPorts.layer, RestorePeriod.layer)),
   Layer.provide([guarded, LocalNode.layer]),
   Layer.provideMerge(node),
-  Layer.provide(Layer.sync(Traffic, makeTraffic)),
+  Layer.provide(layerTraffic),
   Layer.provide(
     fromConfig(({ clusterKeyFile, limits, tls: { authority, certificate, plainHttp } }) =>
       Layer.mergeAll(

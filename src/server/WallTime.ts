@@ -1,14 +1,14 @@
 /**
- * Points in time for people, as the API shows them. They come from the wall clock of a leader, and decide nothing.
+ * Formats timestamps for the API. They come from a leader's wall clock and are for display only.
  */
 import { DateTime } from "effect"
 
-/** In UTC; null if it is not known. */
+/** ISO 8601 in UTC; null for 0, which means unknown. */
 export const wallTime = (millis: number): string | null => {
   if (millis === 0) return null
   if (millis !== latest.millis) latest = { millis, text: DateTime.formatIso(DateTime.makeUnsafe(millis)) }
   return latest.text
 }
 
-/** Under load many events in a row have the same millisecond. */
+/** Under load, many consecutive events have the same timestamp. */
 let latest = { millis: 0, text: "" }

@@ -4,6 +4,7 @@
  */
 import { Clock, Context, Effect, Layer, References } from "effect"
 import { SecureRandom } from "effect/crypto"
+import { layerDefaultLimits } from "../api/Limits.ts"
 import type { Explanation } from "../api/LockInsight.ts"
 import type { LockView } from "../api/Locks.ts"
 import type { InvalidRequest } from "../api/Problems.ts"
@@ -19,9 +20,9 @@ import { hashOf } from "../server/cluster/SessionIds.ts"
 import { ClusterStatus } from "../server/ClusterStatus.ts"
 import { Events } from "../server/Events.ts"
 import { PaceMillis } from "../server/events/Rounds.ts"
-import * as EventsNode from "../server/EventsNode.ts"
 import { Locks } from "../server/Locks.ts"
 import * as LocksCluster from "../server/LocksCluster.ts"
+import { layerTraffic } from "../server/metrics/Traffic.ts"
 import { Conversations } from "../server/rpc/Conversations.ts"
 import { HeldLocks } from "./HeldLocks.ts"
 import * as MemoryNode from "./MemoryNode.ts"
@@ -64,12 +65,12 @@ const countedBytes = () => {
 /** What clients get. Refusals are for their programs, and not for the log of a test. */
 const guardedLocks = Layer.effect(Locks, GuardedLocks.make).pipe(
   Layer.provide(Guard.layer),
-  Layer.provide(ClusterKeys.layerNone),
+  Layer.provide([ClusterKeys.layerNone, layerTraffic]),
   Layer.provide(Layer.succeed(References.MinimumLogLevel, "None"))
 )
 
 /** Watchers hear everything at once, even if a test never moves its clock. */
-const unpacedEvents = Layer.provide(EventsNode.layer, Layer.succeed(PaceMillis, 0))
+const unpacedEvents = Layer.provide(Events.layer, Layer.succeed(PaceMillis, 0))
 
 const services = Layer.mergeAll(Layer.provide(Conversations.layer, guardedLocks), unpacedEvents).pipe(
   Layer.provide(
@@ -93,6 +94,7 @@ const services = Layer.mergeAll(Layer.provide(Conversations.layer, guardedLocks)
   ),
   Layer.provideMerge(LocksCluster.layer),
   Layer.provideMerge(MemoryNode.layer),
+  Layer.provide(layerDefaultLimits),
   Layer.provide(Layer.sync(SecureRandom.SecureRandom, countedBytes))
 )
 

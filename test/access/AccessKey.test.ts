@@ -44,7 +44,10 @@ describe("An access key", () => {
   it.each(["", "hfk_", pinned.slice(0, -1), `${pinned}A`, pinned.slice(4), pinned.toUpperCase(), "0123456789"])(
     "is not %j, and the words say what one is",
     (text) => {
-      assert.deepStrictEqual(AccessKey.parse(text), Result.fail("is no access key: that is hfk_ and 48 characters"))
+      assert.deepStrictEqual(
+        AccessKey.parse(text),
+        Result.fail("is not an access key: expected hfk_ followed by 48 characters")
+      )
     }
   )
 })

@@ -52,13 +52,13 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("Access", (it) => {
       assert.strictEqual(closed.code, 0, closed.stderr)
       for (const command of [["status"], ["locks"], ["history", "a"], ["acquire", "a"], ["explain", "a"], ["watch"]]) {
         const { code, stderr } = yield* come(...command)
-        assert.deepStrictEqual([code, stderr.slice(0, 30)], [77, "the cluster asks for a key: se"], command[0])
+        assert.deepStrictEqual([code, stderr.slice(0, 30)], [77, "the cluster requires a key: se"], command[0])
         if (command[0] !== "watch") assert.strictEqual((yield* call("HOLDFAST_KEY", key, ...command)).code, 0)
       }
       const { http } = yield* RealNode.RealNode
       const refused = yield* Effect.promise(() => fetch(`http://${http}/v1/locks`).then((answer) => answer.text()))
-      assert.match(refused, /"the cluster asks for a key: send it in the header `Authorization: Bearer KEY`/)
-      assert.match((yield* call("HOLDFAST_KEY", key, "access", "open")).stderr, /^this takes the cluster key/)
+      assert.match(refused, /"the cluster requires a key: send it in the header `Authorization: Bearer KEY`/)
+      assert.match((yield* call("HOLDFAST_KEY", key, "access", "open")).stderr, /^this requires the cluster key/)
       const log = yield* operate("access", "log")
       assert.match(log.stdout, /^[-\d]{10} [:\d]{8} +operator +127\.0\.0\.1 +make-key +ann +admin/m)
       const [{ at }] = JSON.parse((yield* operate("access", "log", "--json")).stdout).acts

@@ -67,7 +67,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("Access keys", (it) 
       const work = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", made.stdout, ...args)
       for (const name of ["Operator", "ANONYMOUS"]) {
         const { code, stderr } = yield* operate("key", "new", name, "--may=see")
-        assert.deepStrictEqual([code, stderr.startsWith(`People would take ${name} for `)], [1, true], stderr)
+        assert.deepStrictEqual([code, stderr.startsWith(`${name} could be mistaken for `)], [1, true], stderr)
       }
 
       assert.match((yield* work("key", "whoami")).stdout, /^worker, key [0-9a-f]{8}\. It may acquire:jobs\/\*$/)

@@ -138,7 +138,7 @@ layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
     [["members", "add", "already-member", "a:1"], 1, /^Refused: already-member\.$/],
     [["members", "remove", "last-voter"], 1, /^Refused: last-voter\.$/],
     [["members", "remove", "node9"], 1, /^No node9\.$/],
-    [["members", "remove", "change-in-progress"], 1, /another one is under way/],
+    [["members", "remove", "change-in-progress"], 1, /another one is in progress/],
     [["transfer-leader", "outcome-unknown"], 1, /may or may not take effect/],
     [["transfer-leader", "no-leader"], 69, /has had no leader for too long/],
     [["members", "remove", "a b"], 64, /"a b"[^]*1 to 64 letters[^]*see holdfast members remove --help/],

@@ -13,10 +13,11 @@ import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import { Tracing } from "../../src/node/tracing/Tracing.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import * as ClusterStatusNode from "../../src/server/ClusterStatusNode.ts"
+import { ClusterStatus } from "../../src/server/ClusterStatus.ts"
 import { Locks } from "../../src/server/Locks.ts"
 import { Conversations } from "../../src/server/rpc/Conversations.ts"
 import { makeCluster, type Settings } from "../cluster/Cluster.ts"
+import { serverDefaults } from "../support/ServerDefaults.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
@@ -60,7 +61,7 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
       const { locks, node } = cluster.at(id)
       const context = yield* Layer.build(
         Layer.fresh(Conversations.layer).pipe(
-          Layer.provide(ClusterStatusNode.layer),
+          Layer.provide([ClusterStatus.layer, serverDefaults]),
           Layer.provide([Layer.succeed(RaftNode, node), Layer.succeed(Locks, locks)]),
           Layer.provide(Layer.succeed(Tracing, tracing(id)))
         )

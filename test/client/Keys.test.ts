@@ -114,7 +114,7 @@ describe("A client with a key", () => {
     }))
 
   const refusals: ReadonlyArray<readonly [key: string, nodes: ReadonlyArray<string>, detail: string]> = [
-    ["hfk_short", ["127.0.0.1:1"], "`key` is no access key: that is hfk_ and 48 characters."],
+    ["hfk_short", ["127.0.0.1:1"], "`key` is not an access key: expected hfk_ followed by 48 characters."],
     [
       keyFor(present),
       ["http://127.0.0.1:1"],

@@ -16,7 +16,7 @@ import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 import { Conversations } from "../../src/server/rpc/Conversations.ts"
 import * as RpcTcp from "../../src/server/rpc/RpcTcp.ts"
 import * as FakeGuard from "../server/access/FakeGuard.ts"
-import { tlsDefaults } from "../support/TlsDefaults.ts"
+import { serverDefaults } from "../support/ServerDefaults.ts"
 import { statusOfNobody } from "./HttpCluster.ts"
 
 const about = { name: "a", mode: "exclusive", label: "", owner: "", queueLength: 0 }
@@ -67,7 +67,7 @@ const laterNode = RpcServer.layer(LaterRpcs).pipe(
   Layer.provide([
     Layer.succeed(Conversations, {} as never),
     FakeGuard.layer(),
-    tlsDefaults,
+    serverDefaults,
     layerSerialization(1024 * 1024)
   ])
 )

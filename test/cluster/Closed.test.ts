@@ -8,6 +8,7 @@ import { ClusterKeys } from "../../src/node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import { nobody } from "../../src/server/access/Caller.ts"
 import { Guard } from "../../src/server/access/Guard.ts"
+import { serverDefaults } from "../support/ServerDefaults.ts"
 import { clusterTest, during, makeCluster, pass } from "./Cluster.ts"
 
 const hasKey = Effect.succeed([])
@@ -15,7 +16,10 @@ const hasKey = Effect.succeed([])
 /** The response of a node with a cluster key to an unauthenticated request to list all locks. */
 const toldBy = Effect.fnUntraced(function*(node: RaftNode["Service"]) {
   const ground = Layer.mergeAll(Layer.succeed(RaftNode, node), Layer.succeed(ClusterKeys, hasKey))
-  const guard = Context.get(yield* Layer.build(Layer.provide(Guard.layer, ground)), Guard)
+  const guard = Context.get(
+    yield* Layer.build(Layer.provide(Layer.provide(Guard.layer, ground), serverDefaults)),
+    Guard
+  )
   return guard.refusalOf(nobody, "list", "*")?._tag ?? "allowed"
 })
 

@@ -26,7 +26,7 @@ import { ClusterId, type Member, NodeId, StoreId } from "../../src/raft/Membersh
 import { Locks } from "../../src/server/Locks.ts"
 import * as LocksCluster from "../../src/server/LocksCluster.ts"
 import { piecesOf } from "../lock/support/snapshots.ts"
-import { tlsDefaults } from "../support/TlsDefaults.ts"
+import { serverDefaults } from "../support/ServerDefaults.ts"
 
 const timings = {
   heartbeatMillis: 50,
@@ -146,7 +146,7 @@ const nodeLayer = (
     Layer.provideMerge(RaftNode.layer),
     Layer.provide([
       LockStore.layer,
-      tlsDefaults,
+      serverDefaults,
       disk.layer,
       TransportMemory.layer({ versions }),
       Layer.succeed(NodeConfig, configOf(id, peers, settings)),

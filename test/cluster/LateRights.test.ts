@@ -11,6 +11,7 @@ import * as GuardedLocks from "../../src/server/access/GuardedLocks.ts"
 import * as InSession from "../../src/server/InSession.ts"
 import { Locks } from "../../src/server/Locks.ts"
 import { accountWith, as, change, operator, tagOf, wish, withKey } from "../server/access/Accounts.ts"
+import { serverDefaults } from "../support/ServerDefaults.ts"
 import { clusterTest, during, makeCluster, pass, type Running, wanted } from "./Cluster.ts"
 
 const worker = withKey("worker")
@@ -22,7 +23,7 @@ const portsOf = Effect.fnUntraced(function*({ locks, node }: Pick<Running, "lock
     Layer.succeed(Locks, locks),
     Layer.succeed(ClusterKeys, Effect.succeed([]))
   )
-  const context = yield* Layer.build(Layer.provideMerge(Guard.layer, ground))
+  const context = yield* Layer.build(Layer.provide(Layer.provideMerge(Guard.layer, ground), serverDefaults))
   return { guard: Context.get(context, Guard), locks: yield* Effect.provide(GuardedLocks.make, context) }
 })
 

@@ -8,9 +8,9 @@ import { TestClock } from "effect/testing"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { ClusterAdmin } from "../../src/server/ClusterAdmin.ts"
-import * as ClusterAdminNode from "../../src/server/ClusterAdminNode.ts"
-import * as ClusterStatusNode from "../../src/server/ClusterStatusNode.ts"
+import { ClusterStatus } from "../../src/server/ClusterStatus.ts"
 import { makeLogs } from "../node/transport/Logs.ts"
+import { serverDefaults } from "../support/ServerDefaults.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 const wayOut = /permanently lost.*, see "A majority is lost" in docs\/operate\.md\.$/
@@ -34,8 +34,8 @@ const lostTwo = Effect.gen(function*() {
 const adminOf = (node: RaftNode["Service"]) =>
   Effect.provide(
     ClusterAdmin,
-    ClusterAdminNode.layer.pipe(
-      Layer.provide(ClusterStatusNode.layer),
+    ClusterAdmin.layer.pipe(
+      Layer.provide([ClusterStatus.layer, serverDefaults]),
       Layer.provide(Layer.succeed(RaftNode, node)),
       Layer.fresh
     )

@@ -96,7 +96,7 @@ describe("a node that cannot start", { concurrent: true }, () => {
         signal: null,
         stdout: "",
         stderr: `holdfast: Cannot serve HTTP on 127.0.0.1:${node.httpPort}: port ${node.httpPort} is in use. ` +
-          "Stop what listens there, or choose another port for HTTP.\n"
+          "Stop the process that listens on it, or choose another port for HTTP.\n"
       })
       yield* occupy(node.raftPort)
       const raft = yield* runToEnd(argsOf(node))

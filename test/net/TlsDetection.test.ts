@@ -151,7 +151,7 @@ describe("An HTTP client limited to TLS 1.2", () => {
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* withTls12("1.2"), { protocols: ["TLSv1.2", "TLSv1.2"], logged: [] })
       const refused = "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION"
-      const message = "Refused a client of HTTP that speaks no TLS 1.3"
+      const message = "Rejected an HTTP client that does not support TLS 1.3"
       assert.deepStrictEqual(yield* withTls12("1.3"), {
         protocols: [refused, refused],
         logged: [[message, { from: "127.0.0.1", "allowed by": "tlsMinVersion 1.2" }]]

@@ -4,13 +4,12 @@ import { Effect, Layer } from "effect"
 import type { NodeStatus } from "../../src/node/NodeStatus.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../src/server/ClusterStatus.ts"
-import * as ClusterStatusNode from "../../src/server/ClusterStatusNode.ts"
 
 it.effect("A node names the oldest release that reads the format of its state, or none", () =>
   Effect.gen(function*() {
     const releaseWith = (stateFormat: number) => {
       const node = { status: Effect.succeed({ stateFormat } as NodeStatus) } as RaftNode["Service"]
-      const status = Layer.provide(ClusterStatusNode.layer, Layer.succeed(RaftNode, node))
+      const status = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, node))
       return Effect.provide(Effect.flatMap(ClusterStatus, ({ goesBackTo }) => goesBackTo), Layer.fresh(status))
     }
     assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5], releaseWith), [

@@ -25,7 +25,7 @@ const ask = Effect.fnUntraced(function*(asking: ReadonlyArray<ClusterKey>, asked
     HttpTestServer.port,
     yield* Layer.build(Layer.provide(HttpTestServer.layer(), keysAre(asked)))
   )
-  const answer = Effect.flatMap(PeerHttp, ({ ask }) => ask(`127.0.0.1:${port}`, HttpClientRequest.get("/healthz")))
+  const answer = Effect.flatMap(PeerHttp, ({ send }) => send(`127.0.0.1:${port}`, HttpClientRequest.get("/healthz")))
   return yield* answer.pipe(
     Effect.match({ onFailure: () => null, onSuccess: ({ status }) => status }),
     Effect.provide(Layer.provide(PeerHttp.layer, [inClosed, keysAre(asking)]))

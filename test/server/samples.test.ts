@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { sample } from "../../src/server/Samples.ts"
+import { sample } from "../../src/server/ClusterView.ts"
 
 it.effect("looks every five seconds, and forgets what is older than a quarter of an hour", () =>
   Effect.gen(function*() {

@@ -90,14 +90,14 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   {
     name: "an account is refused for as long as the clock was set back",
     file: "server/access/Rates.ts",
-    from: "Math.max(0, now - rate.at)",
-    to: "(now - rate.at)",
+    from: "Math.max(0, now - bucket.at)",
+    to: "(now - bucket.at)",
     test: "test/server/access/Rules.test.ts"
   },
   {
     name: "what was begun with a key goes on when the key has ended",
     file: "server/access/Lookout.ts",
-    from: " && now < one.endsAt",
+    from: " && now < watch.endsAt",
     to: "",
     test: "test/server/access/Rules.test.ts"
   },

@@ -1,7 +1,6 @@
 /**
- * A client says with each request that it knows the words of this release, as `?words=2` does over HTTP. It does so
- * in a header, which nodes of the first release ignore. Without this header a node answers only with words of
- * that release.
+ * The RPC header with which a client opts in to the enum values added after the first release, like `?words=2` over
+ * HTTP. Nodes of the first release ignore it. Without it, a node sends only the values of that release.
  */
 export const latestWords = { words: "2" } as const
 

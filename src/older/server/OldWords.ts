@@ -1,10 +1,10 @@
 /**
- * Replaces words that readers of the first release do not know, because such a word would end their streams.
+ * Translates events and histories for clients of the first release, whose streams fail on an unknown enum value.
  */
 import type { WatchEvent } from "../../api/Events.ts"
 import type { History } from "../../api/LockInsight.ts"
 
-/** For them, a lock that was taken back has reached its `maxHold`. */
+/** To these clients, a force-released lock has reached its `maxHold`. */
 const known = <Reason>(reason: Reason): Reason | "max-hold" => reason === "freed" ? "max-hold" : reason
 
 export const eventInOldWords = (event: WatchEvent): ReadonlyArray<WatchEvent> => {

@@ -1,6 +1,6 @@
 /**
- * Refuses a client of RPC that cannot decode a refusal. Its connection is closed, which the client reports, and the log
- * has the reason.
+ * Denies a request from an RPC client that cannot decode a denial. The node closes the connection, which the client
+ * reports, and logs the reason.
  */
 import { Effect } from "effect"
 import { isNotAllowed, type NotAllowed } from "../../api/LaterProblems.ts"
@@ -17,11 +17,13 @@ export const makeSpeechless = () => {
     }
   ) =>
     Effect.catchIf(handled, isNotAllowed, ({ detail: reason }) =>
-      // Such a client comes back at once.
+      // Such a client reconnects immediately, so the warning is deduplicated.
       complaints.about(
         operation,
         reason,
-        Effect.logWarning("Closed the connection of an old client: it lacks the right, and could not read a refusal")
+        Effect.logWarning(
+          "Closed the connection of an old client: it lacks the permission, and cannot decode the error"
+        )
           .pipe(Effect.annotateLogs({ operation, from, reason }))
       ).pipe(Effect.andThen(end), Effect.andThen(Effect.never)))
 }

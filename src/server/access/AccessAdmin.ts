@@ -1,31 +1,250 @@
 /**
- * The operations of an administrator on accounts and keys, for HTTP and for RPC.
+ * Administration of accounts and keys, for HTTP and RPC. Each change is a command in the log, and this node has applied
+ * it by the time it responds.
  */
-import { Context, type Effect } from "effect"
-import type { AccessView, Accounts, ActsView, KeyMade, NewKey, RightsSet, WhoAmI } from "../../api/Access.ts"
-import type { AccessRefused } from "../../api/LaterProblems.ts"
-import type { NodeTooOld, NotFound, Unavailable } from "../../api/Problems.ts"
+import { Clock, Context, Effect, Layer } from "effect"
+import { SecureRandom } from "effect/crypto"
+import type { AccessCommand, AccessRefusal } from "../../access/AccessCommand.ts"
+import { type AccessKey, format, hashOf, make as makeKey } from "../../access/AccessKey.ts"
+import { type Account, type AccountLimits, type Act, anonymous, idOf } from "../../access/AccessState.ts"
+import type {
+  AccessView,
+  Accounts,
+  AccountView,
+  ActsView,
+  ActView,
+  KeyMade,
+  NewKey,
+  RightsSet,
+  WhoAmI
+} from "../../api/Access.ts"
+import { AccessRefused } from "../../api/LaterProblems.ts"
+import { type NodeTooOld, NotFound, type Unavailable } from "../../api/Problems.ts"
+import type { ClusterKey } from "../../net/ClusterKey.ts"
+import { ClusterKeys } from "../../node/keys/ClusterKeys.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import { nodeTooOld, orUnavailable } from "../cluster/Answers.ts"
+import { wallTime } from "../WallTime.ts"
+import { type Caller, CurrentCaller } from "./Caller.ts"
+import { whenKnown } from "./CatchingUp.ts"
+import { close } from "./Closing.ts"
+import { Guard } from "./Guard.ts"
+import type { Strangers } from "./Strangers.ts"
 
 export class AccessAdmin extends Context.Service<AccessAdmin, {
-  /** The rights of the caller of this fiber, as this node knows them. */
+  /** The current caller's permissions, according to this node. */
   readonly whoAmI: Effect.Effect<WhoAmI>
   readonly accounts: Effect.Effect<Accounts>
-  /** Only the answer contains the key; the cluster stores its hash. A new account needs rights. */
+  /** Only the response contains the key; the cluster stores its hash. A new account needs permissions. */
   readonly makeKey: (key: NewKey) => Effect.Effect<KeyMade, AccessRefused | NodeTooOld | Unavailable>
   readonly setRights: (
     rights: RightsSet
   ) => Effect.Effect<RightsSet, AccessRefused | NotFound | NodeTooOld | Unavailable>
-  /** Ends one key by its id, or the account with all its keys. With `now` all that the account holds ends as well. */
+  /** Revokes one key by its ID, or the account with all its keys. With `now`, the account's locks end as well. */
   readonly revoke: (
     account: string,
     key: string | null,
     now: boolean
   ) => Effect.Effect<void, NotFound | NodeTooOld | Unavailable>
-  /** Whether the cluster is closed, and who has come to this node without a key. */
+  /** Whether authentication is enabled, and the unauthenticated clients of this node. */
   readonly strangers: Effect.Effect<AccessView>
   readonly acts: Effect.Effect<ActsView>
-  /** From now on clients without a key may do only what `anonymous` is given. */
+  /** Enables authentication: clients without a key get only the permissions of `anonymous`. */
   readonly closeAccess: Effect.Effect<void, AccessRefused | NodeTooOld | Unavailable>
-  /** Clients without a key may do again what they may in a cluster without keys. */
+  /** Disables authentication: clients without a key are treated as in a cluster without keys. */
   readonly openAccess: Effect.Effect<void, AccessRefused | NodeTooOld | Unavailable>
-}>()("server/access/AccessAdmin") {}
+}>()("server/access/AccessAdmin") {
+  static readonly layer = Layer.effect(AccessAdmin, Effect.suspend(() => make))
+}
+
+/** A command without the fields that all commands have. */
+type Change = {
+  [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request">
+}[
+  AccessCommand["_tag"]
+]
+
+const keyBytes = 16
+
+/**
+ * The tolerated skew between this node's clock and the leader's. Beyond it, a key would expire long before or after the
+ * requested time, so it is reissued using the leader's clock.
+ */
+const clockSkewMillisMax = 60_000
+const defaultPermissions = ["free:*", "operate"]
+const anonymousIsUnrestricted =
+  "anonymous stands for all clients without a key. While authentication is disabled, they may do everything except " +
+  "administer keys. Enable it first: holdfast auth enable"
+
+/** Account lists and the access log use these names for callers without an account. */
+const reservedNames = ["operator", anonymous]
+const confusableName = (account: string, reserved: string): string =>
+  `${account} could be mistaken for ${reserved}, which stands for ${
+    reserved === anonymous ? "all clients without a key" : "any holder of the cluster key"
+  }. Choose another name.`
+
+const noKeys = Effect.succeed<ReadonlyArray<ClusterKey>>([])
+
+/** An access key pins the cluster key, unless the nodes have CA-issued certificates, which clients verify instead. */
+const pinFor = (key: ClusterKey | undefined) => key === undefined || key.authority !== undefined ? null : key.pin
+
+const make = Effect.gen(function*() {
+  const node = yield* RaftNode
+  const clusterKeys = yield* ClusterKeys
+  const guard = yield* Guard
+  const keys = clusterKeys ?? noKeys
+  const holderOf = ({ key }: Caller) => key === null ? undefined : node.access().holderOf(key)
+
+  const change = Effect.fnUntraced(function*(command: Change) {
+    const caller = yield* CurrentCaller
+    const by = caller.isOperator ? "operator" : holderOf(caller)?.account.name ?? anonymous
+    const reply = yield* orUnavailable(
+      node.changeAccess((request) => ({ ...command, request, by, from: caller.from }) as AccessCommand)
+    )
+    if (reply._tag === "NodeTooOld") return yield* Effect.fail(nodeTooOld(reply))
+    if (reply._tag === "AccessRefused") return yield* Effect.fail(toProblem(reply.reason, command))
+    // This node may lag behind the leader, and its next response should reflect the change.
+    yield* whenKnown(node, reply.changes)
+  })
+
+  return AccessAdmin.of({
+    whoAmI: Effect.map(CurrentCaller, (caller) => {
+      const holder = holderOf(caller)
+      const account = holder?.account ?? node.access().account(anonymous)
+      return {
+        account: caller.isOperator ? "operator" : holder?.account.name ?? null,
+        may: caller.isOperator ? ["admin"] : account?.may ?? defaultPermissions,
+        id: holder === undefined ? null : idOf(holder.key),
+        endsAt: wallTime(holder?.key.endsAt ?? 0),
+        ...limitsOf(holder?.account)
+      }
+    }),
+    accounts: Effect.sync(() => ({ accounts: node.access().state.accounts.map(viewWith(guard.lastUseOf)) })),
+    makeKey: yield* makeKeyIssuer(node, keys, (command) => withoutNotFound(change(command))),
+    // Restricting `anonymous` while authentication is disabled would break programs without a key.
+    setRights: ({ account, limits, may }) =>
+      account === anonymous && !node.access().isClosed
+        ? Effect.fail(new AccessRefused({ reason: "other-rights", detail: anonymousIsUnrestricted }))
+        : Effect.map(
+          change({ _tag: "SetRights", account, may, ...loggedLimits(limits) }),
+          () => ({ account, may, ...limitsOf(node.access().account(account)) })
+        ),
+    strangers: Effect.zipWith(
+      node.status,
+      keys,
+      ({ nodeId }, keys) => strangersView(nodeId, node.access().isClosed, guard.strangers(), keys)
+    ),
+    acts: Effect.sync(() => ({ acts: node.access().state.acts.map(actView) })),
+    closeAccess: withoutNotFound(close(node, clusterKeys !== null, change)),
+    openAccess: withoutNotFound(change({ _tag: "Open" })),
+    revoke: (account, key, now) =>
+      Effect.catchTag(change({ _tag: "Revoke", account, key, ...(now && { now }) }), "AccessRefused", Effect.die)
+  })
+})
+
+/** Issues keys, whose expiry must be correct by the leader's clock. */
+const makeKeyIssuer = Effect.fnUntraced(function*<E>(
+  node: RaftNode["Service"],
+  keys: Effect.Effect<ReadonlyArray<ClusterKey>>,
+  change: (command: Change) => Effect.Effect<void, E>
+) {
+  const random = yield* SecureRandom.SecureRandom
+  const clock = yield* Clock.Clock
+  const issue = Effect.fnUntraced(function*(request: NewKey, now: number) {
+    const key = makeKey(yield* random.randomBytes(keyBytes), pinFor((yield* keys)[0]))
+    const made = makeKeyCommand(key, request, now)
+    yield* change(made)
+    const view = { account: request.account, id: idOf(made), key: format(key), endsAt: wallTime(made.endsAt ?? 0) }
+    return { view, leaderNow: node.access().holderOf(made.hash)?.key.madeAt ?? now }
+  })
+  return Effect.fnUntraced(function*(request: NewKey) {
+    const { account } = request
+    const reserved = reservedNames.find((name) => name !== account && name === account.toLowerCase())
+    if (reserved !== undefined && node.access().account(account) === undefined) {
+      return yield* new AccessRefused({ reason: "other-rights", detail: confusableName(account, reserved) })
+    }
+    const now = clock.currentTimeMillisUnsafe()
+    const { leaderNow, view } = yield* issue(request, now)
+    if (request.expiresInMs === undefined || Math.abs(leaderNow - now) <= clockSkewMillisMax) return view
+    yield* change({ _tag: "Revoke", account, key: view.id })
+    return (yield* issue(request, leaderNow)).view
+  })
+})
+
+const makeKeyCommand = (
+  key: AccessKey,
+  { account, expiresInMs, limits, may }: NewKey,
+  now: number
+): Extract<Change, { _tag: "MakeKey" }> => ({
+  _tag: "MakeKey",
+  account,
+  may: may ?? null,
+  hash: hashOf(key),
+  endsAt: expiresInMs === undefined ? null : now + expiresInMs,
+  ...(key.pin !== null && { pin: key.pin }),
+  ...loggedLimits(limits)
+})
+
+const loggedLimits = (limits: AccountLimits | undefined) => limits && { limits, showsLimits: true }
+
+const limitsOf = (account: Account | undefined) => account?.limits && { limits: account.limits }
+
+const strangersView = (
+  nodeId: string,
+  closed: boolean,
+  seen: Strangers | null,
+  keys: ReadonlyArray<ClusterKey>
+): AccessView => ({
+  closed,
+  nodeId,
+  since: wallTime(seen?.sinceMillis ?? 0),
+  callers: (seen?.callers ?? []).map(({ from, lastMillis, may }) => ({ from, may, lastAt: wallTime(lastMillis) })),
+  pins: keys.map(({ pin }) => pin)
+})
+
+const actView = ({ at, keys, ...act }: Act): ActView => ({
+  ...act,
+  at: wallTime(at),
+  keys: keys.map((hash) => idOf({ hash }))
+})
+
+const viewWith = (lastUseOf: Guard["Service"]["lastUseOf"]) => ({ keys, limits, may, name }: Account): AccountView => ({
+  account: name,
+  may,
+  ...(limits && { limits }),
+  keys: keys.map((key) => ({
+    id: idOf(key),
+    madeAt: wallTime(key.madeAt),
+    endsAt: wallTime(key.endsAt ?? 0),
+    pin: key.pin ?? null,
+    lastUsedAt: wallTime(lastUseOf(key.hash) ?? 0)
+  }))
+})
+
+const toProblem = (reason: AccessRefusal, command: Change): AccessRefused | NotFound => {
+  const account = "account" in command ? command.account : anonymous
+  if (reason === "no-such-account") return new NotFound({ detail: `There is no account ${account}.` })
+  if (reason === "no-such-key") return new NotFound({ detail: `${account} has no key with this ID.` })
+  return new AccessRefused({ reason, detail: details[reason](account) })
+}
+
+/** For the commands that cannot fail with `NotFound`. */
+const withoutNotFound = <A, E, R>(effect: Effect.Effect<A, E | NotFound, R>) =>
+  Effect.catchTag(effect as Effect.Effect<A, NotFound, R>, "NotFound", Effect.die) as Effect.Effect<
+    A,
+    Exclude<E, NotFound>,
+    R
+  >
+
+const details: Record<Exclude<AccessRefusal, "no-such-account" | "no-such-key">, (account: string) => string> = {
+  "no-rights": (account) =>
+    account === anonymous
+      ? "anonymous stands for all clients without a key, so it cannot have one."
+      : `${account} is a new account: specify its permissions, for example --allow 'acquire:jobs/*'.`,
+  "other-rights": (account) =>
+    `${account} has different permissions. To change them: holdfast key set-permissions ${account} PERMISSION…`,
+  "known-key": () => "This key already exists.",
+  "too-many-accounts": () => "The cluster has reached its limit of 10,000 accounts. Revoke an unused one.",
+  "too-many-keys": (account) => `${account} has reached its limit of 8 keys. Revoke an unused one.`,
+  "too-many-rights": () => "An account can have at most 64 permissions."
+}

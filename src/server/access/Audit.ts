@@ -1,16 +1,17 @@
 /**
  * The audit log: one entry in the node's log for each operation that needs the `free`, `backup`, `operate` or `admin`
  * permission, on any port. An entry records the caller, the operation, its target and its outcome, and is retained with
- * the rest of the log. `NotedRefusals.ts` logs denied requests.
+ * the rest of the log. Denied requests are logged at a limited rate.
  *
- * No entry contains an access key or a session id.
+ * No entry contains an access key or a session ID.
  */
-import { Effect, Exit, References } from "effect"
+import { Clock, Effect, Exit, FiberSet, References } from "effect"
 import { anonymous, idOf } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import { operationNames, problemNames, type ProblemTag } from "../PublicNames.ts"
+import type { NotAllowed } from "../../api/LaterProblems.ts"
+import { countDenial, type RefusalReason, Traffic } from "../metrics/Traffic.ts"
+import { operationNames, permissionNames, problemNames, type ProblemTag } from "../PublicNames.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
-import type { Guard } from "./Guard.ts"
 import { type Operation, required, type Right } from "./Required.ts"
 
 /** `begun` is for an operation whose result comes later, such as a download. */
@@ -49,7 +50,7 @@ export const callerFields = (access: AccessTable, { from, isOperator, key }: Cal
 }
 
 /** Logs at every log level except `none`. */
-export const logAlways = (log: Effect.Effect<void>): Effect.Effect<void> =>
+const logAlways = (log: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.flatMap(
     References.MinimumLogLevel,
     (level) => level === "None" ? Effect.void : Effect.provideService(log, References.MinimumLogLevel, "Info")
@@ -68,7 +69,7 @@ export const logAuditEntry = (caller: CallerFields, { does, outcome, reason, to 
 
 /** Runs the effect and, if the operation is audited, logs its outcome. `targetOf` receives the result, if any. */
 export const audited = <A, E, R>(
-  guard: Pick<Guard["Service"], "tell">,
+  guard: { readonly tell: (caller: Caller, entry: AuditEntry) => void },
   does: Operation,
   effect: Effect.Effect<A, E, R>,
   targetOf: (result: A | undefined) => Target = () => ({}),
@@ -96,3 +97,44 @@ const problemIn = (error: unknown): Pick<AuditEntry, "outcome" | "reason"> => {
 }
 
 const isProblemTag = (tag: string): tag is ProblemTag => Object.hasOwn(problemNames, tag)
+
+const minuteMillis = 60_000
+
+/**
+ * Counts denials by permission and reason, and logs one per minute for each account and permission, so that no caller
+ * can fill the memory or the disk.
+ */
+export const makeDenialLog = Effect.fnUntraced(function*(access: () => AccessTable) {
+  const traffic = yield* Traffic
+  const clock = yield* Clock.Clock
+  const run = yield* FiberSet.makeRuntime()
+  const logged = new Set<string>()
+  let minute = 0
+
+  const isFirstInMinute = (key: string): boolean => {
+    const now = Math.floor(clock.currentTimeMillisUnsafe() / minuteMillis)
+    if (now !== minute) logged.clear()
+    minute = now
+    return !logged.has(key) && logged.add(key) !== undefined
+  }
+
+  return (caller: Caller, does: Operation, name: string | undefined, { _tag, detail }: NotAllowed): void => {
+    const right = required[does]
+    countDenial(traffic, right, reasonOf(caller, _tag))
+    const identity = callerFields(access(), caller)
+    if (!isFirstInMinute(`${right} ${identity.account}`)) return
+    const denial = {
+      does: operationNames[does],
+      ...(name !== undefined && { to: { lock: name } }),
+      outcome: problemNames[_tag],
+      reason: detail,
+      right: permissionNames[right]
+    }
+    run(logAlways(Effect.annotateLogs(Effect.logWarning("Refused a caller"), { ...denial, ...identity })))
+  }
+})
+
+const reasonOf = ({ key }: Caller, _tag: NotAllowed["_tag"]): RefusalReason => {
+  if (_tag === "Forbidden") return "no-right"
+  return key === null ? "no-key" : "bad-key"
+}

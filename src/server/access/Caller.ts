@@ -1,6 +1,6 @@
 /**
- * What a caller has proven, over any transport. The cluster's state decides at each operation which account that is
- * and what it may do. So a revoked key has no effect from then on.
+ * A caller's credentials, independent of the port. Each operation resolves them to an account and its permissions in
+ * the current state, so revoking a key takes effect immediately.
  */
 import { Context, Effect } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
@@ -8,57 +8,55 @@ import type { Proven } from "../../net/Proven.ts"
 import type { Tls } from "../../node/config/Tls.ts"
 
 export interface Caller {
-  /** The hash of the key: see `AccessKey.hashOf`. Null if the caller has no key. */
+  /** The hash of the access key: see `AccessKey.hashOf`. Null if the caller has none. */
   readonly key: string | null
-  /** Whether it has shown the cluster key. */
+  /** Whether the caller has authenticated with the cluster key. */
   readonly isOperator: boolean
-  /** Whether the key cannot have been read on its way. */
+  /** Whether the key was safe from eavesdropping in transit. */
   readonly isPrivate: boolean
-  /** Its address, for the log of access. */
+  /** The caller's address, for the logs. */
   readonly from: string
-  /** What to tell it when it needs a key. By default how clients of ours show one. */
+  /** The error message for a missing key. The default explains how to configure Holdfast's own clients. */
   readonly needsKey?: string | undefined
-  /** The same when it needs that of an administrator, if these are other words. */
+  /** The error message for a missing administrator key, if it differs. */
   readonly needsAdminKey?: string | undefined
 }
 
 export const nobody: Caller = { key: null, isOperator: false, isPrivate: false, from: "" }
 
 /**
- * From what the connection proves, and the key that was shown on it. Connections within one machine count as private,
- * unless a proxy at the other end says that it was reached in clear.
+ * Combines a connection's identity with the key that it carried. A loopback connection counts as private, unless a
+ * local proxy reports that it received the request in plaintext.
  */
 export const callerOf = (
   { from, isEncrypted, isOperator }: Proven,
   key: string | null,
-  cameInClear = false
-): Caller => ({ key, isOperator, isPrivate: isEncrypted || (isOnThisMachine(from) && !cameInClear), from })
+  wasPlaintext = false
+): Caller => ({ key, isOperator, isPrivate: isEncrypted || (isOnThisMachine(from) && !wasPlaintext), from })
 
 export const isOnThisMachine = (from: string): boolean => /^(::1|(::ffff:)?127\.\d+\.\d+\.\d+)$/.test(from)
 
-/** The account that a session of this caller belongs to, or `operator`; null for a caller without a key. */
+/** The account that owns this caller's sessions, or `operator`; null for a caller without a key. */
 export const accountOf = (access: AccessTable, { isOperator, key }: Caller): string | null => {
   if (isOperator) return "operator"
-  // Until this node knows the key, the session belongs to an account without a name, which has no sessions.
+  // A key that this node does not know yet maps to the empty account name, which has no sessions.
   return key === null ? null : access.holderOf(key)?.account.name ?? ""
 }
 
-/** Who may send access keys without TLS: the `plainHttp` setting. */
-export const PlainHttp = Context.Reference<Tls["plainHttp"]>("server/access/PlainHttp", {
-  defaultValue: () => "loopback"
-})
+/** The `plainHttp` setting: which clients may send access keys without TLS. */
+export class PlainHttp extends Context.Service<PlainHttp, Tls["plainHttp"]>()("server/access/PlainHttp") {}
 
-/** `callerOf` for the ports that such a proxy can stand in front of. */
-export const makeCallerOf = Effect.map(PlainHttp, (plainHttp): typeof callerOf => (...shown) => {
-  const caller = callerOf(...shown)
+/** `callerOf` for the ports that may be behind a TLS-terminating proxy. */
+export const makeCallerOf = Effect.map(PlainHttp, (plainHttp): typeof callerOf => (...credentials) => {
+  const caller = callerOf(...credentials)
   return plainHttp === "proxied" ? { ...caller, isPrivate: true } : caller
 })
 
-/** This node, for its own requests. */
+/** The caller for the node's own requests. */
 export const itself: Caller = { key: null, isOperator: true, isPrivate: true, from: "" }
 
-/** How long a message or a body of a stranger may be. It is enough to hear that a key is needed. */
+/** The size limit for a message or body from a caller without permissions. It suffices to get an error response. */
 export const strangersBytesMax = 16_384
 
-/** The caller for whom this fiber works. */
+/** The caller of the current request. The default has no credentials. */
 export const CurrentCaller = Context.Reference<Caller>("server/access/Caller", { defaultValue: () => nobody })

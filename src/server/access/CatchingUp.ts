@@ -1,7 +1,6 @@
 /**
- * Brings this node up to the state that the leader's access table had at the time of the request. All waiting
- * requests share one question to the leader, at most ten times a second. So clients with invented keys cannot cause
- * more questions.
+ * Waits until this node's access table is as recent as the leader's was when a request arrived. All waiting requests
+ * share one query to the leader, at most ten times per second, so invalid keys cannot be used to flood it.
  */
 import { Clock, Deferred, Effect, FiberSet } from "effect"
 import { NoLeader, type Overloaded } from "../../api/Problems.ts"
@@ -9,69 +8,68 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import { orUnreadable } from "../cluster/Answers.ts"
 import type { Caller } from "./Caller.ts"
 
-const pauseMillis = 100
-const lookMillis = 10
-/** If the node is further behind, it answers from what it knows. */
-const looksMax = 200
+const queryIntervalMillis = 100
+const pollMillis = 10
+const pollsMax = 200
 
-/** Waits until this node has applied so many changes, for a bounded time. */
+/** Waits until this node has applied this many access changes, for at most two seconds. */
 export const whenKnown = (
   node: Pick<RaftNode["Service"], "access">,
   changes: number,
-  looksLeft = looksMax
+  pollsLeft = pollsMax
 ): Effect.Effect<void> =>
-  node.access().changes >= changes || looksLeft === 0
+  node.access().changes >= changes || pollsLeft === 0
     ? Effect.void
-    : Effect.flatMap(Effect.sleep(lookMillis), () => whenKnown(node, changes, looksLeft - 1))
+    : Effect.flatMap(Effect.sleep(pollMillis), () => whenKnown(node, changes, pollsLeft - 1))
 
-/** Says whether it has come so far. */
+/** Returns an effect that reports whether the node has caught up in time. */
 const makeCatchUp = Effect.gen(function*() {
   const node = yield* RaftNode
   const fork = yield* FiberSet.makeRuntime()
   let next: Deferred.Deferred<boolean, NoLeader | Overloaded> | null = null
-  let askedAt = -pauseMillis
+  let queriedAt = -queryIntervalMillis
 
   const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
 
-  const ask = Effect.fnUntraced(function*(waiting: Deferred.Deferred<boolean, NoLeader | Overloaded>) {
-    yield* Effect.sleep(Math.max(0, askedAt + pauseMillis - (yield* now)))
-    askedAt = yield* now
-    // Later callers may have a key that this question does not cover.
+  const query = Effect.fnUntraced(function*(waiting: Deferred.Deferred<boolean, NoLeader | Overloaded>) {
+    yield* Effect.sleep(Math.max(0, queriedAt + queryIntervalMillis - (yield* now)))
+    queriedAt = yield* now
+    // Later callers may have a key that is newer than this query.
     next = null
-    const told = Effect.gen(function*() {
+    const hasCaughtUp = Effect.gen(function*() {
       const changes = yield* orUnreadable(node.accessChanges)
       yield* whenKnown(node, changes)
       return node.access().changes >= changes
     })
-    yield* Deferred.into(told, waiting)
+    yield* Deferred.into(hasCaughtUp, waiting)
   })
 
   return Effect.suspend(() => {
     if (next !== null) return Deferred.await(next)
     const waiting = next = Deferred.makeUnsafe<boolean, NoLeader | Overloaded>()
-    // It may ask, and forget `next`, before this returns.
-    fork(ask(waiting))
+    // The fiber may reset `next` before `fork` returns.
+    fork(query(waiting))
     return Deferred.await(waiting)
   })
 })
 
 /**
- * A node that is behind may take a closed cluster for an open one. So it takes nobody without a key before it has once
- * come as far as the leader. One that has no cluster key itself goes by what is on its disk.
+ * A lagging node may not know that authentication is enabled, so it admits no caller without a key until it has caught
+ * up with the leader once. A node without a cluster key relies on its stored state instead.
  */
-export const makeMeeting = Effect.fnUntraced(function*(hasKey: boolean) {
+export const makeAccessSync = Effect.fnUntraced(function*(hasKey: boolean) {
   const { access, status } = yield* RaftNode
   const catchUp = yield* makeCatchUp
   let isCurrent = !hasKey
-  // Whether the cluster was founded closed is in its first entry.
-  const catchUpOnce = Effect.zipWith(catchUp, status, (hasCome, { lastApplied }) => {
-    isCurrent ||= hasCome && lastApplied > 0
+  // The first log entry records whether the cluster was bootstrapped with authentication.
+  const catchUpOnce = Effect.zipWith(catchUp, status, (hasCaughtUp, { lastApplied }) => {
+    isCurrent ||= hasCaughtUp && lastApplied > 0
     return isCurrent
   })
   const isBehind = Effect.fail(new NoLeader({ detail: "This node is still behind its cluster." }))
-  const meet = ({ isOperator, key }: Caller): Effect.Effect<void, NoLeader | Overloaded> => {
+  const syncFor = ({ isOperator, key }: Caller): Effect.Effect<void, NoLeader | Overloaded> => {
     if (isOperator || (key === null ? isCurrent : access().holderOf(key) !== undefined)) return Effect.void
-    return Effect.flatMap(key === null ? catchUpOnce : catchUp, (hasCome) => hasCome ? Effect.void : isBehind)
+    return Effect.flatMap(key === null ? catchUpOnce : catchUp, (hasCaughtUp) => hasCaughtUp ? Effect.void : isBehind)
   }
-  return { isCurrent: () => isCurrent, meet }
+  return { isCurrent: () => isCurrent, syncFor }
 })

@@ -1,59 +1,53 @@
 /**
- * Decides whether a caller may do an operation. The node that gets the request decides, before it proposes anything.
- * Applied entries are never judged again, so members of different releases always have the same state.
+ * Authorization: decides whether a caller may perform an operation. The node that receives a request decides before it
+ * proposes anything. Log entries are never checked again, so members of different releases reach the same state.
  *
- * If a node does not know a key, it first catches up with the leader, because the key may be new.
+ * A node that does not know a key first catches up with the leader, because the key may be new.
  */
 import { Clock, Context, Effect, FiberSet, Layer, Stream } from "effect"
+import { accountsMax, keysMax } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { Rights } from "../../access/Rights.ts"
 import { Forbidden, type NotAllowed, Unauthenticated } from "../../api/LaterProblems.ts"
 import type { NoLeader, Overloaded } from "../../api/Problems.ts"
 import { ClusterKeys } from "../../node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
-import { type AuditEntry, callerFields, logAuditEntry } from "./Audit.ts"
+import { type AuditEntry, callerFields, logAuditEntry, makeDenialLog } from "./Audit.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
-import { makeMeeting } from "./CatchingUp.ts"
-import { LastUses } from "./LastUses.ts"
-import * as Lookout from "./Lookout.ts"
-import { makeNote } from "./NotedRefusals.ts"
+import { makeAccessSync } from "./CatchingUp.ts"
+import { makeRevocationWatcher } from "./Lookout.ts"
 import { Rates } from "./Rates.ts"
 import { isForAdministrators, lackingOf, type Operation, required } from "./Required.ts"
-import * as Standing from "./Standing.ts"
+import { permissionsOf, type Principal, principalOf } from "./Standing.ts"
 import { Strangers } from "./Strangers.ts"
 import * as Words from "./Words.ts"
 
-type Standing = Standing.Standing
-
 export class Guard extends Context.Service<Guard, {
-  /** Null if the caller may do this. `name` is that of a lock, or a beginning of names that ends in `*`. */
+  /** Returns the denial, or null if the operation is allowed. `name` is a lock name, or a prefix that ends in `*`. */
   readonly refusalOf: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null
   /**
-   * Whether this caller needs no guard, neither now nor later, except to administer access. So it is for callers
-   * without a key, at a node without a cluster key: its cluster can be closed only when the node has one.
+   * Whether the caller needs no checks, now or later, except to administer access. This applies to callers without a
+   * key on a node without a cluster key, because authentication cannot be enabled until that node has one.
    */
   readonly letsPass: (caller: Caller) => boolean
-  /** What the caller may do with locks; null if that is everything. */
+  /** The caller's lock permissions; null if they are unrestricted. */
   readonly rightsOf: (caller: Caller) => Rights | null
-  /** Why the caller may acquire nothing more for now; null if it may. Counts the acquire. */
+  /** Counts an acquire against the caller's rate limit. Returns the error if it exceeds the limit, or null. */
   readonly tooFast: (caller: Caller) => Overloaded | null
-  /**
-   * Calls `tell` once, as soon as the caller may do this no more: what goes on for long is given up then. The returned
-   * function ends that.
-   */
+  /** Calls `onDenied` once, when the operation is no longer allowed. Returns a function that stops watching. */
   readonly onRefused: (
     caller: Caller,
     operation: Operation,
     name: string | undefined,
-    tell: (refusal: NotAllowed) => void
+    onDenied: (denial: NotAllowed) => void
   ) => () => void
-  /** When the key of this hash was last used at this node, in milliseconds of Unix time. */
+  /** When this node last saw the key with this hash, in Unix milliseconds. Not persisted across restarts. */
   readonly lastUseOf: (key: string) => number | null
-  /** Writes into the log what the caller has done: see `Audit.ts`. */
-  readonly tell: (caller: Caller, act: AuditEntry) => void
-  /** Who has come without a key. Null where a node has no cluster key, so that there can be no other callers. */
+  /** Writes an entry to the audit log: see `Audit.ts`. */
+  readonly tell: (caller: Caller, entry: AuditEntry) => void
+  /** The callers without a key. Null on a node without a cluster key, which has no other callers. */
   readonly strangers: () => Strangers | null
-  /** If this node does not know the key, waits until it knows all keys that were made before. */
+  /** If this node does not know the caller's key, waits until it knows all keys issued so far. */
   readonly meet: (caller: Caller) => Effect.Effect<void, NoLeader | Overloaded>
 }>()("server/access/Guard") {
   static readonly layer = Layer.effect(Guard, Effect.suspend(() => make))
@@ -64,79 +58,85 @@ const make = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const now = () => clock.currentTimeMillisUnsafe()
   const hasKey = (yield* ClusterKeys) !== null
-  const strangers = hasKey ? new Strangers(now) : null
-  const rates = new Rates(now)
-  const uses = new LastUses()
-  const note = yield* makeNote(access)
-  const { isCurrent, meet } = yield* makeMeeting(hasKey)
+  const unauthenticated = hasKey ? new Strangers(now) : null
+  const rateLimiter = new Rates(now)
+  const lastUses = new Map<string, number>()
+  const logDenial = yield* makeDenialLog(access)
+  const { isCurrent, syncFor } = yield* makeAccessSync(hasKey)
   const run = yield* FiberSet.makeRuntime()
-  const standingOf = (caller: Caller): Standing => {
+  const resolve = (caller: Caller): Principal => {
     const table = access()
     const isOpen = !table.isClosed && (hasKey ? isCurrent() : !needsKey())
-    return Standing.standingOf(caller, { table, isOpen, now })
+    return principalOf(caller, { table, isOpen, now })
   }
-  const letsPass = (caller: Caller) => !hasKey && standingOf(caller)._tag === "Guest"
-  const judge: Guard["Service"]["refusalOf"] = (caller, operation, name) => {
-    const standing = standingOf(caller)
-    if (standing._tag === "Guest" || standing._tag === "Stranger") strangers?.note(caller.from, operation, name)
-    else if (standing._tag === "Account") uses.note(caller.key!, now())
-    return refusalFor(standing, access(), operation, name, caller)
+  const recordUse = (key: string): void => {
+    // Only valid keys are recorded, but revoked ones accumulate.
+    if (lastUses.size >= accountsMax * keysMax && !lastUses.has(key)) lastUses.clear()
+    lastUses.set(key, now())
+  }
+  const letsPass = (caller: Caller) => !hasKey && resolve(caller)._tag === "Guest"
+  const check: Guard["Service"]["refusalOf"] = (caller, operation, name) => {
+    const principal = resolve(caller)
+    const { _tag } = principal
+    if (_tag === "Guest" || _tag === "Anonymous") unauthenticated?.record(caller.from, operation, name)
+    else if (_tag === "Account") recordUse(caller.key!)
+    return denialFor(principal, access(), operation, name, caller)
   }
   return Guard.of({
     refusalOf: (caller, operation, name) => {
-      const refusal = judge(caller, operation, name)
-      if (refusal !== null) note(caller, operation, name, refusal)
-      return refusal
+      const denial = check(caller, operation, name)
+      if (denial !== null) logDenial(caller, operation, name, denial)
+      return denial
     },
     letsPass,
-    rightsOf: (caller) => Standing.rightsIn(standingOf(caller), access()),
+    rightsOf: (caller) => permissionsOf(resolve(caller), access()),
     tooFast: (caller) => {
-      const standing = standingOf(caller)
-      return "account" in standing && standing.account !== undefined ? rates.refusalOf(standing.account) : null
+      const principal = resolve(caller)
+      return "account" in principal && principal.account !== undefined ? rateLimiter.take(principal.account) : null
     },
-    onRefused: yield* Lookout.make(access, judge),
-    tell: (caller, act) => void run(logAuditEntry(callerFields(access(), caller), act)),
-    lastUseOf: (key) => uses.of(key),
-    strangers: () => strangers,
-    meet: (caller) => letsPass(caller) ? Effect.void : meet(caller)
+    onRefused: yield* makeRevocationWatcher(access, check),
+    tell: (caller, entry) => void run(logAuditEntry(callerFields(access(), caller), entry)),
+    lastUseOf: (key) => lastUses.get(key) ?? null,
+    strangers: () => unauthenticated,
+    meet: (caller) => letsPass(caller) ? Effect.void : syncFor(caller)
   })
 })
 
-const refusalFor = (
-  standing: Standing,
+const denialFor = (
+  principal: Principal,
   table: AccessTable,
   operation: Operation,
   name: string | undefined,
   { needsAdminKey, needsKey }: Caller
 ): NotAllowed | null => {
-  const right = required[operation]
-  switch (standing._tag) {
+  const permission = required[operation]
+  switch (principal._tag) {
     case "Operator":
       return null
-    case "BadKey":
-      return new Unauthenticated({ detail: standing.detail })
+    case "InvalidKey":
+      return new Unauthenticated({ detail: principal.detail })
     case "Account": {
-      const { account } = standing
-      const lacking = lackingOf(table.rightsOf(account), right, name)
-      return lacking && new Forbidden({ detail: Words.forbidden(account.name, account.may, lacking) })
+      const { account } = principal
+      const missing = lackingOf(table.rightsOf(account), permission, name)
+      return missing && new Forbidden({ detail: Words.forbidden(account.name, account.may, missing) })
     }
     default: {
-      // Otherwise clients of an open cluster could make keys that stay valid when it is closed.
+      // Otherwise any client could issue keys that stay valid once authentication is enabled.
       if (isForAdministrators(operation)) {
         return new Unauthenticated({ detail: needsAdminKey ?? needsKey ?? Words.noAdminKey })
       }
-      if (standing._tag === "Guest") return null
-      const { account } = standing
+      if (principal._tag === "Guest") return null
+      const { account } = principal
       const isAllowed = account !== undefined &&
-        lackingOf(table.rightsOf(account), right === "own" ? "some acquire" : right, name) === null
+        lackingOf(table.rightsOf(account), permission === "own" ? "some acquire" : permission, name) === null
       return isAllowed ? null : new Unauthenticated({ detail: needsKey ?? Words.noKey })
     }
   }
 }
 
 /**
- * Runs the effect if the caller of this fiber may do the operation, and only for as long as it may: what still waits
- * for a leader or for a lock is then given up. Fails with the reason. Every endpoint has these errors besides its own.
+ * Runs the effect if the current caller may perform the operation, and interrupts it if the permission is lost. Every
+ * endpoint declares the resulting errors, so they do not appear in the type.
  */
 export const allowed = <A, E, R>(
   guard: Guard["Service"],
@@ -146,12 +146,12 @@ export const allowed = <A, E, R>(
 ): Effect.Effect<A, E, R> =>
   Effect.flatMap(CurrentCaller, (caller) => {
     if (guard.letsPass(caller) && !isForAdministrators(operation)) return effect
-    const refusal = guard.refusalOf(caller, operation, name)
-    if (refusal !== null) return Effect.fail(refusal) as Effect.Effect<never>
+    const denial = guard.refusalOf(caller, operation, name)
+    if (denial !== null) return Effect.fail(denial) as Effect.Effect<never>
     return Effect.raceFirst(effect, untilRefused(guard, caller, operation, name) as Effect.Effect<never>)
   })
 
-/** The same for a stream: it ends when its caller may do this no more. */
+/** Like `allowed`, and also fails the stream when the permission is lost. */
 export const allowedStream = <A, E, R, Failure>(
   guard: Guard["Service"],
   operation: Operation,
@@ -159,13 +159,11 @@ export const allowedStream = <A, E, R, Failure>(
   opened: Effect.Effect<Stream.Stream<A, E>, Failure, R>
 ): Effect.Effect<Stream.Stream<A, E>, Failure, R> =>
   Effect.flatMap(CurrentCaller, (caller) => {
-    const refused = untilRefused(guard, caller, operation, name) as Effect.Effect<never>
-    return allowed(guard, operation, name, Effect.map(opened, Stream.interruptWhen(refused)))
+    const denied = untilRefused(guard, caller, operation, name) as Effect.Effect<never>
+    return allowed(guard, operation, name, Effect.map(opened, Stream.interruptWhen(denied)))
   })
 
-/**
- * Fails as soon as the caller may do this no more. A caller that has ended its own right still hears that this is done.
- */
+/** Fails shortly after the caller loses the permission. */
 export const untilRefused = (
   guard: Guard["Service"],
   caller: Caller,
@@ -174,10 +172,10 @@ export const untilRefused = (
 ): Effect.Effect<never, NotAllowed> =>
   Effect.tapError(
     Effect.callback<never, NotAllowed>((resume) =>
-      Effect.sync(guard.onRefused(caller, operation, name, (refusal) => resume(Effect.fail(refusal))))
+      Effect.sync(guard.onRefused(caller, operation, name, (denial) => resume(Effect.fail(denial))))
     ),
-    () => Effect.sleep(answerMillis)
+    () => Effect.sleep(graceMillis)
   )
 
-/** How long an answer takes at most when this node has applied the change. */
-const answerMillis = 100
+/** Lets a caller that has revoked its own permission receive the response to that request. */
+const graceMillis = 100

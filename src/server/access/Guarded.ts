@@ -1,21 +1,24 @@
 /**
- * The services of a node for callers from outside. All ports get them only from here, so no request bypasses the guard
- * and the audit. `Required.ts` has the right that each operation needs.
+ * Wraps the node's services with the guard and the audit log. The ports get their services only from this layer,
+ * so no request bypasses either.
  */
 import { Context, Effect, Layer } from "effect"
+import type { AccessTable } from "../../access/AccessTable.ts"
+import type { Rights } from "../../access/Rights.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import type { AcquirePrimitives } from "../cluster/Acquiring.ts"
 import type { SessionOperation } from "../cluster/Performing.ts"
 import { ClusterAdmin } from "../ClusterAdmin.ts"
 import { ClusterStatus } from "../ClusterStatus.ts"
 import { ClusterView } from "../ClusterView.ts"
-import { Events } from "../Events.ts"
+import { type Audience, Events } from "../Events.ts"
+import type { WatcherQuota } from "../events/Places.ts"
 import { Locks } from "../Locks.ts"
 import { Metrics } from "../Metrics.ts"
 import { AccessAdmin } from "./AccessAdmin.ts"
 import { audited } from "./Audit.ts"
-import { allowed, allowedStream, Guard } from "./Guard.ts"
-import { eventsOf } from "./GuardedEvents.ts"
+import { accountOf, type Caller, CurrentCaller, isOnThisMachine } from "./Caller.ts"
+import { allowed, allowedStream, Guard, untilRefused } from "./Guard.ts"
 import * as GuardedLocks from "./GuardedLocks.ts"
 import { type Operation, required } from "./Required.ts"
 
@@ -41,36 +44,40 @@ required satisfies Record<OperationsOf<Services> | SessionOperation["_tag"], unk
 
 export const layer = Layer.effectContext(Effect.gen(function*() {
   const guard = yield* Guard
-  /** For operations that concern no lock. */
-  const only: Only = (operation, effect, about) =>
-    allowed(guard, operation, undefined, audited(guard, operation, effect, about))
+  /** For operations that involve no lock. */
+  const protect: Protect = (operation, effect, targetOf) =>
+    allowed(guard, operation, undefined, audited(guard, operation, effect, targetOf))
   return Context.make(Locks, yield* GuardedLocks.make).pipe(
-    Context.add(Events, eventsOf(guard, (yield* RaftNode).access, yield* Events)),
-    Context.add(ClusterAdmin, adminOf(guard, only, yield* ClusterAdmin)),
-    Context.add(ClusterStatus, statusOf(only, yield* ClusterStatus)),
-    Context.add(ClusterView, viewOf(only, yield* ClusterView)),
-    Context.add(AccessAdmin, accessOf(only, yield* AccessAdmin)),
-    Context.add(Metrics, { scrape: only("scrape", (yield* Metrics).scrape) })
+    Context.add(Events, guardEvents(guard, (yield* RaftNode).access, yield* Events)),
+    Context.add(ClusterAdmin, guardAdmin(guard, protect, yield* ClusterAdmin)),
+    Context.add(ClusterStatus, guardStatus(protect, yield* ClusterStatus)),
+    Context.add(ClusterView, guardView(protect, yield* ClusterView)),
+    Context.add(AccessAdmin, guardAccess(protect, yield* AccessAdmin)),
+    Context.add(Metrics, { scrape: protect("scrape", (yield* Metrics).scrape) })
   )
 }))
 
-type Only = <A, E, R>(
+type Protect = <A, E, R>(
   operation: Operation,
   effect: Effect.Effect<A, E, R>,
-  about?: (answer: A | undefined) => Readonly<Record<string, unknown>>
+  targetOf?: (result: A | undefined) => Readonly<Record<string, unknown>>
 ) => Effect.Effect<A, E, R>
 
-const adminOf = (
+const guardAdmin = (
   guard: Guard["Service"],
-  only: Only,
+  protect: Protect,
   admin: ClusterAdmin["Service"]
 ): ClusterAdmin["Service"] => ({
-  members: only("members", admin.members),
-  addMember: (member) => only("addMember", admin.addMember(member), () => ({ ...member })),
-  removeMember: (id) => only("removeMember", admin.removeMember(id), () => ({ nodeId: id })),
+  members: protect("members", admin.members),
+  addMember: (member) => protect("addMember", admin.addMember(member), () => ({ ...member })),
+  removeMember: (id) => protect("removeMember", admin.removeMember(id), () => ({ nodeId: id })),
   transferLeadership: (transfer) =>
-    only("transferLeadership", admin.transferLeadership(transfer), (now) => ({ nodeId: now?.leaderId ?? transfer.to })),
-  takeSnapshot: only("takeSnapshot", admin.takeSnapshot),
+    protect(
+      "transferLeadership",
+      admin.transferLeadership(transfer),
+      (now) => ({ nodeId: now?.leaderId ?? transfer.to })
+    ),
+  takeSnapshot: protect("takeSnapshot", admin.takeSnapshot),
   downloadSnapshot: allowedStream(
     guard,
     "downloadSnapshot",
@@ -79,30 +86,74 @@ const adminOf = (
   )
 })
 
-/** `unready` needs no right, because supervisors have no key; nor does `age`, which is a part of other answers. */
-const statusOf = (only: Only, status: ClusterStatus["Service"]): ClusterStatus["Service"] => ({
+/** `unready` is public, because supervisors have no key. So is `age`, which is only part of other responses. */
+const guardStatus = (protect: Protect, status: ClusterStatus["Service"]): ClusterStatus["Service"] => ({
   ...status,
-  status: only("status", status.status),
-  goesBackTo: only("goesBackTo", status.goesBackTo)
+  status: protect("status", status.status),
+  goesBackTo: protect("goesBackTo", status.goesBackTo)
 })
 
-const viewOf = (only: Only, view: ClusterView["Service"]): ClusterView["Service"] => ({
-  view: only("view", view.view),
-  overview: only("overview", view.overview),
-  viewPast: only("viewPast", view.viewPast),
-  overviewPast: only("overviewPast", view.overviewPast)
+const guardView = (protect: Protect, view: ClusterView["Service"]): ClusterView["Service"] => ({
+  view: protect("view", view.view),
+  overview: protect("overview", view.overview),
+  viewPast: protect("viewPast", view.viewPast),
+  overviewPast: protect("overviewPast", view.overviewPast)
 })
 
-const accessOf = (only: Only, access: AccessAdmin["Service"]): AccessAdmin["Service"] => ({
-  whoAmI: only("whoAmI", access.whoAmI),
-  accounts: only("accounts", access.accounts),
-  // The answer has the key itself, which belongs into no log.
+const guardAccess = (protect: Protect, access: AccessAdmin["Service"]): AccessAdmin["Service"] => ({
+  whoAmI: protect("whoAmI", access.whoAmI),
+  accounts: protect("accounts", access.accounts),
+  // The response contains the key itself, which must not be logged.
   makeKey: (key) =>
-    only("makeKey", access.makeKey(key), (made) => ({ ...key, ...(made && { id: made.id, endsAt: made.endsAt }) })),
-  setRights: (rights) => only("setRights", access.setRights(rights), () => ({ ...rights })),
-  revoke: (account, key, now) => only("revoke", access.revoke(account, key, now), () => ({ account, id: key, now })),
-  strangers: only("strangers", access.strangers),
-  acts: only("acts", access.acts),
-  closeAccess: only("closeAccess", access.closeAccess),
-  openAccess: only("openAccess", access.openAccess)
+    protect("makeKey", access.makeKey(key), (made) => ({ ...key, ...(made && { id: made.id, endsAt: made.endsAt }) })),
+  setRights: (rights) => protect("setRights", access.setRights(rights), () => ({ ...rights })),
+  revoke: (account, key, now) => protect("revoke", access.revoke(account, key, now), () => ({ account, id: key, now })),
+  strangers: protect("strangers", access.strangers),
+  acts: protect("acts", access.acts),
+  closeAccess: protect("closeAccess", access.closeAccess),
+  openAccess: protect("openAccess", access.openAccess)
 })
+
+/** Each watcher receives only the events of locks that it may read. */
+export const guardEvents = (
+  guard: Guard["Service"],
+  access: () => AccessTable,
+  events: Events["Service"]
+): Events["Service"] => ({
+  ...events,
+  watch: (options) =>
+    Effect.flatMap(CurrentCaller, (caller) => {
+      const scopes = scopesOf(guard, caller, options.prefix)
+      const [first = `${options.prefix}*`] = scopes()
+      // Every endpoint declares these errors.
+      const untilDenied = untilRefused(guard, caller, "watch", first) as Effect.Effect<never>
+      const audience: Audience = { scopes, untilDenied, quota: quotaOf(access(), caller) }
+      return allowed(guard, "watch", first, events.watch(options, audience))
+    })
+})
+
+/** Permissions may change while a stream is open. */
+const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): Audience["scopes"] => {
+  const scopesBy = (rights: Rights | null) => rights?.within("look", prefix) ?? [`${prefix}*`]
+  let rights = guard.rightsOf(caller)
+  let scopes = scopesBy(rights)
+  return () => {
+    const current = guard.rightsOf(caller)
+    if (current !== rights) scopes = scopesBy(rights = current)
+    return scopes
+  }
+}
+
+/**
+ * While authentication is disabled, callers without a key cannot be distinguished. Their addresses do not help, because
+ * many programs share the address of a proxy or container host. Among them, only local callers may use the reserve.
+ */
+const quotaOf = (access: AccessTable, caller: Caller): WatcherQuota => {
+  const name = accountOf(access, caller)
+  if (name === null && !access.isClosed) return { account: null, mayUseReserve: isOnThisMachine(caller.from) }
+  const account = access.account(name ?? "anonymous")
+  return {
+    account: name ?? "anonymous",
+    mayUseReserve: caller.isOperator || (account !== undefined && access.rightsOf(account).has("see"))
+  }
+}

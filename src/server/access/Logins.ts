@@ -1,9 +1,9 @@
 /**
- * The logins of browsers, which can send no header with some requests: a cookie that stands for an access key and for
- * twelve hours. It names account and key, which are looked up at each request, so a login ends with its key.
+ * Browser logins. A browser cannot add headers to some requests, so it gets a cookie that stands in for an access key
+ * for twelve hours. The cookie names the account and the key, which each request looks up, so it ends with the key.
  *
- * It is signed with what only nodes know: the hash of the key, which is in the replicated state, and the cluster key,
- * which is not. So every node knows the login, nothing is kept of it, and a stolen backup opens nothing.
+ * The cookie is signed with the key's hash, which is in the replicated state, and the cluster key, which is not. Every
+ * node can thus verify it without storing anything, and a stolen backup is not enough to forge one.
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { Buffer } from "node:buffer"
@@ -15,15 +15,15 @@ import { RaftNode } from "../../node/RaftNode.ts"
 export const loginMillis = 12 * 60 * 60 * 1_000
 
 export class Logins extends Context.Service<Logins, {
-  /** The cookie for a key, which is named by its hash. Null if the cluster does not know the key. */
+  /** Issues a cookie for the key with this hash. Null if the key is unknown. */
   readonly begin: (key: string) => Effect.Effect<string | null>
-  /** The hash of the key that a cookie stands for. Null if it is over, or none of ours. */
+  /** The hash of the cookie's key. Null if the cookie has expired or is invalid. */
   readonly keyOf: (cookie: string) => Effect.Effect<string | null>
 }>()("server/access/Logins") {
   static readonly layer = Layer.effect(Logins, Effect.suspend(() => make))
 }
 
-/** Nodes without a cluster key know nothing that is not in the state. */
+/** A node without a cluster key has no secret outside the replicated state. */
 const noSecrets = Effect.succeed([""])
 
 const make = Effect.gen(function*() {
@@ -50,8 +50,8 @@ const make = Effect.gen(function*() {
       if (!(Number(until) > clock.currentTimeMillisUnsafe())) return Effect.succeed(null)
       const keys = access().account(Buffer.from(account, "base64url").toString())?.keys ?? []
       return Effect.map(secrets, (all) => {
-        const isOurs = (key: string) => all.some((secret) => isSame(sign(secret, key, login), signature))
-        return keys.find((key) => idOf(key) === id && isOurs(key.hash))?.hash ?? null
+        const isSigned = (key: string) => all.some((secret) => isSame(sign(secret, key, login), signature))
+        return keys.find((key) => idOf(key) === id && isSigned(key.hash))?.hash ?? null
       })
     }
   })

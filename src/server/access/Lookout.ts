@@ -1,65 +1,64 @@
 /**
- * Looks after what callers have begun and what goes on: streams, waits, connections. When a key is revoked, its rights
- * change or the cluster is closed, each of them that is no longer allowed ends within half a second.
+ * Rechecks long-running operations: streams, waits and connections. When a key is revoked or expires, permissions
+ * change, or authentication is enabled, each operation that is no longer allowed ends within half a second.
  */
 import { Clock, Effect, FiberSet } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
 import { BriefMap } from "../../data/BriefMap.ts"
 import type { Caller } from "./Caller.ts"
-import type { Guard } from "./Guard.ts"
 import type { Operation } from "./Required.ts"
 
-interface Watched {
-  readonly refusal: () => NotAllowed | null
-  readonly tell: (refusal: NotAllowed) => void
+interface Watch {
+  readonly check: () => NotAllowed | null
+  readonly onDenied: (denial: NotAllowed) => void
   readonly endsAt: number
-  /** After how many changes of the access table the caller was still allowed. */
-  allowedAfter: number
+  /** The access table's change count at the last check. */
+  checkedAt: number
 }
 
-const lookMillis = 400
+const intervalMillis = 400
 
-/** One fiber looks for all, as long as there is something to look after. */
-export const make = Effect.fnUntraced(function*(
+/** One fiber checks all operations, and runs only while there are any. */
+export const makeRevocationWatcher = Effect.fnUntraced(function*(
   access: () => AccessTable,
-  refusalOf: Guard["Service"]["refusalOf"]
+  check: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null
 ) {
   const run = yield* FiberSet.makeRuntime()
   const clock = yield* Clock.Clock
-  const watched = new BriefMap<Watched, true>()
-  let isLooking = false
-  const look = (): Effect.Effect<void> =>
+  const watches = new BriefMap<Watch, true>()
+  let isRunning = false
+  const checkAll = (): Effect.Effect<void> =>
     Effect.suspend(() => {
       const { changes } = access()
       const now = clock.currentTimeMillisUnsafe()
-      // A cluster without keys refuses nobody. There may be very many waits, and their callers seldom change.
-      for (const one of changes === 0 ? [] : watched.keys()) {
-        if (one.allowedAfter === changes && now < one.endsAt) continue
-        one.allowedAfter = changes
-        const refusal = one.refusal()
-        if (refusal !== null) one.tell(refusal)
+      // A cluster without keys denies nothing. There may be very many waiters, and permissions rarely change.
+      for (const watch of changes === 0 ? [] : watches.keys()) {
+        if (watch.checkedAt === changes && now < watch.endsAt) continue
+        watch.checkedAt = changes
+        const denial = watch.check()
+        if (denial !== null) watch.onDenied(denial)
       }
-      isLooking = watched.size > 0
-      return isLooking ? Effect.delay(look(), lookMillis) : Effect.void
+      isRunning = watches.size > 0
+      return isRunning ? Effect.delay(checkAll(), intervalMillis) : Effect.void
     })
   return (
     caller: Caller,
     operation: Operation,
     name: string | undefined,
-    tell: (refusal: NotAllowed) => void
+    onDenied: (denial: NotAllowed) => void
   ): () => void => {
-    const one: Watched = {
-      refusal: () => refusalOf(caller, operation, name),
-      tell: (refusal) => {
-        if (watched.delete(one)) tell(refusal)
+    const watch: Watch = {
+      check: () => check(caller, operation, name),
+      onDenied: (denial) => {
+        if (watches.delete(watch)) onDenied(denial)
       },
       endsAt: (caller.key === null ? null : access().holderOf(caller.key)?.key.endsAt) ?? Infinity,
-      allowedAfter: -1
+      checkedAt: -1
     }
-    watched.set(one, true)
-    if (!isLooking) run(Effect.delay(look(), lookMillis))
-    isLooking = true
-    return () => void watched.delete(one)
+    watches.set(watch, true)
+    if (!isRunning) run(Effect.delay(checkAll(), intervalMillis))
+    isRunning = true
+    return () => void watches.delete(watch)
   }
 })

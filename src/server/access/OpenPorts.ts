@@ -1,6 +1,6 @@
 /**
- * Warns when the cluster is open and this node listens beyond its own machine. A cluster key alone does not close a
- * cluster, so this goes by the state and not by the settings. The settings warn of a node without a key.
+ * Warns when authentication is disabled and this node listens on a non-loopback address. A cluster key alone does not
+ * enable authentication, so this checks the replicated state. The settings warn about a node without a cluster key.
  */
 import { Effect, Layer } from "effect"
 import { isLoopback } from "../../node/config/Warnings.ts"
@@ -9,26 +9,26 @@ import { NodeConfig } from "../../node/NodeConfig.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterStatus } from "../ClusterStatus.ts"
 
-/** Tells it once, and again if somebody closes and opens the cluster. */
+/** Warns once, and again each time authentication is disabled. */
 export const layer = Layer.effectDiscard(Effect.gen(function*() {
   const { host } = yield* NodeConfig
   if (isLoopback(host) || (yield* ClusterKeys) === null) return
   const { access } = yield* RaftNode
   const { unready } = yield* ClusterStatus
-  let isTold = false
-  const look = Effect.map(unready, (why) => {
-    // A node that is behind may take a closed cluster for an open one.
-    if (why !== null) return false
-    const wasTold = isTold
-    isTold = !access().isClosed
-    return isTold && !wasTold
+  let hasWarned = false
+  const shouldWarn = Effect.map(unready, (reason) => {
+    // A lagging node may not know yet that authentication is enabled.
+    if (reason !== null) return false
+    const hadWarned = hasWarned
+    hasWarned = !access().isClosed
+    return hasWarned && !hadWarned
   })
   const warning = Effect.logWarning(
-    "The cluster is open: everybody who reaches these ports can use the locks without a key. To close it: " +
-      "holdfast access close"
+    "Authentication is disabled: anyone who can reach these ports can use the locks without a key. Run holdfast " +
+      "auth enable to require one"
   )
-  const tell = Effect.flatMap(look, (isNews) => isNews ? warning : Effect.void)
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(tell, Effect.sleep(pauseMillis))))
+  const check = Effect.flatMap(shouldWarn, (should) => should ? warning : Effect.void)
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(check, Effect.sleep(intervalMillis))))
 }))
 
-const pauseMillis = 2_000
+const intervalMillis = 2_000

@@ -1,18 +1,16 @@
 /**
- * How many acquires a second this node takes from an account that has such a limit: that many at once, and then each
- * as its time comes.
+ * Enforces the acquire rate limit of accounts on this node, with a token bucket that holds one second's worth.
  */
 import { type Account, accountsMax } from "../../access/AccessState.ts"
 import { Overloaded } from "../../api/Problems.ts"
 
-interface Rate {
-  /** Acquires that it may make now. */
-  left: number
+interface Bucket {
+  tokens: number
   at: number
 }
 
 export class Rates {
-  readonly #byAccount = new Map<string, Rate>()
+  readonly #byAccount = new Map<string, Bucket>()
   readonly #now: () => number
 
   /** `now` is in milliseconds. */
@@ -20,23 +18,23 @@ export class Rates {
     this.#now = now
   }
 
-  /** Counts an acquire of the account; or says why it is one too many. */
-  refusalOf({ limits, name }: Account): Overloaded | null {
+  /** Counts one acquire. Returns the error if it exceeds the limit, or null. */
+  take({ limits, name }: Account): Overloaded | null {
     const max = limits?.rate
     if (max === undefined) return null
     const now = this.#now()
-    // A caller that has been forgotten begins with a full second again.
+    // An evicted account starts again with a full bucket.
     if (this.#byAccount.size >= accountsMax && !this.#byAccount.has(name)) this.#byAccount.clear()
-    const rate = this.#byAccount.get(name) ?? { left: max, at: now }
-    this.#byAccount.set(name, rate)
-    rate.left = Math.min(max, rate.left + Math.max(0, now - rate.at) * max / 1_000)
-    rate.at = now
-    if (rate.left < 1) return new Overloaded({ detail: detailOf(name, max) })
-    rate.left -= 1
+    const bucket = this.#byAccount.get(name) ?? { tokens: max, at: now }
+    this.#byAccount.set(name, bucket)
+    bucket.tokens = Math.min(max, bucket.tokens + Math.max(0, now - bucket.at) * max / 1_000)
+    bucket.at = now
+    if (bucket.tokens < 1) return new Overloaded({ detail: detailOf(name, max) })
+    bucket.tokens -= 1
     return null
   }
 }
 
 const detailOf = (account: string, max: number): string =>
-  `${account} has reached its limit of rate: ${max} acquires a second at each node. ` +
-  `To allow more: holdfast key may ${account} RIGHT… --rate N`
+  `${account} has reached its rate limit of ${max} acquires per second on each node. ` +
+  `To raise it: holdfast key set-permissions ${account} PERMISSION… --rate N`

@@ -1,14 +1,13 @@
 /**
- * Who a caller is to this cluster, and so what it may do. There are these callers, and no others:
+ * Resolves a caller's credentials to a principal, which determines its permissions.
  *
- * | caller | may |
- * | --- | --- |
- * | has shown the cluster key | everything |
- * | has a valid access key | what its account may |
- * | has a key that has ended, was revoked or is unknown | nothing |
- * | has sent its key where others can read it | nothing |
- * | has no key, and the cluster is open | everything but administer access |
- * | has no key, and the cluster is closed | what the account `anonymous` may, if there is one |
+ * | credentials | principal | permissions |
+ * | --- | --- | --- |
+ * | the cluster key | `Operator` | all |
+ * | a valid access key | `Account` | those of its account |
+ * | an expired, revoked or unknown key, or one sent in plaintext | `InvalidKey` | none |
+ * | none, and authentication is disabled | `Guest` | all except access administration |
+ * | none, and authentication is enabled | `Anonymous` | those of the account `anonymous`, if it exists |
  */
 import { type Account, anonymous } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
@@ -16,50 +15,52 @@ import { Rights } from "../../access/Rights.ts"
 import type { Caller } from "./Caller.ts"
 import * as Words from "./Words.ts"
 
-export type Standing =
+export type Principal =
   | { readonly _tag: "Operator" }
   | { readonly _tag: "Guest" }
   | { readonly _tag: "Account"; readonly account: Account }
-  | { readonly _tag: "Stranger"; readonly account: Account | undefined }
-  /** The key counts for nothing, and `detail` says why. */
-  | { readonly _tag: "BadKey"; readonly detail: string }
+  | { readonly _tag: "Anonymous"; readonly account: Account | undefined }
+  | { readonly _tag: "InvalidKey"; readonly detail: string }
 
-export interface Ground {
+interface AccessContext {
   readonly table: AccessTable
-  /** Whether callers without a key are let in. */
+  /** Whether callers without a key are admitted. */
   readonly isOpen: boolean
-  /** By the clock of this node, which decides whether a key has ended. */
+  /** This node's clock, which decides whether a key has expired. */
   readonly now: () => number
 }
 
-export const standingOf = ({ isOperator, isPrivate, key }: Caller, { isOpen, now, table }: Ground): Standing => {
+export const principalOf = (
+  { isOperator, isPrivate, key }: Caller,
+  { isOpen, now, table }: AccessContext
+): Principal => {
   if (isOperator) return operator
   if (key === null) {
     const account = table.account(anonymous)
-    return isOpen && account === undefined ? guest : { _tag: "Stranger", account }
+    return isOpen && account === undefined ? guest : { _tag: "Anonymous", account }
   }
-  if (!isPrivate) return badKey(Words.readOnItsWay)
+  if (!isPrivate) return invalidKey(Words.sentInPlaintext)
   const holder = table.holderOf(key)
   if (holder === undefined) {
-    const act = table.revocationOf(key)
-    return badKey(act === undefined ? Words.noSuchKey : Words.revoked(act))
+    const revocation = table.revocationOf(key)
+    return invalidKey(revocation === undefined ? Words.unknownKey : Words.revoked(revocation))
   }
   const { account, key: { endsAt } } = holder
   return endsAt !== null && endsAt <= now()
-    ? badKey(Words.ended(account.name, endsAt))
+    ? invalidKey(Words.expired(account.name, endsAt))
     : { _tag: "Account", account }
 }
 
-const operator: Standing = { _tag: "Operator" }
-const guest: Standing = { _tag: "Guest" }
-const badKey = (detail: string): Standing => ({ _tag: "BadKey", detail })
+const operator: Principal = { _tag: "Operator" }
+const guest: Principal = { _tag: "Guest" }
+const invalidKey = (detail: string): Principal => ({ _tag: "InvalidKey", detail })
 
-/** What the caller may do with locks; null if that is everything. */
-export const rightsIn = (standing: Standing, table: AccessTable): Rights | null => {
-  if (standing._tag === "Operator" || standing._tag === "Guest") return null
-  const account = standing._tag === "BadKey" ? undefined : standing.account
-  const rights = account === undefined ? nothing : table.rightsOf(account)
+/** The principal's lock permissions; null if they are unrestricted. */
+export const permissionsOf = (principal: Principal, table: AccessTable): Rights | null => {
+  if (principal._tag === "Operator" || principal._tag === "Guest") return null
+  const account = principal._tag === "InvalidKey" ? undefined : principal.account
+  const rights = account === undefined ? none : table.rightsOf(account)
   return rights.allowsAll("free", "") ? null : rights
 }
 
-const nothing = new Rights([])
+const none = new Rights([])

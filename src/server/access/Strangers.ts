@@ -1,23 +1,23 @@
 /**
- * Who comes to this node without a key, and which rights a key would have to give them: so that an operator knows whom
- * to give one before the cluster is closed.
+ * Records this node's callers without a key and the permissions that they use, so that an operator can issue keys to
+ * them before enabling authentication.
  */
 import { rightTo } from "../../access/Proposing.ts"
 import { type Operation, required } from "./Required.ts"
 
 interface Seen {
-  /** As `key new --may` takes them. */
+  /** In the syntax of `key new --allow`. */
   readonly rights: Set<string>
   lastMillis: number
 }
 
-/** Strangers can be many, and ask for many names. */
+/** There may be very many callers and lock names. */
 const callersMax = 1_000
 const rightsMax = 64
 const pauseMillis = 1_000
 
 export class Strangers {
-  /** By address; who came last stands last. */
+  /** By address, with the most recent caller last. */
   readonly #seen = new Map<string, Seen>()
   readonly #now: () => number
   readonly sinceMillis: number
@@ -27,13 +27,13 @@ export class Strangers {
     this.sinceMillis = now()
   }
 
-  note(from: string, operation: Operation, name: string | undefined): void {
+  record(from: string, operation: Operation, name: string | undefined): void {
     if (from === "") return
     const right = rightFor(operation, name)
     if (right === null) return
     const now = this.#now()
     const seen = this.#seen.get(from) ?? { rights: new Set(), lastMillis: -Infinity }
-    // The same again is noted once a second, as there may be very much of it.
+    // Repeats are recorded at most once per second, because this runs for every request.
     const isKnown = seen.rights.has(right) || seen.rights.size === rightsMax
     if (isKnown && now - seen.lastMillis < pauseMillis) return
     seen.lastMillis = now
@@ -51,7 +51,7 @@ export class Strangers {
   }
 }
 
-/** Null for what any key may do, for what comes with an acquire, and for `admin`, which nobody gets unasked. */
+/** Null for what any key may do, for what an acquire implies, and for `admin`, which is never suggested. */
 const rightFor = (operation: Operation, name: string | undefined): string | null => {
   const right = required[operation]
   switch (right) {

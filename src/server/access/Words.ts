@@ -1,80 +1,76 @@
 /**
- * The messages for refused callers: why they may not do something, and what to do about it.
+ * The messages for denied requests. Each gives the cause and the remedy.
  */
 import type { Act } from "../../access/AccessState.ts"
 import { quoted, rightTo, someLock } from "../../access/Proposing.ts"
 import { includes, type LockKind, type Power } from "../../access/Rights.ts"
 import { wallTime } from "../WallTime.ts"
 
-export const noKey = "the cluster asks for a key: set HOLDFAST_KEY or HOLDFAST_KEY_FILE. An operator makes one with: " +
-  "holdfast key new NAME --may 'acquire:jobs/*'"
+const newKeyCommand = "holdfast key new NAME --allow 'acquire:jobs/*'"
+
+export const noKey = "the cluster requires a key: set HOLDFAST_KEY or HOLDFAST_KEY_FILE. An operator can create one " +
+  `with: ${newKeyCommand}`
 
 /** For HTTP requests without a key. */
-export const noHeader = "the cluster asks for a key: send it in the header `Authorization: Bearer KEY`, or let " +
-  "HOLDFAST_KEY hold it for Holdfast's own client. An operator makes one with: " +
-  "holdfast key new NAME --may 'acquire:jobs/*'"
+export const noHeader = "the cluster requires a key: send it in the header `Authorization: Bearer KEY`, or set " +
+  `HOLDFAST_KEY for Holdfast's own client. An operator can create one with: ${newKeyCommand}`
 
-export const noAdminHeader = "only an administrator may do this, even in an open cluster: send a key that may admin " +
-  "in the header `Authorization: Bearer KEY`"
+export const noAdminHeader = "only an administrator may do this, even while authentication is disabled: send a key " +
+  "with the admin permission in the header `Authorization: Bearer KEY`"
 
-/** For clients of etcd. */
-export const noUser = "the cluster asks for a key: set the user and its password, as in --user NAME:KEY. An operator " +
-  "makes the key with: holdfast key new NAME --may 'acquire:jobs/*'"
+/** For etcd clients. */
+export const noUser = "the cluster requires a key: set the user and password, as in --user NAME:KEY. An operator can " +
+  `create the key with: ${newKeyCommand}`
 
-/** For an HTTP request that has shown something like a key. */
-export const notAsKey = "the access key of this request is not where it belongs: it goes into the header " +
+/** For an HTTP request with a valid key in a malformed header. */
+export const misplacedKey = "the access key of this request is in the wrong format: send it in the header " +
   "`Authorization: Bearer KEY`, without quotes"
 
-export const slipIn = (fault: string): string => `the access key of this request ${fault}`
+export const malformedKey = (fault: string): string => `the access key of this request ${fault}`
 
-export const noAdminKey =
-  "only an administrator may do this, even in an open cluster: set HOLDFAST_CLUSTER_KEY_FILE, or " +
-  "HOLDFAST_KEY to a key that may admin"
+export const noAdminKey = "only an administrator may do this, even while authentication is disabled: set " +
+  "HOLDFAST_CLUSTER_KEY_FILE, or set HOLDFAST_KEY to a key with the admin permission"
 
-const needsClusterKey = "this takes the cluster key, and no access key will do: set HOLDFAST_CLUSTER_KEY_FILE"
+const needsClusterKey = "this requires the cluster key, and no access key is sufficient: set HOLDFAST_CLUSTER_KEY_FILE"
 
-export const readOnItsWay =
-  "this key came over a connection that others can read, so it has to be replaced: make another one with " +
-  "holdfast key new, and revoke this one. If a proxy in front of the node ends TLS, start the node with --plain-http " +
-  "proxied"
+export const sentInPlaintext =
+  "this key was sent over an unencrypted connection and must be replaced: create a new one with holdfast key new, " +
+  "and revoke this one. If a proxy in front of the node terminates TLS, start the node with --plain-http proxied"
 
-export const noSuchKey = "the cluster does not know this key. holdfast key list shows those that it knows"
+export const unknownKey = "the cluster does not know this key. holdfast key list shows the valid keys"
 
 export const revoked = ({ account, at, by }: Act): string =>
   `this key of ${account ?? "nobody"} was revoked on ${dayOf(at)} by ${by}`
 
-export const ended = (account: string, at: number): string =>
-  `this key of ${account} ended on ${dayOf(at)}. An operator makes a new one with: holdfast key new ${account}`
+export const expired = (account: string, at: number): string =>
+  `this key of ${account} expired on ${dayOf(at)}. An operator can create a new one with: holdfast key new ${account}`
 
 const dayOf = (at: number): string => wallTime(at)?.slice(0, 10) ?? "an unknown day"
 
-const kinds: Readonly<Record<LockKind, string>> = { look: "look at", acquire: "acquire", free: "free" }
-const doings: Readonly<Record<Power, string>> = {
-  see: "see the cluster",
+const lockActions: Readonly<Record<LockKind, string>> = { look: "read", acquire: "acquire", free: "force-release" }
+const clusterActions: Readonly<Record<Power, string>> = {
+  see: "read the cluster state",
   backup: "download a backup",
   operate: "operate the cluster",
   admin: "administer the cluster"
 }
 
-/**
- * What an account lacks: a right to a lock or to a beginning of names, the right to acquire any lock at all, a power,
- * or something that needs the cluster key.
- */
+/** A permission for a lock or prefix, permission to acquire some lock, a cluster permission, or the cluster key. */
 export type Lacking = { readonly kind: LockKind; readonly name: string } | "some acquire" | Power | "cluster key"
 
-export const forbidden = (account: string, may: ReadonlyArray<string>, lacking: Lacking): string => {
-  if (lacking === "cluster key") return needsClusterKey
-  const [does, right] = missing(lacking)
-  const has = may.length === 0 ? "no rights" : may.join(" ")
-  const refusal = `${account} may not ${does}: it has ${has}.`
-  if (right === null) return `${refusal} No right is for this lock alone, because its name has a * in it`
-  const kept = may.filter((one) => typeof lacking !== "string" || lacking === "some acquire" || !includes(lacking, one))
-  return `${refusal} To allow it: holdfast key may ${account} ${[...kept, right].map(quoted).join(" ")}`
+/** The message must end with the suggested permission: released clients replace it (see `forLock`). */
+export const forbidden = (account: string, may: ReadonlyArray<string>, missing: Lacking): string => {
+  if (missing === "cluster key") return needsClusterKey
+  const [action, permission] = describe(missing)
+  const denial = `${account} may not ${action}: it has ${may.length === 0 ? "no permissions" : may.join(" ")}.`
+  if (permission === null) return `${denial} No permission matches only this lock, because its name contains a *`
+  const kept = may.filter((one) => typeof missing !== "string" || missing === "some acquire" || !includes(missing, one))
+  return `${denial} To allow it: holdfast key set-permissions ${account} ${[...kept, permission].map(quoted).join(" ")}`
 }
 
-const missing = (lacking: Exclude<Lacking, "cluster key">): readonly [does: string, right: string | null] => {
-  if (lacking === "some acquire") return ["acquire any lock", someLock]
-  if (typeof lacking === "string") return [doings[lacking], lacking]
-  const { kind, name } = lacking
-  return [`${kinds[kind]} ${JSON.stringify(name)}`, rightTo(kind, name)]
+const describe = (missing: Exclude<Lacking, "cluster key">): readonly [action: string, permission: string | null] => {
+  if (missing === "some acquire") return ["acquire any lock", someLock]
+  if (typeof missing === "string") return [clusterActions[missing], missing]
+  const { kind, name } = missing
+  return [`${lockActions[kind]} ${JSON.stringify(name)}`, rightTo(kind, name)]
 }

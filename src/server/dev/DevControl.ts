@@ -1,13 +1,12 @@
 /**
- * The process of `holdfast dev` that runs this node, as far as the node may send it requests. Null if the node runs
- * in any other way.
+ * The control endpoint of the `holdfast dev` process that runs this node. Null for any other node.
  */
 import { Context } from "effect"
 
 export interface DevControl {
-  /** The address of that process, `host:port`, on this machine. */
+  /** A local `host:port`. */
   readonly address: string
-  /** Proves to that process that the request comes from one of its nodes. */
+  /** Authenticates the node to that process. */
   readonly token: string
 }
 

@@ -1,8 +1,7 @@
 /**
- * What the dashboard of `holdfast dev` can do to its cluster. Nodes that run in any other way do not have these
- * paths.
+ * The fault-injection routes for the dashboard of `holdfast dev`. Other nodes do not serve them.
  *
- * The node forwards requests about processes to `holdfast dev`. To cut a link, it asks the nodes at both ends.
+ * Requests about processes are forwarded to `holdfast dev`. A link is cut by the nodes at both of its ends.
  */
 import { Effect, Layer, Schema } from "effect"
 import {
@@ -34,24 +33,24 @@ export const routes = [
 const Link = Schema.Struct({ a: NodeId, b: NodeId, cut: Schema.Boolean })
 const Cut = Schema.Struct({ peer: NodeId, cut: Schema.Boolean })
 
-/** For requests to another node, which may be frozen. */
-const answerMillisMax = 2000
+/** The other node may be frozen. */
+const peerTimeoutMillis = 2000
 
-/** Our page sends valid bodies; other callers get a description of one. */
+/** The dashboard sends valid bodies, so other callers get only a brief error. */
 const bodyOf = <A>(schema: Schema.Codec<A, unknown>) =>
   Effect.mapError(
     HttpServerRequest.schemaBodyJson(schema),
-    () => new InvalidRequest({ field: "body", detail: "`body` must be JSON that names nodes, and says `cut`." })
+    () => new InvalidRequest({ field: "body", detail: "`body` must be a JSON object with node names and `cut`." })
   )
 
-type Answer<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
+type Handler<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
 
-/** To break a cluster takes what it takes to move its leader. */
+/** Injecting a fault requires the same permission as a leadership transfer. */
 const makeForOperators = Effect.gen(function*() {
   const authenticate = yield* Authenticate
   const guard = yield* Guard
-  return <E extends HttpServerRespondable.Respondable, R>(answer: Answer<E, R>) =>
-    authenticate(allowed(guard, "transferLeadership", undefined, answer)).pipe(
+  return <E extends HttpServerRespondable.Respondable, R>(handler: Handler<E, R>) =>
+    authenticate(allowed(guard, "transferLeadership", undefined, handler)).pipe(
       Effect.catch((problem) => HttpServerRespondable.toResponse(problem))
     )
 })
@@ -67,19 +66,19 @@ const makeRoutes = Effect.fnUntraced(function*({ address, token }: DevControl) {
   const { status } = yield* ClusterStatus
   const forOperators = yield* makeForOperators
 
-  /** Forwards the request to `holdfast dev` unchanged, and returns its answer. */
-  const passOn = (path: string) =>
+  /** Forwards the request to `holdfast dev` unchanged, and returns its response. */
+  const forward = (path: string) =>
     Effect.gen(function*() {
       const { method, text } = yield* HttpServerRequest.HttpServerRequest
       const request = HttpClientRequest.make(method === "POST" ? "POST" : "GET")(`http://${address}${path}`, {
         headers: { authorization: `Bearer ${token}` },
         ...(method === "POST" ? { body: HttpBody.text(yield* text, "application/json") } : {})
       })
-      const answer = yield* client.execute(request)
-      return HttpServerResponse.text(yield* answer.text, { status: answer.status, contentType: "application/json" })
+      const response = yield* client.execute(request)
+      return HttpServerResponse.text(yield* response.text, { status: response.status, contentType: "application/json" })
     }).pipe(
-      Effect.timeout(answerMillisMax * 10),
-      Effect.catch(() => Effect.succeed(failed("`holdfast dev` does not answer.")))
+      Effect.timeout(peerTimeoutMillis * 10),
+      Effect.catch(() => Effect.succeed(failed("`holdfast dev` is not responding.")))
     )
 
   const cutAt = (end: NodeId, peer: NodeId, cut: boolean) =>
@@ -88,17 +87,17 @@ const makeRoutes = Effect.fnUntraced(function*({ address, token }: DevControl) {
       if (end === nodeId) return cuts.set(peer, cut)
       const http = members.find((member) => member.nodeId === end)?.http
       if (!http) return
-      yield* peers.ask(http, HttpClientRequest.bodyJsonUnsafe(HttpClientRequest.post("/dev/cut"), { peer, cut }))
-    }).pipe(Effect.timeout(answerMillisMax), Effect.ignore)
+      yield* peers.send(http, HttpClientRequest.bodyJsonUnsafe(HttpClientRequest.post("/dev/cut"), { peer, cut }))
+    }).pipe(Effect.timeout(peerTimeoutMillis), Effect.ignore)
 
   return Layer.mergeAll(
-    HttpRouter.add("GET", "/dev/state", forOperators(passOn("/state"))),
-    HttpRouter.add("POST", "/dev/nodes", forOperators(passOn("/nodes"))),
+    HttpRouter.add("GET", "/dev/state", forOperators(forward("/state"))),
+    HttpRouter.add("POST", "/dev/nodes", forOperators(forward("/nodes"))),
     HttpRouter.add(
       "POST",
       "/dev/links",
       forOperators(Effect.flatMap(bodyOf(Link), ({ a, b, cut }) =>
-        // One end is enough to cut a link. To restore it both ends are needed, so a frozen end has to be asked again.
+        // One end suffices to cut a link. Restoring it takes both, so the request must be repeated for a frozen end.
         Effect.as(Effect.all([cutAt(a, b, cut), cutAt(b, a, cut)], { concurrency: 2 }), done)))
     ),
     HttpRouter.add(

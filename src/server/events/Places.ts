@@ -1,20 +1,19 @@
 /**
- * The places for watchers at a node. Each takes a socket and some memory, so their number is limited.
+ * Limits the number of watchers on a node, because each one uses a socket and some memory.
  *
- * No account can take them all: it has at most half of them. And some places are kept for those who look after the
- * cluster, so that they see what is wrong when all others are taken.
+ * One account may use at most half of the slots. A reserve lets operators diagnose the cluster when all other slots are
+ * taken.
  */
-export interface Seat {
-  /** Null for callers that cannot be told apart. They are many, so no share of theirs is limited. */
+export interface WatcherQuota {
+  /** Null for callers that cannot be distinguished. The per-account limit does not apply to them. */
   readonly account: string | null
-  /** Whether a kept place is for it too. */
-  readonly isKept: boolean
+  readonly mayUseReserve: boolean
 }
 
-const placesMax = 1_000
-const keptMax = 50
+const slotsMax = 1_000
+const reservedMax = 50
 
-class Part {
+class Pool {
   readonly #countMax: number
   readonly #taken = new Map<string | null, number>()
   #count = 0
@@ -23,38 +22,38 @@ class Part {
     this.#countMax = countMax
   }
 
-  hasRoom(account: string | null): boolean {
-    return this.#count < this.#countMax && (account === null || this.#of(account) < this.#countMax / 2)
+  hasCapacity(account: string | null): boolean {
+    return this.#count < this.#countMax && (account === null || this.#usedBy(account) < this.#countMax / 2)
   }
 
   take(account: string | null): () => void {
-    this.#move(account, 1)
-    return () => this.#move(account, -1)
+    this.#add(account, 1)
+    return () => this.#add(account, -1)
   }
 
-  #of(account: string | null): number {
+  #usedBy(account: string | null): number {
     return this.#taken.get(account) ?? 0
   }
 
-  #move(account: string | null, by: 1 | -1): void {
-    this.#count += by
-    const count = this.#of(account) + by
+  #add(account: string | null, delta: 1 | -1): void {
+    this.#count += delta
+    const count = this.#usedBy(account) + delta
     if (count === 0) this.#taken.delete(account)
     else this.#taken.set(account, count)
   }
 }
 
-export class Places {
-  readonly #forAll = new Part(placesMax)
-  readonly #kept = new Part(keptMax)
+export class WatcherLimits {
+  readonly #general = new Pool(slotsMax)
+  readonly #reserve = new Pool(reservedMax)
 
-  hasRoom({ account, isKept }: Seat): boolean {
-    return this.#forAll.hasRoom(account) || (isKept && this.#kept.hasRoom(account))
+  hasCapacity({ account, mayUseReserve }: WatcherQuota): boolean {
+    return this.#general.hasCapacity(account) || (mayUseReserve && this.#reserve.hasCapacity(account))
   }
 
-  /** Returns a function that gives the place back. */
-  take({ account, isKept }: Seat): () => void {
-    const part = isKept && !this.#forAll.hasRoom(account) ? this.#kept : this.#forAll
-    return part.take(account)
+  /** Returns a function that releases the slot. */
+  take({ account, mayUseReserve }: WatcherQuota): () => void {
+    const pool = mayUseReserve && !this.#general.hasCapacity(account) ? this.#reserve : this.#general
+    return pool.take(account)
   }
 }

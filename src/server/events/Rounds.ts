@@ -1,36 +1,36 @@
 /**
- * Serves all watchers of a node in rounds, beside the turns that answer requests.
+ * Delivers events to all watchers of a node in rounds, between the turns that serve requests.
  *
- * Watchers that have come equally far are told in one round, so what they get is made once. A new round begins at the
- * first event after a quiet time, but not within `paceMillis` of the last one: many events then go out together. The
- * node goes on with its requests after every few watchers.
+ * Watchers at the same position are served in the same round, so they share one batch. A round starts with the first
+ * event after an idle period, but no sooner than `paceMillis` after the previous one, which coalesces bursts. It yields
+ * after every few watchers.
  *
- * A watcher that does not ask for more is in no round and costs nothing.
+ * A watcher that has not requested a batch takes part in no round and costs nothing.
  */
 import { Clock, Context, Effect } from "effect"
 import { compare, type Position } from "../../node/EventLog.ts"
 import * as Alarm from "../../node/time/Alarm.ts"
 import type { Batch } from "./Batch.ts"
-import * as Reading from "./Reading.ts"
-import { begun, cutOff, deadlineOf, type Log, next, type Watcher } from "./Watching.ts"
+import { makeBatchReader } from "./Reading.ts"
+import { cutOff, deadlineOf, firstBatch, type Log, nextBatch, type Watcher } from "./Watching.ts"
 
-/** How long after a round the next one begins at the earliest. With 0 every event is told at once. */
+/** The minimum interval between rounds. With 0, every event is delivered immediately. */
 export const PaceMillis = Context.Reference<number>("server/events/PaceMillis", { defaultValue: () => 50 })
 
-/** How many watchers are told something before the node goes on with its requests. */
+/** How many watchers get a batch before the round yields. */
 const groupSize = 8
 
-type Hear = (batch: Batch) => void
+type OnBatch = (batch: Batch) => void
 
-export class Rounds {
+export class FanOut {
   readonly #log: Log
   readonly #now: () => number
   readonly #paceMillis: number
   /** Sets the time of the next round. */
   readonly #set: (atMillis: number) => void
-  readonly #waiting = new Map<Watcher, Hear>()
+  readonly #waiting = new Map<Watcher, OnBatch>()
   #dueAt = Infinity
-  /** Events up to here are for all. Later ones are for the next round. */
+  /** Events up to this position may be delivered. Later ones wait for the next round. */
   #released: Position
   #releasedAt = -Infinity
   #isListening = false
@@ -44,33 +44,33 @@ export class Rounds {
     this.#released = log.end
   }
 
-  /** Calls `hear` once with what the watcher hears next. The returned function ends the wait. */
-  ask(watcher: Watcher, hear: Hear): () => void {
-    watcher.askedAt = this.#now()
-    this.#waiting.set(watcher, hear)
-    if (this.#isStopping) this.#tell(watcher, cutOff(watcher, "stopping"))
-    else if (watcher.phase === "new") this.#tell(watcher, begun(watcher))
+  /** Calls `onBatch` once, with the watcher's next batch. Returns a function that cancels the request. */
+  request(watcher: Watcher, onBatch: OnBatch): () => void {
+    watcher.requestedAt = this.#now()
+    this.#waiting.set(watcher, onBatch)
+    if (this.#isStopping) this.#deliver(watcher, cutOff(watcher, "stopping"))
+    else if (watcher.phase === "new") this.#deliver(watcher, firstBatch(watcher))
     else this.#await(watcher)
     return () => void this.#waiting.delete(watcher)
   }
 
-  /** Tells all watchers that the node stops. */
+  /** Notifies all watchers that the node is stopping. */
   end(): void {
     this.#isStopping = true
-    for (const watcher of this.#waiting.keys()) this.#tell(watcher, cutOff(watcher, "stopping"))
+    for (const watcher of this.#waiting.keys()) this.#deliver(watcher, cutOff(watcher, "stopping"))
   }
 
   readonly round: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    // Not in the turn that has applied the events.
+    // Let the turn that applied the events finish first.
     yield* Effect.yieldNow
     this.#dueAt = Infinity
     this.#release()
-    const read = Reading.make(this.#log)
-    let told = 0
-    for (const watcher of [...this.#waiting.keys()].filter((watcher) => this.#isConcerned(watcher))) {
+    const read = makeBatchReader(this.#log)
+    let delivered = 0
+    for (const watcher of [...this.#waiting.keys()].filter((watcher) => this.#isDue(watcher))) {
       if (!this.#waiting.has(watcher)) continue
-      if (!this.#tell(watcher, next(watcher, this.#log, read, this.#now()))) continue
-      if ((told += 1) % groupSize === 0) yield* Effect.yieldNow
+      if (!this.#deliver(watcher, nextBatch(watcher, this.#log, read, this.#now()))) continue
+      if ((delivered += 1) % groupSize === 0) yield* Effect.yieldNow
     }
     for (const watcher of this.#waiting.keys()) this.#await(watcher)
   })
@@ -82,7 +82,7 @@ export class Rounds {
     this.#releasedAt = now
   }
 
-  #isConcerned(watcher: Watcher): boolean {
+  #isDue(watcher: Watcher): boolean {
     return this.#isBehind(watcher) || this.#now() >= deadlineOf(watcher, this.#log)
   }
 
@@ -90,11 +90,11 @@ export class Rounds {
     return compare(position, this.#released) < 0
   }
 
-  #tell(watcher: Watcher, batch: Batch | null): boolean {
-    const hear = this.#waiting.get(watcher)
-    if (batch === null || hear === undefined) return false
+  #deliver(watcher: Watcher, batch: Batch | null): boolean {
+    const onBatch = this.#waiting.get(watcher)
+    if (batch === null || onBatch === undefined) return false
     this.#waiting.delete(watcher)
-    hear(batch)
+    onBatch(batch)
     return true
   }
 
@@ -114,10 +114,10 @@ export class Rounds {
   }
 }
 
-export const make = Effect.fnUntraced(function*(log: Log) {
+export const makeFanOut = Effect.fnUntraced(function*(log: Log) {
   const clock = yield* Clock.Clock
   const now = () => Alarm.monotonicMillis(clock)
-  const rounds: Rounds = new Rounds(log, now, yield* PaceMillis, (atMillis) => alarm.set(atMillis))
-  const alarm = yield* Alarm.make(rounds.round)
-  return rounds
+  const fanOut: FanOut = new FanOut(log, now, yield* PaceMillis, (atMillis) => timer.set(atMillis))
+  const timer = yield* Alarm.make(fanOut.round)
+  return fanOut
 })

@@ -1,93 +1,87 @@
 /**
- * The way of one watcher through the events of a node, until the watcher falls behind or the node stops.
+ * One watcher's cursor in the node's event log. It advances until the watcher falls behind or the node stops.
  *
- * No event is left out silently. Missing events are reported as a gap. If the watcher has seen more than this node
- * has applied, it waits. After a quiet time the watcher gets its present position.
+ * No event is dropped silently: missing events are reported as a gap. A watcher that is ahead of this node waits. An
+ * idle watcher periodically receives its current position.
  */
 import type { WatchEvent } from "../../api/Events.ts"
 import { compare, type EventLog, type Position } from "../../node/EventLog.ts"
-import { type Batch, of } from "./Batch.ts"
-import type { Reading } from "./Reading.ts"
-import { idOf } from "./Telling.ts"
-import type { View } from "./View.ts"
+import { type Batch, batchOf, idOf } from "./Batch.ts"
+import type { BatchReader, View } from "./Reading.ts"
 
 export type Log = Pick<EventLog, "read" | "end" | "listen">
 
-/**
- * In the phases `new` and `resuming` a watcher has read nothing yet; `resuming` means that it came with the id of an
- * event.
- */
 export interface Watcher {
-  /** What it may hear at this moment. */
+  /** The current view, which follows the watcher's permissions. */
   readonly view: () => View
-  phase: "new" | "resuming" | "following" | "over"
+  /** In `new` and `resuming`, nothing has been read yet. `resuming` means that the client sent an event ID. */
+  phase: "new" | "resuming" | "following" | "ended"
   position: Position
   readonly isResumed: boolean
-  /** Since when it waits for more, in milliseconds of the monotonic clock. */
-  askedAt: number
+  /** When the watcher requested its next batch, in milliseconds of the monotonic clock. */
+  requestedAt: number
 }
 
-export const begin = (log: Log, view: () => View, after: Position | undefined): Watcher => ({
+/** Well within the idle timeouts of proxies. */
+const idleMillisMax = 15_000
+
+/** Far longer than a follower normally lags. */
+const aheadMillisMax = 5_000
+
+export const makeWatcher = (log: Log, view: () => View, after: Position | undefined): Watcher => ({
   view,
   phase: "new",
   position: after ?? log.end,
   isResumed: after !== undefined,
-  askedAt: 0
+  requestedAt: 0
 })
 
-/** When it hears something even if nothing happens. */
-export const deadlineOf = ({ askedAt, position }: Watcher, log: Log): number =>
-  askedAt + (compare(position, log.end) > 0 ? aheadMillisMax : quietMillisMax)
+/** When the watcher gets a batch even if there is no event. */
+export const deadlineOf = ({ position, requestedAt }: Watcher, log: Log): number =>
+  requestedAt + (compare(position, log.end) > 0 ? aheadMillisMax : idleMillisMax)
 
-/** The first that it hears: where it begins. */
-export const begun = (watcher: Watcher): Batch => {
+/** Reports the starting position. */
+export const firstBatch = (watcher: Watcher): Batch => {
   watcher.phase = watcher.isResumed ? "resuming" : "following"
-  return of(at(watcher.position))
+  return batchOf(at(watcher.position))
 }
 
-/** What the watcher hears now, if there is anything. Moves it behind that. */
-export const next = (watcher: Watcher, log: Log, read: Reading, now: number): Batch | null => {
+/** Returns the next batch, if there is one, and advances the watcher past it. */
+export const nextBatch = (watcher: Watcher, log: Log, read: BatchReader, now: number): Batch | null => {
   const isDue = now >= deadlineOf(watcher, log)
-  if (compare(watcher.position, log.end) > 0) return isDue ? giveUp(watcher, log) : null
+  if (compare(watcher.position, log.end) > 0) return isDue ? resetToEnd(watcher, log) : null
   const { phase, position } = watcher
-  const { batch, behind, missing, upTo } = read(watcher.view(), position)
+  const { batch, gapEnd, missing, upTo } = read(watcher.view(), position)
   if (missing === "forgotten" && phase === "following") return cutOff(watcher, "too-slow")
   watcher.phase = "following"
   watcher.position = upTo
-  if (missing !== null) return batch.after(gap(behind, position, missing))
+  if (missing !== null) return batch.prepend(gap(gapEnd, position, missing))
   if (batch.length > 0) return batch
-  return isDue ? of(at(upTo)) : null
+  return isDue ? batchOf(at(upTo)) : null
 }
 
-/** Its last event. */
+/** Ends the watcher, and returns its last batch. */
 export const cutOff = (watcher: Watcher, reason: "too-slow" | "stopping"): Batch => {
-  watcher.phase = "over"
-  return of({ id: idOf(watcher.position), event: "cut-off", data: { reason } })
+  watcher.phase = "ended"
+  return batchOf({ id: idOf(watcher.position), event: "cut-off", data: { reason } })
 }
 
 /**
- * The watcher has seen more than this node has applied. If it comes from a node that is ahead, this node will soon
- * catch up. If it comes from another cluster, or the cluster was restored from a backup, nothing is known about what
- * it missed.
+ * The watcher is still ahead of this node, which would have caught up with another member by now. Its position must
+ * come from another cluster, or from before a restore, so what it missed is unknown.
  */
-const giveUp = (watcher: Watcher, { end }: Log): Batch => {
+const resetToEnd = (watcher: Watcher, { end }: Log): Batch => {
   const { position } = watcher
   watcher.phase = "following"
   watcher.position = end
-  return of(gap(end, position, "unknown"))
+  return batchOf(gap(end, position, "unknown"))
 }
 
 const at = (position: Position): WatchEvent => ({ id: idOf(position), event: "at", data: {} })
 
-/** The stream continues with the first event after `behind`. */
-const gap = (behind: Position, after: Position, reason: "forgotten" | "snapshot" | "unknown"): WatchEvent => ({
-  id: idOf(behind),
+/** The stream continues with the first event after `end`. */
+const gap = (end: Position, after: Position, reason: "forgotten" | "snapshot" | "unknown"): WatchEvent => ({
+  id: idOf(end),
   event: "gap",
   data: { after: idOf(after), reason }
 })
-
-/** Well within the idle timeouts of proxies. */
-const quietMillisMax = 15_000
-
-/** Far longer than a follower is normally behind. */
-const aheadMillisMax = 5_000

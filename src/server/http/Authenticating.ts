@@ -1,6 +1,6 @@
 /**
- * Finds out who sends an HTTP request: by its access key, or else by the login of a browser. Without either the caller
- * is nobody. So is the bearer of another kind of token, which a proxy may have added.
+ * Identifies the caller of an HTTP request by its access key, or else by its login cookie. A request with neither is
+ * unauthenticated, and so is one with another kind of bearer token, which a proxy may have added.
  */
 import { Context, Effect, Layer, Result } from "effect"
 import { HttpServerRequest } from "effect/http"
@@ -12,7 +12,6 @@ import { CurrentCaller, makeCallerOf, PlainHttp } from "../access/Caller.ts"
 import { Guard } from "../access/Guard.ts"
 import { Logins } from "../access/Logins.ts"
 import * as Words from "../access/Words.ts"
-import { forwardedProtocol } from "./Forwarded.ts"
 
 const makeAuthenticate = Effect.gen(function*() {
   const plainHttp = yield* PlainHttp
@@ -25,22 +24,22 @@ const makeAuthenticate = Effect.gen(function*() {
   const callerOf = yield* makeCallerOf
   const keyOf = (cookie: string) =>
     Effect.flatMap(logins.keyOf(cookie), (key) =>
-      // The key may have been made a moment ago, and not be known here yet.
+      // The key may be so new that this node does not know it yet.
       key === null
         ? Effect.andThen(guard.meet({ ...unknown, key: cookie }), logins.keyOf(cookie))
         : Effect.succeed(key))
   return <A, E, R>(handle: Effect.Effect<A, E, R>) =>
     Effect.gen(function*() {
       const { cookies, headers, source } = yield* HttpServerRequest.HttpServerRequest
-      const { authorization, [keyHeader]: beside } = headers
-      const shown = (authorization && keyIn(authorization)) || (beside ? hashIn(beside) : null)
+      const { authorization, [keyHeader]: alternative } = headers
+      const sent = (authorization && keyIn(authorization)) || (alternative ? hashIn(alternative) : null)
       const cookie = cookies[cookieName]
-      const key = shown ?? (cookie === undefined ? null : yield* keyOf(cookie))
-      const proven = provenBy((source as IncomingMessage).socket)
-      const protocol = key === null || proven.isEncrypted ? "direct" : forwardedProtocol(headers)
-      const asks = callerOf(proven, key, protocol === "plain" || (protocol === "unknown" && plainHttp === "strict"))
-      if (protocol === "unknown" && plainHttp === "loopback" && asks.isPrivate) yield* warnOfProxy
-      const caller = key === null ? { ...asks, ...(authorization ? wordsFor(authorization) : unasked) } : asks
+      const key = sent ?? (cookie === undefined ? null : yield* keyOf(cookie))
+      const identity = provenBy((source as IncomingMessage).socket)
+      const protocol = key === null || identity.isEncrypted ? "direct" : forwardedProtocol(headers)
+      const base = callerOf(identity, key, protocol === "plain" || (protocol === "unknown" && plainHttp === "strict"))
+      if (protocol === "unknown" && plainHttp === "loopback" && base.isPrivate) yield* warnOfProxy
+      const caller = key === null ? { ...base, ...(authorization ? messagesFor(authorization) : noKeyMessages) } : base
       yield* guard.meet(caller)
       return yield* Effect.provideService(handle, CurrentCaller, caller)
     })
@@ -52,15 +51,14 @@ const keyIn = (authorization: string): string | null => hashIn(/^Bearer +(\S+)$/
 
 const hashIn = (text: string): string | null => Result.match(parse(text), { onSuccess: hashOf, onFailure: () => null })
 
-/** For who has sent no `Authorization`. */
-const unasked = { needsKey: Words.noHeader, needsAdminKey: Words.noAdminHeader }
+const noKeyMessages = { needsKey: Words.noHeader, needsAdminKey: Words.noAdminHeader }
 
-/** What is wrong with a key that is none. People lose a character of it, or put quotes around it. */
-const wordsFor = (authorization: string) => {
-  const [shown] = /hfk_[^\s"']*/.exec(authorization) ?? []
-  if (shown === undefined) return unasked
-  const slip = Result.match(parse(shown), { onSuccess: () => Words.notAsKey, onFailure: Words.slipIn })
-  return { needsKey: slip, needsAdminKey: slip }
+/** Explains a header that resembles a key. Users often drop a character or add quotes. */
+const messagesFor = (authorization: string) => {
+  const [text] = /hfk_[^\s"']*/.exec(authorization) ?? []
+  if (text === undefined) return noKeyMessages
+  const message = Result.match(parse(text), { onSuccess: () => Words.misplacedKey, onFailure: Words.malformedKey })
+  return { needsKey: message, needsAdminKey: message }
 }
 
 /** Runs a handler as the caller that sent the request. */
@@ -71,3 +69,23 @@ export class Authenticate
 }
 
 export const layer = Layer.provide(Layer.effect(Authentication, Authenticate), Authenticate.layer)
+
+type Headers = Readonly<Record<string, string | undefined>>
+
+const proxyHeaders = ["forwarded", "x-forwarded-for", "x-forwarded-proto", "via"]
+
+/**
+ * How the request reached a proxy in front of the node, which the connection does not reveal for a local proxy such as
+ * a sidecar. `unknown` if a proxy reports no protocol, `plain` if any proxy reports one without TLS, and `direct` if
+ * there is no sign of a proxy.
+ */
+const forwardedProtocol = (headers: Headers): "direct" | "tls" | "plain" | "unknown" => {
+  if (proxyHeaders.every((name) => headers[name] === undefined)) return "direct"
+  const { forwarded = "", "x-forwarded-proto": listed = "" } = headers
+  const protocols = [
+    ...listed.split(","),
+    ...[...forwarded.matchAll(/proto="?(\w+)/gi)].map(([, protocol = ""]) => protocol)
+  ].map((protocol) => protocol.trim().toLowerCase()).filter((protocol) => protocol !== "")
+  if (protocols.length === 0) return "unknown"
+  return protocols.every((protocol) => protocol === "https" || protocol === "wss") ? "tls" : "plain"
+}

@@ -1,23 +1,22 @@
 /**
- * The text of a request body. It removes what some programs add to JSON, and describes what is wrong with a text that
- * is not JSON.
+ * Preprocesses a request body: removes unset fields, and diagnoses invalid encodings and JSON syntax errors.
  *
- * UTF-16 is refused by name: JSON is sent as UTF-8 (RFC 8259 §8.1), and a decoder that repairs bytes could make two
- * owners equal.
+ * UTF-16 is rejected explicitly. JSON must be UTF-8 (RFC 8259 §8.1), and a decoder that replaced invalid bytes could
+ * make two different owners equal.
  */
 import { isUtf8 } from "node:buffer"
 import { withoutUnset, type Zeros } from "./Unset.ts"
 
-/** What is wrong with the encoding, to be read after "`body`"; null if it is UTF-8. */
+/** Completes a sentence that starts with "`body`". Null if the bytes are valid UTF-8. */
 export const encodingFault = (bytes: Uint8Array): string | null => {
   const [first, second] = bytes
   const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff) ||
     (bytes.length > 1 && (first === 0) !== (second === 0))
   if (isUtf16) return "is UTF-16"
-  return isUtf8(bytes) ? null : "has bytes that are no UTF-8"
+  return isUtf8(bytes) ? null : "is not valid UTF-8"
 }
 
-/** The same JSON without the fields that are not set. A text that is not JSON is returned unchanged. */
+/** Removes the unset fields. Invalid JSON is returned unchanged. */
 export const withoutUnsetIn = (text: string, zeros: Zeros): string => {
   if (!/null|""|\b0\b/.test(text)) return text
   const value = parse(text)
@@ -34,15 +33,12 @@ const parse = (text: string): unknown => {
   }
 }
 
-/**
- * Why a text is not JSON, to be read after "is no JSON"; empty if there is no short name for it. It repeats nothing
- * of the text.
- */
+/** A suffix for "is not JSON" that names a common mistake, or an empty string. It never echoes the input. */
 export const syntaxFault = (text: string): string => {
-  const words = complaintOf(text)
-  const position = / at position (\d+)/.exec(words)?.[1]
-  // For a character that begins no value, V8 reports the character but not its position.
-  if (position === undefined) return inBrackets(causeOf(undefined, /^Unexpected token '(.)'/.exec(words)?.[1] ?? ""))
+  const message = parseErrorOf(text)
+  const position = / at position (\d+)/.exec(message)?.[1]
+  // For a character that cannot start a value, V8 reports the character but not its position.
+  if (position === undefined) return inBrackets(causeOf(undefined, /^Unexpected token '(.)'/.exec(message)?.[1] ?? ""))
   const before = text.slice(0, Number(position))
   const cause = causeOf(before.trimEnd().at(-1), text.charAt(before.length))
   const lines = before.split("\n")
@@ -51,7 +47,7 @@ export const syntaxFault = (text: string): string => {
 
 const inBrackets = (cause: string): string => cause === "" ? "" : ` (${cause})`
 
-const complaintOf = (text: string): string => {
+const parseErrorOf = (text: string): string => {
   try {
     JSON.parse(text)
     return ""

@@ -1,9 +1,8 @@
 /**
- * Wraps all routes. It makes the path readable, refuses foreign origins, and answers requests that no route matches
- * with a problem.
+ * The middleware around all routes. It normalizes the request target, rejects cross-origin writes, records metrics and
+ * spans, and returns a problem for a request that matches no route.
  *
- * If the node stops during a request, the answer is that the outcome is unknown. If the client has disconnected,
- * there is no answer.
+ * A request that is interrupted by a shutdown gets `OutcomeUnknown`. A client that has disconnected gets no response.
  */
 import { Cause, Clock, Effect, Option, type Types } from "effect"
 import { HttpRouter, HttpServerError, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
@@ -11,13 +10,11 @@ import { ForbiddenOrigin, InternalError, MethodNotAllowed, NotFound, OutcomeUnkn
 import { OwnCertificate } from "../../node/keys/Certificate.ts"
 import { Tracing } from "../../node/tracing/Tracing.ts"
 import { ClusterStatus } from "../ClusterStatus.ts"
-import { Traffic } from "../metrics/Traffic.ts"
+import { countResponse, Traffic } from "../metrics/Traffic.ts"
 import { aroundHttp } from "../tracing/ServerSpans.ts"
 import { apiVersion } from "./ApiVersion.ts"
-import { measure } from "./Measuring.ts"
 import { isForeign, OwnOrigins } from "./Origin.ts"
 import type { Paths } from "./Paths.ts"
-import { readable } from "./RequestTarget.ts"
 
 export const layer = (paths: Paths) =>
   HttpRouter.middleware(
@@ -32,41 +29,41 @@ export const layer = (paths: Paths) =>
         Effect.map(age, (millis) => HttpServerResponse.setHeader(response, ageHeader, String(millis)))
       return (route) =>
         Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
-          const url = readable(request.url)
+          const url = normalizeTarget(request.url)
           const path = paths.pathOf(request.method, url)
           const { authorization, origin } = request.headers
           const routed = url === request.url
             ? route
             : Effect.provideService(route, HttpServerRequest.HttpServerRequest, request.modify({ url }))
-          const answered = Effect.catchCause(routed, (cause) => answer(cause, paths, request.method, url))
-          const aged = isStale.test(url) ? Effect.flatMap(answered, withAge) : answered
-          const served = tracing === null ? aged : aroundHttp(tracing, request, path, aged)
-          const isRefused = origin !== undefined && isForeign(origin, request, ownOrigins, certificate)
-          const told = isRefused ? HttpServerRespondable.toResponse(new ForbiddenOrigin()) : served
+          const handled = Effect.catchCause(routed, (cause) => respondToFailure(cause, paths, request.method, url))
+          const aged = isStale.test(url) ? Effect.flatMap(handled, withAge) : handled
+          const traced = tracing === null ? aged : aroundHttp(tracing, request, path, aged)
+          const isRejected = origin !== undefined && isForeign(origin, request, ownOrigins, certificate)
+          const served = isRejected ? HttpServerRespondable.toResponse(new ForbiddenOrigin()) : traced
           return Effect.map(
-            measure(told, traffic, request.method, path, clock),
+            measure(served, traffic, request.method, path, clock),
             (response) =>
-              HttpServerResponse.setHeaders(response, response.status === 401 ? asking(authorization) : headers)
+              HttpServerResponse.setHeaders(response, response.status === 401 ? challenge(authorization) : headers)
           )
         })
     }),
     { global: true }
   )
 
-// Answers may contain session ids, and are valid only for a moment.
+// Responses may contain session IDs, and become outdated quickly.
 const headers = { ...apiVersion, "cache-control": "no-store", "x-content-type-options": "nosniff" }
 
-/** A read that any node answers by itself says for how long that node has heard of no change. */
+/** The response to a stale read reports how far out of date the node may be. */
 const isStale = /[?&]consistency=stale(&|$)/
 const ageHeader = "holdfast-age-ms"
 
-/** Tells clients how to show a key (RFC 6750 §3). With `Basic` in it, browsers would ask their users for a password. */
-const asking = (authorization = "") => ({
+/** The authentication challenge (RFC 6750 §3). It omits `Basic`, for which browsers would prompt for a password. */
+const challenge = (authorization = "") => ({
   ...headers,
   "www-authenticate": `Bearer realm="holdfast"${/^Bearer /i.test(authorization) ? `, error="invalid_token"` : ""}`
 })
 
-const answer = (
+const respondToFailure = (
   cause: Cause.Cause<Types.unhandled>,
   paths: Paths,
   method: string,
@@ -74,42 +71,39 @@ const answer = (
 ): Effect.Effect<HttpServerResponse.HttpServerResponse, Types.unhandled> => {
   if (Option.exists(Cause.findErrorOption(cause), isNotRouted)) return unrouted(paths.methodsOf(url), method, url)
   if (!Cause.hasInterruptsOnly(cause)) return failInternally(cause)
-  return isHangUp(cause) ? Effect.failCause(cause) : HttpServerRespondable.toResponse(stopped)
+  return isDisconnect(cause) ? Effect.failCause(cause) : HttpServerRespondable.toResponse(stopped)
 }
 
 const isNotRouted = (error: unknown): boolean =>
   HttpServerError.isHttpServerError(error) && error.reason._tag === "RouteNotFound"
 
-const isHangUp = (cause: Cause.Cause<unknown>): boolean =>
+const isDisconnect = (cause: Cause.Cause<unknown>): boolean =>
   cause.reasons.some(({ annotations }) => annotations.has(HttpServerError.ClientAbort.key))
 
 const stopped = new OutcomeUnknown({
-  detail: "This node is stopping. The request may or may not take effect; with the same `seq` another node answers it."
+  detail: "This node is stopping. The request may or may not take effect; retry it on another node with the same `seq`."
 })
 
 const unrouted = (methods: ReadonlyArray<string>, method: string, url: string) => {
   if (methods.length === 0) {
-    return HttpServerRespondable.toResponse(new NotFound(isCutName.test(url) ? { detail: cutName } : {}))
+    return HttpServerRespondable.toResponse(new NotFound(hasSplitName.test(url) ? { detail: splitNameDetail } : {}))
   }
   const allow = methods.join(", ")
   const response = method === "OPTIONS"
     ? Effect.succeed(HttpServerResponse.empty())
-    : HttpServerRespondable.toResponse(new MethodNotAllowed({ detail: `This path answers to ${allow}. ${hint(url)}` }))
+    : HttpServerRespondable.toResponse(new MethodNotAllowed({ detail: `This path accepts ${allow}. ${hint(url)}` }))
   return Effect.map(response, HttpServerResponse.setHeader("allow", allow))
 }
 
-const isCutName = /^\/v1\/locks?\/[^?]*\/[^?]/
+const hasSplitName = /^\/v1\/locks?\/[^?]*\/[^?]/
 
-/**
- * The node does not put a name of several segments together again, because a proxy may also have merged two slashes
- * in it.
- */
-const cutName =
-  "This node serves nothing at this path. If the name of the lock has a slash, the slash has to arrive as " +
-  "`%2F`, and a proxy in front of the node may have decoded it. Send the name outside of the path: `POST " +
-  "/v1/locks/acquire` (or `release`, `check`) with `name` in the body, `GET /v1/lock?name=`."
+/** The node does not rejoin a name from several segments, because a proxy may also have merged consecutive slashes. */
+const splitNameDetail =
+  "This node serves nothing at this path. A slash in a lock name must arrive as `%2F`, and a proxy in front of the " +
+  "node may have decoded it. Send the name outside the path: `POST /v1/locks/acquire` (or `release`, `check`) with " +
+  "`name` in the body, or `GET /v1/lock?name=`."
 
-// Many people first try to free a lock by DELETE.
+// Many users first try to release a lock with DELETE.
 const hint = (url: string): string =>
   /^\/v1\/locks\/[^/?]+(\?|$)/.test(url)
     ? "Acquire a lock with a POST to its `/acquire`, and release it with a POST to its `/release`."
@@ -117,6 +111,61 @@ const hint = (url: string): string =>
 
 const failInternally = (cause: Cause.Cause<unknown>) =>
   Effect.andThen(
-    Effect.logError("A defect outside of every endpoint", cause),
+    Effect.logError("Internal error in the HTTP server", cause),
     HttpServerRespondable.toResponse(new InternalError())
   )
+
+type Handler<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
+
+/**
+ * Counts and times a request, starting now, so the result must be run immediately. Unknown paths and unusual methods
+ * count as `other`, which bounds the number of series.
+ */
+const measure = <E, R>(
+  handler: Handler<E, R>,
+  traffic: Traffic,
+  method: string,
+  route: string | undefined,
+  clock: Clock.Clock
+): Handler<E, R> => {
+  const since = clock.currentTimeNanosUnsafe()
+  traffic.httpRequestsOpen += 1
+  return Effect.onExit(handler, (exit) => {
+    traffic.httpRequestsOpen -= 1
+    const status = exit._tag === "Success" ? exit.value.status : clientClosedRequest
+    const seconds = Number(clock.currentTimeNanosUnsafe() - since) / 1e9
+    countResponse(traffic, commonMethods.has(method) ? method : "other", route ?? "other", status, seconds)
+    return Effect.void
+  })
+}
+
+const commonMethods = new Set(["GET", "HEAD", "POST", "DELETE", "OPTIONS"])
+
+/** The status that nginx logs when a client disconnects before the response. */
+const clientClosedRequest = 499
+
+/**
+ * The router treats `;` and `#` as the start of a query, and matches no route if the percent-encoding is malformed.
+ * This escapes both characters, and replaces malformed parts with `%00`. No name, session, cursor or page accepts a
+ * NUL, so each field rejects it with its own message. Node has already rejected bytes above 0x7e.
+ */
+const normalizeTarget = (target: string): string => {
+  if (!hasSpecialCharacter.test(target)) return target
+  const queryAt = target.indexOf("?")
+  const path = queryAt === -1 ? target : target.slice(0, queryAt)
+  const query = queryAt === -1 ? "" : target.slice(queryAt)
+  return path.replace(/;/g, "%3B").replace(/#/g, "%23").replace(/[^/]+/g, normalizePart) +
+    query.replace(/[^?&=]+/g, normalizePart)
+}
+
+const hasSpecialCharacter = /[%;#]/
+
+const normalizePart = (encoded: string): string => {
+  if (!encoded.includes("%")) return encoded
+  try {
+    decodeURIComponent(encoded)
+    return encoded
+  } catch {
+    return "%00"
+  }
+}

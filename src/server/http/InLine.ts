@@ -1,48 +1,47 @@
 /**
- * Requests of clients that do not wait for their answers. Node parses as many of them at once as fit into its buffer,
- * which are thousands, and when such a connection breaks, it ends each of them with an error of its own. One client
- * could so keep a node from its heartbeats, and cost the leader its place.
+ * Throttles HTTP pipelining. Node parses all pipelined requests in its buffer at once, which can be thousands, and
+ * fails each one separately when the connection breaks. One client could thus delay heartbeats and cause an election.
  *
- * So Node's parser gets the bytes of such a client in pieces, with one request each, and the next piece comes in a
- * later turn. A client that waits for its answers sends one request at a time, and nothing is different for it.
+ * Node's parser therefore gets one request at a time, and the next one after other clients have had a turn. Clients
+ * that do not pipeline are unaffected.
  */
 import { Buffer } from "node:buffer"
 import type { IncomingMessage, Server, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import type { TakeTurn } from "../../net/Turns.ts"
 
-/** Requests of one connection that stand behind the one that is answered. Those after them are not read yet. */
-const inLineMax = 32
+/** The limit on requests queued behind the current response. Further requests stay unread. */
+const queuedMax = 32
 
-export class InLine {
-  readonly #lines = new WeakMap<Socket, Line>()
+export class Pipelining {
+  readonly #pipelines = new WeakMap<Socket, Pipeline>()
   readonly #takeTurn: TakeTurn
 
   constructor(server: Server, takeTurn: TakeTurn) {
     this.#takeTurn = takeTurn
     for (const event of ["request", "checkContinue"]) {
       server.on(event, ({ socket }: IncomingMessage, response: ServerResponse) => {
-        // Node gives the socket to a response when it is the next one.
-        if (response.socket === null) this.#lines.get(socket)?.join(response)
+        // Node assigns the socket only to the response at the head of the queue.
+        if (response.socket === null) this.#pipelines.get(socket)?.enqueue(response)
       })
     }
   }
 
-  /** For a connection that Node's parser has just got. */
+  /** Call this right after handing the connection to Node's parser. */
   serve(socket: Socket): void {
     const [parse] = socket.listeners("data")
-    if (parse === undefined) throw new Error("broken invariant: a server of node:http reads its connections")
-    this.#lines.set(socket, new Line(socket, parse as (bytes: Buffer) => void, this.#takeTurn))
+    if (parse === undefined) throw new Error("broken invariant: a node:http server has a data listener")
+    this.#pipelines.set(socket, new Pipeline(socket, parse as (bytes: Buffer) => void, this.#takeTurn))
   }
 }
 
-/** One connection, and its responses that wait for others to be written. */
-class Line {
+/** One connection and its queued responses. */
+class Pipeline {
   readonly #socket: Socket
   readonly #parse: (bytes: Buffer) => void
   readonly #takeTurn: TakeTurn
   readonly #responses = new Set<ServerResponse>()
-  /** Whether the rest has to wait for its turn, or for a place in the line. */
+  /** Whether the unread input is waiting for a turn, or for the queue to shrink. */
   #isHeld = false
 
   constructor(socket: Socket, parse: (bytes: Buffer) => void, takeTurn: TakeTurn) {
@@ -50,32 +49,32 @@ class Line {
     this.#parse = parse
     this.#takeTurn = takeTurn
     socket.removeListener("data", parse)
-    socket.on("data", (bytes: Buffer) => this.#hear(bytes))
+    socket.on("data", (bytes: Buffer) => this.#onData(bytes))
     // Node 22 reports a lost connection only to the response that has the socket; Node 24 reports it to all. Without
-    // this, an acquire that stands in line would go on waiting without a client.
-    socket.once("close", () => this.#responses.forEach(hangUp))
+    // this, a pipelined acquire would keep waiting after its client is gone.
+    socket.once("close", () => this.#responses.forEach(abort))
   }
 
-  join(response: ServerResponse): void {
+  enqueue(response: ServerResponse): void {
     this.#responses.add(response)
     response.once("socket", () => {
       this.#responses.delete(response)
-      if (this.#isHeld && this.#responses.size === inLineMax - 1) this.#goOnInTurn()
+      if (this.#isHeld && this.#responses.size === queuedMax - 1) this.#resumeInTurn()
     })
   }
 
-  #hear(bytes: Buffer): void {
-    // A reader of the body resumes the connection too.
+  #onData(bytes: Buffer): void {
+    // Reading a request body also resumes the socket.
     if (this.#isHeld) return this.#putBack(bytes)
-    const length = lengthOfOne(bytes)
+    const length = firstRequestLength(bytes)
     this.#parse(bytes.subarray(0, length))
     if (this.#socket.destroyed) return
-    const isFull = this.#responses.size >= inLineMax
+    const isFull = this.#responses.size >= queuedMax
     if (length === bytes.length && !isFull) return
-    // If Node has paused the connection, it resumes it when the client has read its answers.
+    // If Node has paused the socket, Node resumes it once the client has read its responses.
     if (!this.#socket.isPaused()) {
       this.#isHeld = true
-      if (!isFull) this.#goOnInTurn()
+      if (!isFull) this.#resumeInTurn()
     }
     this.#putBack(bytes.subarray(length))
   }
@@ -85,7 +84,7 @@ class Line {
     if (bytes.length > 0) this.#socket.unshift(bytes)
   }
 
-  #goOnInTurn(): void {
+  #resumeInTurn(): void {
     this.#takeTurn(() => {
       this.#isHeld = false
       this.#socket.resume()
@@ -95,14 +94,14 @@ class Line {
 
 const headEnd = Buffer.from("\r\n\r\n")
 
-/** All of them, if no second request can begin within. */
-const lengthOfOne = (bytes: Buffer): number => {
+/** The length up to the end of the first header block, or the whole length if there is no second one. */
+const firstRequestLength = (bytes: Buffer): number => {
   const first = bytes.indexOf(headEnd)
   const isAlone = first < 0 || bytes.indexOf(headEnd, first + headEnd.length) < 0
   return isAlone ? bytes.length : first + headEnd.length
 }
 
-const hangUp = (response: ServerResponse) => {
+const abort = (response: ServerResponse) => {
   if (response.writableEnded) return
   response.destroy()
   response.emit("close")

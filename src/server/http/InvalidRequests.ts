@@ -1,7 +1,7 @@
 /**
- * Describes for people what is wrong with a request that its schema refuses: which field, and what is allowed.
+ * Turns a schema issue into an `InvalidRequest` that names the field and its valid values.
  *
- * It repeats nothing that the caller sent, except the name of a field that does not exist.
+ * The message never echoes the input, except for the name of an unknown field.
  */
 import { SchemaAST, type SchemaIssue } from "effect"
 import type { Field } from "../../api/Fields.ts"
@@ -24,19 +24,19 @@ export const toInvalidRequest = (
   })
 }
 
-// A value that no schema has seen is a text that is not JSON.
+// `InvalidValue` at the top level means that the body could not be parsed as JSON.
 const bodyFault = (leaf: SchemaIssue.Issue, textFault: string): string =>
-  leaf._tag === "InvalidValue" || textFault === "is missing" ? textFault : "is JSON of another kind"
+  leaf._tag === "InvalidValue" || textFault === "is missing" ? textFault : "has the wrong JSON type"
 
 const fieldFault = (leaf: SchemaIssue.Issue): string | null => {
   if (leaf._tag === "MissingKey") return "is missing"
-  return leaf._tag === "InvalidType" && SchemaAST.isNumber(leaf.ast) ? "is no number (which has no quotes)" : null
+  return leaf._tag === "InvalidType" && SchemaAST.isNumber(leaf.ast) ? "is not a number (omit the quotes)" : null
 }
 
 export const unknownField = (field: string, known: ReadonlyArray<string>): InvalidRequest => {
   const name = field.slice(0, unknownFieldLengthMax)
   const fields = known.length === 0 ? "" : ` Its fields are ${known.map((one) => `\`${one}\``).join(", ")}.`
-  return new InvalidRequest({ field: name, detail: `\`${name}\` is no field of this request.${fields}` })
+  return new InvalidRequest({ field: name, detail: `\`${name}\` is not a field of this request.${fields}` })
 }
 
 const unknownFieldLengthMax = 64
@@ -46,7 +46,7 @@ interface Fault {
   readonly leaf: SchemaIssue.Issue
 }
 
-// The first fault of the request. If the fault concerns no single field, it is one of the body.
+// Finds the first issue. One that concerns no single field is attributed to the body.
 const faultOf = (issue: SchemaIssue.Issue, field?: string): Fault => {
   switch (issue._tag) {
     case "Filter":
@@ -65,8 +65,7 @@ const faultOf = (issue: SchemaIssue.Issue, field?: string): Fault => {
   }
 }
 
-// An acquire has two shapes, and the first has a session. If the session is missing, the caller meant the other
-// shape.
+// An acquire has two variants, and the first requires a session. Without one, the caller meant the other variant.
 const isOtherShape = ({ field, leaf }: Fault): boolean => field === "session" && leaf._tag === "MissingKey"
 
 const knownFields = ({ ast }: SchemaIssue.UnexpectedKey): ReadonlyArray<string> =>

@@ -1,10 +1,10 @@
 /**
- * Refuses changes by pages of other origins. A browser sends `Origin` with such a request; scripts and clients send
- * none.
+ * Detects cross-origin writes (CSRF). A browser sends `Origin` with such a request; scripts and client libraries do
+ * not.
  *
- * The node's own origin is the address at which the browser reached it. A name counts only if the setting
- * `ownOrigins` or the certificate of this node contains it, because the owner of any name can point it at this node
- * (DNS rebinding). An IP address and `localhost` have no such owner.
+ * The node's own origin is the address at which the browser reached it. A host name counts only if the `ownOrigins`
+ * setting or the node's certificate lists it, because the owner of any domain can point it at this node (DNS
+ * rebinding). IP addresses and `localhost` are not subject to that.
  */
 import { Context } from "effect"
 import type { HttpServerRequest } from "effect/http"
@@ -12,10 +12,8 @@ import type { IncomingMessage } from "node:http"
 import { provenBy } from "../../net/Proven.ts"
 import type { Certificate } from "../../node/keys/Certificate.ts"
 
-/** Origins by name, such as `https://locks.example.com`, whose pages may change things here. */
-export const OwnOrigins = Context.Reference<ReadonlySet<string>>("server/http/OwnOrigins", {
-  defaultValue: () => new Set()
-})
+/** The `ownOrigins` setting: origins such as `https://locks.example.com` whose pages may send writes. */
+export class OwnOrigins extends Context.Service<OwnOrigins, ReadonlySet<string>>()("server/http/OwnOrigins") {}
 
 export const isForeign = (
   origin: string,

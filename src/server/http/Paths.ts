@@ -1,7 +1,6 @@
 /**
- * The methods that each path accepts, for the answers 404 and 405 and for OPTIONS.
- *
- * It matches paths exactly as the router does.
+ * The methods that each path accepts, for 404 and 405 responses and for OPTIONS. It matches paths exactly as the router
+ * does.
  */
 import { FindMyWay, type HttpMethod, type HttpRouter } from "effect/http"
 
@@ -11,19 +10,15 @@ export interface Route {
 }
 
 export interface Paths {
-  /**
-   * The declared path for this method, or else for another method. It contains the names of the parameters, never
-   * their values.
-   */
+  /** The route template for this method, or else for any other. It has parameter names, never their values. */
   readonly pathOf: (method: string, target: string) => string | undefined
   /** Empty if there is no such path. */
   readonly methodsOf: (target: string) => ReadonlyArray<string>
 }
 
 /**
- * How paths are matched, here and in the router. With the defaults of the router two locks could become one: it
- * ignores case, and treats `//`, which has an empty name, as `/`. A parameter may be as long as Node allows for a
- * whole head.
+ * Shared with the router, whose defaults would conflate different locks: they ignore case, and treat `//` (an empty
+ * name) as `/`. A parameter may be as long as Node's limit for all headers.
  */
 export const routerConfig = {
   caseSensitive: true,

@@ -1,151 +1,151 @@
 /**
- * The pages to which the `type` of a problem leads: what it means, and what to do.
+ * The pages that the `type` of a problem links to. Each explains the problem and the remedy.
  *
- * The node serves them itself, and they load no other files.
+ * The node serves them itself, and they load nothing from other hosts.
  */
 import { Effect } from "effect"
 import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
 import { NotFound, problems, type Slug } from "../../api/Problems.ts"
 import * as BrowserFile from "./BrowserFile.ts"
 
-/** In both, code stands between backquotes. */
+/** Backticks mark code. */
 interface Page {
-  readonly means: string
-  readonly todo: string
+  readonly meaning: string
+  readonly remedy: string
 }
 
 const pages: Record<Slug, Page> = {
   "lock-held": {
-    means: "Another client holds the lock, or waits for it, or the lock-delay is not over. The request did not " +
-      "wait, because `waitMs` is 0 or absent. Nothing was done.",
-    todo: "Wait in the queue with `waitMs`, or try again later. `holders` shows who holds the lock."
+    meaning: "Another client holds the lock or is waiting for it, or its lock-delay has not passed. The request did " +
+      "not wait, because `waitMs` is 0 or absent. Nothing was done.",
+    remedy: "Set `waitMs` to wait in the queue, or retry later. `holders` shows who holds the lock."
   },
   "wait-timeout": {
-    means: "The lock was not granted within `waitMs`. The request has left the queue.",
-    todo: "Ask again, if need be with a longer `waitMs`. The new request waits at the end of the queue."
+    meaning: "The lock was not granted within `waitMs`. The request has left the queue.",
+    remedy: "Retry, with a longer `waitMs` if necessary. The new request joins the end of the queue."
   },
   "mode-conflict": {
-    means:
-      "While a lock is held or waited for, its limit of permits changes only with `resize`, and an owner can ask for " +
-      "it in one mode only. `mode` and `permits` are those of the lock. Nothing was done.",
-    todo: "Ask with the `mode` and permits that all other clients use for this lock, or with another owner."
+    meaning: "While a lock is in use, its number of permits can be changed only with `resize`, and an owner can " +
+      "request it in only one mode. `mode` and `permits` render the lock's current values. Nothing was done.",
+    remedy: "Use the same `mode` and `permits` as the other clients of this lock, or use another owner."
   },
   "deadlock": {
-    means: "The caller holds other locks, as it has said by the field `holding`, and the holders of this lock wait " +
-      "for those. Only a time-out could end that. `circle` shows who waits for whom. The request has left the " +
-      "queue.",
-    todo: "Release your locks. Then take both again, in the same order as all other clients."
+    meaning:
+      "The holders of this lock are waiting for locks that the caller holds, according to its `holding` field. " +
+      "Only a timeout could resolve that. `circle` shows the wait-for cycle. The request has left the queue.",
+    remedy: "Release your locks. Then acquire them again, in the same order as all other clients."
   },
   "node-too-old": {
-    means: "The request needs a function that release 0.1.0 does not have. The node named by `node` runs that " +
-      "release, or has not been connected since the leader was started, and so may run it. A node that cannot " +
-      "read its log has to stop, so nothing was done.",
-    todo: "Upgrade the node, or start it. If it is gone for good, remove it: `holdfast members remove`."
+    meaning: "The request needs a feature that an older release does not have. The node in `node` runs such a " +
+      "release, or might, because it has not connected since the leader started. A node that cannot read its log " +
+      "must stop, so nothing was done.",
+    remedy: "Upgrade or start the node. If it is permanently gone, remove it with `holdfast members remove`."
   },
   "not-holder": {
-    means: "No present grant of this lock has this session, owner and token. It was released, or has expired, or " +
-      "never existed. Nothing was released.",
-    todo: "If the lock had expired, treat all later work under it as unprotected. Do not repeat the release."
+    meaning: "No current grant of this lock has this session, owner and token. The grant was released, has expired, " +
+      "or never existed. Nothing was released.",
+    remedy: "If the lock had expired, treat all work done since then as unprotected. Do not retry the release."
   },
   "request-stale": {
-    means: "The `seq` is at or below a `seqDone` that the session has sent, or was used for another request. Nothing " +
+    meaning:
+      "The `seq` is at or below a `seqDone` that the session has sent, or was used for another request. Nothing " +
       "was done.",
-    todo: "If this is a late copy of an old request, ignore the answer. A new request needs a higher `seq`."
+    remedy: "If this is a delayed duplicate of an old request, ignore the response. A new request needs a higher `seq`."
   },
   "change-in-progress": {
-    means: "The cluster changes one member at a time, and does not change members while it hands over " +
-      "leadership. Another such change is under way, or the first entry of a new leader is not committed " +
-      "yet. Nothing was done.",
-    todo: "Look with `GET /cluster/members`, and repeat the request in a second. A change that waits for a " +
-      "majority ends as soon as enough nodes run."
+    meaning: "The cluster changes one member at a time, and not during a leadership transfer. Another such change is " +
+      "in progress, or a new leader has not committed its first entry yet. Nothing was done.",
+    remedy: "Check `GET /cluster/members`, and retry in a second. A change that is waiting for a quorum completes as " +
+      "soon as enough nodes are running."
   },
   "change-refused": {
-    means: "The change would do harm or is impossible; `reason` says why. `last-voter`: no voter would be left. " +
-      "`already-member`: a member has this name and another address. `address-in-use`: another member has this " +
-      "address. `not-a-voter`: a learner cannot lead. `unreachable`: the leader has no connection to that node, " +
-      "or to any other voter, or the release of that node is too old to take over. Nothing was done.",
-    todo: "To move a node to another address, remove it first and add it again. A learner becomes a voter by " +
-      "itself when it has caught up. `GET /cluster/members` shows all members and their roles."
+    meaning: "The change is unsafe or impossible; `reason` says why. `last-voter`: the remaining voters would not " +
+      "form a quorum. `already-member`: a member has this name and another address. `address-in-use`: another " +
+      "member has this address. `not-a-voter`: a learner cannot become leader. `unreachable`: the leader is not " +
+      "connected to that node, or to any other voter, or that node's release is too old to take over. Nothing was " +
+      "done.",
+    remedy: "To move a node to another address, remove it and add it again. A learner is promoted to voter " +
+      "automatically once it has caught up. `GET /cluster/members` shows all members and their roles."
   },
   "access-refused": {
-    means: "This change of accounts or keys is not allowed. Nothing was done.",
-    todo: "`reason` names the rule, and `detail` says what to do."
+    meaning: "This change to accounts or keys is not allowed. Nothing was done.",
+    remedy: "`reason` names the rule, and `detail` says what to do."
   },
   "unauthenticated": {
-    means: "This request needs a valid access key. It has none, or one that is unknown, revoked or expired. " +
-      "Nothing was done.",
-    todo: "Send the key in the header `Authorization: Bearer`. An operator makes one with `holdfast key new`."
+    meaning: "This request requires a valid access key. Its key is missing, unknown, revoked or expired. Nothing was " +
+      "done.",
+    remedy: "Send the key in the header `Authorization: Bearer`. An operator can create one with `holdfast key new`."
   },
   "forbidden": {
-    means: "The account of this key lacks a right. Nothing was done.",
-    todo: "`detail` names the right, and the command by which an operator gives it."
+    meaning: "The account of this key lacks a permission. Nothing was done.",
+    remedy: "`detail` names the permission, and the command with which an operator can grant it."
   },
   "session-expired": {
-    means: "There is no session with this id: its TTL has run out, or it was ended, or the id is wrong. Its " +
-      "locks and its waits have ended with it. If the session lives, `detail` says why it is refused: it was made " +
-      "for another lock alone, or it is taken back.",
-    todo: "Stop the work that the locks of this session protect. Then open a new session and acquire the locks " +
-      "again."
+    meaning:
+      "No session has this ID: it has expired or was ended, or the ID is wrong. Its locks and waits have ended " +
+      "with it. If the session is still alive, `detail` gives the reason: it was opened implicitly for another " +
+      "lock, or it has been revoked.",
+    remedy: "Stop the work that this session's locks protect. Then open a new session and acquire the locks again."
   },
   "overloaded": {
-    means: "The request exceeds a limit of the node, of the account or of the session, or the memory for locks is " +
-      "full. Nothing was done.",
-    todo: "Repeat the request after `Retry-After`. A client that uses `seq` should send `seqDone`, so that the " +
-      "session can forget old outcomes."
+    meaning: "The request exceeds a limit of the node, the account or the session, or the memory quota for locks is " +
+      "exhausted. Nothing was done.",
+    remedy: "Retry after `Retry-After`. A client that uses `seq` should send `seqDone`, so that the session can " +
+      "discard old outcomes."
   },
   "no-leader": {
-    means: "The cluster had no leader for too long: too few nodes run or reach each other. Nothing was done.",
-    todo: "Repeat the request after `Retry-After`, at any node. `GET /cluster/status` of each node shows which " +
-      "nodes it reaches."
+    meaning: "The cluster has had no leader for too long: too few nodes are running or can reach each other. Nothing " +
+      "was done.",
+    remedy: "Retry on any node after `Retry-After`. `GET /cluster/status` on each node shows which nodes it can reach."
   },
   "outcome-unknown": {
-    means: "The request may or may not take effect: the leader was lost, or this node stopped, before the " +
+    meaning: "The request may or may not take effect: the leader was lost, or this node stopped, before the " +
       "outcome was known.",
-    todo: "Repeat the request with the same `seq`: it takes effect only once, and you get its outcome. Without " +
-      "`seq`, look first (GET the lock, or `GET /cluster/members`). An acquire without a session cannot be " +
-      "repeated safely; if it was granted, the grant ends within its TTL."
+    remedy: "Retry with the same `seq`: the request takes effect only once, and you get its outcome. Without `seq`, " +
+      "check the state first (GET the lock, or `GET /cluster/members`). An acquire without a session cannot be " +
+      "retried safely; if it was granted, the grant expires within its TTL."
   },
   "invalid-request": {
-    means: "A field of the request is missing, unknown or wrong. `field` names it, and `detail` says what is " +
+    meaning: "A field of the request is missing, unknown or invalid. `field` names it, and `detail` says what is " +
       "allowed. Nothing was done.",
-    todo: "Correct the field. `/openapi.json` describes every request."
+    remedy: "Correct the field. `/openapi.json` describes every request."
   },
   "not-found": {
-    means: "This node has no such path, or the cluster has no member of this name. A lock that no client uses " +
-      "exists too: GET shows that it is free.",
-    todo: "Check the path; `/openapi.json` lists all paths. The name of a lock is percent-encoded in it, its slashes " +
-      "too. If a proxy in front of the node decodes them, send the name in the body (`POST /v1/locks/acquire`) or " +
-      "in the query (`GET /v1/lock?name=`)."
+    meaning: "This node has no such path, or the cluster has no member with this name. An unused lock never causes " +
+      "this error: GET reports it as free.",
+    remedy:
+      "Check the path; `/openapi.json` lists all paths. A lock name in a path must be percent-encoded, including " +
+      "its slashes. If a proxy in front of the node decodes them, send the name in the body " +
+      "(`POST /v1/locks/acquire`) or in the query (`GET /v1/lock?name=`)."
   },
   "method-not-allowed": {
-    means: "The path exists, but not with this method.",
-    todo: "Use one of the methods in the `Allow` header."
+    meaning: "The path exists, but does not accept this method.",
+    remedy: "Use one of the methods in the `Allow` header."
   },
   "too-large": {
-    means: "The body of the request is longer than the node accepts. It was not read to its end. Nothing was done.",
-    todo: "Keep `value` small: it is for a short note about the holder, and not for data."
+    meaning: "The request body exceeds the node's size limit, and was not read completely. Nothing was done.",
+    remedy: "Keep `value` small: it is meant for a short note about the holder, not for data."
   },
   "unsupported-media-type": {
-    means: "The body is not marked as JSON, or it is compressed. Nothing was done.",
-    todo: "Send `Content-Type: application/json` (with curl: `-H 'content-type: application/json'`), and no " +
+    meaning: "The body is not declared as JSON, or it is compressed. Nothing was done.",
+    remedy: "Send `Content-Type: application/json` (with curl: `-H 'content-type: application/json'`), and no " +
       "`Content-Encoding`."
   },
   "forbidden-origin": {
-    means: "A browser sent this request for a page of another origin, and such a page may not change anything " +
-      "here. A page of this node counts as one too if it was opened under a host name, because the owner of " +
-      "any name can point it at this node.",
-    todo: "If the name is yours, add it to the setting `ownOrigins` of all nodes, as the browser shows it: " +
+    meaning: "A browser sent this write request from a page of another origin. A page of this node also counts as " +
+      "cross-origin if it was opened under a host name, because the owner of any domain can point it at this node.",
+    remedy: "If the name is yours, add it to the `ownOrigins` setting of all nodes, as the browser shows it: " +
       "`holdfast start --own-origins=https://locks.example.com`, or `HOLDFAST_OWN_ORIGINS`. Otherwise open the " +
-      "page under an IP address or as localhost, or call from a server."
+      "page under an IP address or localhost, or send the request from a server."
   },
   "snapshot-failed": {
-    means: "This node could not write or read a snapshot of its state; `detail` says why. The node goes on, and " +
-      "earlier snapshots are unchanged.",
-    todo: "Look at the disk and the log of this node. Meanwhile any other node can give a snapshot."
+    meaning: "This node could not write or read a snapshot of its state; `detail` says why. The node keeps running, " +
+      "and earlier snapshots are unchanged.",
+    remedy: "Check this node's disk and log. In the meantime, any other node can provide a snapshot."
   },
   "internal-error": {
-    means: "The node has reached a state that should be impossible. Its log has the details.",
-    todo: "Please report it, with the lines that the node logged at that time."
+    meaning: "The node has reached a state that should be impossible. Its log has the details.",
+    remedy: "Please report this, with the lines that the node logged at that time."
   }
 }
 
@@ -158,19 +158,19 @@ export const layer = HttpRouter.add(
   route.method,
   route.path,
   Effect.flatMap(HttpRouter.params, ({ slug = "" }) => {
-    const page = shown.get(slug)
-    return page === undefined ? showNone : BrowserFile.answer(page)
+    const page = rendered.get(slug)
+    return page === undefined ? unknownSlug : BrowserFile.answer(page)
   })
 )
 
 const policy = "default-src 'none'; img-src 'self'; style-src 'self'; frame-ancestors 'none'"
 
-/** A browser gets a page here too, and a program the problem as everywhere. */
-const showNone = Effect.flatMap(
+/** For an unknown slug, a browser gets a page, and a program gets the usual problem. */
+const unknownSlug = Effect.flatMap(
   HttpServerRequest.HttpServerRequest,
   ({ headers }) =>
     headers["accept"]?.includes("text/html") === true
-      ? Effect.succeed(HttpServerResponse.text(none, {
+      ? Effect.succeed(HttpServerResponse.text(unknownPage, {
         status: 404,
         contentType: "text/html; charset=utf-8",
         headers: { "content-security-policy": policy }
@@ -178,7 +178,7 @@ const showNone = Effect.flatMap(
       : HttpServerRespondable.toResponse(new NotFound())
 )
 
-const marked = (text: string): string => text.replace(/`(.*?)`/g, "<code>$1</code>")
+const withCodeTags = (text: string): string => text.replace(/`(.*?)`/g, "<code>$1</code>")
 
 const html = (title: string, body: string) =>
   `<!doctype html>
@@ -194,25 +194,25 @@ ${body}
 </main>
 `
 
-const show = (slug: Slug, { means, todo }: Page) =>
+const render = (slug: Slug, { meaning, remedy }: Page) =>
   html(
     problems[slug].title,
     `<p class="quiet"><code>${problems[slug].status} ${slug}</code>
 <h1>${problems[slug].title}</h1>
-<section><h2>What it means</h2><p>${marked(means)}</section>
-<section><h2>What to do</h2><p>${marked(todo)}</section>`
+<section><h2>What it means</h2><p>${withCodeTags(meaning)}</section>
+<section><h2>What to do</h2><p>${withCodeTags(remedy)}</section>`
   )
 
-const shown: ReadonlyMap<string, BrowserFile.BrowserFile> = new Map(
+const rendered: ReadonlyMap<string, BrowserFile.BrowserFile> = new Map(
   Object.entries(pages).map(([slug, page]) =>
-    [slug, BrowserFile.make("html", show(slug as Slug, page), { "content-security-policy": policy })] as const
+    [slug, BrowserFile.make("html", render(slug as Slug, page), { "content-security-policy": policy })] as const
   )
 )
 
-const none = html(
+const unknownPage = html(
   "No such problem",
-  `<h1>This node knows no such problem</h1>
-<p>Perhaps another release has it. These are all that this one knows:
+  `<h1>Unknown problem type</h1>
+<p>It may belong to another release. This node has the following:
 <ul>${
     Object.keys(pages).map((slug) => `<li><a href="${slug}">${problems[slug as Slug].title}</a> <code>${slug}</code>`)
       .join("\n")

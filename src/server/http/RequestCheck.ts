@@ -1,11 +1,10 @@
 /**
- * Wraps every endpoint. It checks the query, reads the body within its limit, and turns each fault of the request or
- * of this node into a problem.
+ * The middleware around every API endpoint. It validates the query, reads the body up to its size limit, and turns
+ * invalid requests and defects into problems.
  *
- * A defect is logged with the template of the route. Nothing here logs a URL or a body, because both may contain
- * session ids.
+ * A defect is logged with the route template. URLs and bodies are never logged, because they may contain session IDs.
  */
-import { ByteSize, Cause, Effect, Layer, type Types } from "effect"
+import { ByteSize, Cause, Effect, Layer, SchemaAST, type Types } from "effect"
 import {
   HttpIncomingMessage,
   type HttpServerError,
@@ -13,7 +12,7 @@ import {
   HttpServerRespondable,
   HttpServerResponse
 } from "effect/http"
-import { type HttpApiEndpoint, HttpApiError } from "effect/http-api"
+import { type HttpApiEndpoint, HttpApiError, type HttpApiGroup } from "effect/http-api"
 import * as Api from "../../api/Api.ts"
 import { makeSentences } from "../../api/Fields.ts"
 import { Limits } from "../../api/Limits.ts"
@@ -22,9 +21,8 @@ import { strangersBytesMax } from "../access/Caller.ts"
 import { allowed, Guard } from "../access/Guard.ts"
 import { Authenticate } from "./Authenticating.ts"
 import { encodingFault, syntaxFault, withoutUnsetIn } from "./BodyText.ts"
-import { type Sentences, toInvalidRequest } from "./InvalidRequests.ts"
-import { checkQuery } from "./QueryCheck.ts"
-import { type Zeros, zerosIn } from "./Unset.ts"
+import { type Sentences, toInvalidRequest, unknownField } from "./InvalidRequests.ts"
+import { withoutUnset, type Zeros, zerosIn } from "./Unset.ts"
 
 export const layer = Layer.effect(
   Api.RequestCheck,
@@ -36,17 +34,17 @@ export const layer = Layer.effect(
       const { endpoint } = route
       const zeros = zerosIn([...endpoint.payload.values()].flatMap(({ schemas }) => schemas))
       const body = endpoint.payload.size === 0 ? HttpServerRequest.HttpServerRequest : readBody(zeros)
-      const handleOrRefuse = Effect.matchEffect(Effect.zip(checkQuery(route), body), {
-        onFailure: refuseBody,
+      const handleOrReject = Effect.matchEffect(Effect.zip(checkQuery(route), body), {
+        onFailure: rejectBody,
         onSuccess: ([query, request]) =>
           handle.pipe(
             Effect.provideService(HttpServerRequest.ParsedSearchParams, query),
             Effect.provideService(HttpServerRequest.HttpServerRequest, request)
           )
       })
-      return handleOrRefuse.pipe(
-        Effect.catch((error): Answer =>
-          HttpApiError.HttpApiSchemaError.is(error) ? refuse(error, endpoint, sentences) : Effect.fail(error)
+      return handleOrReject.pipe(
+        Effect.catch((error): Response =>
+          HttpApiError.HttpApiSchemaError.is(error) ? rejectInvalid(error, endpoint, sentences) : Effect.fail(error)
         ),
         Effect.catchDefect((defect) => failInternally(defect, endpoint))
       )
@@ -54,35 +52,35 @@ export const layer = Layer.effect(
   })
 ).pipe(Layer.provide(Authenticate.layer))
 
-type Answer = Effect.Effect<
+type Response = Effect.Effect<
   HttpServerResponse.HttpServerResponse,
   InternalError | Types.unhandled,
   HttpServerRequest.HttpServerRequest
 >
 
-type Refusal = InvalidRequest | TooLarge | Unreadable | UnsupportedMediaType
+type BodyError = InvalidRequest | TooLarge | Unreadable | UnsupportedMediaType
 
 type Body = Effect.Effect<
   HttpServerRequest.HttpServerRequest,
-  Refusal,
+  BodyError,
   HttpServerRequest.HttpServerRequest
 >
 
-/** The request with the text from which its body is decoded. */
+/** Reads the body, and returns a request whose text is ready for decoding. */
 const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sentences: Sentences) {
   const authenticate = yield* Authenticate
-  const checkStranger = authenticate(allowed(yield* Guard, "whoAmI", undefined, Effect.void))
+  const requireAuthentication = authenticate(allowed(yield* Guard, "whoAmI", undefined, Effect.void))
   const maxBytes = ByteSize.bytes(bodyBytesMax)
-  const tooLarge = new TooLarge({ detail: `A body has at most ${bodyBytesMax.toLocaleString("en-US")} bytes.` })
+  const tooLarge = new TooLarge({ detail: `The body may have at most ${bodyBytesMax.toLocaleString("en-US")} bytes.` })
   const notUtf8 = (fault: string) =>
     new InvalidRequest({ field: "body", detail: `\`body\` ${fault}, and must be ${sentences.body}, in UTF-8.` })
   const toProblem = ({ reason }: HttpServerError.HttpServerError) =>
-    reason._tag === "RequestParseError" && reason.reason === "BodyTooLarge" ? tooLarge : notUtf8("did not arrive whole")
+    reason._tag === "RequestParseError" && reason.reason === "BodyTooLarge" ? tooLarge : notUtf8("is incomplete")
   return (zeros: Zeros): Body =>
     Effect.gen(function*() {
       const request = yield* HttpServerRequest.HttpServerRequest
-      // A long body is read only for callers that may do something here.
-      if (Number(request.headers["content-length"] ?? Infinity) > strangersBytesMax) yield* checkStranger
+      // A large body is read only after the caller has been authenticated.
+      if (Number(request.headers["content-length"] ?? Infinity) > strangersBytesMax) yield* requireAuthentication
       if (!isPlain(request.headers["content-encoding"])) return yield* compressed
       if (!isJson(request.headers["content-type"])) return yield* new UnsupportedMediaType()
       const bytes = yield* request.arrayBuffer.pipe(
@@ -93,7 +91,7 @@ const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sente
       if (fault !== null) return yield* notUtf8(fault)
       const sent = yield* Effect.orDie(request.text)
       const text = withoutUnsetIn(sent, zeros)
-      // Everything else of the request stays the same. Its class has no way to set the body.
+      // The request class cannot replace its body, so override just that property.
       return text === sent ? request : Object.create(request, { text: { value: Effect.succeed(text) } })
     })
 })
@@ -104,8 +102,8 @@ const compressed = new UnsupportedMediaType({
 
 const isPlain = (contentEncoding = "identity"): boolean => /^\s*(identity)?\s*$/i.test(contentEncoding)
 
-/** Tells the client with which encodings of the body it may repeat the request (RFC 9110 §12.5.3). */
-const refuseBody = (problem: Refusal) =>
+/** For a compressed body, also lists the accepted encodings (RFC 9110 §12.5.3). */
+const rejectBody = (problem: BodyError) =>
   Effect.map(
     HttpServerRespondable.toResponse(problem),
     (response) =>
@@ -115,7 +113,7 @@ const refuseBody = (problem: Refusal) =>
 const isJson = (contentType: string | undefined): boolean =>
   contentType === undefined || /^\s*application\/json\s*(;|$)/i.test(contentType)
 
-const refuse = (error: HttpApiError.HttpApiSchemaError, endpoint: HttpApiEndpoint.Top, sentences: Sentences) =>
+const rejectInvalid = (error: HttpApiError.HttpApiSchemaError, endpoint: HttpApiEndpoint.Top, sentences: Sentences) =>
   error.kind === "Body" || error.kind === "ResponseHeaders"
     ? failInternally(error.cause, endpoint)
     : Effect.flatMap(
@@ -126,10 +124,34 @@ const refuse = (error: HttpApiError.HttpApiSchemaError, endpoint: HttpApiEndpoin
 // The body has already been read; this does not read it again.
 const sentText = Effect.flatMap(HttpServerRequest.HttpServerRequest, ({ text }) => Effect.orDie(text))
 
-const faultOf = (text: string): string => text === "" ? "is missing" : `is no JSON${syntaxFault(text)}`
+const faultOf = (text: string): string => text === "" ? "is missing" : `is not JSON${syntaxFault(text)}`
 
 const failInternally = (defect: unknown, { method, path }: HttpApiEndpoint.Top) =>
   Effect.andThen(
-    Effect.logError(`A defect in ${method} ${path}`, Cause.die(defect)),
+    Effect.logError(`Internal error in ${method} ${path}`, Cause.die(defect)),
     Effect.fail(new InternalError())
   )
+
+interface Route {
+  readonly endpoint: HttpApiEndpoint.Top
+  readonly group: HttpApiGroup.Top
+}
+
+/**
+ * Rejects unknown query parameters, except on health checks, and returns those that are set. Otherwise
+ * `POST /cluster/leader/transfer?to=node2` would ignore `to` and transfer leadership to any node.
+ */
+const checkQuery = ({ endpoint, group }: Route) => {
+  const known = fieldsOf(endpoint)
+  const zeros = zerosIn(endpoint.query === undefined ? [] : [endpoint.query])
+  return Effect.flatMap(HttpServerRequest.ParsedSearchParams, (query) => {
+    const unknown = Object.keys(query).find((field) => !known.includes(field))
+    if (unknown !== undefined && group.identifier !== "health") return Effect.fail(unknownField(unknown, known))
+    return Effect.succeed(known.length === 0 ? query : withoutUnset(query, zeros))
+  })
+}
+
+const fieldsOf = ({ query }: HttpApiEndpoint.Top): ReadonlyArray<string> =>
+  query !== undefined && SchemaAST.isObjects(query.ast)
+    ? query.ast.propertySignatures.map(({ name }) => String(name))
+    : []

@@ -1,16 +1,15 @@
 /**
- * Fields that a program has not set. Many libraries write `null` for them, and programs in Go, C# and Java 0 or "".
+ * Detects fields that a client has left unset. Many libraries send `null` for them, and Go, C# and Java send 0 or "".
  *
- * An optional field counts as left out if it is `null`, or if it is 0 or "" and cannot have this value. Where 0 or ""
- * is valid, it keeps its own meaning.
+ * An optional field counts as omitted if it is `null`, or if it is 0 or "" and that value is invalid for it.
  */
 import { Option, Schema, SchemaAST } from "effect"
-import { neverUnset } from "../../api/Leniency.ts"
+import { neverUnset } from "../../api/Description.ts"
 
-/** The values that stand for a field that is not set, by the name of the field. */
+/** The zero values that mean "unset", by field name. */
 export type Zeros = ReadonlyMap<string, ReadonlyArray<unknown>>
 
-/** Schemas may have several shapes. It is enough if a field is optional in one of them. */
+/** A field counts as optional if it is optional in any variant of a schema. */
 export const zerosIn = (schemas: Iterable<Schema.Top>): Zeros => {
   const optional = [...schemas].flatMap(({ ast }) => fieldsOf(ast)).filter(({ type }) =>
     SchemaAST.isOptional(SchemaAST.toEncoded(type))
@@ -22,12 +21,12 @@ export const zerosIn = (schemas: Iterable<Schema.Top>): Zeros => {
   }))
 }
 
-/** The same fields without those that are not set; the same object if all are. */
+/** Returns the same object if all fields are set. */
 export const withoutUnset = <Fields extends Readonly<Record<string, unknown>>>(
   fields: Fields,
   zeros: Zeros
 ): Fields => {
-  // The `seq` of a request is greater than its `seqDone`.
+  // A real `seq` is always greater than `seqDone`.
   const isUnnumbered = fields["seq"] === 0 && fields["seqDone"] === 0
   const isSet = ([name, value]: readonly [string, unknown]): boolean =>
     (value !== null || neverUnset.has(name)) && zeros.get(name)?.includes(value) !== true &&
@@ -44,11 +43,11 @@ const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.PropertySignature
 const zerosOf = (type: SchemaAST.AST): ReadonlyArray<unknown> => {
   const sent = SchemaAST.toEncoded(type)
   if (SchemaAST.isNumber(sent)) return [0]
-  // In a URL numbers are text.
+  // In a query, numbers are strings.
   if (SchemaAST.isNumber(SchemaAST.toType(type))) return ["", "0"]
   return isText(sent) ? [""] : []
 }
 
-/** `Never` is the session that an acquire must not name if the node is to make one. */
+/** `Never` is the type of `session` in an acquire with an implicit session. */
 const isText = (ast: SchemaAST.AST): boolean =>
   SchemaAST.isString(ast) || SchemaAST.isLiteral(ast) || SchemaAST.isUnion(ast) || SchemaAST.isNever(ast)

@@ -2,7 +2,7 @@
  * Counters for the traffic on a node's ports. Routes are identified by their templates, because a path may contain a
  * session id.
  */
-import { Context } from "effect"
+import { Context, Layer } from "effect"
 import { Histogram } from "../../node/metrics/Histogram.ts"
 import type { Right } from "../access/Required.ts"
 
@@ -74,8 +74,10 @@ export const countRefusal = (refusals: Map<string, number>, command: string): vo
   refusals.set(name, (refusals.get(name) ?? 0) + 1)
 }
 
-/** The counters of one node. The default value is never read. */
-export const Traffic = Context.Reference<Traffic>("server/metrics/Traffic", { defaultValue: makeTraffic })
+/** The counters of one node. */
+export const Traffic = Context.Service<Traffic>("server/metrics/Traffic")
+
+export const layerTraffic = Layer.sync(Traffic, makeTraffic)
 
 /** The duration of an acquire includes its wait, so the buckets reach one hour. */
 const bounds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 60, 600, 3600]

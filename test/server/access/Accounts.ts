@@ -7,11 +7,11 @@ import { type Caller, CurrentCaller, nobody } from "../../../src/server/access/C
 import { Guard } from "../../../src/server/access/Guard.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 
 export const live = Layer.merge(LocksCluster.layer, Guard.layer).pipe(
   Layer.provideMerge(MemoryNode.layer),
-  Layer.provideMerge(tlsDefaults),
+  Layer.provideMerge(serverDefaults),
   Layer.provide(SecureRandom.layerWebCrypto)
 )
 

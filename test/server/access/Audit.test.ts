@@ -8,27 +8,25 @@ import { SecureRandom } from "effect/crypto"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
-import * as AccessAdminNode from "../../../src/server/access/AccessAdminNode.ts"
 import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import * as Guarded from "../../../src/server/access/Guarded.ts"
 import { ClusterAdmin } from "../../../src/server/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
 import { ClusterView } from "../../../src/server/ClusterView.ts"
-import { Events } from "../../../src/server/Events.ts"
-import { makeEvents } from "../../../src/server/EventsNode.ts"
+import { Events, makeEvents } from "../../../src/server/Events.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
 import { Metrics } from "../../../src/server/Metrics.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { makeAdmin, makeAdminRecorder } from "../FakeAdmin.ts"
 import { accountWith, as, change, wish, withKey } from "./Accounts.ts"
 
 const unasked = Effect.die("nobody asks")
 
 const live = Guarded.layer.pipe(
-  Layer.provide([LocksCluster.layer, AccessAdminNode.layer, Layer.effect(Events, makeEvents(new EventLog(10, 0)))]),
+  Layer.provide([LocksCluster.layer, AccessAdmin.layer, Layer.effect(Events, makeEvents(new EventLog(10, 0)))]),
   Layer.provide([
     Layer.sync(ClusterAdmin, () => makeAdmin(makeAdminRecorder())),
     Layer.succeed(ClusterStatus, { age: unasked, status: unasked, unready: unasked, goesBackTo: unasked }),
@@ -36,7 +34,7 @@ const live = Guarded.layer.pipe(
     Layer.succeed(Metrics, { scrape: unasked })
   ]),
   Layer.provideMerge(Guard.layer),
-  Layer.provide(tlsDefaults),
+  Layer.provide(serverDefaults),
   Layer.provideMerge(MemoryNode.layer),
   Layer.provide(SecureRandom.layerWebCrypto)
 )

@@ -30,7 +30,7 @@ const closing = Effect.fnUntraced(function*(members: () => ReadonlyArray<KeyHold
   const fiber = yield* Effect.forkChild(Effect.result(closed))
   yield* TestClock.adjust("1 minute")
   const result = yield* Fiber.join(fiber)
-  return { done, why: result._tag === "Failure" ? result.failure.detail.replace(/^.*? as it was\. /, "") : null }
+  return { done, why: result._tag === "Failure" ? result.failure.detail.replace(/^.*? has changed\. /, "") : null }
 })
 
 describe("Closing a cluster", () => {
@@ -53,7 +53,8 @@ describe("Closing a cluster", () => {
       ]
       assert.deepStrictEqual(yield* closing(() => members), {
         done: [],
-        why: "b is down: start it, or remove it from the cluster. c runs a release that knows no cluster key: " +
+        why: "b is down: start it, or remove it from the cluster. " +
+          "c runs a release that does not support cluster keys: " +
           "upgrade it. d has no cluster key: start it with --cluster-key-file."
       })
       assert.deepStrictEqual(yield* closing(() => [member("b")], false), {
@@ -74,7 +75,7 @@ describe("Closing a cluster", () => {
       const late = yield* closing(() => [member("b", { matchIndex: LogIndex.make(6) })])
       assert.deepStrictEqual(late, {
         done: ["require", "require", "take back"],
-        why: "b has not confirmed it in time: ask again."
+        why: "b has not confirmed in time: retry."
       })
     }))
 })

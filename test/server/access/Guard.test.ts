@@ -14,14 +14,14 @@ import { Guard } from "../../../src/server/access/Guard.ts"
 import { type Operation, required, type Right } from "../../../src/server/access/Required.ts"
 import { makeTraffic, Traffic } from "../../../src/server/metrics/Traffic.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { rights } from "./Enough.ts"
 
 type Asked = { [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request"> }[
   AccessCommand["_tag"]
 ]
 
-const live = Layer.provideMerge(Guard.layer, [MemoryNode.layer, tlsDefaults])
+const live = Layer.provideMerge(Guard.layer, [MemoryNode.layer, serverDefaults])
 
 const change = (asked: Asked) =>
   Effect.flatMap(
@@ -84,23 +84,23 @@ describe("A refusal says", () => {
       yield* change({ _tag: "Close" })
       assert.strictEqual(
         detailOf(guard, nobody, "Acquire", "a"),
-        "the cluster asks for a key: set HOLDFAST_KEY or HOLDFAST_KEY_FILE. An operator makes one with: " +
-          "holdfast key new NAME --may 'acquire:jobs/*'"
+        "the cluster requires a key: set HOLDFAST_KEY or HOLDFAST_KEY_FILE. An operator can create one with: " +
+          "holdfast key new NAME --allow 'acquire:jobs/*'"
       )
       assert.strictEqual(
         detailOf(guard, withKey("worker"), "Acquire", "deploy/prod"),
         "worker may not acquire \"deploy/prod\": it has acquire:jobs/*. To allow it: " +
-          "holdfast key may worker 'acquire:jobs/*' acquire:deploy/prod"
+          "holdfast key set-permissions worker 'acquire:jobs/*' acquire:deploy/prod"
       )
       assert.strictEqual(
         detailOf(guard, withKey("worker"), "members"),
-        "worker may not see the cluster: it has acquire:jobs/*. To allow it: " +
-          "holdfast key may worker 'acquire:jobs/*' see"
+        "worker may not read the cluster state: it has acquire:jobs/*. To allow it: " +
+          "holdfast key set-permissions worker 'acquire:jobs/*' see"
       )
       assert.strictEqual(
         detailOf(guard, withKey("worker"), "Acquire", "odd*name"),
         "worker may not acquire \"odd*name\": it has acquire:jobs/*. " +
-          "No right is for this lock alone, because its name has a * in it"
+          "No permission matches only this lock, because its name contains a *"
       )
       yield* TestClock.adjust("1 day")
       yield* change({ _tag: "Revoke", account: "worker", key: null })
@@ -115,8 +115,8 @@ describe("A refusal says", () => {
       const guard = yield* Guard
       yield* accountWith("looker", "look:jobs/*")
       const detail = detailOf(guard, withKey("looker"), "OpenSession") ?? ""
-      const words =
-        "looker may not acquire any lock: it has look:jobs/*. To allow it: holdfast key may looker 'look:jobs/*' "
+      const words = "looker may not acquire any lock: it has look:jobs/*. To allow it: " +
+        "holdfast key set-permissions looker 'look:jobs/*' "
       assert.strictEqual(detail, `${words}acquire:NAME`)
       const refusal = errorOf({ name: "deploy/prod", params: {} }, new Forbidden({ detail }))
       assert.strictEqual("detail" in refusal && refusal.detail, `${words}acquire:deploy/prod`)
@@ -126,8 +126,8 @@ describe("A refusal says", () => {
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* change({ _tag: "MakeKey", account: "old", may: ["see"], hash: "old", endsAt: -1 })
-      assert.match(detailOf(guard, withKey("old"), "status") ?? "", /^this key of old ended on 1969-12-31/)
-      assert.match(detailOf(guard, { ...nobody, key: "old" }, "status") ?? "", /has to be replaced/)
+      assert.match(detailOf(guard, withKey("old"), "status") ?? "", /^this key of old expired on 1969-12-31/)
+      assert.match(detailOf(guard, { ...nobody, key: "old" }, "status") ?? "", /must be replaced/)
     }).pipe(Effect.provide(live)))
 
   it.effect("that a key has ended, if the clock of the node is a year ahead, and takes all keys without an end", () =>
@@ -137,7 +137,7 @@ describe("A refusal says", () => {
       yield* change({ _tag: "MakeKey", account: "month", may: ["see"], hash: "month", endsAt: 30 * 86_400_000 })
       assert.isUndefined(detailOf(guard, withKey("month"), "status"))
       yield* TestClock.adjust("366 days")
-      assert.match(detailOf(guard, withKey("month"), "status") ?? "", /^this key of month ended on 1970-01-31/)
+      assert.match(detailOf(guard, withKey("month"), "status") ?? "", /^this key of month expired on 1970-01-31/)
       assert.isUndefined(detailOf(guard, withKey("steady"), "status"))
       yield* TestClock.setTime(-366 * 86_400_000)
       assert.isUndefined(detailOf(guard, withKey("month"), "status"))

@@ -4,11 +4,10 @@ import { Clock, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
-import * as AccessAdminNode from "../../../src/server/access/AccessAdminNode.ts"
 import { CurrentCaller, itself } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 
 const hour = 3_600_000
 
@@ -39,10 +38,10 @@ it.effect.each([30_000, 1_000 * 24 * hour, -5 * hour])(
     }).pipe(
       Effect.provideService(CurrentCaller, itself),
       Effect.provide(
-        AccessAdminNode.layer.pipe(
+        AccessAdmin.layer.pipe(
           Layer.provide(clockAt(10 * hour + ahead)),
           Layer.provideMerge(Guard.layer),
-          Layer.provide(tlsDefaults),
+          Layer.provide(serverDefaults),
           Layer.provideMerge(MemoryNode.layer.pipe(Layer.provide(clockAt(10 * hour)))),
           Layer.provide(SecureRandom.layerWebCrypto)
         )

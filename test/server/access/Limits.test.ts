@@ -55,7 +55,7 @@ describe("A limit of an account", () => {
       yield* accountWith("worker", "free:*")
       yield* change({ ...rights, limits: { rate: 2 } })
       const acquire = detailOf(as(worker)(locks.acquire("a", { ...wish, ...session })))
-      const tooFast = "worker has reached its limit of rate: 2 acquires a second at each node"
+      const tooFast = "worker has reached its rate limit of 2 acquires per second on each node"
       const answers = yield* Effect.all([acquire, acquire, acquire])
       assert.deepStrictEqual(answers.map((answer) => answer === tooFast), [false, false, true])
       yield* TestClock.adjust("500 millis")
@@ -67,7 +67,7 @@ describe("A limit of an account", () => {
     let now = 0
     const rates = new Rates(() => now)
     const account = { name: "a", madeAt: 0, may: [], keys: [], limits: { rate: 3 } }
-    const taken = () => Array.from({ length: 9 }, () => rates.refusalOf(account)).filter((one) => one === null).length
+    const taken = () => Array.from({ length: 9 }, () => rates.take(account)).filter((one) => one === null).length
     assert.strictEqual(taken(), 3)
     now = 60_000
     assert.strictEqual(taken(), 3)

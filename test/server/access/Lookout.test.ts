@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
 import { Unauthenticated } from "../../../src/api/LaterProblems.ts"
 import { nobody } from "../../../src/server/access/Caller.ts"
-import * as Lookout from "../../../src/server/access/Lookout.ts"
+import { makeRevocationWatcher } from "../../../src/server/access/Lookout.ts"
 
 const asked = { request: "n1/1/1", by: "operator", from: "" }
 
@@ -14,7 +14,7 @@ describe("What a caller has begun", () => {
     Effect.gen(function*() {
       const table = new AccessTable()
       const refusalOf = () => table.isClosed ? new Unauthenticated({ detail: "closed" }) : null
-      const onRefused = yield* Lookout.make(() => table, refusalOf)
+      const onRefused = yield* makeRevocationWatcher(() => table, refusalOf)
       for (const _ of [1, 2]) {
         const told: Array<string> = []
         onRefused(nobody, "watch", "jobs/*", ({ _tag }) => told.push(_tag))

@@ -66,7 +66,7 @@ describe("The limits of anonymous", () => {
       const answers = yield* Effect.forEach(["a", "b", "c", "d", "e"], acquire)
       assert.deepStrictEqual(answers.slice(0, 2), ["granted", "granted"])
       assert.match(answers[2]!, /^anonymous has reached its limit of locks: 2/)
-      assert.match(answers[4]!, /^anonymous has reached its limit of rate: 4/)
+      assert.match(answers[4]!, /^anonymous has reached its rate limit of 4/)
       // The session goes on as before, also when the limits have gone.
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:pub/*"], limits: { locks: 0, rate: 0 } })
       assert.strictEqual(yield* acquire("f"), "granted")

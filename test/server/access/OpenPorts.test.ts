@@ -35,7 +35,7 @@ it.effect("A node with the cluster key warns once when it knows that its cluster
     assert.strictEqual(yield* warnings, 0)
     now.isReady = true
     assert.strictEqual(yield* warnings, 1)
-    assert.match(lines[0] ?? "", /^The cluster is open: everybody .* To close it: holdfast access close$/)
+    assert.match(lines[0] ?? "", /^Authentication is disabled: anyone .* holdfast auth enable to require one$/)
     now.isReady = false
     yield* warnings
     now.isReady = true

@@ -56,11 +56,11 @@ describe("An account", () => {
     const account: Account = { name: "worker", madeAt: 0, may: [], keys: [], limits: { rate: 1 } }
     let now = 3_600_000
     const rates = new Rates(() => now)
-    assert.isNull(rates.refusalOf(account))
+    assert.isNull(rates.take(account))
     now = 0
-    assert.isNotNull(rates.refusalOf(account))
+    assert.isNotNull(rates.take(account))
     now = 1_000
-    assert.isNull(rates.refusalOf(account))
+    assert.isNull(rates.take(account))
   })
 })
 

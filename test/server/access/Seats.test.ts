@@ -1,43 +1,46 @@
-/** Which place a caller takes when it watches: whose share it counts for, and whether a kept one is for it. */
+/** The quota of a watcher: which account it counts against, and whether it may use the reserve. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
-import { eventsOf } from "../../../src/server/access/GuardedEvents.ts"
+import { guardEvents } from "../../../src/server/access/Guarded.ts"
 import type { Audience } from "../../../src/server/Events.ts"
 import { accountWith, as, change, live, operator, withKey } from "./Accounts.ts"
 
-const seatOf = Effect.fnUntraced(function*(caller: Caller) {
-  const seats: Array<Audience["seat"] | undefined> = []
-  const events = eventsOf(yield* Guard, (yield* RaftNode).access, {
+const quotaOf = Effect.fnUntraced(function*(caller: Caller) {
+  const quotas: Array<Audience["quota"] | undefined> = []
+  const events = guardEvents(yield* Guard, (yield* RaftNode).access, {
     watch: (_, audience) =>
       Effect.sync(() => {
-        seats.push(audience?.seat)
+        quotas.push(audience?.quota)
         return Stream.empty
       }),
     drain: Effect.void
   })
   yield* as(caller)(events.watch({ prefix: "jobs/" }))
-  return seats[0]
+  return quotas[0]
 })
 
 describe("The place of a watcher", () => {
-  it.effect("counts for its account, and is kept for those who may see the cluster", () =>
+  it.effect("counts for its account, and is releaseReserved for those who may see the cluster", () =>
     Effect.gen(function*() {
       yield* accountWith("worker", "look:*")
       yield* accountWith("boss", "look:*", "see")
       yield* change({ _tag: "Close" })
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["look:*"] })
-      assert.deepStrictEqual(yield* seatOf(withKey("worker")), { account: "worker", isKept: false })
-      assert.deepStrictEqual(yield* seatOf(withKey("boss")), { account: "boss", isKept: true })
-      assert.deepStrictEqual(yield* seatOf(operator), { account: "operator", isKept: true })
-      assert.deepStrictEqual(yield* seatOf({ ...nobody, from: "127.0.0.1" }), { account: "anonymous", isKept: false })
+      assert.deepStrictEqual(yield* quotaOf(withKey("worker")), { account: "worker", mayUseReserve: false })
+      assert.deepStrictEqual(yield* quotaOf(withKey("boss")), { account: "boss", mayUseReserve: true })
+      assert.deepStrictEqual(yield* quotaOf(operator), { account: "operator", mayUseReserve: true })
+      assert.deepStrictEqual(yield* quotaOf({ ...nobody, from: "127.0.0.1" }), {
+        account: "anonymous",
+        mayUseReserve: false
+      })
     }).pipe(Effect.provide(live)))
 
-  it.effect("is one of a crowd in an open cluster, and kept on the node's own machine", () =>
+  it.effect("is one of a indistinguishable in an open cluster, and releaseReserved on the node's own machine", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual(yield* seatOf({ ...nobody, from: "10.0.0.7" }), { account: null, isKept: false })
-      assert.deepStrictEqual(yield* seatOf({ ...nobody, from: "127.0.0.1" }), { account: null, isKept: true })
+      assert.deepStrictEqual(yield* quotaOf({ ...nobody, from: "10.0.0.7" }), { account: null, mayUseReserve: false })
+      assert.deepStrictEqual(yield* quotaOf({ ...nobody, from: "127.0.0.1" }), { account: null, mayUseReserve: true })
     }).pipe(Effect.provide(live)))
 })

@@ -9,9 +9,8 @@ import type { LockPage } from "../../../src/api/Locks.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { nobody } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
-import { eventsOf } from "../../../src/server/access/GuardedEvents.ts"
-import { eventsIn } from "../../../src/server/Events.ts"
-import { makeEvents } from "../../../src/server/EventsNode.ts"
+import { guardEvents } from "../../../src/server/access/Guarded.ts"
+import { eventsIn, makeEvents } from "../../../src/server/Events.ts"
 import { accountWith, as, guarded, live, tagOf, wish, withKey } from "./Accounts.ts"
 
 const worker = withKey("worker")
@@ -81,7 +80,7 @@ describe("An account with several beginnings of names", () => {
     Effect.gen(function*() {
       const locks = yield* guarded
       const node = yield* RaftNode
-      const events = eventsOf(yield* Guard, node.access, yield* makeEvents(node.events))
+      const events = guardEvents(yield* Guard, node.access, yield* makeEvents(node.events))
       yield* accountWith("worker", "look:c/*", "look:a")
       const watched = yield* as(worker)(events.watch({ prefix: "", after: "0.0", words: 2 }))
       for (const name of ["b", "a", "ab", "c/1"]) yield* locks.acquire(name, { ...wish, ...session })

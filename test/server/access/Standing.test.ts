@@ -7,10 +7,10 @@ import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import type { Operation } from "../../../src/server/access/Required.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { accountWith, change, operator, withKey } from "./Accounts.ts"
 
-const live = Layer.provideMerge(Guard.layer, [MemoryNode.layer, tlsDefaults])
+const live = Layer.provideMerge(Guard.layer, [MemoryNode.layer, serverDefaults])
 
 const asked: ReadonlyArray<readonly [Operation, string?]> = [["Acquire", "jobs/a"], ["Acquire", "b"], ["makeKey"]]
 

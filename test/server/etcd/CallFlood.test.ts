@@ -63,7 +63,7 @@ it.live("A node with a cluster key survives a client that cancels more calls tha
       Messages.RangeResponse
     )
     assert.strictEqual(status, statuses.unauthenticated)
-    assert.include(message, "set the user and its password, as in --user NAME:KEY")
+    assert.include(message, "set the user and password, as in --user NAME:KEY")
   }))
 
 layer(RealNode.layer, { excludeTestServices: true })("A node", (it) => {

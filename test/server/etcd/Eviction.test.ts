@@ -12,7 +12,7 @@ import { Locks } from "../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { freePorts } from "../../e2e/harness/FreePorts.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import * as FakeGuard from "../access/FakeGuard.ts"
 import { open } from "./support/RawEtcd.ts"
 
@@ -26,7 +26,7 @@ it.live("Connections of unauthenticated clients are evicted near the connection 
       Layer.provide(FakeGuard.layer(new Unauthenticated({ detail: "no key" }))),
       Layer.provide(LocalNode.layer),
       Layer.provide(MemoryNode.layer),
-      Layer.provide([SecureRandom.layerWebCrypto, tlsDefaults])
+      Layer.provide([SecureRandom.layerWebCrypto, serverDefaults])
     ))
     const ask = Effect.flatMap(open(`127.0.0.1:${port}`), ({ call }) =>
       call("/etcdserverpb.Lease/LeaseGrant", Messages.LeaseGrantRequest, { ttl: 5 }, Messages.LeaseGrantResponse))

@@ -8,8 +8,7 @@ import { TestClock } from "effect/testing"
 import { LockName } from "../../../src/lock/Identifiers.ts"
 import type { LockEvent } from "../../../src/lock/LockEvent.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
-import { eventsIn } from "../../../src/server/Events.ts"
-import { makeEvents } from "../../../src/server/EventsNode.ts"
+import { eventsIn, makeEvents } from "../../../src/server/Events.ts"
 
 const queued = (lock: string): LockEvent => ({
   kind: "queued",

@@ -6,24 +6,25 @@ import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { HttpServer } from "effect/http"
 import type { Status } from "../../../src/api/Cluster.ts"
+import type { Limits } from "../../../src/api/Limits.ts"
 import type { NodePast, NodeView, Overview } from "../../../src/api/Overview.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import type { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import * as AccessAdminNode from "../../../src/server/access/AccessAdminNode.ts"
+import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
 import type { Guard } from "../../../src/server/access/Guard.ts"
 import * as Guarded from "../../../src/server/access/Guarded.ts"
 import { ClusterAdmin } from "../../../src/server/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
 import { ClusterView } from "../../../src/server/ClusterView.ts"
-import { Events } from "../../../src/server/Events.ts"
-import { makeEvents } from "../../../src/server/EventsNode.ts"
+import { Events, makeEvents } from "../../../src/server/Events.ts"
 import * as HttpRoutes from "../../../src/server/http/HttpRoutes.ts"
 import * as HttpServerNode from "../../../src/server/http/HttpServerNode.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import { Metrics } from "../../../src/server/Metrics.ts"
+import type { Traffic } from "../../../src/server/metrics/Traffic.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import * as FakeGuard from "../access/FakeGuard.ts"
 import { type AdminRecorder, makeAdmin, makeAdminRecorder } from "../FakeAdmin.ts"
 import { makeLocks, makeRecorder, type Recorder } from "./FakeLocks.ts"
@@ -85,9 +86,9 @@ export interface Options extends Partial<HttpServerNode.Options> {
   readonly stubborn?: boolean
   readonly eventLog?: Parameters<typeof makeEvents>[0]
   /** Fake ones unless they are given. */
-  readonly locks?: Layer.Layer<Locks, never, RaftNode | SecureRandom.SecureRandom>
+  readonly locks?: Layer.Layer<Locks, never, Limits | RaftNode | SecureRandom.SecureRandom>
   /** Lets everybody do everything unless it is given. */
-  readonly guard?: Layer.Layer<Guard, never, RaftNode | ClusterKeys>
+  readonly guard?: Layer.Layer<Guard, never, Traffic | RaftNode | ClusterKeys>
   /** What accounts there are; none unless it is given. */
   readonly node?: Layer.Layer<RaftNode>
 }
@@ -117,9 +118,9 @@ export const layer = (
       overviewPast: Effect.succeed({ nodes: [past] })
     })),
     Layer.provide(Layer.succeed(Metrics, { scrape: Effect.succeed("holdfast_raft_term 3\n") })),
-    Layer.provide(AccessAdminNode.layer),
+    Layer.provide(AccessAdmin.layer),
     Layer.provide(guard),
-    Layer.provide([node, SecureRandom.layerWebCrypto, tlsDefaults]),
+    Layer.provide([node, SecureRandom.layerWebCrypto, serverDefaults]),
     Layer.provide(Layer.sync(ClusterAdmin, () => makeAdmin(adminRecorder))),
     Layer.provide(
       Layer.succeed(ClusterStatus, {

@@ -109,15 +109,15 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       const key = format(admin)
       const detailOf = (authorization: string) =>
         Effect.map(ask({ target, headers: { authorization } }), (answer) => [answer.status, json(answer)["detail"]])
-      const shape = "the access key of this request is no access key: that is hfk_ and 48 characters"
-      const slip = "the access key of this request has a slip in it: copy the access key once more"
+      const shape = "the access key of this request is not an access key: expected hfk_ followed by 48 characters"
+      const slip = "the access key of this request has an invalid checksum: copy the access key again"
       assert.deepStrictEqual(yield* detailOf(`Bearer ${key.slice(0, -1)}`), [401, shape])
       assert.deepStrictEqual(yield* detailOf(`Bearer ${key.slice(0, 20)}x${key.slice(21)}`), [401, slip])
       for (const odd of [`Bearer "${key}"`, key]) {
         const [status, detail] = yield* detailOf(odd)
-        assert.deepStrictEqual([status, String(detail).slice(0, 55)], [
+        assert.deepStrictEqual([status, String(detail).slice(0, 54)], [
           401,
-          "the access key of this request is not where it belongs:"
+          "the access key of this request is in the wrong format:"
         ])
       }
     }))

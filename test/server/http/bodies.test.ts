@@ -1,5 +1,5 @@
 /**
- * Bodies as people and programs send them: what is no JSON is refused with its cause by name.
+ * Bodies as people and programs send them: what is not JSON is refused with its cause by name.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -14,17 +14,17 @@ const mustBe = "and must be a JSON object."
 layer(server, live)("A body that is none is told from one that is missing and one that is something else", (it) => {
   it.effect.each<readonly [body: string, detail: string]>([
     ["", "`body` is missing, and must be a JSON object."],
-    [`{"ttlMs":50`, "`body` is no JSON, and must be a JSON object."],
-    ["ttlMs=5000", "`body` is no JSON, and must be a JSON object."],
-    ["[]", "`body` is JSON of another kind, and must be a JSON object."],
-    ["5000", "`body` is JSON of another kind, and must be a JSON object."],
-    ["{\n  \"ttlMs\": 5000,\n}", `\`body\` is no JSON (a comma before \`}\` in line 3, column 1), ${mustBe}`],
-    ["{'ttlMs': 5000}", `\`body\` is no JSON (quotes other than \`"\` in line 1, column 2), ${mustBe}`],
-    ["{“ttlMs”: 5000}", `\`body\` is no JSON (quotes other than \`"\` in line 1, column 2), ${mustBe}`],
-    ["// ms\n{\"ttlMs\": 5000}", `\`body\` is no JSON (a comment), ${mustBe}`],
-    ["{\"ttlMs\": NaN}", `\`body\` is no JSON (\`NaN\` or \`Infinity\`, which JSON does not have), ${mustBe}`],
-    ["{ttlMs: 5000}", `\`body\` is no JSON (a name without quotes in line 1, column 2), ${mustBe}`],
-    ["{\"ttlMs\": 5000 // ms\n}", `\`body\` is no JSON (a comment in line 1, column 16), ${mustBe}`]
+    [`{"ttlMs":50`, "`body` is not JSON, and must be a JSON object."],
+    ["ttlMs=5000", "`body` is not JSON, and must be a JSON object."],
+    ["[]", "`body` has the wrong JSON type, and must be a JSON object."],
+    ["5000", "`body` has the wrong JSON type, and must be a JSON object."],
+    ["{\n  \"ttlMs\": 5000,\n}", `\`body\` is not JSON (a comma before \`}\` in line 3, column 1), ${mustBe}`],
+    ["{'ttlMs': 5000}", `\`body\` is not JSON (quotes other than \`"\` in line 1, column 2), ${mustBe}`],
+    ["{“ttlMs”: 5000}", `\`body\` is not JSON (quotes other than \`"\` in line 1, column 2), ${mustBe}`],
+    ["// ms\n{\"ttlMs\": 5000}", `\`body\` is not JSON (a comment), ${mustBe}`],
+    ["{\"ttlMs\": NaN}", `\`body\` is not JSON (\`NaN\` or \`Infinity\`, which JSON does not have), ${mustBe}`],
+    ["{ttlMs: 5000}", `\`body\` is not JSON (a name without quotes in line 1, column 2), ${mustBe}`],
+    ["{\"ttlMs\": 5000 // ms\n}", `\`body\` is not JSON (a comment in line 1, column 16), ${mustBe}`]
   ])("%s", ([body, detail]) =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
@@ -42,7 +42,7 @@ layer(server, live)("A body in another encoding", (it) => {
     ["UTF-16, as PowerShell writes files", marked, "is UTF-16"],
     ["UTF-16 with its larger byte first", Buffer.from(marked).swap16(), "is UTF-16"],
     ["UTF-16 without a mark", Buffer.from(text, "utf16le"), "is UTF-16"],
-    ["Latin-1", Buffer.from(text, "latin1"), "has bytes that are no UTF-8"]
+    ["Latin-1", Buffer.from(text, "latin1"), "is not valid UTF-8"]
   ])("is refused by its name: %s", ([, body, fault]) =>
     Effect.gen(function*() {
       const answer = yield* send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
@@ -66,6 +66,6 @@ layer(server, live)("A number in quotes", (it) => {
   it.effect("is refused as what it is", () =>
     Effect.gen(function*() {
       const answer = yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: "5000" }))
-      assert.match(String(json(answer)["detail"]), /^`ttlMs` is no number \(which has no quotes\), and must be a whole/)
+      assert.match(String(json(answer)["detail"]), /^`ttlMs` is not a number \(omit the quotes\), and must be an int/)
     }))
 })

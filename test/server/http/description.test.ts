@@ -157,7 +157,7 @@ layer(server, live)("The description", (it) => {
       const words = (schema: string, field: string) => schemas[schema]?.properties?.[field]?.description ?? ""
       const [mustBe = "?"] = /must be .*/.exec(String(refused["detail"])) ?? []
       assert.include(words("OpenSession", "ttlMs"), mustBe)
-      assert.include(words("AcquireInSession", "session"), "must be a session id, as a string.")
+      assert.include(words("AcquireInSession", "session"), "must be a session ID, as a string.")
       const free = [["AcquireInSession", "ttlMs"], ["AcquireAlone", "session"], ["Grant", "ttlMs"]] as const
       for (const [schema, field] of free) assert.notInclude(words(schema, field), "must be")
       assert.include(words("Lock", "lastToken"), "Null if the lock was never used, or is idle and forgotten")
@@ -225,7 +225,7 @@ describe("The limits in force", () => {
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const tooLong = json(yield* send(port, acquire({ ttlMs: 2001 })))
-      assert.strictEqual(tooLong["detail"], "`ttlMs` must be a whole number from 1,000 to 2,000 (milliseconds).")
+      assert.strictEqual(tooLong["detail"], "`ttlMs` must be an integer from 1,000 to 2,000 (milliseconds).")
       const badName = json(yield* send(port, { target: "/v1/locks/12345" }))
       assert.include(badName["detail"], "1 to 4 bytes")
       const tooLarge = yield* send(port, acquire({ ttlMs: 2000, value: "x".repeat(100) }))

@@ -3,7 +3,7 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
-import { guide } from "../../../src/api/Guide.ts"
+import { operationDescriptions } from "../../../src/api/Guide.ts"
 import { knownSession } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { json, post, send } from "./RawHttp.ts"
@@ -61,7 +61,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The description", 
       const { description: { servers, tags }, operations } = yield* read
       assert.deepStrictEqual(servers, [{ url: "/" }])
       assert.deepStrictEqual(tags.filter(({ description }) => description === undefined), [])
-      assert.sameMembers(operations.map(({ operationId }) => operationId), Object.keys(guide))
+      assert.sameMembers(operations.map(({ operationId }) => operationId), Object.keys(operationDescriptions))
       for (const { description = "", operationId } of operations) assert.match(description, /^.{20,}\.$/s, operationId)
     }))
 

@@ -63,7 +63,7 @@ it.live("no log line, span, event or problem holds a session id", () => {
       if (answer.status >= 400) assert.notInclude(answer.body, session)
     }
     // The defects were logged, by route: the collector works.
-    assert.lengthOf(written.filter((text) => text.includes("A defect in POST /v1/locks/:name/acquire")), 2)
+    assert.lengthOf(written.filter((text) => text.includes("Internal error in POST /v1/locks/:name/acquire")), 2)
     for (const text of written) assert.notInclude(text, session)
     assert.notInclude(inspect(recorder.calls, { depth: 12 }), session)
     assert.isAtLeast(recorder.calls.length, 8)

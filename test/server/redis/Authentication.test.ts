@@ -11,7 +11,7 @@ import * as RedisPort from "../../../src/server/redis/RedisPort.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { freePorts } from "../../e2e/harness/FreePorts.ts"
 import { until } from "../../e2e/harness/Until.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { ClosedNode } from "../access/ClosedNode.ts"
 import * as FakeGuard from "../access/FakeGuard.ts"
 import { open } from "./support/RawRedis.ts"
@@ -45,7 +45,7 @@ const full = Effect.fnUntraced(function*(port: number) {
     Layer.provide([LocksCluster.layer, Layer.provide(withStatus, LocalNode.layer)]),
     Layer.provide([FakeGuard.layer(), Layer.succeed(Limits, defaults)]),
     Layer.provide(MemoryNode.layer),
-    Layer.provide([SecureRandom.layerWebCrypto, tlsDefaults])
+    Layer.provide([SecureRandom.layerWebCrypto, serverDefaults])
   )
   yield* Layer.build(served)
 })

@@ -7,12 +7,11 @@ import type { NotAllowed } from "../../../src/api/LaterProblems.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { ClusterAdmin } from "../../../src/server/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
-import { Events } from "../../../src/server/Events.ts"
-import { makeEvents } from "../../../src/server/EventsNode.ts"
+import { Events, makeEvents } from "../../../src/server/Events.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import * as RpcServerNode from "../../../src/server/rpc/RpcServerNode.ts"
 import { type Options as TcpOptions, RpcPort } from "../../../src/server/rpc/RpcTcp.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import * as FakeGuard from "../access/FakeGuard.ts"
 import { type AdminRecorder, makeAdmin, makeAdminRecorder } from "../FakeAdmin.ts"
 import { makeLocks, makeRecorder, type Recorder } from "../http/FakeLocks.ts"
@@ -45,7 +44,7 @@ export const layer = (
     Layer.provide(Layer.sync(ClusterAdmin, () => ({ ...makeAdmin(recorder), ...admin }))),
     Layer.provide(Layer.effect(Events, makeEvents(eventLog))),
     Layer.provide(Layer.effect(Locks, makeLocks(locks, false))),
-    Layer.provide([FakeGuard.layer(refuses), tlsDefaults]),
+    Layer.provide([FakeGuard.layer(refuses), serverDefaults]),
     Layer.provide(
       Layer.succeed(ClusterStatus, {
         status: Effect.succeed({ ...status, ...says }),

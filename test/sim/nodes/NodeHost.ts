@@ -15,9 +15,10 @@ import { Network } from "../../../src/node/transport/Network.ts"
 import * as TransportMemory from "../../../src/node/transport/TransportMemory.ts"
 import type { Member, NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
-import * as ClusterStatusNode from "../../../src/server/ClusterStatusNode.ts"
+import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
 import { Locks } from "../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../src/server/LocksCluster.ts"
+import { layerTraffic } from "../../../src/server/metrics/Traffic.ts"
 import { Conversations } from "../../../src/server/rpc/Conversations.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
@@ -169,14 +170,15 @@ export class NodeHost implements ObservedNode {
     const entry = isSecure(scenario) ? guarded({ id: this.id, oracle, violations, stats }) : open
     return Conversations.layer.pipe(
       Layer.provide([
-        ClusterStatusNode.layer,
-        Layer.succeed(Limits, limits),
+        ClusterStatus.layer,
         Layer.effect(Locks, Effect.map(ClientAuth, ({ locks }) => locks))
       ]),
       Layer.provideMerge(entry),
       Layer.provideMerge(LocksCluster.layer),
       Layer.provideMerge(RaftNode.layer),
       Layer.provide([
+        Layer.succeed(Limits, limits),
+        layerTraffic,
         oracle.layer(this.id),
         this.disk.logLayer,
         this.disk.snapshotLayer,

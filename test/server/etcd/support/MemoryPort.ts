@@ -14,8 +14,10 @@ import { LocalNode } from "../../../../src/server/LocalNode.ts"
 import { Locks } from "../../../../src/server/Locks.ts"
 import * as LocksCluster from "../../../../src/server/LocksCluster.ts"
 import * as MemoryNode from "../../../../src/testing/MemoryNode.ts"
+import { serverDefaults } from "../../../support/ServerDefaults.ts"
 
 export const memoryCluster = Layer.merge(LocksCluster.layer, LocalNode.layer).pipe(
+  Layer.provideMerge(serverDefaults),
   Layer.provideMerge(MemoryNode.layer),
   Layer.provideMerge(SecureRandom.layerWebCrypto)
 )

@@ -1,0 +1,18 @@
+/** The settings and counters that the server's layers require. A test overrides one by providing it outside. */
+import { type Context, Effect, Layer, Option } from "effect"
+import { defaults, Limits } from "../../src/api/Limits.ts"
+import { PlainHttp } from "../../src/server/access/Caller.ts"
+import { OwnOrigins } from "../../src/server/http/Origin.ts"
+import { makeTraffic, Traffic } from "../../src/server/metrics/Traffic.ts"
+import { tlsDefaults } from "./TlsDefaults.ts"
+
+const orDefault = <I, S>(service: Context.Key<I, S>, fallback: () => NoInfer<S>): Layer.Layer<I> =>
+  Layer.effect(service, Effect.map(Effect.serviceOption(service), Option.getOrElse(fallback)))
+
+export const serverDefaults = Layer.fresh(Layer.mergeAll(
+  tlsDefaults,
+  orDefault(Limits, () => defaults),
+  orDefault(Traffic, makeTraffic),
+  orDefault(PlainHttp, () => "loopback" as const),
+  orDefault(OwnOrigins, () => new Set<string>())
+))
