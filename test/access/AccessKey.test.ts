@@ -1,6 +1,4 @@
-/**
- * The access key as a string: it is read as it was written, and a slip is found.
- */
+/** The text form of an access key: it round-trips, and typos are detected. */
 import { assert, describe, it } from "@effect/vitest"
 import { Result } from "effect"
 import { randomBytes } from "node:crypto"
@@ -8,30 +6,30 @@ import * as AccessKey from "../../src/access/AccessKey.ts"
 
 const pin = "14b2ccdce3ef17cf1e53ab15668bc9d963684d7429142fec66a245184d424bc9"
 
-/** Keys that were handed out open the cluster in all later releases. */
+/** Issued keys must stay valid in all later releases. */
 const pinned = "hfk_AAECAwQFBgcICQoLDA0ODxSyzNzj7xfPHlOrFWaLydmkW4Km"
 
 describe("An access key", () => {
-  it("is read as it was written", () => {
+  it("round-trips through its text form", () => {
     const key = AccessKey.make(randomBytes(16), pin)
     const text = AccessKey.format(key)
     assert.match(text, /^hfk_[\w-]{48}$/)
     assert.deepStrictEqual(AccessKey.parse(` ${text}\n`), Result.succeed({ ...key, pin: pin.slice(0, 32) }))
   })
 
-  it("of an earlier day is read as ever", () => {
+  it("from an earlier release parses to the same values", () => {
     const key = Result.getOrThrow(AccessKey.parse(pinned))
     assert.deepStrictEqual(key, { secret: "000102030405060708090a0b0c0d0e0f", pin: pin.slice(0, 32) })
     assert.strictEqual(AccessKey.format(key), pinned)
     assert.strictEqual(AccessKey.hashOf(key), "be45cb2605bf36bebde684841a28f0fd43c69850a3dce5fedba69928ee3a8991")
   })
 
-  it("carries no pin where a certificate is judged by its chain and name", () => {
+  it("has no pin if the certificate is verified by chain and name", () => {
     const key = AccessKey.make(randomBytes(16), null)
     assert.deepStrictEqual(AccessKey.parse(AccessKey.format(key)), Result.succeed(key))
   })
 
-  it("with any one character changed, or two exchanged, is none", () => {
+  it("is rejected if any character is changed or two are swapped", () => {
     const exchanged = (at: number) => pinned.slice(0, at) + pinned[at + 1] + pinned[at] + pinned.slice(at + 2)
     for (let at = 4; at < pinned.length; at += 1) {
       const changed = pinned.slice(0, at) + (pinned[at] === "x" ? "y" : "x") + pinned.slice(at + 1)
@@ -42,7 +40,7 @@ describe("An access key", () => {
   })
 
   it.each(["", "hfk_", pinned.slice(0, -1), `${pinned}A`, pinned.slice(4), pinned.toUpperCase(), "0123456789"])(
-    "is not %j, and the words say what one is",
+    "cannot be %j, and the error describes the expected format",
     (text) => {
       assert.deepStrictEqual(
         AccessKey.parse(text),

@@ -1,4 +1,4 @@
-/** The access state machine: its rules, its bounds, and that equal histories and snapshots give equal states. */
+/** The access state machine: its rules, its limits, and its determinism across snapshots. */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Schema } from "effect"
 import type { AccessCommand, AccessReply } from "../../src/access/AccessCommand.ts"
@@ -34,7 +34,7 @@ const outcomes = (table: AccessTable, ...commands: ReadonlyArray<AccessCommand>)
   commands.map((command) => outcomeOf(table.apply(command, 7)))
 
 describe("The access table", () => {
-  it("knows whose key it is, with the rights that the account has now", () => {
+  it("resolves a key to its account and that account's current permissions", () => {
     const table = new AccessTable()
     assert.deepStrictEqual(
       outcomes(table, makeKey("worker", "k1"), makeKey("worker", "k2", null), setRights("worker", "acquire:a")),
@@ -48,7 +48,7 @@ describe("The access table", () => {
     assert.strictEqual(table.holderOf("k3"), undefined)
   })
 
-  it("ends one key or all of an account, and remembers who did", () => {
+  it("revokes one key or a whole account, and records who revoked it", () => {
     const table = new AccessTable()
     outcomes(table, makeKey("worker", "k1"), makeKey("worker", "k2"), makeKey("other", "k3"), revoke("worker", "k1"))
     assert.deepStrictEqual([table.holderOf("k1"), table.holderOf("k2")?.account.name], [undefined, "worker"])
@@ -58,7 +58,7 @@ describe("The access table", () => {
     assert.strictEqual(table.holderOf("k3")?.account.name, "other")
   })
 
-  it("remembers which limits were changed, but not from entries of release 0.1", () => {
+  it("logs changed limits, except for entries of release 0.1", () => {
     const table = new AccessTable()
     const limits = { locks: 5, rate: 0 }
     outcomes(table, makeKey("worker", "k1"), { ...setRights("worker", "see"), limits } as AccessCommand)
@@ -67,7 +67,7 @@ describe("The access table", () => {
     assert.deepStrictEqual(table.state.acts.at(-1)?.limits, limits)
   })
 
-  it("refuses what cannot be, and changes nothing", () => {
+  it("rejects invalid commands without changing state", () => {
     const table = new AccessTable()
     outcomes(table, makeKey("worker", "k1"))
     const before = table.digest()
@@ -97,7 +97,7 @@ describe("The access table", () => {
     assert.strictEqual(table.digest(), before)
   })
 
-  it("takes the earlier rights from callers without a key when it is closed or opened", () => {
+  it("resets the permissions of `anonymous` when authentication is enabled or disabled", () => {
     const table = new AccessTable()
     outcomes(table, setRights("anonymous", "look:*"), { _tag: "Close", ...asked })
     assert.deepStrictEqual([table.isClosed, table.account("anonymous")], [true, undefined])
@@ -107,7 +107,7 @@ describe("The access table", () => {
     assert.deepStrictEqual([table.isClosed, table.account("anonymous")], [false, undefined])
   })
 
-  it("has bounds", () => {
+  it("enforces its size limits", () => {
     const table = new AccessTable()
     for (let n = 0; n < accountsMax; n++) table.apply(makeKey(`a${n}`, `k${n}`), n)
     assert.deepStrictEqual(outcomes(table, makeKey("one more", "x")), ["too-many-accounts"])
@@ -144,8 +144,8 @@ const commandOf = ({ does, key, may, who }: typeof Move.Type): AccessCommand => 
   }
 }
 
-describe("In every history", () => {
-  it.prop("a restored access table answers as the one it was taken of", {
+describe("For any command sequence", () => {
+  it.prop("a restored access table behaves like the original", {
     before: Arbitrary.array(Arbitrary.schema(Move), { maxLength: 30 }),
     after: Arbitrary.array(Arbitrary.schema(Move), { maxLength: 30 })
   }, ({ after, before }) => {
@@ -153,7 +153,7 @@ describe("In every history", () => {
     outcomes(table, ...before.map(commandOf))
     const { digest, state } = { digest: table.digest(), state: table.state }
     const rest = outcomes(table, ...after.map(commandOf))
-    // The state is of the moment at which it was asked for.
+    // A snapshot is not affected by later commands.
     const restored = new AccessTable(state)
     assert.strictEqual(restored.digest(), digest)
     assert.deepStrictEqual(outcomes(restored, ...after.map(commandOf)), rest)

@@ -1,6 +1,4 @@
-/**
- * The bytes of access commands in the log, and of their part of a snapshot: what has been written must stay readable.
- */
+/** Access commands in the log and access state in snapshots must stay readable. */
 import { assert, describe, it } from "@effect/vitest"
 import type { AccessCommand } from "../../src/access/AccessCommand.ts"
 import { AccessTable } from "../../src/access/AccessTable.ts"
@@ -40,14 +38,14 @@ const state =
 
 const read = (base64: string) => Buffer.from(base64, "base64")
 
-describe("The bytes of access", () => {
-  it("are read from an entry of format 5 as they were written", () => {
+describe("Stored access data", () => {
+  it("decodes from a format 5 entry", () => {
     const batch = { access: commands, commands: [], note: { wallMillis: 1_800_000_000_123, historyMax: 10_000 } }
     assert.deepStrictEqual(Codec.batch.decode(read(entry)), batch)
     assert.strictEqual(Buffer.from(Codec.batch.encode(batch)).toString("base64"), entry)
   })
 
-  it("are read from a snapshot as they were written", () => {
+  it("decodes from a snapshot", () => {
     const table = new AccessTable()
     table.applyAll(commands, 1_800_000_000_123)
     assert.strictEqual(new AccessTable(Codec.accessState.decode(read(state))).digest(), table.digest())

@@ -1,4 +1,4 @@
-/** What the words of a right allow, and which words are none. */
+/** Parsing and evaluation of permissions. */
 import { assert, describe, it } from "@effect/vitest"
 import { Result } from "effect"
 import { checked, type LockKind, lockKinds, Rights } from "../../src/access/Rights.ts"
@@ -8,8 +8,8 @@ const allowed = (may: ReadonlyArray<string>, name: string): ReadonlyArray<LockKi
   return lockKinds.filter((kind) => rights.allows(kind, name))
 }
 
-describe("Rights", () => {
-  it("are for a whole name, or for all that begin so", () => {
+describe("Permissions", () => {
+  it("apply to an exact name or to a prefix", () => {
     assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs/nightly"), ["look", "acquire"])
     assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs/"), ["look", "acquire"])
     assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs"), [])
@@ -17,7 +17,7 @@ describe("Rights", () => {
     assert.deepStrictEqual(allowed(["acquire:jobs"], "jobs/nightly"), [])
   })
 
-  it("add up, in any order", () => {
+  it("are additive in any order", () => {
     for (const may of [["look:*", "acquire:a", "free:b*"], ["free:b*", "acquire:a", "look:*"]]) {
       assert.deepStrictEqual(allowed(may, "a"), ["look", "acquire"])
       assert.deepStrictEqual(allowed(may, "bc"), ["look", "acquire", "free"])
@@ -25,7 +25,7 @@ describe("Rights", () => {
     }
   })
 
-  it("of the cluster include those before them, and the last one includes all", () => {
+  it("for the cluster imply the lower ones, and `admin` implies all", () => {
     const operator = new Rights(["operate"])
     assert.deepStrictEqual([operator.has("see"), operator.has("operate"), operator.has("admin")], [true, true, false])
     assert.deepStrictEqual(allowed(["operate"], "a"), [])
@@ -33,7 +33,7 @@ describe("Rights", () => {
     assert.isFalse(new Rights(["free:*"]).has("see"))
   })
 
-  it("to back up are a right of their own, which only an administrator has too", () => {
+  it("for backups are implied only by `admin`", () => {
     const nightly = new Rights(["backup"])
     assert.deepStrictEqual((["see", "backup", "operate", "admin"] as const).map((power) => nightly.has(power)), [
       false,
@@ -45,7 +45,7 @@ describe("Rights", () => {
     assert.deepStrictEqual([["operate"], ["admin"]].map((may) => new Rights(may).has("backup")), [false, true])
   })
 
-  it("say whether they cover all names of a beginning", () => {
+  it("report whether they cover a whole prefix", () => {
     const rights = new Rights(["look:jobs/*", "acquire:a"])
     assert.deepStrictEqual(["jobs/", "jobs/a", "jobs", "", "a"].map((one) => rights.allowsAll("look", one)), [
       true,
@@ -57,7 +57,7 @@ describe("Rights", () => {
     assert.deepStrictEqual(lockKinds.map((kind) => rights.allowsSome(kind)), [true, true, false])
   })
 
-  it("are refused where they are none, with the words that are", () => {
+  it("are rejected if invalid, with a list of the valid ones", () => {
     const wrong = ["", "look", "look:", "read:a", ":a", "Admin", "look:a*b", "look:**", `look:${"a".repeat(1_020)}`]
     for (const text of wrong) assert.isTrue(Result.isFailure(checked(text)), text)
     for (const text of ["look:a", "acquire:*", "free:a:b*", "see", "backup", "operate", "admin"]) {

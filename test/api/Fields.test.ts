@@ -1,7 +1,4 @@
-/**
- * Limits of text count bytes of UTF-8, and JavaScript counts something else.
- * Node's own count is the judge.
- */
+/** String limits count UTF-8 bytes rather than UTF-16 code units. `Buffer.byteLength` is the oracle. */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Schema } from "effect"
 import { makeFields } from "../../src/api/Fields.ts"
@@ -11,7 +8,7 @@ const fields = makeFields({ ...defaults, nameBytesMax: 8, labelBytesMax: 8 })
 const isLabel = Schema.is(fields.label)
 const isName = Schema.is(fields.name)
 
-/** One character of each length, the ends of each range, halves of a pair, and what is special in a path. */
+/** The boundaries of each UTF-8 length, lone surrogates, and characters that are special in a path. */
 const character = Schema.Literals([
   "a",
   "\u007f",
@@ -30,11 +27,11 @@ const text = Arbitrary.map(Arbitrary.array(Arbitrary.schema(character), { maxLen
 const many = { arbitrary: { runs: 2000 } }
 
 describe("Fields", () => {
-  it.prop("a label is well-formed and within its bytes", { text }, ({ text }) => {
+  it.prop("a label must be well-formed and within its byte limit", { text }, ({ text }) => {
     assert.strictEqual(isLabel(text), text.isWellFormed() && Buffer.byteLength(text) <= 8)
   }, many)
 
-  it.prop("a name is that, not empty, without NUL, and no dot segment", { text }, ({ text }) => {
+  it.prop("a name must also be non-empty, without NUL, and not a dot segment", { text }, ({ text }) => {
     const legal = isLabel(text) && text !== "" && !text.includes("\0") && text !== "." && text !== ".."
     assert.strictEqual(isName(text), legal)
   }, many)

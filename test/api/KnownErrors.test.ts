@@ -1,9 +1,11 @@
-/** Errors of two copies of the package, as a program has them that uses both of its faces. */
+/**
+ * `instanceof` across two copies of the error classes, as in a program that uses both the Effect and the promise API.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { knowEachOther } from "../../src/api/KnownErrors.ts"
 
-/** One copy, with a class that another one has too, and one that only it has. */
+/** Creates one copy of the error classes. */
 const copy = () => {
   class Held extends Schema.TaggedError<Held>()("Held", { by: Schema.String }) {}
   class Lost extends Schema.TaggedError<Lost>()("Lost", {}) {}
@@ -21,7 +23,7 @@ describe("an error", () => {
     assert.isTrue((error as unknown) instanceof other.Held)
   })
 
-  it("is no instance of a class of another name, nor of one that is derived", () => {
+  it("is not an instance of a class with another name, or of a subclass", () => {
     class Mine extends one.Held {}
     const error: unknown = new one.Held({ by: "a" })
     assert.isFalse(error instanceof one.Lost)
@@ -31,7 +33,7 @@ describe("an error", () => {
   })
 
   it.each([null, undefined, "Held", { _tag: "Held" }, new Error("Held")])(
-    "is not what only looks like one: %s",
+    "is not confused with a similar value: %s",
     (it) => {
       assert.isFalse((it as unknown) instanceof one.Held)
     }

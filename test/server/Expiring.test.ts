@@ -1,7 +1,4 @@
-/**
- * Coming end dates are logged in time, once for each stage: for the certificate of a node, and for an account with
- * its last key.
- */
+/** Upcoming expiries of the node's certificate and of an account's last key are logged once per stage. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
@@ -16,7 +13,7 @@ const day = 86_400_000
 const expiresSoon = "A certificate or access key expires soon: replace it"
 const hasExpired = "A certificate or access key has expired: replace it"
 
-it.effect("The end of a certificate and of an account is logged thirty days, seven days and one day before", () => {
+it.effect("The expiry of a certificate or an account is logged 30 days, 7 days and 1 day in advance", () => {
   const logs = makeLogs()
   const files = new Map([
     ["certificate", { isRefused: false, endsAtMillis: 40 * day }],

@@ -1,6 +1,6 @@
 /**
- * A fake cluster for an operator: three voters and all added nodes. If a node has the name of a problem or a refusal,
- * such as `no-leader` or `last-voter`, each change of it gets that answer. It records the changes.
+ * A fake `ClusterAdmin` with three voters, which records its changes. A change to a node named after an error, such as
+ * `no-leader` or `last-voter`, fails with that error.
  */
 import { Effect, Stream } from "effect"
 import * as Problems from "../../src/api/Problems.ts"
@@ -8,7 +8,7 @@ import { ClusterAdmin } from "../../src/server/ClusterAdmin.ts"
 
 export interface AdminRecorder {
   readonly changes: Array<readonly [operation: string, ...input: ReadonlyArray<unknown>]>
-  /** The file of a snapshot, or why there is none; `cut` is the error that follows the bytes. */
+  /** The snapshot file, or null if taking one fails. `cut` is an error that follows the bytes. */
   snapshot: { readonly pieces: ReadonlyArray<Uint8Array>; readonly cut?: Problems.SnapshotFailed } | null
 }
 
@@ -20,7 +20,7 @@ export const makeAdminRecorder = (): AdminRecorder => ({
 const refused = (reason: Problems.RefusalReason) =>
   new Problems.ChangeRefused({ reason, detail: `Refused: ${reason}.` })
 
-/** What a change of the node of this name is answered with. */
+/** The error for a change to the node with each name. */
 export const adminOutcomes = {
   "change-in-progress": new Problems.ChangeInProgress(),
   "no-leader": new Problems.NoLeader(),

@@ -1,4 +1,4 @@
-/** A node asks other nodes over HTTP, and says nothing to a program that only answers in their place. */
+/** A node sends HTTP requests only to peers that authenticate as members. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Result } from "effect"
 import { HttpClientRequest } from "effect/http"
@@ -18,7 +18,7 @@ const nodeWith = ({ certificate, privateKey }: Pair): ReadonlyArray<ClusterKey> 
 
 const inClosed = Layer.succeed(RaftNode, { access: () => ({ isClosed: true }) } as never)
 
-/** The status of an answer, or null if there is none. */
+/** The response status, or null if the request fails. */
 const ask = Effect.fnUntraced(function*(asking: ReadonlyArray<ClusterKey>, asked: ReadonlyArray<ClusterKey>) {
   const keysAre = (keys: ReadonlyArray<ClusterKey>) => Layer.succeed(ClusterKeys, Effect.succeed(keys))
   const port = yield* Effect.provide(
@@ -32,15 +32,15 @@ const ask = Effect.fnUntraced(function*(asking: ReadonlyArray<ClusterKey>, asked
   )
 }, Effect.scoped)
 
-describe("A node of a closed cluster", () => {
-  it.live("asks a node that has one of its cluster keys, and no other one", () =>
+describe("With authentication enabled, a node", () => {
+  it.live("sends requests only to a peer that shares one of its cluster keys", () =>
     Effect.gen(function*() {
       const [present, older, foreign] = [newKey([]), newKey([]), newKey([])]
       assert.strictEqual(yield* ask([present, older], [older]), 200)
       assert.isNull(yield* ask([present, older], [foreign]))
     }))
 
-  it.live("asks a node whose certificate names it, and no other program of the same authority", () =>
+  it.live("sends requests only to a peer with a node certificate, not to others from the same CA", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* ask(nodeWith(a), nodeWith(b)), 200)
       assert.isNull(yield* ask(nodeWith(a), nodeWith(web)))

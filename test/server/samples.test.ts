@@ -1,10 +1,10 @@
-/** What a node remembers of itself: a look every five seconds, for a quarter of an hour. */
+/** The dashboard's samples: one every 5 seconds, for 15 minutes. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { sample } from "../../src/server/ClusterView.ts"
 
-it.effect("looks every five seconds, and forgets what is older than a quarter of an hour", () =>
+it.effect("`sample` takes a value every 5 seconds, and drops those older than 15 minutes", () =>
   Effect.gen(function*() {
     let looks = 0
     const samples = yield* sample(Effect.sync(() => ({ look: ++looks })))

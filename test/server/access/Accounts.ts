@@ -1,4 +1,4 @@
-/** A node with accounts, each of which has a key of its own name, and what it does for their programs. */
+/** Fixtures for an in-memory node with accounts. Each account's key hash equals its name. */
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
@@ -38,7 +38,7 @@ export const as = (caller: Caller) => <A, E, R>(effect: Effect.Effect<A, E, R>) 
 export const tagOf = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.match(effect, { onSuccess: () => "done", onFailure: ({ _tag }) => _tag })
 
-/** What the ports have. */
+/** The lock service as the ports get it. */
 export { make as guarded } from "../../../src/server/access/GuardedLocks.ts"
 
 /** An exclusive acquire that does not wait. */

@@ -1,7 +1,4 @@
-/**
- * What an auditor finds in the log of a node after a day: each act that takes more than the use of locks, by whom, from
- * where, and how it ended.
- */
+/** The audit log records each privileged operation with its caller, address and outcome. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Logger, References, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -41,7 +38,7 @@ const live = Guarded.layer.pipe(
 
 type Line = Readonly<Record<string, unknown>>
 
-/** Does something, and returns the lines that the node has written meanwhile. */
+/** Runs the effect, and returns the lines that the node logged. */
 const linesOf = <E, R>(work: Effect.Effect<unknown, E, R>, least: "Info" | "Error" | "None" = "Info") => {
   const lines: Array<Line> = []
   const logger = Logger.make(({ fiber, message }) => {
@@ -63,8 +60,8 @@ const annOf = (...may: ReadonlyArray<string>) =>
     change({ _tag: "Close" })
   )
 
-describe("The audit", () => {
-  it.effect("has one line for each act of an operator's day, and none for looking", () =>
+describe("The audit log", () => {
+  it.effect("has one entry for each privileged operation, and none for reads", () =>
     Effect.gen(function*() {
       const secrets: Array<string> = []
       const lines = yield* linesOf(Effect.gen(function*() {
@@ -96,7 +93,7 @@ describe("The audit", () => {
       assert.notInclude(JSON.stringify(lines), secrets[0]!)
     }))
 
-  it.effect("has who takes a lock back while it waits for it, over any port", () =>
+  it.effect("records an acquire that force-releases a lock and waits for it", () =>
     Effect.gen(function*() {
       const lines = yield* linesOf(Effect.gen(function*() {
         yield* annOf("free:jobs/*")
@@ -113,7 +110,7 @@ describe("The audit", () => {
       assert.deepStrictEqual(lines, [{ message: "Audit", does: "Acquire", to, outcome: "begun", ...byAnn }])
     }))
 
-  it.effect("has refusals with the name that was asked", () =>
+  it.effect("records a denial with the requested lock name", () =>
     Effect.gen(function*() {
       const [line] = yield* linesOf(Effect.gen(function*() {
         yield* annOf("look:jobs/*")
@@ -129,7 +126,7 @@ describe("The audit", () => {
       assert.deepInclude(line, { to: { lock: "deploy/prod" } })
     }))
 
-  it.effect("is kept by a node that logs errors only, and by none that logs nothing", () =>
+  it.effect("is written at log level `error`, but not at `none`", () =>
     Effect.gen(function*() {
       const work = Effect.gen(function*() {
         yield* annOf("operate")

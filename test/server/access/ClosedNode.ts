@@ -1,6 +1,5 @@
 /**
- * A real node in this process, whose cluster is closed. It has what no stranger may hear of, a key for each right, and
- * keys that open nothing.
+ * A real in-process node with authentication enabled. It has secret data, a key for each permission, and invalid keys.
  */
 import { Context, Effect, Layer, Option, Redacted } from "effect"
 import { randomBytes } from "node:crypto"
@@ -19,13 +18,13 @@ import { rights } from "./Enough.ts"
 
 export interface Answer {
   readonly refusal: "Unauthenticated" | "Forbidden" | null
-  /** Everything that the node has said. */
+  /** The node's complete response. */
   readonly said: string
 }
 
 /** One request at one port of the node. */
 export interface Question {
-  /** What it does; null if everybody may ask for it. */
+  /** The operation; null if it is public. */
   readonly does: Operation | null
   readonly ask: (key: string | null) => Effect.Effect<Answer>
 }
@@ -42,11 +41,11 @@ export class ClosedNode extends Context.Service<ClosedNode, {
   readonly rpc: HostAndPort
   /** The pin of the cluster key. */
   readonly pin: string
-  /** For whoever has the cluster key. */
+  /** A client with the cluster key. */
   readonly operator: ApiClient
-  /** The key of an account that has this right and no other. */
+  /** For each permission, the key of an account that has only that one. */
   readonly keys: ReadonlyMap<string, string>
-  /** Of another account, which holds `jobs/a` in it with token 1. */
+  /** Another account's session, which holds `jobs/a` with token 1. */
   readonly session: string
   readonly wrongKey: string
   readonly revokedKey: string
@@ -98,11 +97,11 @@ const make = Effect.gen(function*() {
   })
 }).pipe(Effect.orDie)
 
-/** Does something as a client of ours that has this key, or none. */
+/** Runs an effect as a Holdfast client with this key, or without one. */
 export const proofsBy = ({ pin }: ClosedNode["Service"], key: string | null) =>
   Effect.provideService(CurrentCredentials, Effect.succeed(key === null ? [] : [{ pin, key, own: null }]))
 
-/** The keys of one kind for an operation that needs this right. Undefined if there can be none. */
+/** Each kind of key, for an operation that requires the given permission. Undefined if no such key can exist. */
 export const kinds: Readonly<
   Record<string, (node: ClosedNode["Service"], right: Right) => string | null | undefined>
 > = {

@@ -1,4 +1,4 @@
-/** Closing a cluster: which members keep it from being closed, and what is done in which order. */
+/** Enabling authentication: which members prevent it, and the order of its steps. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
@@ -17,7 +17,7 @@ const member = (id: string, more: Partial<KeyHolder> = {}): KeyHolder => ({
   ...more
 })
 
-/** What is done in a cluster of these members, and why not more of it. */
+/** Enables authentication with these members. Returns the commands, and the error if there is one. */
 const closing = Effect.fnUntraced(function*(members: () => ReadonlyArray<KeyHolder>, hasKey = true) {
   const done: Array<string> = []
   const status = Effect.succeed({ nodeId: "a", lastApplied: LogIndex.make(7) } as never)
@@ -33,8 +33,8 @@ const closing = Effect.fnUntraced(function*(members: () => ReadonlyArray<KeyHold
   return { done, why: result._tag === "Failure" ? result.failure.detail.replace(/^.*? has changed\. /, "") : null }
 })
 
-describe("Closing a cluster", () => {
-  it.effect("takes the key of every member first", () =>
+describe("Enabling authentication", () => {
+  it.effect("first requires the cluster key on every member", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* closing(() => [member("b"), member("c")]), {
         done: ["require", "require", "close"],
@@ -43,7 +43,7 @@ describe("Closing a cluster", () => {
       assert.deepStrictEqual(yield* closing(() => []), { done: ["require", "require", "close"], why: null })
     }))
 
-  it.effect("is refused with the names of the members that are not ready, and changes nothing", () =>
+  it.effect("fails without any change if members are not ready, and names them", () =>
     Effect.gen(function*() {
       const members = [
         member("b", { isLinked: false, hasKey: false }),
@@ -63,7 +63,7 @@ describe("Closing a cluster", () => {
       })
     }))
 
-  it.effect("is taken back when a member goes away before it has confirmed", () =>
+  it.effect("is rolled back if a member disconnects or does not confirm in time", () =>
     Effect.gen(function*() {
       let looks = 0
       const members = () => [member("b", looks++ === 0 ? {} : { isLinked: false })]

@@ -1,7 +1,7 @@
-/** For each right that an operation may need: one that is enough for the lock `jobs/a`, and one that is not. */
+/** For each required permission: a permission that suffices for the lock `jobs/a`, and one that does not. */
 import type { Right } from "../../../src/server/access/Required.ts"
 
-/** The second is the next right below, or empty if each key has the right. */
+/** The second is the next lower permission, or empty if every key suffices. */
 export const rights: Readonly<Record<Right, readonly [enough: string, tooLittle: string]>> = {
   "look": ["look:jobs/*", "look:job"],
   "acquire": ["acquire:jobs/a", "look:*"],
@@ -13,6 +13,6 @@ export const rights: Readonly<Record<Right, readonly [enough: string, tooLittle:
   "admin": ["admin", "backup"],
   "known": ["look:b", ""],
   "own": ["look:b", ""],
-  // No account can be given it.
+  // No account can have this permission.
   "cluster key": ["admin", "operate"]
 }

@@ -1,7 +1,4 @@
-/**
- * The one entrance for clients of every kind, as a port for another protocol uses it: it names the session itself, and
- * has no fiber for each request.
- */
+/** Session operations on the guarded lock service, as used by a port that chooses its own session hashes. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -27,8 +24,8 @@ const ask = ({ perform }: Locks["Service"], caller: Caller, operation: SessionOp
 
 const tagOf = (...asked: Parameters<typeof ask>) => Effect.map(ask(...asked), ({ _tag }) => _tag)
 
-describe("A port that names its sessions itself", () => {
-  it.effect("opens one and acquires in one step, renews it, and releases by session and token", () =>
+describe("A port that chooses its session hashes", () => {
+  it.effect("can open a session and acquire in one step, renew, and release by token", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:jobs/*", "look:*")
@@ -45,7 +42,7 @@ describe("A port that names its sessions itself", () => {
       assert.isFalse(yield* locks.check("jobs/a", granted.token))
     }).pipe(Effect.provide(live)))
 
-  it.effect("leaves no session behind when the lock is held, or its client is refused", () =>
+  it.effect("leaves no session behind if the lock is held or the caller is denied", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:jobs/*")
@@ -55,7 +52,7 @@ describe("A port that names its sessions itself", () => {
       assert.strictEqual(yield* tagOf(locks, worker, { _tag: "RenewSession" }), "SessionExpired")
     }).pipe(Effect.provide(live)))
 
-  it.effect("opens one for several locks", () =>
+  it.effect("can open one session for several locks", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
@@ -69,9 +66,9 @@ describe("A port that names its sessions itself", () => {
     }).pipe(Effect.provide(live)))
 })
 
-describe("A wait in pieces", () => {
-  // A node sends its open requests again to a new leader, and by then the client may have its lock from another node.
-  it.effect("leaves its place in the queue and no request at its node", () =>
+describe("A long poll that ends", () => {
+  // A node resends pending requests to a new leader, when the client may already have the lock from another node.
+  it.effect("keeps its queue position, and leaves no pending request on its node", () =>
     Effect.gen(function*() {
       const node = yield* RaftNode
       const open = new Set<object>()
@@ -101,9 +98,9 @@ describe("A wait in pieces", () => {
     }).pipe(Effect.provide(live), Effect.provide(SecureRandom.layerWebCrypto)))
 })
 
-describe("Whoever takes a lock back", () => {
+describe("An acquire that force-releases a lock", () => {
   it.effect.each(["over HTTP", "in a conversation"])(
-    "needs the right to that until it has the lock: %s",
+    "fails if it loses the `free` permission while it waits: %s",
     (how) =>
       Effect.gen(function*() {
         const locks = yield* guarded

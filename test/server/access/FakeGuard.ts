@@ -1,4 +1,4 @@
-/** A guard that knows no keys. It refuses nobody, or everybody with the same words. */
+/** A guard without keys. It allows everything, or denies everything with the given error. */
 import { Effect, Layer } from "effect"
 import type { NotAllowed } from "../../../src/api/LaterProblems.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"

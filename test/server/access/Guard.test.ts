@@ -1,6 +1,6 @@
 /**
- * Each operation of a node, for each kind of caller: without a key, with a wrong key, with a key whose account lacks
- * the right, and with the right one. The operations come from the table that must be complete to compile.
+ * Checks every operation in the permission table for each kind of caller: no key, an unknown key, a key without the
+ * permission, and a key with it.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Logger, References } from "effect"
@@ -42,8 +42,8 @@ const isForAdministrators = (operation: Operation) =>
 const tagOf = (guard: Guard["Service"], caller: Caller, operation: Operation) =>
   guard.refusalOf(caller, operation, "jobs/a")?._tag ?? "allowed"
 
-describe("In a closed cluster", () => {
-  it.effect.each(operations)("%s takes the right %s", ([operation, right]) =>
+describe("With authentication enabled", () => {
+  it.effect.each(operations)("%s requires the permission %s", ([operation, right]) =>
     Effect.gen(function*() {
       const guard = yield* Guard
       const [enough, tooLittle] = rights[right]
@@ -65,8 +65,8 @@ describe("In a closed cluster", () => {
     }).pipe(Effect.provide(live)))
 })
 
-describe("In an open cluster", () => {
-  it.effect.each(operations)("%s is for everybody, unless it gives keys", ([operation]) =>
+describe("With authentication disabled", () => {
+  it.effect.each(operations)("%s needs no key, unless it administers access", ([operation]) =>
     Effect.gen(function*() {
       const expected = isForAdministrators(operation) ? "Unauthenticated" : "allowed"
       assert.strictEqual(tagOf(yield* Guard, nobody, operation), expected)
@@ -76,8 +76,8 @@ describe("In an open cluster", () => {
 const detailOf = (guard: Guard["Service"], caller: Caller, operation: Operation, name?: string) =>
   guard.refusalOf(caller, operation, name)?.detail
 
-describe("A refusal says", () => {
-  it.effect("what to do about it", () =>
+describe("A denial", () => {
+  it.effect("gives the remedy", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* accountWith("worker", "acquire:jobs/*")
@@ -110,7 +110,7 @@ describe("A refusal says", () => {
       )
     }).pipe(Effect.provide(live)))
 
-  it.effect("which lock was asked for, also if the session came first", () =>
+  it.effect("names the requested lock, even if opening the session failed", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* accountWith("looker", "look:jobs/*")
@@ -122,7 +122,7 @@ describe("A refusal says", () => {
       assert.strictEqual("detail" in refusal && refusal.detail, `${words}acquire:deploy/prod`)
     }).pipe(Effect.provide(live)))
 
-  it.effect("that a key has ended, or was sent where others can read it", () =>
+  it.effect("reports an expired key, and a key sent in plaintext", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* change({ _tag: "MakeKey", account: "old", may: ["see"], hash: "old", endsAt: -1 })
@@ -130,7 +130,7 @@ describe("A refusal says", () => {
       assert.match(detailOf(guard, { ...nobody, key: "old" }, "status") ?? "", /must be replaced/)
     }).pipe(Effect.provide(live)))
 
-  it.effect("that a key has ended, if the clock of the node is a year ahead, and takes all keys without an end", () =>
+  it.effect("reports expiry by the node's clock, which never affects keys without an expiry", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* accountWith("steady", "see")
@@ -144,8 +144,8 @@ describe("A refusal says", () => {
     }).pipe(Effect.provide(live)))
 })
 
-describe("What is refused", () => {
-  it.effect("is counted by right and reason, and told once a minute for each account and right", () => {
+describe("Denials", () => {
+  it.effect("are counted by permission and reason, and logged once a minute per account and permission", () => {
     const traffic = makeTraffic()
     const lines: Array<string> = []
     const logger = Logger.make(({ fiber }) => {

@@ -1,4 +1,4 @@
-/** When a key ends that was made at a node whose clock is wrong. */
+/** The expiry of a key that was issued on a node with a skewed clock. */
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -11,7 +11,7 @@ import { serverDefaults } from "../../support/ServerDefaults.ts"
 
 const hour = 3_600_000
 
-/** The leader has the clock of the test, which stands at 0. */
+/** A clock that is fixed at this time. */
 const clockAt = (millis: number) =>
   Layer.effect(
     Clock.Clock,
@@ -23,7 +23,7 @@ const clockAt = (millis: number) =>
   )
 
 it.effect.each([30_000, 1_000 * 24 * hour, -5 * hour])(
-  "A key ends when it should at a node whose clock is %d ms ahead",
+  "A key gets the requested lifetime on a node whose clock is %d ms ahead",
   (ahead) =>
     Effect.gen(function*() {
       const start = 10 * hour

@@ -1,4 +1,4 @@
-/** What an account may have at the most, and what is left of it when its keys are revoked. */
+/** Account quotas, and what happens to an account's locks when its keys are revoked. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
@@ -16,8 +16,8 @@ const detailOf = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effe
     onFailure: (error) => "detail" in error ? String(error.detail).split(". ")[0] : error._tag
   })
 
-describe("A limit of an account", () => {
-  it.effect("is for its sessions, its locks and its waiters, and for nobody else's", () =>
+describe("An account's quota", () => {
+  it.effect("limits its own sessions, locks and waiters, and no other account's", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "free:*")
@@ -29,7 +29,7 @@ describe("A limit of an account", () => {
       const waiting = yield* Effect.forkChild(acquire("held", 5_000), { startImmediately: true })
       assert.strictEqual(yield* detailOf(acquire("held2", 5_000)), "done")
       assert.strictEqual(yield* detailOf(acquire("c")), "worker has reached its limit of locks: 3")
-      // What it asks for again it has already.
+      // Acquiring a lock that it already holds does not count.
       assert.strictEqual(yield* detailOf(acquire("a")), "done")
       yield* as(worker)(InSession.release(locks, "a", { session: id, token }))
       yield* locks.acquire("other", { ...wish, ...session })
@@ -49,7 +49,7 @@ describe("A limit of an account", () => {
       assert.strictEqual(yield* as(worker)(detailOf(locks.openSession(session))), "done")
     }).pipe(Effect.provide(live)))
 
-  it.effect("is for its acquires in a second, and for no release", () =>
+  it.effect("limits its acquires per second", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "free:*")
@@ -63,7 +63,7 @@ describe("A limit of an account", () => {
       assert.strictEqual(yield* acquire, tooFast)
     }).pipe(Effect.provide(live)))
 
-  it("lets nobody save up more than a second of it", () => {
+  it("allows a burst of at most one second's worth of acquires", () => {
     let now = 0
     const rates = new Rates(() => now)
     const account = { name: "a", madeAt: 0, may: [], keys: [], limits: { rate: 3 } }
@@ -76,7 +76,7 @@ describe("A limit of an account", () => {
   })
 })
 
-describe("An account that is revoked", () => {
+describe("A revoked account", () => {
   const hold = Effect.gen(function*() {
     const locks = yield* guarded
     yield* accountWith("worker", "free:*")
@@ -88,7 +88,7 @@ describe("An account that is revoked", () => {
     return { locks, token, kept, waiting }
   })
 
-  it.effect("waits for nothing, and keeps what it holds until its TTL has run", () =>
+  it.effect("loses its waiters, and keeps its locks until their TTL expires", () =>
     Effect.gen(function*() {
       const { kept, locks, token, waiting } = yield* hold
       yield* TestClock.adjust("2 seconds")
@@ -101,7 +101,7 @@ describe("An account that is revoked", () => {
       assert.isFalse(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))
 
-  it.effect("loses all of it at once with `now`, and nobody else does", () =>
+  it.effect("loses its locks immediately with `now`, and other accounts keep theirs", () =>
     Effect.gen(function*() {
       const { kept, locks, token, waiting } = yield* hold
       yield* change({ _tag: "Revoke", account: "worker", key: null, now: true })
@@ -109,7 +109,7 @@ describe("An account that is revoked", () => {
       assert.deepStrictEqual([yield* locks.check("a", token), yield* locks.check("b", kept)], [false, true])
     }).pipe(Effect.provide(live)))
 
-  it.effect("has its sessions as long as it has a key", () =>
+  it.effect("keeps its sessions as long as it has another key", () =>
     Effect.gen(function*() {
       const { locks, token } = yield* hold
       yield* change({ _tag: "MakeKey", account: "worker", may: null, hash: "ffffffff", endsAt: null })

@@ -1,4 +1,4 @@
-/** What has begun ends when its caller may do it no more: by the clock, and again after nobody was there. */
+/** The revocation watcher ends denied operations, and restarts after it was idle. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
@@ -9,8 +9,8 @@ import { makeRevocationWatcher } from "../../../src/server/access/Lookout.ts"
 
 const asked = { request: "n1/1/1", by: "operator", from: "" }
 
-describe("What a caller has begun", () => {
-  it.effect("ends within half a second after the cluster was closed, each time", () =>
+describe("An operation in progress", () => {
+  it.effect("ends within half a second each time authentication is enabled", () =>
     Effect.gen(function*() {
       const table = new AccessTable()
       const refusalOf = () => table.isClosed ? new Unauthenticated({ detail: "closed" }) : null

@@ -1,4 +1,4 @@
-/** What an account has of a lock when it loses the right to it: what it holds stays, and what it waits for goes. */
+/** An account that loses a permission keeps its locks, but loses its waiters and streams. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import { TestClock } from "effect/testing"
@@ -21,8 +21,8 @@ const hold = Effect.gen(function*() {
 
 const lose = change({ _tag: "SetRights", account: "worker", may: ["look:*"] })
 
-describe("An account that has lost its right to a lock", () => {
-  it.effect("keeps what it holds until it releases it, and acquires nothing more", () =>
+describe("An account that loses its permission", () => {
+  it.effect("keeps its locks until it releases them, and cannot acquire more", () =>
     Effect.gen(function*() {
       const { acquire, id, locks, token } = yield* hold
       yield* lose
@@ -36,7 +36,7 @@ describe("An account that has lost its right to a lock", () => {
     }).pipe(Effect.provide(live)))
 
   it.effect.each([true, false])(
-    "no longer waits for it in a conversation either, which is still there: %s",
+    "loses its waiter over client RPC (still connected: %s)",
     (isThere) =>
       Effect.gen(function*() {
         const { id, locks } = yield* hold
@@ -55,7 +55,7 @@ describe("An account that has lost its right to a lock", () => {
       }).pipe(Effect.provide(live))
   )
 
-  it.effect("no longer waits for it without a key either", () =>
+  it.effect("loses its waiter if it is `anonymous`", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
@@ -71,7 +71,7 @@ describe("An account that has lost its right to a lock", () => {
       assert.deepStrictEqual(answers, ["Unauthenticated"])
     }).pipe(Effect.provide(live)))
 
-  it.effect("gets no more of a stream that it has opened", () =>
+  it.effect("loses its open streams", () =>
     Effect.gen(function*() {
       yield* accountWith("worker", "admin")
       const opened = Effect.succeed(Stream.concat(Stream.make(1), Stream.never))
@@ -84,7 +84,7 @@ describe("An account that has lost its right to a lock", () => {
       assert.strictEqual(yield* Fiber.join(read), "Forbidden")
     }).pipe(Effect.provide(live)))
 
-  it.effect("hears that it has ended its right itself, at whatever moment", () =>
+  it.effect("still gets the response to the request with which it revoked itself", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       for (const millis of [0, 200, 399, 400]) {

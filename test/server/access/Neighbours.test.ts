@@ -1,4 +1,4 @@
-/** Programs that share a cluster: what one does or says costs the locks of another nothing. */
+/** Isolation between accounts: one account's requests must not affect another's locks. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
@@ -8,7 +8,10 @@ import { accountWith, as, change, guarded, live, tagOf, wish, withKey } from "./
 
 const own = { ...wish, ttlMs: 60_000, label: "" }
 
-/** `victim` holds `jobs/shared` and waits for `other/db`. The liar waits for `jobs/shared`, and says it has that. */
+/**
+ * `victim` holds `jobs/shared` and waits for `other/db`. The liar waits for `jobs/shared`, and claims to hold
+ * `other/db`.
+ */
 const victimBeside = (liar: Caller) =>
   Effect.gen(function*() {
     const locks = yield* guarded
@@ -24,8 +27,8 @@ const victimBeside = (liar: Caller) =>
     return yield* Fiber.join(waits)
   })
 
-describe("What a program says that it keeps", () => {
-  it.effect.each(["worker", "no key"])("counts for no lock of another account: %s", (key) =>
+describe("The `holding` field", () => {
+  it.effect.each(["worker", "no key"])("is ignored for locks of another account: %s", (key) =>
     Effect.gen(function*() {
       yield* change({ _tag: "Close" })
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:jobs/*"] })
@@ -36,7 +39,7 @@ describe("What a program says that it keeps", () => {
     }).pipe(Effect.provide(live)))
 
   it.effect.each(["closed", "open"])(
-    "shows the deadlocks of accounts that keep what they say: %s",
+    "detects a deadlock between accounts that report it truthfully: %s",
     (how) =>
       Effect.gen(function*() {
         if (how === "closed") yield* change({ _tag: "Close" })
@@ -50,7 +53,7 @@ describe("What a program says that it keeps", () => {
 describe("The limits of anonymous", () => {
   const limits = { sessions: 3, locks: 2, rate: 4 }
 
-  it.effect("count for all callers without a key as for one account", () =>
+  it.effect("apply to all callers without a key together", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
@@ -67,7 +70,7 @@ describe("The limits of anonymous", () => {
       assert.deepStrictEqual(answers.slice(0, 2), ["granted", "granted"])
       assert.match(answers[2]!, /^anonymous has reached its limit of locks: 2/)
       assert.match(answers[4]!, /^anonymous has reached its rate limit of 4/)
-      // The session goes on as before, also when the limits have gone.
+      // The session remains valid after the limits are removed.
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:pub/*"], limits: { locks: 0, rate: 0 } })
       assert.strictEqual(yield* acquire("f"), "granted")
       assert.isTrue((yield* RaftNode).hasSession(locks.sessionOf(session, nobody).session))

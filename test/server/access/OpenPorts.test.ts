@@ -1,4 +1,4 @@
-/** A node warns of an open cluster by the state of the cluster, and not by its own settings. */
+/** The warning about disabled authentication follows the cluster's state, not the node's settings. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { TestClock } from "effect/testing"
@@ -10,7 +10,7 @@ import { RaftNode } from "../../../src/node/RaftNode.ts"
 import * as OpenPorts from "../../../src/server/access/OpenPorts.ts"
 import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
 
-/** A node that listens there. What it knows of the cluster may change, and whether it has caught up. */
+/** A node that listens on this host. A test can change its access state and its readiness. */
 const makeNode = Effect.fnUntraced(function*(host: string) {
   const lines: Array<string> = []
   const now = { access: new AccessTable(empty), isReady: false }
@@ -29,7 +29,7 @@ const makeNode = Effect.fnUntraced(function*(host: string) {
   return { lines, now, warnings }
 })
 
-it.effect("A node with the cluster key warns once when it knows that its cluster is open", () =>
+it.effect("A node with a cluster key warns once when it knows that authentication is disabled", () =>
   Effect.gen(function*() {
     const { lines, now, warnings } = yield* makeNode("0.0.0.0")
     assert.strictEqual(yield* warnings, 0)
@@ -46,7 +46,7 @@ it.effect("A node with the cluster key warns once when it knows that its cluster
     assert.strictEqual(yield* warnings, 2)
   }))
 
-it.effect("A node that only its own machine reaches warns of nothing", () =>
+it.effect("A node that listens on loopback does not warn", () =>
   Effect.gen(function*() {
     const { now, warnings } = yield* makeNode("127.0.0.1")
     now.isReady = true

@@ -1,4 +1,4 @@
-/** Each operation of a conversation. An operation that is missing here is a type error. */
+/** A request for each operation of the RPC stream protocol. A missing operation is a type error. */
 import { Deferred, Effect, Redacted } from "effect"
 import type { SessionId } from "../../../src/api/Fields.ts"
 import type * as Conversation from "../../../src/api/rpc/Conversation.ts"

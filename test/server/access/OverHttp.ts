@@ -1,4 +1,4 @@
-/** A request for each endpoint of HTTP. An endpoint that is missing here is a type error. */
+/** A request for each HTTP endpoint. A missing endpoint is a type error. */
 import { Effect } from "effect"
 import { Api } from "../../../src/api/Api.ts"
 import type { ApiClient } from "../../../src/client/transport/HttpOperations.ts"
@@ -7,7 +7,7 @@ import { answerTo, type ClosedNode, type Questions } from "./ClosedNode.ts"
 
 type Endpoint = { [Group in keyof ApiClient]: `${Group}.${keyof ApiClient[Group] & string}` }[keyof ApiClient]
 
-/** What it does, and what it is sent: a query, or a body. */
+/** The operation, and the request's query or body. */
 type Asked = readonly [does: Operation | null, sent?: string | object]
 
 const named = "?name=jobs%2Fa"
@@ -42,7 +42,7 @@ const endpointsWith = (session: string): Readonly<Record<Endpoint, Asked>> => ({
   "locks.explainNamed": ["explain", named],
   "locks.history": ["history"],
   "locks.historyNamed": ["history", named],
-  // Without a word to look for it is the same list as over RPC.
+  // Without a search term, this is the same list as over RPC.
   "locks.list": ["search", "?prefix=jobs/&contains=a"],
   "events.watch": ["watch", "?prefix=jobs/"],
   "cluster.status": ["status"],
@@ -79,7 +79,7 @@ const routes = Object.values(Api.groups).flatMap(({ endpoints, identifier }) =>
   ) => [`${identifier}.${route.identifier}` as Endpoint, route] as const)
 )
 
-/** With these words in its query a list is a search. */
+/** This query turns a list into a search. */
 const searched: Asked = ["search", "?prefix=jobs/&contains=a"]
 
 export const overHttp = ({ at, session }: ClosedNode["Service"]): Questions => {

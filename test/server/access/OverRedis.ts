@@ -1,4 +1,4 @@
-/** What clients of Redis can ask for, over a connection within the machine. */
+/** Requests of a Redis client, over a loopback connection. */
 import { Effect } from "effect"
 import type { Operation } from "../../../src/server/access/Required.ts"
 import { open } from "../redis/support/RawRedis.ts"

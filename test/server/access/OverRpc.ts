@@ -1,4 +1,4 @@
-/** A request for each call of client RPC. A call that is missing here is a type error. */
+/** A request for each client RPC. A missing RPC is a type error. */
 import { Cause, Effect, Exit, Stream } from "effect"
 import { RpcClient, type RpcGroup, RpcMiddleware } from "effect/rpc"
 import { NodeRpcs, RpcAuthentication } from "../../../src/api/rpc/NodeRpcs.ts"
@@ -30,7 +30,7 @@ const calls: Readonly<Record<Call, Asked>> = {
   watch: ["watch", (node) => Stream.runHead(node.watch({ prefix: "jobs/", after: "0.0" }))]
 }
 
-/** A client of release 0.1.0, which does not say that it knows later words. */
+/** A client of release 0.1.0, which does not send the `words` header. */
 export const old = RpcMiddleware.layerClient(RpcAuthentication, ({ next, request }) => next(request))
 
 export const overRpc = (node: ClosedNode["Service"], identified = RpcAuthentication.layerClient): Questions =>

@@ -1,6 +1,6 @@
 /**
- * Each operation that a node has at its ports, for each kind of key, in a closed cluster. Whoever is refused hears of
- * no lock, label, address or member. What there is to ask for comes from the types of the ports.
+ * Checks every operation on every port with each kind of key, with authentication enabled. A denial must reveal no
+ * lock, label, address or member. The list of operations comes from the ports' types.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -28,7 +28,7 @@ const expected = (kind: string, does: Operation | null): Answer["refusal"] => {
   return kind === "a key without the right" ? "Forbidden" : "Unauthenticated"
 }
 
-/** What must not be in an answer. An account may know the members, and the lock that it has a right to. */
+/** The strings that a response must not contain. An account may see the members, and the locks that it may read. */
 const secretsFor = (
   { at, session }: ClosedNode["Service"],
   kind: string,
@@ -42,7 +42,7 @@ const secretsFor = (
 const toldTo = (node: ClosedNode["Service"], kind: string, does: Operation | null, said: string) =>
   secretsFor(node, kind, does).filter((secret) => said.includes(secret))
 
-layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a closed cluster", (it) => {
+layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With authentication enabled", (it) => {
   for (const [port, questionsOf] of Object.entries(ports)) {
     for (const [kind, keyFor] of Object.entries(kinds)) {
       it.effect(`${kind} over ${port} opens what it may, and tells nothing else`, () =>
@@ -54,7 +54,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a cl
             const { refusal, said } = yield* ask(key)
             return [[name, refusal, toldTo(node, kind, does, said), expected(kind, does)] as const]
           })
-          // The cluster is asked about unknown keys only ten times a second, once for all who wait.
+          // Unknown keys are looked up only ten times per second, with one query for all waiting requests.
           const concurrency = kind === "the right key" ? 1 : "unbounded"
           const answers = (yield* Effect.forEach(Object.entries(questionsOf(node)), ask, { concurrency })).flat()
           assert.isAbove(answers.length, 3)
@@ -66,7 +66,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a cl
     }
   }
 
-  it.effect("clients of release 0.1.0 are refused without a word that they do not know", () =>
+  it.effect("clients of release 0.1.0 are denied without errors that they cannot decode", () =>
     Effect.gen(function*() {
       const node = yield* ClosedNode
       const refusals = [
@@ -82,7 +82,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a cl
       }
     }))
 
-  it.effect("pages and wrong requests tell nothing to anybody", () =>
+  it.effect("pages and invalid requests reveal no secrets", () =>
     Effect.gen(function*() {
       const node = yield* ClosedNode
       const paths = [...Dashboard.routes, Learn.route, ProblemPages.route].map(({ path }) =>
@@ -102,24 +102,24 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a cl
       }
     }))
 
-  it.effect("the session of an account is one in no other hands", () =>
+  it.effect("no other caller has affected an account's session", () =>
     Effect.gen(function*() {
-      // All requests were about this session and what it holds.
+      // All earlier requests targeted this session and its lock.
       const { operator } = yield* ClosedNode
       const { holders } = yield* operator.locks.getNamed({ query: { name: "jobs/a", consistency: "linearizable" } })
       assert.deepStrictEqual(holders.map(({ account, token }) => [account, token]), [["unseen-account", 1]])
     }))
 
-  it.effect("only the cluster key opens it", () =>
+  it.effect("the cluster key can disable authentication", () =>
     Effect.gen(function*() {
       const { operator } = yield* ClosedNode
       assert.deepStrictEqual(yield* operator.access.open(), { closed: false })
     }))
 
-  it.effect("each operation that takes a right has been asked for", () =>
+  it.effect("every operation in the permission table has been tested", () =>
     Effect.map(ClosedNode, (node) => {
       const asked = new Set(Object.values(ports).flatMap((of) => Object.values(of(node)).map(({ does }) => does)))
-      // Neither over HTTP nor over RPC can anybody ask for these.
+      // These are not available over HTTP or RPC.
       const inside = ["SetValue", "holders", "Transact", "keys", "KeyTxn", "readKeys"]
       const unasked = Object.keys(required).filter((operation) => !asked.has(operation as Operation))
       assert.sameMembers(unasked, inside)

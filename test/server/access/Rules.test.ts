@@ -1,4 +1,4 @@
-/** Rules of accounts, keys and logins that hold across a change: of the key, of the clock, or of whose a session is. */
+/** Accounts, keys and logins across changes of keys, of the clock, and of a session's account. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
@@ -16,7 +16,7 @@ const alone = { ...wish, ttlMs: 60_000, label: "" }
 const worker = withKey("worker")
 
 describe("An account", () => {
-  it.effect("counts the waits of a session that becomes its own, and no others", () =>
+  it.effect("counts the waiters of a session that it adopts against its quota", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("other", "acquire:*")
@@ -39,7 +39,7 @@ describe("An account", () => {
       assert.deepStrictEqual([yield* answerNow("b"), yield* answerNow("c")], ["waits", "Overloaded"])
     }).pipe(Effect.provide(live)))
 
-  it.effect("loses what it holds when one of its keys is revoked at once", () =>
+  it.effect("loses its locks when one of its keys is revoked with `now`", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:*")
@@ -52,7 +52,7 @@ describe("An account", () => {
       assert.isFalse(yield* as(worker)(locks.check("a", token)))
     }).pipe(Effect.provide(live)))
 
-  it("may go on a second after the clock was set back", () => {
+  it("is rate-limited for at most one second after the clock is set back", () => {
     const account: Account = { name: "worker", madeAt: 0, may: [], keys: [], limits: { rate: 1 } }
     let now = 3_600_000
     const rates = new Rates(() => now)
@@ -64,8 +64,8 @@ describe("An account", () => {
   })
 })
 
-describe("What was begun with a key", () => {
-  it.effect("ends with the key", () =>
+describe("An operation in progress", () => {
+  it.effect("is denied when its key expires", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* change({ _tag: "MakeKey", account: "worker", may: ["look:*"], hash: "worker", endsAt: 2_000 })
@@ -78,8 +78,8 @@ describe("What was begun with a key", () => {
     }).pipe(Effect.provide(live)))
 })
 
-describe("The login of a browser", () => {
-  it.effect("lasts while the cluster key is changed, and ends with the old one", () => {
+describe("A browser login", () => {
+  it.effect("survives a cluster key rotation until the old key is removed", () => {
     const [old, next] = [newKey([]), newKey([])]
     const hash = "0a1b2c3d4e5f"
     let keys = [old]

@@ -22,8 +22,8 @@ const quotaOf = Effect.fnUntraced(function*(caller: Caller) {
   return quotas[0]
 })
 
-describe("The place of a watcher", () => {
-  it.effect("counts for its account, and is releaseReserved for those who may see the cluster", () =>
+describe("A watcher", () => {
+  it.effect("counts against its account, and may use the reserve with the `see` permission", () =>
     Effect.gen(function*() {
       yield* accountWith("worker", "look:*")
       yield* accountWith("boss", "look:*", "see")

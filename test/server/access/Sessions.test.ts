@@ -1,6 +1,6 @@
 /**
- * Sessions belong to the account that has opened them: for other accounts the same id is that of no session, for
- * every operation. The description of a lock names the account beside the label that its client has chosen.
+ * A session belongs to the account that opened it: for any other account, its ID matches no session. Reads show the
+ * account next to the client's label.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Redacted } from "effect"
@@ -22,7 +22,7 @@ const inSession = (session: SessionId): Acquire => ({ ...wish, session })
 const free: Free = { withinMs: 1_000, label: "says ann", scope: "lock" }
 
 describe("A session", () => {
-  it.effect("is one in the hands that have opened it, and in no others", () =>
+  it.effect("can be used only by the account that opened it", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
       yield* makeAccounts
@@ -45,7 +45,7 @@ describe("A session", () => {
       assert.isFalse(yield* locks.check("held", token))
     }).pipe(Effect.provide(live)))
 
-  it.effect("of a program without a key goes on when the program gets one", () =>
+  it.effect("opened without a key stays usable after the program gets one", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
       const { session } = yield* locks.openSession({ ttlMs: 10_000, label: "a" })
@@ -53,7 +53,7 @@ describe("A session", () => {
       yield* makeAccounts
       assert.notProperty((yield* locks.get("held", "stale")).holders[0], "account")
       yield* as(ann)(InSession.renew(locks, session))
-      // It counts as a holder with a key from then on, so nobody has to wait for it to close the cluster.
+      // It now counts as authenticated, so it does not delay enabling authentication.
       assert.propertyVal((yield* locks.get("held", "stale")).holders[0], "account", "ann")
       yield* as(ann)(locks.acquire("more", inSession(session)))
       yield* as(ann)(InSession.release(locks, "held", { session, token }))
@@ -61,7 +61,7 @@ describe("A session", () => {
       assert.strictEqual(yield* tagOf(InSession.renew(locks, session)), "SessionExpired")
     }).pipe(Effect.provide(live)))
 
-  it.effect("goes on so too at a node that has yet to hear of it", () =>
+  it.effect("opened without a key stays usable on a node that has not applied it yet", () =>
     Effect.gen(function*() {
       const node = yield* RaftNode
       const behind = Layer.succeed(RaftNode, { ...node, hasSession: () => false })
@@ -76,8 +76,8 @@ describe("A session", () => {
     }).pipe(Effect.provide(live), Effect.provide(SecureRandom.layerWebCrypto)))
 })
 
-describe("The name that a client has proven", () => {
-  it.effect("is shown beside its label everywhere", () =>
+describe("A client's account", () => {
+  it.effect("is shown with its label in all reads and events", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
       yield* makeAccounts
@@ -95,14 +95,14 @@ describe("The name that a client has proven", () => {
       const { events } = yield* RaftNode
       const told = events.read({ index: 0, n: 0 }, 99).events.map(({ happening }) => happening)
       assert.deepInclude(told[0], { kind: "granted", label, account })
-      // The notice to the holder names the account that takes the lock back.
+      // The revocation notice names the account that force-releases the lock.
       yield* as(bob)(locks.free("a", free))
       yield* TestClock.adjust("1 second")
       const { notices } = yield* locks.explain("a", "linearizable")
       assert.deepStrictEqual(notices?.map(({ by }) => by), ["bob"])
     }).pipe(Effect.provide(live)))
 
-  it.effect("has no account in a cluster without keys, and no such field", () =>
+  it.effect("is omitted in a cluster without keys", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
       yield* as(operator)(locks.acquire("a", { ...wish, ttlMs: 10_000, label: "a" }))

@@ -1,6 +1,6 @@
 /**
- * Where the names of several locks come together, an account sees those that it may look at, and takes back those that
- * it may free.
+ * In results that involve several locks, an account sees only those that it may read, and force-releases only those
+ * that it may free.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Stream } from "effect"
@@ -16,8 +16,8 @@ import { accountWith, as, guarded, live, tagOf, wish, withKey } from "./Accounts
 const worker = withKey("worker")
 const session = { ttlMs: 60_000, label: "says nothing" }
 
-describe("Rights within a beginning of names", () => {
-  it("are whole names and beginnings that have nothing in common", () => {
+describe("Permissions within a prefix", () => {
+  it("are reduced to disjoint names and prefixes", () => {
     const rights = new Rights(["look:b/*", "acquire:b/c/*", "look:a", "free:b/x", "look:b/*", "look:c*", "see"])
     assert.deepStrictEqual(rights.within("look", "").toSorted(), ["a", "b/*", "c*"])
     assert.deepStrictEqual(rights.within("look", "b/c"), ["b/c*"])
@@ -26,8 +26,8 @@ describe("Rights within a beginning of names", () => {
   })
 })
 
-describe("An account with several beginnings of names", () => {
-  it.effect("lists its locks in order of their names, on pages of any length", () =>
+describe("An account with several prefixes", () => {
+  it.effect("lists its locks in name order, with any page size", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "look:c/*", "look:a/*", "look:b", "look:a/b/*", "look:z")
@@ -52,7 +52,7 @@ describe("An account with several beginnings of names", () => {
       assert.strictEqual(yield* tagOf(list("d")), "Forbidden")
     }).pipe(Effect.provide(live)))
 
-  it.effect("searches its locks, in any order, and hears of no others for which theirs wait", () =>
+  it.effect("searches its locks in any order, with other names redacted from `waitingOn`", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "look:c/*", "look:a")
@@ -76,7 +76,7 @@ describe("An account with several beginnings of names", () => {
       assert.deepStrictEqual(seen?.waitingOn, [{ name: "b", position: 1, label: session.label, owner: "" }])
     }).pipe(Effect.provide(live)))
 
-  it.effect("is told what becomes of its locks and of no others, by the rights that it has then", () =>
+  it.effect("receives events only for its own locks", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       const node = yield* RaftNode
@@ -94,8 +94,8 @@ describe("An account with several beginnings of names", () => {
     }).pipe(Effect.provide(live)))
 })
 
-describe("Taking a lock back", () => {
-  // The client of this session cannot be told of one lock, so all that it holds ends together.
+describe("A force-release", () => {
+  // This session's client does not support revocation notices, so all its locks end together.
   const holdBoth = Effect.gen(function*() {
     const locks = yield* guarded
     const { session: id } = yield* locks.openSession(session)
@@ -104,7 +104,7 @@ describe("Taking a lock back", () => {
   })
   const free = { label: "", withinMs: 1_000, scope: "lock" } as const
 
-  it.effect("takes the right to all that ends by it", () =>
+  it.effect("requires the permission for every lock that it ends", () =>
     Effect.gen(function*() {
       const locks = yield* holdBoth
       yield* accountWith("worker", "free:a")
@@ -126,8 +126,8 @@ describe("Taking a lock back", () => {
     }).pipe(Effect.provide(live)))
 })
 
-describe("A circle of waiting", () => {
-  it.effect("has no names of locks that the caller may not look at", () =>
+describe("A wait-for cycle", () => {
+  it.effect("omits the names of locks that the caller may not read", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:a", "look:c")

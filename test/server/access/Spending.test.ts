@@ -1,4 +1,4 @@
-/** What somebody without a key can take from a node: little memory, and no place that others need. */
+/** An unauthenticated client can use little memory, and cannot keep connection slots from others. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schedule } from "effect"
 import { Unauthenticated } from "../../../src/api/LaterProblems.ts"
@@ -18,8 +18,8 @@ const closed = Layer.provideMerge(Layer.effectDiscard(Effect.orDie(change({ _tag
 const heads = (length: string) =>
   `POST /v1/locks/a/acquire HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\n${length}\r\n\r\n`
 
-describe("Somebody without a key", () => {
-  it.live("is refused over HTTP before a long body has come", () =>
+describe("An unauthenticated client", () => {
+  it.live("is rejected over HTTP before it has sent a large body", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const length of ["content-length: 900000", "transfer-encoding: chunked"]) {
@@ -32,7 +32,7 @@ describe("Somebody without a key", () => {
       }
     }).pipe(Effect.provide(HttpTestServer.layer({ guard: Guard.layer, node: closed }))))
 
-  it.live("cannot send long messages over client RPC", () =>
+  it.live("cannot send large messages over client RPC", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const length = framed(new Uint8Array(100_000)).subarray(0, 5)
@@ -46,7 +46,7 @@ describe("Somebody without a key", () => {
       }
     }).pipe(Effect.scoped, served({})))
 
-  it.live("gives up its connection when others need a place", () =>
+  it.live("is evicted at the connection limit", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const strangers = yield* Effect.replicateEffect(openAsClient(port), 10)
@@ -58,7 +58,7 @@ describe("Somebody without a key", () => {
       assert.isTrue(strangers.some(({ isEnded }) => isEnded()))
     }).pipe(Effect.scoped, served({ connectionsMax: 10 })))
 
-  it.live("keeps no place by not reading what it has asked for", () =>
+  it.live("cannot keep a slot by not reading its responses", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const strangers = yield* Effect.replicateEffect(open(port), 10)
@@ -71,7 +71,7 @@ describe("Somebody without a key", () => {
       assert.strictEqual(answer.status, 200)
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer({ connectionsMax: 10 }))))
 
-  it.live("keeps no place by saying nothing", () =>
+  it.live("cannot keep a slot by sending nothing", () =>
     Effect.gen(function*() {
       const [http, rpc] = [yield* HttpTestServer.port, yield* RpcTestServer.port]
       const strangers = yield* Effect.forEach([http, rpc], (port) => Effect.replicateEffect(open(port), 10))

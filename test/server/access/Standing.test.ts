@@ -1,4 +1,4 @@
-/** Who a caller is, and so what it may do: each row of the table in `Standing.ts`. */
+/** The permissions of each principal in the table in `src/server/access/Standing.ts`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { newKey } from "../../../src/cli/NewKey.ts"
@@ -32,7 +32,7 @@ const accounts = Effect.andThen(
 
 describe("A caller that", () => {
   it.effect.each(callers)(
-    "%s may do the same in an open cluster and in a closed one",
+    "%s has the same permissions with authentication enabled or disabled",
     ([, caller, ...may]) =>
       Effect.gen(function*() {
         yield* accounts
@@ -42,7 +42,7 @@ describe("A caller that", () => {
       }).pipe(Effect.provide(live))
   )
 
-  it.effect("has no key may do all but give keys, and in a closed cluster what `anonymous` may", () =>
+  it.effect("has no key may do all but administer keys, or with authentication only what `anonymous` may", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* mayEach(nobody), [true, true, false])
       yield* change({ _tag: "Close" })
@@ -52,13 +52,13 @@ describe("A caller that", () => {
     }).pipe(Effect.provide(live)))
 })
 
-describe("A node without a cluster key", () => {
+describe("The guard's fast path", () => {
   const passes = Effect.map(Guard, ({ letsPass }) => [
     letsPass(nobody),
     letsPass(withKey("worker"))
   ])
 
-  it.effect("needs no guard for callers without a key, but for those who give keys", () =>
+  it.effect("applies to callers without a key on a node without a cluster key", () =>
     Effect.gen(function*() {
       yield* accounts
       assert.deepStrictEqual(yield* passes, [true, false])
@@ -67,7 +67,7 @@ describe("A node without a cluster key", () => {
       assert.deepStrictEqual(yield* passes, [false, false])
     }).pipe(Effect.provide(live)))
 
-  it.effect("is the only one that needs none", () =>
+  it.effect("never applies on a node with a cluster key", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* passes, [false, false])
     }).pipe(Effect.provide(live), Effect.provideService(ClusterKeys, Effect.succeed([newKey([])]))))

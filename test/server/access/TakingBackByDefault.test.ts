@@ -1,7 +1,4 @@
-/**
- * Programs in Go, C# or Java send 0 for a field that they have not set. An acquire with such a field takes no lock from
- * its holder, whichever way it comes in.
- */
+/** Go, C# and Java programs send 0 for unset fields. On any port, `takeBackMs: 0` must not force-release a lock. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as LockTable from "../../../src/lock/LockTable.ts"
@@ -13,7 +10,7 @@ import { accountWith, as, guarded, live, tagOf, wish, withKey } from "./Accounts
 const session = { ttlMs: 60_000, label: "" }
 const unset = { ...wish, takeBackMs: 0 }
 
-/** As a client library of release 0.1.0 asks, in a conversation. */
+/** Acquires over client RPC, as the client library of release 0.1.0 does. */
 const perform = Effect.fnUntraced(function*(caller: Caller, waitMs: number) {
   const locks = yield* guarded
   const { session: id } = yield* as(caller)(locks.openSession(session))
@@ -25,7 +22,7 @@ const perform = Effect.fnUntraced(function*(caller: Caller, waitMs: number) {
 })
 
 describe("An acquire with takeBackMs 0", () => {
-  it.effect("takes no lock from its holder, and needs no right to do so", () =>
+  it.effect("does not force-release the lock, and needs no `free` permission", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:a")
@@ -36,7 +33,7 @@ describe("An acquire with takeBackMs 0", () => {
       assert.isTrue(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))
 
-  it("is written into the log as one without it, also for a node that passes it on as it came", () => {
+  it("is logged without the field, even if a node forwards it unchanged", () => {
     const table = LockTable.makeLockTable()
     table.apply(0, [open("ann", 1_000), open("bob", 1_000), acquire("first", "ann")])
     const sent = acquire("second", "bob", { takeBackMs: 0 })
@@ -44,7 +41,7 @@ describe("An acquire with takeBackMs 0", () => {
     assert.strictEqual(table.apply(1, [table.addressed(sent, false)])[0]?.reply._tag, "LockHeld")
   })
 
-  it("takes the lock in the replay of a log that has it", () => {
+  it("still force-releases the lock when an existing log entry is replayed", () => {
     const table = LockTable.makeLockTable()
     const commands = [
       open("ann", 1_000),

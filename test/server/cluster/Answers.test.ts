@@ -1,14 +1,12 @@
-/**
- * What the API answers when the cluster could not: of a read nobody has to hear that nothing was done.
- */
+/** The errors for requests that got no reply from the cluster. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { RequestFailed } from "../../../src/node/NodeErrors.ts"
 import { orUnavailable, orUnreadable } from "../../../src/server/cluster/Answers.ts"
 
-describe("A request that the cluster did not answer", () => {
+describe("The error for a request without a reply", () => {
   it.effect.each(["no-leader", "overloaded"] as const)(
-    "did nothing, which is news only of a change: %s",
+    "says that nothing was done only for a write: %s",
     (reason) =>
       Effect.gen(function*() {
         const failed = Effect.fail(new RequestFailed({ reason }))

@@ -1,6 +1,4 @@
-/**
- * What a client is told of a session that lives, and may not do what is asked in it; and of a lock that nobody holds.
- */
+/** Error details for a live session that rejects an operation, and for force-releasing a lock without a holder. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
@@ -11,8 +9,8 @@ import { guarded, live, wish } from "../access/Accounts.ts"
 const detailOf = (effect: Effect.Effect<unknown, unknown>) =>
   Effect.map(Effect.flip(effect), (error) => error instanceof SessionExpired ? error.detail : error)
 
-describe("A session that is refused", () => {
-  it.effect("is said to live if it was made for another lock", () =>
+describe("`SessionExpired` for a live session", () => {
+  it.effect("explains that an implicit session is valid for one lock only", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       const { session, token } = yield* locks.acquire("a", { ...wish, ttlMs: 60_000, label: "" })
@@ -21,7 +19,7 @@ describe("A session that is refused", () => {
       assert.isTrue(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))
 
-  it.effect("is said to be taken back while it still holds its lock", () =>
+  it.effect("explains that the session was revoked, until it expires", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       const { session } = yield* locks.openSession({ ttlMs: 60_000, label: "" })
@@ -37,8 +35,8 @@ describe("A session that is refused", () => {
     }).pipe(Effect.provide(live)))
 })
 
-describe("A lock that nobody holds", () => {
-  it.effect("is not taken back, and the answer speaks of no release", () =>
+describe("Force-releasing a lock without a holder", () => {
+  it.effect("fails with a detail that does not mention the caller's session", () =>
     Effect.gen(function*() {
       const refusal = yield* Effect.flip((yield* guarded).free("a", { label: "", withinMs: 1_000, scope: "lock" }))
       assert.deepInclude(refusal, {

@@ -1,4 +1,4 @@
-/** The ids of sessions go into command lines, into URLs and into files of settings. */
+/** Session IDs must be safe in command lines, URLs and configuration files. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -11,13 +11,13 @@ const idOf = (...first: ReadonlyArray<number>) => {
   return Effect.map(makeNewSession({ access: () => new AccessTable() }, random)(nobody), ({ id }) => Redacted.value(id))
 }
 
-describe("The id of a session", () => {
-  it.effect("begins with a letter, whatever is drawn, so that no command takes it for a flag", () =>
+describe("A session ID", () => {
+  it.effect("always starts with a letter, so that it is never parsed as a flag", () =>
     Effect.gen(function*() {
       for (let byte = 0; byte < 256; byte++) assert.match(yield* idOf(byte), /^[A-Za-z][\w-]{21}$/)
     }))
 
-  it.effect("is another one for each bit of the 128", () =>
+  it.effect("depends on all 128 random bits", () =>
     Effect.gen(function*() {
       const ids = new Set([yield* idOf()])
       for (let bit = 0; bit < 128; bit++) {

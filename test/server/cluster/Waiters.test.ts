@@ -1,6 +1,4 @@
-/**
- * What the node does for one who waits without a session of his own, and what is left of operations that are over.
- */
+/** Renewal of a waiter's implicit session, and cleanup after completed operations. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Redacted } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -26,7 +24,7 @@ const primitives = {
   queuePosition: () => Effect.succeed(null)
 }
 
-/** A way into a cluster where acquires wait for ever and renewals fail, and when there was one. */
+/** A `Perform` whose acquires never complete and whose renewals fail. It records the renewal times. */
 const makeFailing = (reason: keyof typeof unavailable) =>
   Effect.map(Clock.Clock, (clock) => {
     const renewedAt: Array<number> = []
@@ -40,9 +38,9 @@ const makeFailing = (reason: keyof typeof unavailable) =>
     return { perform, renewedAt }
   })
 
-describe("The session that a node has made for a waiter", () => {
+describe("A waiter's implicit session", () => {
   it.effect.each(["no-leader", "overloaded", "outcome-unknown"] as const)(
-    "is renewed for as long as he waits, though renewals fail as %s",
+    "is renewed throughout the wait, even if renewals fail with %s",
     (reason) =>
       Effect.gen(function*() {
         const { perform, renewedAt } = yield* makeFailing(reason)
@@ -54,7 +52,7 @@ describe("The session that a node has made for a waiter", () => {
       })
   )
 
-  it.effect("is renewed by the next node that he asks, though that node is behind", () =>
+  it.effect("is renewed by the node of the next poll, once that node has caught up", () =>
     Effect.gen(function*() {
       const { perform, renewedAt } = yield* makeFailing("no-leader")
       const place = { position: 1, waitedMs: 5000, ttlMs: 3000, expiresInMs: 2000, isMinted: true }
@@ -68,11 +66,11 @@ describe("The session that a node has made for a waiter", () => {
     }))
 })
 
-describe("An operation that is over", () => {
+describe("A completed operation", () => {
   const released: Outcome = { reply: { _tag: "Released" } }
   const release = { _tag: "Release", id: 1, seq: 1, lock: "door", owner: "", token: 1 } as const
 
-  /** A node that answers at once, or when the test says so. */
+  /** A node that replies immediately, or when the test calls `settleAll`. */
   const nodeThat = (settles: "at once" | "later") => {
     const waiting: Array<() => void> = []
     const propose: RaftNode["Service"]["propose"] = (_command, _wait, settle) => {
@@ -87,7 +85,7 @@ describe("An operation that is over", () => {
   }
 
   it.effect.each(["at once", "later"] as const)(
-    "leaves nothing behind for the end of its node: settled %s",
+    "is not settled again at shutdown: settled %s",
     (when) =>
       Effect.gen(function*() {
         const draining = new Draining()

@@ -1,6 +1,4 @@
-/**
- * Who gets a place to watch when many want one.
- */
+/** The limits on the number of watchers. */
 import { assert, describe, it } from "@effect/vitest"
 import { WatcherLimits, type WatcherQuota } from "../../../src/server/events/Places.ts"
 
@@ -15,14 +13,14 @@ const program = (account: string): WatcherQuota => ({ account, mayUseReserve: fa
 const indistinguishable: WatcherQuota = { account: null, mayUseReserve: false }
 
 describe("the limits for watchers", () => {
-  it("do not all go to one account", () => {
+  it("are limited to half per account", () => {
     const limits = new WatcherLimits()
     assert.strictEqual(fill(limits, program("a")), 500)
     assert.strictEqual(fill(limits, program("b")), 500)
     assert.strictEqual(fill(limits, program("c")), 0)
   })
 
-  it("are all there for callers that cannot be told apart", () => {
+  it("are all available to callers without an account", () => {
     assert.strictEqual(fill(new WatcherLimits(), indistinguishable), 1000)
   })
 
@@ -34,7 +32,7 @@ describe("the limits for watchers", () => {
     assert.strictEqual(fill(limits, program("a")), 0)
   })
 
-  it("are free again when they are given back, once each", () => {
+  it("return to their own pool when released", () => {
     const limits = new WatcherLimits()
     const release = limits.take(program("a"))
     fill(limits, indistinguishable)

@@ -1,7 +1,4 @@
-/**
- * When a watcher hears something: its position every 15 seconds while there are no events for it, and events together
- * if there are many.
- */
+/** When a watcher gets a batch: a progress event every 15 idle seconds, and coalesced events under load. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import { TestClock } from "effect/testing"
@@ -23,11 +20,11 @@ const queued = (lock: string): LockEvent => ({
   wallMillis: 0
 })
 
-/** A watcher of `mine/` that has heard where it begins, and the log that it reads. */
+/** A watcher of `mine/` that has received its starting position, and its event log. */
 const watching = Effect.fnUntraced(function*(after?: string) {
   const log = new EventLog(100, 9)
   const events = yield* makeEvents(log)
-  /** All that the watcher gets from now on, each with its id; a line for each batch. */
+  /** The subsequent batches, one string each, with event IDs. */
   const told: Array<string> = []
   const stream = yield* events.watch({ prefix: "mine/", ...(after !== undefined && { after }) })
   const hear = Stream.runForEach(
@@ -49,8 +46,8 @@ const watching = Effect.fnUntraced(function*(after?: string) {
   }
 })
 
-describe("a watcher of whose locks nothing becomes", () => {
-  it.effect("hears every 15 seconds how far it is, though entries are applied all the time", () =>
+describe("An idle watcher", () => {
+  it.effect("gets its position every 15 seconds, even while unrelated entries are applied", () =>
     Effect.gen(function*() {
       const { apply, fiber, told } = yield* watching()
       let index = 9
@@ -65,7 +62,7 @@ describe("a watcher of whose locks nothing becomes", () => {
       assert.deepStrictEqual(told, [])
       yield* TestClock.adjust(1)
       assert.deepStrictEqual(told.splice(0), ["69.0 at"])
-      // Events of others are no news for it, and another value is none for anybody.
+      // Neither events of other locks nor value changes are delivered.
       yield* quarters(59, queued("other"), { ...queued("mine/a"), kind: "changed" })
       yield* TestClock.adjust(249)
       assert.deepStrictEqual(told, [])
@@ -74,7 +71,7 @@ describe("a watcher of whose locks nothing becomes", () => {
       yield* Fiber.interrupt(fiber)
     }))
 
-  it.effect("gets its events at once, and then begins to count again", () =>
+  it.effect("gets a matching event immediately, which restarts the idle timer", () =>
     Effect.gen(function*() {
       const { apply, fiber, told } = yield* watching()
       yield* TestClock.adjust(10_000)
@@ -86,7 +83,7 @@ describe("a watcher of whose locks nothing becomes", () => {
       yield* Fiber.interrupt(fiber)
     }))
 
-  it.effect("hears when the node stops, and no more", () =>
+  it.effect("gets a final `cut-off` event when the node stops", () =>
     Effect.gen(function*() {
       const { apply, fiber, stop, told } = yield* watching()
       apply(10, queued("other"))
@@ -98,8 +95,8 @@ describe("a watcher of whose locks nothing becomes", () => {
     }))
 })
 
-describe("a watcher to whom much happens", () => {
-  it.effect("hears the first event at once, and those of the next 50 ms together", () =>
+describe("A busy watcher", () => {
+  it.effect("gets the first event immediately, and those of the next 50 ms in one batch", () =>
     Effect.gen(function*() {
       const { apply, told } = yield* watching()
       yield* TestClock.adjust(1000)
@@ -115,7 +112,7 @@ describe("a watcher to whom much happens", () => {
       assert.deepStrictEqual(told, ["11.1 queued, 12.1 queued"])
     }))
 
-  it.effect("does not wait for longer because another one comes meanwhile that has missed something", () =>
+  it.effect("is not delayed by another watcher that is catching up", () =>
     Effect.gen(function*() {
       const { apply, events, told } = yield* watching()
       yield* TestClock.adjust(1000)
@@ -130,7 +127,7 @@ describe("a watcher to whom much happens", () => {
       assert.deepStrictEqual(told, ["11.1 queued"])
     }))
 
-  it.effect("catches up without these pauses", () =>
+  it.effect("catches up on a backlog without pacing", () =>
     Effect.gen(function*() {
       const log = new EventLog(5000, 0)
       for (let index = 1; index <= 3000; index++) log.add(index, [queued("a")])
@@ -140,7 +137,7 @@ describe("a watcher to whom much happens", () => {
       const hear = Stream.runForEach(eventsIn(stream), ({ event, id }) =>
         Effect.sync(() => void (event === "queued" && ids.push(id))))
       yield* Effect.forkChild(hear, { startImmediately: true })
-      // The clock stands still meanwhile.
+      // The clock does not advance here.
       for (let turn = 0; turn < 50; turn++) {
         yield* Effect.yieldNow
       }
@@ -149,8 +146,8 @@ describe("a watcher to whom much happens", () => {
     }))
 })
 
-describe("a watcher that has heard more than this node has applied", () => {
-  it.effect("hears after 5 seconds that nobody knows what it has missed", () =>
+describe("A watcher that is ahead of this node", () => {
+  it.effect("gets a gap after 5 seconds", () =>
     Effect.gen(function*() {
       const { apply, told } = yield* watching("20.1")
       apply(10, queued("mine/a"))

@@ -1,7 +1,6 @@
 /**
- * Locks that do what their names say: the lock `wait-timeout` answers every operation with that problem, `slow` takes
- * its time, `defect` and `half` are broken, and any other name is free.
- * They record their calls.
+ * A fake lock service whose behavior depends on the lock name: `wait-timeout` fails every operation with that problem,
+ * `slow` responds late, `defect` and `half` cause defects, and any other lock is free. It records its calls.
  */
 import { Effect, Redacted } from "effect"
 import { Forbidden } from "../../../src/api/LaterProblems.ts"
@@ -14,7 +13,7 @@ import type { AcquireOperation, Forget, Perform, SessionOperation } from "../../
 import { hashOf } from "../../../src/server/cluster/SessionIds.ts"
 import * as Locks from "../../../src/server/Locks.ts"
 
-/** The one session id that the fake knows. */
+/** The only session ID that the fake accepts. */
 export const knownSession = "c2VjcmV0LXNlc3Npb24taWQ"
 
 export const holder: Problems.Holder = {
@@ -27,7 +26,7 @@ export const holder: Problems.Holder = {
   value: "note"
 }
 
-/** A lock of this name answers every operation with this problem. */
+/** Every operation on a lock with one of these names fails with its problem. */
 export const outcomes = {
   "lock-held": new Problems.LockHeld({ holders: [holder], queueLength: 2, lockDelayLeftMs: 0 }),
   "wait-timeout": new Problems.WaitTimeout(),
@@ -43,7 +42,7 @@ export const outcomes = {
 
 type Outcome = keyof typeof outcomes
 
-/** What the fake was asked, and the waiters that it has and had. */
+/** The recorded calls, and the numbers of current and withdrawn waiters. */
 export interface Recorder {
   readonly calls: Array<readonly [operation: string, ...input: ReadonlyArray<unknown>]>
   waiting: number
@@ -94,7 +93,7 @@ const grantOf = ({ lock, maxHoldMs, mint, mode = "exclusive", owner }: AcquireOp
   ...(maxHoldMs === undefined ? {} : { holdEndsInMs: maxHoldMs })
 })
 
-/** Its holder has it without an end. */
+/** A lock whose grant never expires. */
 export const endless = "endless"
 
 const view = (name: string) => ({
@@ -126,7 +125,7 @@ const explanation = (name: string) => ({
 
 const untouched = { mode: null, holders: [], queueLength: 0, queue: [], lockDelayLeftMs: 591_000 }
 
-/** Free locks that are not granted: after a restore, and after a holder that was lost. */
+/** Locks without a holder that cannot be granted: after a restore, and during a lock-delay. */
 const withheld: Readonly<Record<string, typeof untouched & { readonly lastToken: number | null }>> = {
   restored: { ...untouched, lastToken: null },
   delayed: { ...untouched, lastToken: 7 }
@@ -143,7 +142,7 @@ const hold = {
   ended: "max-hold" as const
 }
 
-/** Those that wait, until the fake is drained. */
+/** Waiters stay pending until the fake is drained. */
 const makeWaiting = (recorder: Recorder) => {
   const waiters = new Set<Settle>()
   const wait = (settle: Settle): Forget => {
@@ -186,7 +185,7 @@ const makePerform = (recorder: Recorder, wait: (settle: Settle) => Forget): Perf
   }
 }
 
-/** With `stubborn` a drain lets those that wait wait on. */
+/** With `stubborn`, a drain leaves the waiters pending. */
 export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
   Effect.sync(() => {
     const record = (...call: Recorder["calls"][number]) => Effect.sync(() => void recorder.calls.push(call))

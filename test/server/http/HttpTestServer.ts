@@ -1,6 +1,5 @@
 /**
- * A real HTTP server on a free port, in front of fake locks, a fake cluster and a node that says the same of itself
- * for ever. It stops with its scope.
+ * A real HTTP server on a free port, with fake locks, a fake cluster and a fixed node status. It stops with its scope.
  */
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -85,11 +84,11 @@ export interface Options extends Partial<HttpServerNode.Options> {
   readonly ready?: boolean
   readonly stubborn?: boolean
   readonly eventLog?: Parameters<typeof makeEvents>[0]
-  /** Fake ones unless they are given. */
+  /** Default: fake locks. */
   readonly locks?: Layer.Layer<Locks, never, Limits | RaftNode | SecureRandom.SecureRandom>
-  /** Lets everybody do everything unless it is given. */
+  /** Default: a guard that allows everything. */
   readonly guard?: Layer.Layer<Guard, never, Traffic | RaftNode | ClusterKeys>
-  /** What accounts there are; none unless it is given. */
+  /** Supplies the accounts. Default: none. */
   readonly node?: Layer.Layer<RaftNode>
 }
 

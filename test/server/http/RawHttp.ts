@@ -1,13 +1,10 @@
-/**
- * HTTP/1.1 by hand: what a test says goes out byte for byte.
- * `fetch` would mend half of what these tests are about.
- */
+/** A raw HTTP/1.1 client that sends requests byte for byte. `fetch` would correct many of the errors under test. */
 import { Effect, Schedule } from "effect"
 import { connect, type Socket } from "node:net"
 
 export interface Request {
   readonly method?: string
-  /** One character for each byte. */
+  /** One character per byte. */
   readonly target: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | Uint8Array
@@ -19,13 +16,13 @@ export interface Answer {
   readonly body: string
 }
 
-/** Sends one request on a connection of its own, and reads what comes until the server closes it. */
+/** Sends one request on a new connection, and reads until the server closes it. */
 export const send = (port: number, request: Request): Effect.Effect<Answer> =>
   Effect.map(exchange(port, encode({ ...request, headers: { connection: "close", ...request.headers } })), parse)
 
 export const json = (answer: Answer): Record<string, unknown> => JSON.parse(answer.body)
 
-/** A request with a JSON body; `body` may be text that is no JSON. */
+/** A request with a JSON content type; `body` may be invalid JSON. */
 export const post = (target: string, body: unknown, headers: Request["headers"] = {}): Request => ({
   method: "POST",
   target,
@@ -41,7 +38,7 @@ export const encode = ({ body = "", headers = {}, method = "GET", target }: Requ
   return Buffer.concat([Buffer.from(`${method} ${target} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1"), bytes])
 }
 
-/** All that the server sends until it ends the connection. */
+/** Everything that the server sends until it closes the connection. */
 export const exchange = (port: number, bytes: Uint8Array): Effect.Effect<string> =>
   Effect.callback((resume) => {
     let received = ""
@@ -49,13 +46,13 @@ export const exchange = (port: number, bytes: Uint8Array): Effect.Effect<string>
     socket.setEncoding("utf8").on("data", (chunk) => {
       received += chunk
     })
-    // A server that refuses a body may reset what still comes, after its answer.
+    // A server that rejects a body may reset the connection after its response.
     socket.on("error", () => {})
     socket.on("close", () => resume(Effect.succeed(received)))
     return Effect.sync(() => socket.destroy())
   })
 
-/** A connection to do with as one likes. It is destroyed with the scope. */
+/** A raw connection, destroyed with the scope. */
 export const open = (port: number) =>
   Effect.acquireRelease(
     Effect.callback<Socket>((resume) => {
@@ -75,6 +72,6 @@ export const parse = (text: string): Answer => {
   return { status: Number(first.split(" ")[1]), headers: Object.fromEntries(headers), body: text.slice(endOfHead + 4) }
 }
 
-/** Until it is so; a test that waits for ever fails by its timeout. */
+/** Polls until the condition holds. The test's timeout bounds the wait. */
 export const until = (isSo: () => boolean) =>
   Effect.sync(isSo).pipe(Effect.repeat({ until: (so) => so, schedule: Schedule.spaced("2 millis") }))

@@ -1,6 +1,4 @@
-/**
- * Accounts and keys over HTTP, and the answers to callers with a key.
- */
+/** Authentication, accounts and keys over HTTP. */
 import { assert, it, layer } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { format, hashOf, make } from "../../../src/access/AccessKey.ts"
@@ -58,7 +56,7 @@ it.live.each([["loopback", 200, 1], ["proxied", 200, 0], ["strict", 401, 0]] as 
 )
 
 layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
-  it.effect("is for administrators, who give keys that do what they may until they are revoked", () =>
+  it.effect("lets administrators issue keys, which have their permissions until they are revoked", () =>
     Effect.gen(function*() {
       const makeKey = post("/access/keys", { account: "worker", may: ["acquire:jobs/*"] })
       assert.strictEqual((yield* ask(makeKey)).status, 401)
@@ -89,7 +87,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       assert.match(String(json(late)["detail"]), /^this key of worker was revoked on [-\d]{10} by ann$/)
     }))
 
-  it.effect("tells whom it refuses how to show a key", () =>
+  it.effect("tells an unauthenticated caller how to send a key", () =>
     Effect.gen(function*() {
       const accounts = { target: "/access/accounts" }
       const challenge = (request: Request, key?: string) =>
@@ -103,7 +101,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       assert.match(String(detail), /^only an administrator .* in the header `Authorization: Bearer KEY`$/)
     }))
 
-  it.effect("tells what is wrong with a key that was damaged on its way", () =>
+  it.effect("explains what is wrong with a malformed key", () =>
     Effect.gen(function*() {
       const target = "/access/accounts"
       const key = format(admin)
@@ -122,7 +120,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       }
     }))
 
-  it.effect("refuses a key that a proxy on this machine was given in the clear", () =>
+  it.effect("rejects a key that a local proxy received in plaintext", () =>
     Effect.gen(function*() {
       const statusWith = (headers: Record<string, string>) =>
         Effect.map(ask({ target: "/access/accounts", headers }, format(admin)), ({ status }) => status)
@@ -140,7 +138,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       for (const headers of encrypted) assert.strictEqual(yield* statusWith(headers), 200, JSON.stringify(headers))
     }))
 
-  it.effect("leaves an open cluster open to callers without a key, or with a token of another kind", () =>
+  it.effect("admits callers with no key or a foreign token while authentication is disabled", () =>
     Effect.gen(function*() {
       const acquire = post("/v1/locks/a/acquire", { ttlMs: 5_000 })
       assert.strictEqual((yield* ask(acquire)).status, 200)
@@ -148,7 +146,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       assert.strictEqual((yield* ask(acquire, format(make(new Uint8Array(16).fill(1), null)))).status, 401)
     }))
 
-  it.effect("lets a browser log in, until it logs out or its key ends", () =>
+  it.effect("keeps a browser logged in until it logs out or its key is revoked", () =>
     Effect.gen(function*() {
       const { id, key } = json(
         yield* ask(post("/access/keys", { account: "eve", may: ["look:jobs/*"] }), format(admin))
@@ -159,7 +157,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       assert.strictEqual(flags, "Max-Age=43200; Path=/; HttpOnly; Secure; SameSite=Strict")
       const byCookie = (cookie: string) =>
         Effect.map(ask({ target: "/v1/locks/deploy", headers: { cookie } }), ({ status }) => status)
-      // In this open cluster whoever has no login is nobody, who may.
+      // Authentication is disabled, so a request without a valid login is admitted as anonymous.
       assert.strictEqual(yield* byCookie(cookie), 403)
       const [account, , until] = cookie.split(".")
       const forged = [`${cookie}a`, cookie.replace(`.${until}.`, `.${Number(until) + 1}.`), `${account}.${id}`, "a=b"]
@@ -175,7 +173,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       }
     }))
 
-  it.effect("refuses rights that are none, and accounts without rights", () =>
+  it.effect("rejects invalid permissions, and a new account without permissions", () =>
     Effect.gen(function*() {
       const wrong = yield* ask(post("/access/keys", { account: "b", may: ["read:*"] }), format(admin))
       assert.deepStrictEqual([wrong.status, json(wrong)["field"]], [400, "may"])

@@ -1,6 +1,4 @@
-/**
- * Bodies as people and programs send them: what is not JSON is refused with its cause by name.
- */
+/** Malformed request bodies are rejected with a message that names the cause. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { gzipSync } from "node:zlib"
@@ -11,7 +9,7 @@ const server = HttpTestServer.layer()
 const live = { excludeTestServices: true }
 const mustBe = "and must be a JSON object."
 
-layer(server, live)("A body that is none is told from one that is missing and one that is something else", (it) => {
+layer(server, live)("The error distinguishes a missing body, invalid JSON and the wrong JSON type", (it) => {
   it.effect.each<readonly [body: string, detail: string]>([
     ["", "`body` is missing, and must be a JSON object."],
     [`{"ttlMs":50`, "`body` is not JSON, and must be a JSON object."],
@@ -43,14 +41,14 @@ layer(server, live)("A body in another encoding", (it) => {
     ["UTF-16 with its larger byte first", Buffer.from(marked).swap16(), "is UTF-16"],
     ["UTF-16 without a mark", Buffer.from(text, "utf16le"), "is UTF-16"],
     ["Latin-1", Buffer.from(text, "latin1"), "is not valid UTF-8"]
-  ])("is refused by its name: %s", ([, body, fault]) =>
+  ])("is rejected with a message that names the encoding error: %s", ([, body, fault]) =>
     Effect.gen(function*() {
       const answer = yield* send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
       assert.strictEqual(answer.status, 400)
       assert.strictEqual(json(answer)["detail"], `\`body\` ${fault}, and must be a JSON object, in UTF-8.`)
     }))
 
-  it.effect("gets the list of encodings if its body is compressed", () =>
+  it.effect("is rejected with `Accept-Encoding` if it is compressed", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const headers = { "content-encoding": "gzip" }
@@ -63,7 +61,7 @@ layer(server, live)("A body in another encoding", (it) => {
 })
 
 layer(server, live)("A number in quotes", (it) => {
-  it.effect("is refused as what it is", () =>
+  it.effect("is rejected with a hint to omit the quotes", () =>
     Effect.gen(function*() {
       const answer = yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: "5000" }))
       assert.match(String(json(answer)["detail"]), /^`ttlMs` is not a number \(omit the quotes\), and must be an int/)

@@ -1,7 +1,4 @@
-/**
- * What an operator does over HTTP: looks at the members, changes them one at a time, hands the leadership over, and
- * takes snapshots. Each way in which a change can be refused is a problem of its own.
- */
+/** Cluster administration over HTTP: membership changes, leadership transfers and snapshots, and their errors. */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { problems, SnapshotFailed } from "../../../src/api/Problems.ts"
@@ -18,7 +15,7 @@ const remove = (id: string): Request => ({ method: "DELETE", target: `/cluster/m
 const transfer = (to: unknown) => post("/cluster/leader/transfer", { to })
 
 layer(HttpTestServer.layer(), live)("An operator", (it) => {
-  it.effect("adds a node, sees it, and removes it", () =>
+  it.effect("can add, list and remove a node", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const members = Effect.map(send(port, { target: "/cluster/members" }), json)
@@ -40,7 +37,7 @@ layer(HttpTestServer.layer(), live)("An operator", (it) => {
       assert.deepStrictEqual(yield* members, before)
     }))
 
-  it.effect("hands the leadership over, to a node by name and to any", () =>
+  it.effect("can transfer leadership to a named node or to any node", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const toOne = yield* send(port, transfer("node1"))
@@ -53,7 +50,7 @@ layer(HttpTestServer.layer(), live)("An operator", (it) => {
       assert.strictEqual(bare.status, 200)
     }))
 
-  it.effect("takes a snapshot, and fetches one", () =>
+  it.effect("can take and download a snapshot", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const taken = yield* send(port, { method: "POST", target: "/cluster/snapshot" })
@@ -84,14 +81,14 @@ const failures: ReadonlyArray<Problem> = (["add", "remove", "transfer"] as const
   ])
 ])
 
-layer(server, live)("A change that is not made", (it) => {
+layer(server, live)("A failed cluster change", (it) => {
   const unknown: ReadonlyArray<Problem> = [
     ["remove: nobody", remove("node9"), "not-found", { detail: "No node9." }],
     ["transfer: to nobody", transfer("node9"), "not-found", { detail: "No node9." }]
   ]
 
   it.effect.each([...failures, ...unknown])(
-    "is a problem that says why, %s",
+    "returns a problem with the reason: %s",
     ([, request, slug, fields]) =>
       Effect.gen(function*() {
         const answer = yield* send(yield* HttpTestServer.port, request)
@@ -101,7 +98,7 @@ layer(server, live)("A change that is not made", (it) => {
       })
   )
 
-  it.effect("has an example of each outcome above", () =>
+  it.effect("has a test case for every outcome", () =>
     Effect.sync(() => {
       const shown = failures.map(([, , slug, fields]) => "reason" in fields ? fields.reason : slug)
       assert.sameMembers([...new Set(shown)], Object.keys(adminOutcomes))
@@ -134,7 +131,7 @@ const invalid: ReadonlyArray<readonly [what: string, request: Request, field: st
   ["a look with a query", { target: "/cluster/members?node=node1" }, "node"]
 ]
 
-layer(server, live)("A change that is no change", (it) => {
+layer(server, live)("An invalid cluster change", (it) => {
   it.effect.each(invalid)("%s", ([, request, field]) =>
     Effect.gen(function*() {
       adminRecorder.changes.length = 0
@@ -145,7 +142,7 @@ layer(server, live)("A change that is no change", (it) => {
       assert.deepStrictEqual(adminRecorder.changes, [])
     }))
 
-  it.effect("has a body of bounded length, in JSON", () =>
+  it.effect("is rejected if its body is too large or not JSON", () =>
     Effect.gen(function*() {
       adminRecorder.changes.length = 0
       const port = yield* HttpTestServer.port
@@ -157,7 +154,7 @@ layer(server, live)("A change that is no change", (it) => {
       assert.deepStrictEqual(adminRecorder.changes, [])
     }))
 
-  it.effect("may not come from a page of another origin", () =>
+  it.effect("is rejected if it is cross-origin", () =>
     Effect.gen(function*() {
       adminRecorder.changes.length = 0
       const port = yield* HttpTestServer.port
@@ -169,7 +166,7 @@ layer(server, live)("A change that is no change", (it) => {
       assert.deepStrictEqual(adminRecorder.changes, [])
     }))
 
-  it.effect("has the methods of its path said", () =>
+  it.effect("gets the allowed methods if it uses the wrong one", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const allowOf = (target: string) =>
@@ -185,7 +182,7 @@ describe("A snapshot", () => {
   const troubled = makeAdminRecorder()
 
   layer(HttpTestServer.layer({ adminRecorder: troubled }), live)((it) => {
-    it.effect("that cannot be taken is a problem, also where bytes were expected", () =>
+    it.effect("that fails returns a problem, also for a download", () =>
       Effect.gen(function*() {
         troubled.snapshot = null
         const port = yield* HttpTestServer.port
@@ -195,13 +192,13 @@ describe("A snapshot", () => {
         }
       }))
 
-    it.effect("that breaks off does not look whole", () =>
+    it.effect("whose download fails midway is not terminated as complete", () =>
       Effect.gen(function*() {
         troubled.snapshot = { pieces: [Buffer.from("half")], cut: new SnapshotFailed({ detail: "gone" }) }
         const request = "GET /cluster/snapshot HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n"
         const received = yield* exchange(yield* HttpTestServer.port, Buffer.from(request))
         assert.include(received, "half")
-        // The last chunk of a whole body is an empty one.
+        // A complete chunked body ends with an empty chunk.
         assert.notMatch(received, /\r\n0\r\n/)
       }))
   })

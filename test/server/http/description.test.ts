@@ -1,6 +1,6 @@
 /**
- * `/openapi.json` is believed by those who generate clients from it, so what it says is tried out on the node that
- * serves it; and the client that Effect derives from the same definition speaks with that node.
+ * Clients are generated from `/openapi.json`, so its claims are checked against the server. The client that Effect
+ * derives from the same definition is tested too.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer, Redacted } from "effect"
@@ -52,8 +52,8 @@ const live = { excludeTestServices: true }
 
 const acquire = (fields: object) => post("/v1/locks/a/acquire", fields)
 
-layer(server, live)("The description", (it) => {
-  it.effect("lists every operation with every status that it can answer", () =>
+layer(server, live)("The OpenAPI description", (it) => {
+  it.effect("lists every operation with all its status codes", () =>
     Effect.gen(function*() {
       const { paths } = yield* readDescription
       const operations = Object.entries(paths).flatMap(([path, operations]) =>
@@ -113,7 +113,7 @@ layer(server, live)("The description", (it) => {
       ])
     }))
 
-  it.effect("says how a caller shows a key, and where nobody has to", () =>
+  it.effect("declares the security schemes, and marks the public operations", () =>
     Effect.gen(function*() {
       const { components: { securitySchemes }, paths } = yield* readDescription
       assert.deepInclude(securitySchemes["key"], { type: "http", scheme: "bearer" })
@@ -124,14 +124,14 @@ layer(server, live)("The description", (it) => {
       )
       const isPublic = ([, security]: typeof inOrder[number]) => security.length === 0
       assert.deepStrictEqual(inOrder.filter(isPublic).map(([path]) => path), ["/healthz", "/readyz"])
-      // An open cluster takes requests that have neither.
+      // While authentication is disabled, neither is required.
       const expected = [{ key: [] }, { login: [] }, {}]
       for (const [path, security] of inOrder.filter((one) => !isPublic(one))) {
         assert.deepStrictEqual(security, expected, path)
       }
     }))
 
-  it.effect("says of every field and every parameter what it means", () =>
+  it.effect("describes every field and parameter", () =>
     Effect.gen(function*() {
       const { components: { schemas }, paths } = yield* readDescription
       const fields = Object.entries(schemas).flatMap(([name, { properties = {} }]) =>
@@ -150,7 +150,7 @@ layer(server, live)("The description", (it) => {
       assert.deepStrictEqual(unsaid, [])
     }))
 
-  it.effect("says of a field that is sent what it must be, as a refusal does", () =>
+  it.effect("gives each request field the same constraint text as its error", () =>
     Effect.gen(function*() {
       const { components: { schemas } } = yield* readDescription
       const refused = json(yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: 1 })))
@@ -163,12 +163,12 @@ layer(server, live)("The description", (it) => {
       assert.include(words("Lock", "lastToken"), "Null if the lock was never used, or is idle and forgotten")
     }))
 
-  it.effect("has the problems by name, and each leads to a page", () =>
+  it.effect("names each problem, and each type links to a page", () =>
     Effect.gen(function*() {
       const { components: { schemas } } = yield* readDescription
       const port = yield* HttpTestServer.port
       const types = Object.values(schemas).flatMap(({ properties }) => properties?.["type"]?.enum ?? [])
-      // What no operation answers is met at the gate: methods that are none.
+      // The root middleware returns this one, for unsupported methods.
       const atTheGate = ["/problems/method-not-allowed"]
       assert.sameMembers([...types, ...atTheGate], Object.keys(problems).map((slug) => `/problems/${slug}`))
       for (const type of types) assert.strictEqual((yield* send(port, { target: String(type) })).status, 200)
@@ -176,8 +176,8 @@ layer(server, live)("The description", (it) => {
     }))
 })
 
-layer(server, live)("The description", (it) => {
-  it.effect("states limits that hold: at them a request is taken, and one beyond it is refused", () =>
+layer(server, live)("The OpenAPI description", (it) => {
+  it.effect("states exact limits: a value at the limit is accepted, and one beyond it is rejected", () =>
     Effect.gen(function*() {
       const { components: { schemas } } = yield* readDescription
       const port = yield* HttpTestServer.port
@@ -193,7 +193,7 @@ layer(server, live)("The description", (it) => {
         if (minimum !== undefined && maximum !== undefined) {
           assert.strictEqual(yield* statusOf(field, minimum), `${field} 200`)
           if (!waitsAtItsLimit(field)) assert.strictEqual(yield* statusOf(field, maximum), `${field} 200`)
-          // 0 stands for a field that is not set.
+          // 0 means that the field is unset.
           assert.strictEqual(yield* statusOf(field, minimum === 1 ? -1 : minimum - 1), `${field} 400`)
           assert.strictEqual(yield* statusOf(field, maximum + 1), `${field} 400`)
         }
@@ -206,7 +206,7 @@ layer(server, live)("The description", (it) => {
       assert.deepStrictEqual(schemas["AcquireInSession"]?.required, ["session"])
     }))
 
-  it.effect("shows numbers of a query and a header as numbers", () =>
+  it.effect("types numbers in queries and headers as numbers", () =>
     Effect.gen(function*() {
       const text = JSON.stringify(yield* readDescription)
       const { pageLengthDefault, pageLengthMax } = defaults
@@ -217,11 +217,11 @@ layer(server, live)("The description", (it) => {
     }))
 })
 
-describe("The limits in force", () => {
+describe("Configured limits", () => {
   const limits = { ...defaults, ttlMillisMax: 2000, nameBytesMax: 4, bodyBytesMax: 100, pageLengthDefault: 5 }
   const limited = HttpTestServer.layer().pipe(Layer.provide(Layer.succeed(Limits, limits)))
 
-  it.live("are those that are checked, said and described", () =>
+  it.live("apply to validation, error messages and the OpenAPI description", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const tooLong = json(yield* send(port, acquire({ ttlMs: 2001 })))
@@ -242,7 +242,7 @@ layer(server, live)("A client derived from the definition", (it) => {
     return yield* HttpApiClient.make(Api, { baseUrl: `http://127.0.0.1:${yield* HttpTestServer.port}` })
   }).pipe(Effect.provide(FetchHttpClient.layer))
 
-  it.effect("makes a session, acquires in it, and releases", () =>
+  it.effect("opens a session, acquires a lock and releases it", () =>
     Effect.gen(function*() {
       const client = yield* makeClient
       const { session } = yield* client.sessions.open({ payload: { ttlMs: 5000, label: "test" } })
@@ -259,7 +259,7 @@ layer(server, live)("A client derived from the definition", (it) => {
       assert.deepStrictEqual(yield* client.sessions.renewGiven({ payload: { session } }), renewed)
     }))
 
-  it.effect("gets problems back as the errors that they are", () =>
+  it.effect("decodes problems into their error classes", () =>
     Effect.gen(function*() {
       const client = yield* makeClient
       const query = { consistency: "stale" } as const
@@ -275,7 +275,7 @@ layer(server, live)("A client derived from the definition", (it) => {
       assert.deepInclude(waiting, { _tag: "Waiting", position: 3, expiresInMs: 5000 })
     }))
 
-  it.effect("goes on where a page ended", () =>
+  it.effect("continues a list from the cursor of the previous page", () =>
     Effect.gen(function*() {
       const client = yield* makeClient
       const query = { limit: 2, consistency: "linearizable" } as const

@@ -1,7 +1,4 @@
-/**
- * Events over HTTP, as a browser or `curl` reads them: where a stream begins, what it tells, what it says is missing,
- * and how it ends.
- */
+/** Server-sent events: where a stream starts, what it contains, how it reports gaps, and how it ends. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Layer, Scope } from "effect"
 import { FencingToken, LockName } from "../../../src/lock/Identifiers.ts"
@@ -31,7 +28,7 @@ const grantOf = (name: string, token: number): string =>
 
 const elected = { kind: "leader", term: Term.make(4), leaderId: NodeId.make("node2") } as const
 
-/** What comes of a request, without the framing of chunks. */
+/** The response received so far, without the chunk framing. */
 const watch = Effect.fnUntraced(function*(target: string, headers: Readonly<Record<string, string>> = {}) {
   const socket = yield* open(yield* HttpTestServer.port)
   let text = ""
@@ -51,7 +48,7 @@ const watch = Effect.fnUntraced(function*(target: string, headers: Readonly<Reco
   }
 })
 
-/** A server, and the log that its watchers read. Entries up to 9 were applied before. */
+/** A server and its event log. Entries up to 9 are already applied. */
 const served = (kept = 100, applied = 9) => {
   const eventLog = new EventLog(kept, applied)
   const add = (index: number, ...events: Parameters<EventLog["add"]>[1]) => {
@@ -62,7 +59,7 @@ const served = (kept = 100, applied = 9) => {
 }
 
 describe("GET /v1/events", () => {
-  it.live("says where it begins, and tells what happens from then on", () => {
+  it.live("sends its starting position, and then new events", () => {
     const { add, layer } = served()
     add(10, granted("old", 1))
     return Effect.gen(function*() {
@@ -83,7 +80,7 @@ describe("GET /v1/events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("tells of one prefix, and to everybody who leads", () => {
+  it.live("filters lock events by prefix, and always sends leader events", () => {
     const { add, layer } = served()
     return Effect.gen(function*() {
       const watched = yield* watch("/v1/events?prefix=jobs%2F")
@@ -94,7 +91,7 @@ describe("GET /v1/events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("goes on behind the last event that was heard", () => {
+  it.live("resumes after the last event ID", () => {
     const { add, layer } = served()
     add(10, granted("a", 1), granted("b", 2))
     add(11)
@@ -117,7 +114,7 @@ describe("GET /v1/events", () => {
 })
 
 describe("A gap in the events", () => {
-  it.live("is reported when the asked events are forgotten, and the rest follows", () => {
+  it.live("is reported if the requested events were evicted, and the remaining ones follow", () => {
     const { add, layer } = served(2)
     for (const index of [10, 11, 12, 13]) add(index, granted("a", index))
     return Effect.gen(function*() {
@@ -132,7 +129,7 @@ describe("A gap in the events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("is said when a snapshot took the place of entries, to a watcher that is up to date as well", () => {
+  it.live("is reported if a snapshot replaced entries, even to an up-to-date watcher", () => {
     const { add, eventLog, layer } = served()
     return Effect.gen(function*() {
       const watched = yield* watch("/v1/events")
@@ -148,7 +145,7 @@ describe("A gap in the events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("is not there before the first entry of a new cluster", () => {
+  it.live("is not reported before the first entry of a new cluster", () => {
     const { add, layer } = served(100, 0)
     add(1, elected)
     add(2, granted("a", 1))
@@ -163,7 +160,7 @@ describe("A gap in the events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("is not there when another node was ahead: the watcher waits until this one is there too", () => {
+  it.live("is not reported to a watcher from a node that was ahead, once this node catches up", () => {
     const { add, layer } = served()
     return Effect.gen(function*() {
       const watched = yield* watch("/v1/events", { "last-event-id": "12.1" })
@@ -176,12 +173,12 @@ describe("A gap in the events", () => {
 })
 
 describe("A stream of events", () => {
-  it.live("ends, and says why, for a watcher that has fallen behind", () => {
+  it.live("ends with `too-slow` for a watcher that falls behind", () => {
     const { add, eventLog, layer } = served(2)
     return Effect.gen(function*() {
       const watched = yield* watch("/v1/events")
       yield* watched.until(1)
-      // More than the node keeps, before the watcher is woken.
+      // More events than the node retains, before the watcher runs.
       for (const index of [10, 11, 12, 13]) eventLog.add(index, [granted("a", index)])
       add(14)
       yield* watched.ended
@@ -189,7 +186,7 @@ describe("A stream of events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("ends, and says why, when the node stops, which does not wait for it", () =>
+  it.live("ends with `stopping` at shutdown, and does not delay it", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const server = yield* Layer.buildWithScope(served().layer, scope)
@@ -200,7 +197,7 @@ describe("A stream of events", () => {
       assert.deepStrictEqual(watched.events().at(-1), ["10.0", "cut-off", "{\"reason\":\"stopping\"}"])
     }))
 
-  it.live("begins at no place that is none", () =>
+  it.live("is rejected for a malformed event ID", () =>
     Effect.gen(function*() {
       for (const id of ["x", "1", "1.", "-1.0", "1.2.3", "01.0"]) {
         const answer = yield* send(yield* HttpTestServer.port, {

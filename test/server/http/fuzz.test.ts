@@ -1,6 +1,6 @@
 /**
- * With any input: no answer is a 5xx, a refusal names its field, accepted values are within the limits, and the
- * server answers the next request.
+ * For any input: no response is a 5xx, a rejection names its field, accepted values are within the limits, and the
+ * server still serves the next request.
  */
 import { assert, layer } from "@effect/vitest"
 import { Arbitrary, Effect, Schema } from "effect"
@@ -22,7 +22,7 @@ const bytes = Arbitrary.map(
   (values) => Buffer.from(values).toString("latin1")
 )
 
-/** Pieces of paths, with what routers and decoders stumble over more often than chance would have it. */
+/** Path fragments, biased toward characters that trip up routers and decoders. */
 const piece = Schema.Union([
   Schema.String,
   oneOf("v1", "locks", "sessions", "acquire", "renew", "problems", "cluster", "%", "%2", "%ff", "%00", "..", ";", "#")
@@ -55,7 +55,7 @@ const fieldName = oneOf(
   "toString"
 )
 const fieldAndValue = Arbitrary.all([Arbitrary.schema(fieldName), Arbitrary.schema(nasty)])
-/** As text, since an object cannot hold `__proto__` like any other field. Infinity goes out as 1e999. */
+/** Built as text, because an object literal cannot hold `__proto__`. Infinity is sent as 1e999. */
 const body = Arbitrary.map(
   Arbitrary.array(fieldAndValue, { maxLength: 5 }),
   (fields) => `{${fields.map(([name, value]) => `"${name}":${toJson(value)}`).join()}}`
@@ -69,9 +69,9 @@ const assertAlive = Effect.gen(function*() {
   assert.strictEqual(answer.status, 200)
 })
 
-layer(server, live)("Whatever comes in", (it) => {
+layer(server, live)("The HTTP server handles", (it) => {
   it.effect.prop(
-    "bytes in a path",
+    "arbitrary bytes in a path",
     { bytes, method: oneOf("GET", "POST", "DELETE", "PUT") },
     ({ bytes, method }) =>
       Effect.gen(function*() {
@@ -84,7 +84,7 @@ layer(server, live)("Whatever comes in", (it) => {
   )
 
   it.effect.prop(
-    "paths of odd pieces",
+    "paths made of special characters",
     { target, method: oneOf("GET", "POST", "DELETE") },
     ({ method, target }) =>
       Effect.gen(function*() {
@@ -96,12 +96,12 @@ layer(server, live)("Whatever comes in", (it) => {
     many
   )
 
-  it.effect.prop("odd JSON", { body }, ({ body }) =>
+  it.effect.prop("JSON with arbitrary fields and values", { body }, ({ body }) =>
     Effect.gen(function*() {
       recorder.calls.length = 0
       const answered = send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
       const answer = yield* Effect.raceFirst(answered, Effect.as(until(() => recorder.waiting > 0), undefined))
-      // Now and then it comes out as an acquire that may wait, and does.
+      // Occasionally the body is a valid acquire that waits.
       if (answer === undefined) yield* until(() => recorder.waiting === 0)
       assert.isBelow(answer?.status ?? 0, 500)
       if (answer?.status === 400) assert.isNotEmpty(json(answer)["field"])
@@ -109,21 +109,21 @@ layer(server, live)("Whatever comes in", (it) => {
     }), many)
 })
 
-layer(server, live)("Whatever comes in", (it) => {
-  it.effect.prop("text that is no JSON", { body: Schema.String }, ({ body }) =>
+layer(server, live)("The HTTP server handles", (it) => {
+  it.effect.prop("bodies that are not JSON", { body: Schema.String }, ({ body }) =>
     Effect.gen(function*() {
       const answer = yield* send(yield* HttpTestServer.port, post("/v1/sessions", `x${body}`))
       assert.deepInclude(json(answer), { type: "/problems/invalid-request", field: "body" })
     }))
 
-  it.effect.prop("no HTTP at all", { bytes }, ({ bytes }) =>
+  it.effect.prop("input that is not HTTP", { bytes }, ({ bytes }) =>
     Effect.gen(function*() {
       const answer = parse(yield* exchange(yield* HttpTestServer.port, Buffer.from(`\x01${bytes}`, "latin1")))
       assert.strictEqual(answer.status, 400)
       yield* assertAlive
     }))
 
-  it.effect.prop("every name that is legal", { name: Schema.String }, ({ name }) =>
+  it.effect.prop("every valid lock name", { name: Schema.String }, ({ name }) =>
     Effect.gen(function*() {
       const legal = name.isWellFormed() && Buffer.byteLength(name) <= limits.nameBytesMax &&
         !["", ".", ".."].includes(name) && !name.includes("\0")

@@ -1,6 +1,4 @@
-/**
- * What those rely on who generate a client from `/openapi.json`, or try a request out in `/docs`.
- */
+/** The properties of `/openapi.json` that client generators and `/docs` rely on. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { operationDescriptions } from "../../../src/api/Guide.ts"
@@ -52,11 +50,11 @@ const read = Effect.gen(function*() {
   return { description, isSent, operations, schemas: Object.entries(description.components.schemas) }
 })
 
-/** Examples show the place of a session id, and the server knows only one. */
+/** Examples have a placeholder for the session ID, and the fake accepts only one ID. */
 const inKnownSession = (body: unknown): string => JSON.stringify(body).replace("the-session-of-the-grant", knownSession)
 
-layer(HttpTestServer.layer(), { excludeTestServices: true })("The description", (it) => {
-  it.effect("says where the server is, and of each operation and group what it is for", () =>
+layer(HttpTestServer.layer(), { excludeTestServices: true })("The OpenAPI description", (it) => {
+  it.effect("has a server URL, and a description for every operation and group", () =>
     Effect.gen(function*() {
       const { description: { servers, tags }, operations } = yield* read
       assert.deepStrictEqual(servers, [{ url: "/" }])
@@ -65,7 +63,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The description", 
       for (const { description = "", operationId } of operations) assert.match(description, /^.{20,}\.$/s, operationId)
     }))
 
-  it.effect("has an example for each body and each parameter that has to be there, and none is refused", () =>
+  it.effect("has an accepted example for every body and required parameter", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const { operations } = yield* read
@@ -86,14 +84,14 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The description", 
       assert.deepStrictEqual(missing, [])
     }))
 
-  it.effect("lets a client leave out what has a default, or send null for it", () =>
+  it.effect("makes fields with a default optional and nullable", () =>
     Effect.gen(function*() {
       const { isSent, schemas } = yield* read
       const sent = schemas.filter(([name]) => isSent(name))
       assert.isAtLeast(sent.length, 8)
       for (const [name, { properties = {}, required = [] }] of sent) {
         for (const [field, property] of Object.entries(properties)) {
-          // Generators take a field with a default for one that is always there.
+          // Generators treat a field with a default as always present.
           assert.notProperty(property, "default", `${name}.${field}`)
           const takesNull = property.type === undefined || property.type.includes("null")
           const mayBeUnset = !required.includes(field) && !["token", "expiresInMs", "to"].includes(field)
@@ -102,7 +100,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The description", 
       }
     }))
 
-  it.effect("lets an answer have further fields, and no request", () =>
+  it.effect("allows additional fields in responses, but not in requests", () =>
     Effect.gen(function*() {
       const { isSent, operations, schemas } = yield* read
       for (const [name, { additionalProperties, type }] of schemas as ReadonlyArray<[string, Schema & Property]>) {

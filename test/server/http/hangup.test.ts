@@ -1,6 +1,6 @@
 /**
- * Waiting over HTTP: a client that disconnects leaves the queue, and no other client is affected. All tests use real
- * sockets. None waits for a time to pass; each waits for the event that must happen.
+ * A waiting HTTP client that disconnects leaves the queue, and no other client is affected. The tests use real sockets,
+ * and wait for events rather than for fixed times.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -22,7 +22,7 @@ const recorder = makeRecorder()
 const server = HttpTestServer.layer({ recorder })
 const live = { excludeTestServices: true }
 
-layer(server, live)("A client that hangs up", (it) => {
+layer(server, live)("A waiting client that disconnects", (it) => {
   it.effect.each(ways)("%s leaves the queue", ([, hangUp]) =>
     Effect.gen(function*() {
       const before = recorder.withdrawn
@@ -35,9 +35,9 @@ layer(server, live)("A client that hangs up", (it) => {
       assert.strictEqual(recorder.withdrawn, before + 1)
     }))
 
-  // Java's own client offers HTTP/2 with its first request on a connection, and goes on in HTTP/1.1.
+  // Java's HTTP client offers HTTP/2 with its first request on a connection, and continues in HTTP/1.1.
   it.effect.each(["h2c", "websocket"])(
-    "leaves the queue also when it had offered to speak %s",
+    "leaves the queue even if it offered an upgrade to %s",
     (protocol) =>
       Effect.gen(function*() {
         const before = recorder.withdrawn
@@ -50,9 +50,9 @@ layer(server, live)("A client that hangs up", (it) => {
       })
   )
 
-  // By `Expect` a request reaches the server in another way.
+  // With `Expect`, Node delivers the request through a different event.
   it.effect.each([{}, { expect: "100-continue" }])(
-    "leaves with all the acquires that stood in line (%o)",
+    "has all its pipelined acquires withdrawn (%o)",
     (expects) =>
       Effect.gen(function*() {
         const before = recorder.withdrawn
@@ -82,7 +82,7 @@ layer(server, live)("A client that hangs up", (it) => {
 })
 
 layer(server, live)("A client that does not wait", (it) => {
-  it.effect("and hangs up in the middle of its body has asked for nothing", () =>
+  it.effect("causes no call if it disconnects in the middle of its body", () =>
     Effect.gen(function*() {
       const calls = recorder.calls.length
       const port = yield* HttpTestServer.port
@@ -94,7 +94,7 @@ layer(server, live)("A client that does not wait", (it) => {
       assert.strictEqual(recorder.calls.length, calls + 1)
     }))
 
-  it.effect("and hangs up after its answer leaves nothing", () =>
+  it.effect("causes no withdrawal if it disconnects after its response", () =>
     Effect.gen(function*() {
       const before = recorder.withdrawn
       const port = yield* HttpTestServer.port
@@ -103,7 +103,7 @@ layer(server, live)("A client that does not wait", (it) => {
       assert.strictEqual(recorder.withdrawn, before)
     }))
 
-  it.effect("may keep its connection for the next request", () =>
+  it.effect("can reuse its connection", () =>
     Effect.gen(function*() {
       const two = Buffer.concat([
         encode({ target: "/healthz" }),
@@ -113,7 +113,7 @@ layer(server, live)("A client that does not wait", (it) => {
       assert.strictEqual(received.split("HTTP/1.1 200 OK").length - 1, 2)
     }))
 
-  it.effect("may keep its connection when it had offered another protocol", () =>
+  it.effect("can reuse its connection after offering an upgrade", () =>
     Effect.gen(function*() {
       const socket = yield* open(yield* HttpTestServer.port)
       let received = ""

@@ -1,4 +1,4 @@
-/** One client that sends very many requests at once, and the turns that all others have between them. */
+/** A client that pipelines very many requests must not starve the others. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
@@ -6,7 +6,7 @@ import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { encode, exchange, open, post, until } from "./RawHttp.ts"
 
-/** Counts the requests that Node's parser begins in one turn of the event loop, which server and test share. */
+/** Counts the requests that Node's parser starts in one iteration of the event loop, which the test shares. */
 const countingTurns = Effect.acquireRelease(
   Effect.sync(() => {
     const count = { turns: 0, inThisTurn: 0, inOneTurn: 0, isOver: false }
@@ -32,7 +32,7 @@ const countingTurns = Effect.acquireRelease(
 
 const channel = "http.server.request.start"
 
-/** Sends them all at once, and says how many answers of each status came before the server closed the connection. */
+/** Sends all requests at once, and counts the responses by status until the server closes the connection. */
 const answersTo = Effect.fnUntraced(function*(count: number, request: Parameters<typeof encode>[0]) {
   const last = encode({ ...request, headers: { ...request.headers, connection: "close" } })
   const all = Buffer.concat([...Array.from({ length: count - 1 }, () => encode(request)), last])
@@ -40,8 +40,8 @@ const answersTo = Effect.fnUntraced(function*(count: number, request: Parameters
   return heard.match(/HTTP\/1\.1 \d+/g)?.filter((status) => status.endsWith("200") || status.endsWith("201")).length
 })
 
-describe("Requests that come without waiting for answers", () => {
-  it.live("are all answered, with turns for all else between", () =>
+describe("Pipelined requests", () => {
+  it.live("all get a response, and the event loop runs in between", () =>
     Effect.gen(function*() {
       const count = yield* countingTurns
       assert.strictEqual(yield* answersTo(1_000, { target: "/healthz" }), 1_000)
@@ -49,13 +49,13 @@ describe("Requests that come without waiting for answers", () => {
       assert.isAtMost(count.inOneTurn, 20)
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer())))
 
-  it.live("may have bodies that do not fit into one piece", () =>
+  it.live("may have bodies that span several reads", () =>
     Effect.gen(function*() {
       const open = post("/v1/sessions", { ttlMs: 10_000, label: "x".repeat(60) })
       assert.strictEqual(yield* answersTo(500, open), 500)
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("stay in the socket while many others of the same client wait", () => {
+  it.live("stay unread while many earlier ones on the connection are pending", () => {
     const recorder = makeRecorder()
     return Effect.gen(function*() {
       const socket = yield* open(yield* HttpTestServer.port)

@@ -1,7 +1,6 @@
 /**
- * Start and stop of the HTTP server.
- *
- * If it cannot start, the message says why. A stop answers all waiting requests, and ends in bounded time.
+ * Startup and shutdown of the HTTP server. A failed start explains itself, and a shutdown responds to all pending
+ * requests in bounded time.
  */
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Duration, Effect, Exit, Fiber, Layer, Schedule, Scope } from "effect"
@@ -13,13 +12,13 @@ import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { encode, exchange, json, open, parse, post, send, until } from "./RawHttp.ts"
 
-/** How long a stop may wait for clients: far longer than anything takes that does not wait for them. */
+/** The shutdown timeout, far longer than a shutdown takes when no client delays it. */
 const letGoMillisMax = 60_000
 
 const waiting = post("/v1/locks/a/acquire", { ttlMs: 5000, waitMs: 3_600_000 })
 
 describe("A server that cannot accept a connection", () => {
-  it.live("goes on, as when its process can open no more files", () =>
+  it.live("keeps running, for example after EMFILE", () =>
     Effect.gen(function*() {
       const listen = vi.spyOn(Server.prototype, "listen")
       const services = yield* Layer.build(HttpTestServer.layer({}))
@@ -32,7 +31,7 @@ describe("A server that cannot accept a connection", () => {
 })
 
 describe("An idle connection", () => {
-  it.live("is kept for longer than load balancers keep theirs, unless a setting changes that", () =>
+  it.live("is kept longer than load balancers keep theirs, unless configured otherwise", () =>
     Effect.gen(function*() {
       const listen = vi.spyOn(Server.prototype, "listen")
       for (const keepAliveMillis of [undefined, 5]) yield* Layer.build(HttpTestServer.layer({ keepAliveMillis }))
@@ -43,7 +42,7 @@ describe("An idle connection", () => {
 })
 
 describe("A node that stops", () => {
-  /** A server with one idle connection, one waiting acquire, and what a stop does to them. */
+  /** Starts a server with one idle connection and one waiting acquire. */
   const stop = (options: HttpTestServer.Options) =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
@@ -59,7 +58,7 @@ describe("A node that stops", () => {
       return { answer: parse(yield* Fiber.join(waiter)), port, recorder, tookMillis: Duration.toMillis(took) }
     })
 
-  it.live("answers all waiting requests at once, and stops", () =>
+  it.live("responds to all waiting requests immediately", () =>
     Effect.gen(function*() {
       const { answer, port, recorder, tookMillis } = yield* stop({ letGoMillisMax })
       assert.strictEqual(answer.status, 504)
@@ -69,7 +68,7 @@ describe("A node that stops", () => {
       assert.strictEqual(yield* refusal(port), "ECONNREFUSED")
     }))
 
-  it.live("lets a request on its way finish, and its connection go with it", () =>
+  it.live("lets a request in flight finish, and then closes its connection", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const recorder = makeRecorder()
@@ -82,12 +81,12 @@ describe("A node that stops", () => {
       assert.isBelow(Duration.toMillis(took), letGoMillisMax)
     }))
 
-  it.live("does not wait longer than it may for what does not end by itself, and answers that too", () =>
+  it.live("interrupts a stuck request after the timeout, and still responds to it", () =>
     Effect.gen(function*() {
       const { answer, recorder, tookMillis } = yield* stop({ stubborn: true, letGoMillisMax: 200 })
       assert.strictEqual(answer.status, 504)
       assert.include(json(answer)["detail"], "stopping")
-      // Node's timers go by whole milliseconds of their own.
+      // Node's timers round to whole milliseconds.
       assert.isAtLeast(tookMillis, 199)
       assert.strictEqual(recorder.withdrawn, 1)
     }))
@@ -96,7 +95,7 @@ describe("A node that stops", () => {
 describe("A node that starts", () => {
   const start = (options: HttpTestServer.Options) => Effect.scoped(Layer.build(HttpTestServer.layer(options)))
 
-  it.live("says that its port is in use, and what to do", () =>
+  it.live("reports a port in use, with the remedy", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const error = yield* Effect.flip(start({ port }))
@@ -106,19 +105,19 @@ describe("A node that starts", () => {
       assert.include(error.message, "another port")
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("says that the address is not of this machine", () =>
+  it.live("reports an address that is not local", () =>
     Effect.gen(function*() {
       const error = yield* Effect.flip(start({ host: "192.0.2.1" }))
       assert.include(error.message, "this machine has no such address")
     }))
 
-  it.live("serves on IPv6 as well", () =>
+  it.live("can listen on IPv6", () =>
     Effect.gen(function*() {
       const { address } = yield* HttpServer.HttpServer
       assert.strictEqual(address._tag, "InetAddressV6")
     }).pipe(Effect.provide(HttpTestServer.layer({ host: "::1" }))))
 
-  it.live("takes no more connections than it may", () =>
+  it.live("closes connections beyond its limit", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const first = yield* open(port)
@@ -133,10 +132,10 @@ describe("A node that starts", () => {
       assert.strictEqual(answer.status, 200)
     }).pipe(Effect.provide(HttpTestServer.layer({ connectionsMax: 1 }))))
 
-  it.live("keeps idle connections, but not while others need their places", () =>
+  it.live("closes idle connections only at the connection limit", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      /** So many connections, each with an answer that came on it. */
+      /** Opens this many connections, and completes one request on each. */
       const used = Effect.fnUntraced(function*(count: number) {
         const sockets = yield* Effect.replicateEffect(open(port), count)
         for (const socket of sockets) socket.resume().write(encode({ target: "/healthz" }))

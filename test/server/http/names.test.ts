@@ -1,6 +1,4 @@
-/**
- * Names of locks: taken as the bytes that they are, in the path, in the query and in the body.
- */
+/** Lock names are preserved byte for byte in the path, the query and the body. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { knownSession as session, makeRecorder } from "./FakeLocks.ts"
@@ -36,7 +34,7 @@ const accepted: ReadonlyArray<readonly [encoded: string, name: string]> = [
   ["%F0%9F%94%92".repeat(128), "🔒".repeat(128)]
 ]
 
-layer(server, live)("The name of a lock is taken as it is given", (it) => {
+layer(server, live)("A lock name reaches the service unchanged", (it) => {
   it.effect.each(accepted)("%s", ([encoded, name]) =>
     Effect.gen(function*() {
       recorder.calls.length = 0
@@ -52,7 +50,7 @@ layer(server, live)("The name of a lock is taken as it is given", (it) => {
       ])
     }))
 
-  it.effect.each(accepted)("%s outside of the path", ([, name]) =>
+  it.effect.each(accepted)("%s, in the query or body", ([, name]) =>
     Effect.gen(function*() {
       recorder.calls.length = 0
       const port = yield* HttpTestServer.port

@@ -1,7 +1,4 @@
-/**
- * Every way in which an operation can fail, as its caller sees it: RFC 9457 problems with the fields that say what a
- * program needs to know, and a page for people behind each `type`.
- */
+/** Errors are RFC 9457 problems with machine-readable fields, and each `type` links to a page. */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer, Logger, Schema } from "effect"
 import { problems, type Slug } from "../../../src/api/Problems.ts"
@@ -21,7 +18,7 @@ const assertProblem = (answer: Answer, slug: Slug) => {
   assert.isNotEmpty(detail)
 }
 
-/** The operation that can fail so, and what the problem says besides type, title, status and detail. */
+/** For each problem: a request that causes it, and its fields besides type, title, status and detail. */
 const failures: ReadonlyArray<readonly [slug: keyof typeof outcomes, request: Request, fields: object]> = [
   ["lock-held", acquire("lock-held"), { holders: [holder], queueLength: 2, lockDelayLeftMs: 0 }],
   ["wait-timeout", acquire("wait-timeout"), {}],
@@ -41,7 +38,7 @@ const failures: ReadonlyArray<readonly [slug: keyof typeof outcomes, request: Re
 const quietServer = HttpTestServer.layer().pipe(Layer.provide(Logger.layer([])))
 
 layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
-  describe("carry what a program needs to know", () => {
+  describe("have their type-specific fields", () => {
     it.effect.each(failures)("%s", ([slug, request, fields]) =>
       Effect.gen(function*() {
         const answer = yield* send(yield* HttpTestServer.port, request)
@@ -51,7 +48,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       }))
   })
 
-  it.effect("say in whole seconds, rounded up, when to try again", () =>
+  it.effect("round `Retry-After` up to whole seconds", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       assert.strictEqual((yield* send(port, acquire("overloaded"))).headers["retry-after"], "3")
@@ -59,7 +56,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       assert.notProperty((yield* send(port, acquire("outcome-unknown"))).headers, "retry-after")
     }))
 
-  it.effect("tell nothing of a defect but that it was one", () =>
+  it.effect("reveal no details of a defect", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, acquire("defect"))
@@ -68,7 +65,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       assertProblem(yield* send(port, acquire("half")), "internal-error")
     }))
 
-  it.effect("survive the way back into the errors that they were", () =>
+  it.effect("decode into their original error classes", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const [slug, request] of failures) {
@@ -80,7 +77,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       }
     }))
 
-  describe("have a page each", () => {
+  describe("have a page for each type", () => {
     it.effect.each(Object.keys(problems) as Array<Slug>)("%s", (slug) =>
       Effect.gen(function*() {
         const page = yield* send(yield* HttpTestServer.port, { target: `/problems/${slug}` })
@@ -91,7 +88,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
         assert.notMatch(page.body, /undefined|`/)
       }))
 
-    it.effect("and a browser gets a list of them instead of JSON where there is none", () =>
+    it.effect("and an unknown type shows a browser the list of types", () =>
       Effect.gen(function*() {
         const headers = { accept: "text/html,application/xhtml+xml" }
         const { body, status } = yield* send(yield* HttpTestServer.port, { target: "/problems/nonsense", headers })
@@ -100,7 +97,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       }))
 
     it.effect.each(["nope", "toString", "__proto__", "%ff", ""])(
-      "and there is none for %s",
+      "and %s returns 404",
       (slug) =>
         Effect.gen(function*() {
           assertProblem(yield* send(yield* HttpTestServer.port, { target: `/problems/${slug}` }), "not-found")

@@ -1,6 +1,6 @@
 /**
- * What the API accepts and what it refuses: for each request its status, and for each refusal the field it names.
- * Nothing that is refused reaches the locks.
+ * Request validation: the status of each request, and the field that each rejection names. A rejected request never
+ * reaches the lock service.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -129,7 +129,7 @@ const queries: ReadonlyArray<Refusal> = [
   ["a query field without a name", { target: "/v1/locks?=1" }, ""]
 ]
 
-layer(server, live)("A request that is refused never reaches the locks", (it) => {
+layer(server, live)("An invalid request is rejected before it reaches the lock service", (it) => {
   it.effect.each([...names, ...numbers, ...texts, ...bodies, ...queries])(
     "%s",
     ([, request, field]) =>
@@ -145,8 +145,8 @@ layer(server, live)("A request that is refused never reaches the locks", (it) =>
   )
 })
 
-layer(server, live)("A request is handed on", (it) => {
-  it.effect("with what may be left out filled in", () =>
+layer(server, live)("A request reaches the lock service", (it) => {
+  it.effect("with defaults for its omitted fields", () =>
     Effect.gen(function*() {
       recorder.calls.length = 0
       const port = yield* HttpTestServer.port
@@ -171,7 +171,7 @@ layer(server, live)("A request is handed on", (it) => {
       ])
     }))
 
-  it.effect("with everything that was said", () =>
+  it.effect("with all its fields", () =>
     Effect.gen(function*() {
       recorder.calls.length = 0
       const port = yield* HttpTestServer.port
@@ -201,7 +201,7 @@ layer(server, live)("A request is handed on", (it) => {
 })
 
 layer(server, live)("A request may", (it) => {
-  it.effect("say null for what is not set", () =>
+  it.effect("send null for an unset field", () =>
     Effect.gen(function*() {
       recorder.calls.length = 0
       const port = yield* HttpTestServer.port
@@ -214,14 +214,14 @@ layer(server, live)("A request may", (it) => {
       assert.strictEqual((yield* send(port, post("/cluster/leader/transfer", null))).status, 200)
     }))
 
-  it.effect("begin with a byte-order mark, and have any line ends", () =>
+  it.effect("start with a byte order mark, and use any line endings", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, raw(`\ufeff{\r\n"ttlMs": 5000,\r\n"label": null\r\n}\r\n`))
       assert.strictEqual(answer.status, 200, answer.body)
     }))
 
-  it.effect("wait in pieces, and longer in all than one request may", () =>
+  it.effect("exceed the wait limit if it uses long polling", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, alone({ waitMs: Number.MAX_SAFE_INTEGER, pollMs: 1_000 }))
@@ -231,21 +231,21 @@ layer(server, live)("A request may", (it) => {
       assert.strictEqual(answer.headers["content-type"], "application/json")
     }))
 
-  it.effect("have any ttlMs and label in a session, which has its own", () =>
+  it.effect("have any ttlMs and label if it names a session, which ignores them", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, acquire({ session, ttlMs: -1, label: { not: "text" } }))
       assert.strictEqual(answer.status, 200, answer.body)
     }))
 
-  it.effect("say a field twice, and the last one counts, as in JSON.parse", () =>
+  it.effect("repeat a field, and the last value applies", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, raw(`{"ttlMs":5000,"owner":"one","owner":"two"}`))
       assert.strictEqual(json(answer)["owner"], "two")
     }))
 
-  it.effect("have a malformed session id, which is answered like an unknown one", () =>
+  it.effect("have a malformed session ID, which is treated as an unknown one", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const id of ["unknown", "%ff", "%00", "..", "", "x".repeat(9000)]) {

@@ -1,7 +1,4 @@
-/**
- * What stands around the endpoints: paths and methods that are none, origins, types and sizes of bodies, and the
- * headers of every answer.
- */
+/** The root middleware: unknown paths and methods, origins, body types and sizes, and common response headers. */
 import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { defaults } from "../../../src/api/Limits.ts"
@@ -13,7 +10,7 @@ import { encode, exchange, json, parse, post, type Request, send } from "./RawHt
 
 const acquireAt = "/v1/locks/a/acquire"
 const good = { ttlMs: 5000 }
-/** A valid body of exactly so many bytes; only its length can be wrong. */
+/** A body of exactly this many bytes, valid except possibly for its length. */
 const padded = (bytes: number) => JSON.stringify(good).padEnd(bytes, " ")
 
 type Row = readonly [what: string, request: Request, answer: Slug | number]
@@ -98,7 +95,7 @@ const assertAnswer = ([, request, expected]: Row) =>
   })
 
 layer(server, live)("A node without a leader", (it) => {
-  it.effect("says how old its own answers are, and nothing of those that need a leader", () =>
+  it.effect("reports the age of stale reads, but not of linearizable ones", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const ageOf = (target: string) => Effect.map(send(port, { target }), ({ headers }) => headers["holdfast-age-ms"])
@@ -108,14 +105,14 @@ layer(server, live)("A node without a leader", (it) => {
     }))
 })
 
-layer(server, live)("The gate knows its paths", (it) => {
+layer(server, live)("The server matches paths", (it) => {
   it.effect.each(paths)("%s", assertAnswer)
 })
 
-layer(server, live)("The gate knows the methods of a path", (it) => {
+layer(server, live)("The server checks the method", (it) => {
   it.effect.each(methods)("%s", assertAnswer)
 
-  it.effect("and says what to do instead", () =>
+  it.effect("and suggests the correct request", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const detailOf = (request: Request) => Effect.map(send(port, request), (answer) => json(answer)["detail"])
@@ -129,7 +126,7 @@ layer(server, live)("The gate knows the methods of a path", (it) => {
       assert.include(elsewhere, "OPTIONS, POST. `/openapi.json`")
     }))
 
-  it.effect("and says them, in a 405 and to OPTIONS", () =>
+  it.effect("and lists the allowed ones in a 405 and for OPTIONS", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const allowed = [
@@ -149,25 +146,25 @@ layer(server, live)("The gate knows the methods of a path", (it) => {
     }))
 })
 
-layer(server, live)("The gate knows its own origin", (it) => {
+layer(server, live)("The server accepts writes only from its own origin", (it) => {
   it.effect.each(origins)("%s", assertAnswer)
 })
 
 const named = HttpTestServer.layer().pipe(Layer.provide(Layer.succeed(OwnOrigins, new Set(["https://locks.example"]))))
 
-layer(named, live)("The gate knows the names that it was told", (it) => {
+layer(named, live)("The server accepts writes from the origins in `ownOrigins`", (it) => {
   it.effect.each<Row>([
     ["a name of its own", post(acquireAt, good, { origin: "https://locks.example" }), 200],
     ["that name on another port", post(acquireAt, good, { origin: "https://locks.example:81" }), "forbidden-origin"]
   ])("%s", assertAnswer)
 })
 
-layer(server, live)("The gate takes JSON within its limit", (it) => {
+layer(server, live)("The server accepts only JSON within the size limit", (it) => {
   it.effect.each(bodies)("%s", assertAnswer)
 })
 
-layer(server, live)("The gate", (it) => {
-  it.effect("takes a body whose length is not said before it comes", () =>
+layer(server, live)("The server", (it) => {
+  it.effect("accepts a chunked body", () =>
     Effect.gen(function*() {
       const head = `POST ${acquireAt} HTTP/1.1\r\nhost: x\r\nconnection: close\r\ntransfer-encoding: chunked\r\n\r\n`
       const chunks = `7\r\n{"ttlMs\r\n7\r\n":5000}\r\n0\r\n\r\n`
@@ -175,17 +172,17 @@ layer(server, live)("The gate", (it) => {
       assert.strictEqual(parse(received).status, 200)
     }))
 
-  it.effect("refuses a body that grows too large while it comes, and reads no more of it", () =>
+  it.effect("rejects a chunked body as soon as it exceeds the limit", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const head = `POST ${acquireAt} HTTP/1.1\r\nhost: 127.0.0.1\r\ntransfer-encoding: chunked\r\n\r\n`
       const chunk = `10000\r\n${" ".repeat(0x10000)}\r\n`
-      // 32 MiB and no end: the server answers and ends the connection, or this never comes back.
+      // 32 MiB without a final chunk: this returns only if the server responds and closes the connection.
       const received = yield* exchange(port, Buffer.from(head + chunk.repeat(512)))
       assert.strictEqual(json(parse(received))["type"], "/problems/too-large")
     }))
 
-  it.effect("does not ask for a body that it will not read", () =>
+  it.effect("rejects an oversized body without waiting for it", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const headers = { expect: "100-continue", "content-type": "text/plain", "content-length": "1000000" }
@@ -193,7 +190,7 @@ layer(server, live)("The gate", (it) => {
       assert.strictEqual(parse(received).status, 415)
     }))
 
-  it.effect("refuses what is no HTTP with a problem, and what never ends with its status", () =>
+  it.effect("rejects malformed HTTP with a problem, and oversized headers with their status", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const garbage of ["hello\r\n\r\n", "GET /v1/locks/\xe9 HTTP/1.1\r\nhost: x\r\n\r\n", "\0\0\0\0\0\0"]) {
@@ -207,7 +204,7 @@ layer(server, live)("The gate", (it) => {
       assert.strictEqual(parse(endless).status, 431)
     }))
 
-  it.effect("says whether the node lives, and whether it is of use", () =>
+  it.effect("reports liveness and readiness", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const alive = yield* send(port, { target: "/healthz" })

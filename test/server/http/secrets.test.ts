@@ -1,6 +1,6 @@
 /**
- * A session id is a credential: it stands in URLs, bodies and answers, and nowhere else. Everything that a node could
- * write down while it serves requests is collected here and searched for it.
+ * A session ID is a credential, and may appear only in URLs, request bodies and responses. This collects everything
+ * that a node records while it serves requests, and searches it for the ID.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger, References, Tracer } from "effect"
@@ -12,7 +12,7 @@ import { post, type Request, send } from "./RawHttp.ts"
 
 const session = knownSession
 
-/** Requests that succeed, fail, are refused, and meet a defect, each with a session id wherever one can be. */
+/** Requests that succeed, fail, are rejected or cause a defect, each with a session ID wherever one fits. */
 const requests: ReadonlyArray<Request> = [
   post("/v1/sessions", { ttlMs: 5000 }),
   { method: "POST", target: `/v1/sessions/${session}/renew` },
@@ -35,7 +35,7 @@ const requests: ReadonlyArray<Request> = [
   { target: `/v1/locks?cursor=${session}%` }
 ]
 
-it.live("no log line, span, event or problem holds a session id", () => {
+it.live("no log line, span, event or problem contains a session ID", () => {
   const written: Array<string> = []
   const write = (what: unknown) => written.push(inspect(what, { depth: 12, showHidden: true }))
   const logger = Logger.make((line) => void write(line))
@@ -62,7 +62,7 @@ it.live("no log line, span, event or problem holds a session id", () => {
       const answer = yield* send(port, request)
       if (answer.status >= 400) assert.notInclude(answer.body, session)
     }
-    // The defects were logged, by route: the collector works.
+    // The defects were logged with their route, which shows that the collector works.
     assert.lengthOf(written.filter((text) => text.includes("Internal error in POST /v1/locks/:name/acquire")), 2)
     for (const text of written) assert.notInclude(text, session)
     assert.notInclude(inspect(recorder.calls, { depth: 12 }), session)

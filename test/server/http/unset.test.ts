@@ -1,6 +1,6 @@
 /**
- * Programs in Go, C# and Java send 0, "" and false for fields that they have not set. Every optional field of the API
- * description is sent so, and has to do what it does when it is left out. What is meant by 0, "" or false stands here.
+ * Go, C# and Java programs send 0, "" and false for unset fields. Each optional field is sent with its zero value, and
+ * must behave as if omitted, except for the fields listed here.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -9,7 +9,7 @@ import { knownSession, makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { encode, json, open, parse, post, type Request, send } from "./RawHttp.ts"
 
-/** Handed on as they are: 0, "" or false is one of their values, and does no harm to whoever has not set it. */
+/** Passed through: the zero value is valid for these fields, and harmless if it was not intended. */
 const handedOn = [
   "contains",
   "cursor",
@@ -27,7 +27,7 @@ const handedOn = [
   "withinMs"
 ]
 
-/** Refused, because without them the request would do something else than it says. */
+/** Rejected, because omitting these fields would change what the request does. */
 const refused = [
   "DELETE /access/accounts/{account} now",
   "DELETE /access/accounts/{account}/keys/{key} now",
@@ -63,7 +63,7 @@ interface Description {
   readonly components: { readonly schemas: Schemas }
 }
 
-/** A field of an operation, and the same request without it and with its zero. */
+/** A field of an operation, with the same request once without it and once with its zero value. */
 interface Field {
   readonly where: string
   readonly name: string
@@ -73,7 +73,7 @@ interface Field {
   readonly withNull?: Request
 }
 
-/** What is not set in a program with types. Lists and objects are null there. */
+/** The zero value in a statically typed language. Lists and objects are null. */
 const zeroOf = ({ enum: words, type = "" }: Property): unknown => {
   if (type.includes("string") || words !== undefined) return ""
   if (type.includes("integer") || type.includes("number")) return 0
@@ -128,7 +128,7 @@ const allFields = Effect.gen(function*() {
 const recorder = makeRecorder()
 const adminRecorder = makeAdminRecorder()
 
-/** The status, and what the node was asked to do. A stream of events has no end, so only the head is awaited. */
+/** The status and the resulting service calls. An event stream never ends, so only the headers are awaited. */
 const done = Effect.fnUntraced(function*(request: Request) {
   recorder.calls.length = 0
   adminRecorder.changes.length = 0
@@ -142,13 +142,13 @@ const done = Effect.fnUntraced(function*(request: Request) {
 
 const server = HttpTestServer.layer({ recorder, adminRecorder })
 
-layer(server, { excludeTestServices: true })("A field that a program has not set", (it) => {
-  it.effect("is left out, unless 0, \"\" or false means something", () =>
+layer(server, { excludeTestServices: true })("An unset field", (it) => {
+  it.effect("counts as omitted, unless its zero value is valid", () =>
     Effect.gen(function*() {
       const seen = { same: 0, handedOn: new Set<string>(), refused: new Array<string>() }
       for (const { name, unset, where, without } of yield* allFields) {
         const expected = yield* done(without)
-        // It has to be there.
+        // The field is required.
         if (expected.status === 400) continue
         const answer = yield* done(unset)
         if (answer.status === 400) seen.refused.push(where)
@@ -160,7 +160,7 @@ layer(server, { excludeTestServices: true })("A field that a program has not set
       assert.isAtLeast(seen.same, 40)
     }))
 
-  it.effect("is left out if it is null, but rejected where its default is dangerous", () =>
+  it.effect("counts as omitted if it is null, but is rejected where its default is dangerous", () =>
     Effect.gen(function*() {
       const rejected: Array<string> = []
       let optional = 0
@@ -176,7 +176,7 @@ layer(server, { excludeTestServices: true })("A field that a program has not set
       assert.isAtLeast(optional, 40)
     }))
 
-  it.effect("is left out if it is the number of a request that would be done with already", () =>
+  it.effect("counts as omitted if `seq` and `seqDone` are both 0", () =>
     Effect.gen(function*() {
       const acquire = (more: object) => done(post("/v1/locks/a/acquire", { ttlMs: 5_000, ...more }))
       assert.deepStrictEqual(yield* acquire({ seq: 0, seqDone: 0 }), yield* acquire({}))

@@ -1,7 +1,4 @@
-/**
- * Many watchers of the same events over HTTP: what they cost the node, counted, and the bytes that each kind of event
- * has had since release 0.1.
- */
+/** The cost of many HTTP watchers of the same events, and the exact bytes of each event type since release 0.1. */
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { ServerResponse } from "node:http"
@@ -24,7 +21,7 @@ const queued: LockEvent = {
   wallMillis: Date.UTC(2026, 0, 31, 14, 3, 20)
 }
 
-/** What a watcher has read so far, without the framing of chunks. */
+/** What a watcher has received so far, without the chunk framing. */
 const watch = Effect.fnUntraced(function*(target: string) {
   const socket = yield* open(yield* HttpTestServer.port)
   let text = ""
@@ -42,7 +39,7 @@ const served = () => {
 }
 
 describe("100 watchers of the same events", () => {
-  it.live("have them made once, and get them together", () => {
+  it.live("share one encoding of each event, and receive events in batches", () => {
     const { eventLog, layer } = served()
     return Effect.gen(function*() {
       const texts = yield* Effect.forEach(Array.from({ length: 100 }, () => "/v1/events"), watch)
@@ -112,7 +109,7 @@ describe("The bytes of an event", () => {
       ["/v1/events", [...both("max-hold").first, ...both("max-hold").last]],
       ["/v1/events?words=2", [...both("freed").first, ...notices, ...both("freed").last]]
     ] as const
-  )("are those of release 0.1 at %s", ([target, expected]) => {
+  )("match release 0.1 at %s", ([target, expected]) => {
     const { eventLog, layer } = served()
     return Effect.gen(function*() {
       const text = yield* watch(target)
