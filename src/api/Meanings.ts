@@ -62,7 +62,7 @@ const descriptions: Readonly<Record<string, string>> = {
   "Act.at": "When the change was made, by the leader's clock.",
   "Act.by": "The account that made the change, or `operator` for the cluster key.",
   from: "The caller's address, which may be that of a proxy.",
-  does: "The action.",
+  does: "The kind of change.",
   "Act.account": "The affected account; null if the change applies to the whole cluster.",
   "Act.may": "The account's new permissions; null if they did not change.",
   "Act.keys": "The IDs of the keys that were created or revoked.",
@@ -117,7 +117,7 @@ const descriptions: Readonly<Record<string, string>> = {
   freed: "Always true: if the lock has no holder, the response is a problem.",
   endsInMs: "Milliseconds until the grant ends at the latest.",
   alsoEnds: "The other locks that also end, because the whole session is revoked.",
-  words: "2 opts in to the enum values that were added after the first release, such as `freed`.",
+  words: "With 2, the response may contain the enum values that were added after the first release, such as `freed`.",
   notices: "The revocation notices for the session's locks. Absent if there are none.",
   "Explanation.notices": "The grants that are being force-released, and when each ends at the latest. Absent if " +
     "there are none.",

@@ -19,11 +19,6 @@ const releasedPart = (actual: unknown, released: unknown): unknown => {
   )
 }
 
-const withoutTitles = (json: unknown): unknown =>
-  JSON.parse(JSON.stringify(json), (key, value) => key === "title" ? undefined : value)
-
-const titlesIn = (json: unknown): string => String(JSON.stringify(json).match(/"title":"[^"]*"/g))
-
 const files = fixtureFiles()
 
 describe.each(files.filter(({ subject }) => subject !== derivedNames))("$subject of $release", (file) => {
@@ -32,7 +27,7 @@ describe.each(files.filter(({ subject }) => subject !== derivedNames))("$subject
   const decoded = ({ bytes, call }: Encoding) => decode(Uint8Array.from(Buffer.from(bytes, "base64")), call) as never
 
   const assertDecodes = (fixture: Encoding, line: number): void => {
-    const expected = withoutTitles(fixture.value)
+    const expected = fixture.value
     assert.deepStrictEqual(releasedPart(toJson(inspect(decoded(fixture))), expected), expected, `line ${line}`)
   }
 
@@ -45,10 +40,7 @@ describe.each(files.filter(({ subject }) => subject !== derivedNames))("$subject
     for (const [index, fixture] of fixtures.entries()) {
       const value = decoded(fixture)
       const bytes = Buffer.from(encode(value)).toString("base64")
-      // The title of a problem is in the bytes, but it may be reworded: every decoder substitutes its own.
-      const isReworded = titlesIn(toJson(inspect(value))) !== titlesIn(fixture.value)
-      if (isReworded) assertDecodes({ ...fixture, bytes }, index + 1)
-      else assert.strictEqual(bytes, fixture.bytes, `line ${index + 1}`)
+      assert.strictEqual(bytes, fixture.bytes, `line ${index + 1}`)
     }
   })
 })

@@ -38,7 +38,7 @@ describe("A watcher", () => {
       })
     }).pipe(Effect.provide(live)))
 
-  it.effect("is one of a indistinguishable in an open cluster, and releaseReserved on the node's own machine", () =>
+  it.effect("without a key has no account while authentication is disabled, and may use the reserve if local", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* quotaOf({ ...nobody, from: "10.0.0.7" }), { account: null, mayUseReserve: false })
       assert.deepStrictEqual(yield* quotaOf({ ...nobody, from: "127.0.0.1" }), { account: null, mayUseReserve: true })

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { WatcherLimits, type WatcherQuota } from "../../../src/server/events/Places.ts"
 
-/** Takes limits until there is none. Returns how many it got. */
+/** Takes slots until none is left, and returns their number. */
 const fill = (limits: WatcherLimits, quota: WatcherQuota): number => {
   let count = 0
   for (; limits.hasCapacity(quota); count++) limits.take(quota)
@@ -12,7 +12,7 @@ const fill = (limits: WatcherLimits, quota: WatcherQuota): number => {
 const program = (account: string): WatcherQuota => ({ account, mayUseReserve: false })
 const indistinguishable: WatcherQuota = { account: null, mayUseReserve: false }
 
-describe("the limits for watchers", () => {
+describe("Watcher slots", () => {
   it("are limited to half per account", () => {
     const limits = new WatcherLimits()
     assert.strictEqual(fill(limits, program("a")), 500)
@@ -24,7 +24,7 @@ describe("the limits for watchers", () => {
     assert.strictEqual(fill(new WatcherLimits(), indistinguishable), 1000)
   })
 
-  it("are releaseReserved in part for those who look after the cluster, and not for one of them alone", () => {
+  it("include a reserve for operators, of which one account gets half", () => {
     const limits = new WatcherLimits()
     fill(limits, indistinguishable)
     assert.strictEqual(fill(limits, { account: "boss", mayUseReserve: true }), 25)

@@ -160,7 +160,7 @@ layer(server, live)("The OpenAPI description", (it) => {
       assert.include(words("AcquireInSession", "session"), "must be a session ID, as a string.")
       const free = [["AcquireInSession", "ttlMs"], ["AcquireAlone", "session"], ["Grant", "ttlMs"]] as const
       for (const [schema, field] of free) assert.notInclude(words(schema, field), "must be")
-      assert.include(words("Lock", "lastToken"), "Null if the lock was never used, or is idle and forgotten")
+      assert.include(words("Lock", "lastToken"), "Null if the lock was never used, or was idle and has been evicted")
     }))
 
   it.effect("names each problem, and each type links to a page", () =>
