@@ -128,12 +128,16 @@ const checkQueue = async (nodes: ReadonlyArray<Node>, what: string, disturb: () 
     return holders.length + queueLength
   }
   const exits = []
+  let errors = ""
   for (const [at, name] of names.entries()) {
     const args = ["--endpoints", endpointsOf(nodes), "lock", "--ttl=120", "turns", "--", "sh", "-c", work, name]
-    const command = launch("etcdctl", args, { env, cwd: place, stdio: "ignore", timeout: 300_000 })
+    const command = launch("etcdctl", args, { env, cwd: place, stdio: ["ignore", "ignore", "pipe"], timeout: 300_000 })
+    command.stderr!.on("data", (text) => errors += text)
     exits.push(once(command, "exit"))
     while (command.exitCode === null && await claims() <= at) await setTimeout(50)
   }
+  // etcd's client does not retry the transaction that creates its key, so the last response must have arrived.
+  await setTimeout(2_000)
   await disturb()
   writeFileSync(join(place, "go"), "")
   const codes = (await Promise.all(exits)).map(([code]) => code)
@@ -144,7 +148,7 @@ const checkQueue = async (nodes: ReadonlyArray<Node>, what: string, disturb: () 
   report(
     isOrdered && codes.every((code) => code === 0),
     `four etcdctl lock in order ${what}`,
-    `${log}exit codes: ${codes}`
+    `${log}exit codes: ${codes}\n${errors}`
   )
 }
 
@@ -218,13 +222,14 @@ const differential = async (): Promise<void> => {
     etcd: connect([{ etcd }, { etcd }]),
     ...(old && { released: connect(old) })
   }
-  const { compared, events, failures, rejected, replayed } = await compareServers(servers, {
+  const { compared, events, failures, rejected, repeated, replayed } = await compareServers(servers, {
     seed,
     sequences,
-    concurrency: 48
+    concurrency: 64
   })
   report(failures.length === 0, `${sequences} sequences from seed ${seed} match etcd`, failures.join("\n\n"))
   console.log(`       ${compared} responses and ${events} events compared; ${replayed} rejections replayed on 5a4fc2e`)
+  if (repeated > 0) console.log(`       ${repeated} sequences were repeated because a server was unavailable`)
   for (const [message, count] of rejected) console.log(`       ${count} rejected: ${message}`)
   for (const client of Object.values(servers).flat()) client.close()
 }

@@ -14,7 +14,7 @@ import { leaseMin } from "../../../../src/server/etcd/Leases.ts"
 import * as Messages from "../../../../src/server/etcd/Messages.ts"
 import { Rng } from "../../../../src/sim/Rng.ts"
 import type { GrpcClient, Result } from "../support/GrpcClient.ts"
-import { Server } from "./Server.ts"
+import { Server, Unavailable } from "./Server.ts"
 import { type Fields, generate, prefixRange, type Step, unknownLease } from "./Steps.ts"
 
 export interface Servers {
@@ -29,6 +29,8 @@ export interface Report {
   events: number
   /** By message. */
   readonly rejected: Map<string, number>
+  /** How many sequences were repeated because a server was unavailable. */
+  repeated: number
   /** How many rejections were checked against the released version. */
   replayed: number
   /** Paths such as `KV/Txn.success.put.prevKv` of the fields that were set in an accepted request. */
@@ -297,7 +299,15 @@ export const compareServers = async (
   servers: Servers,
   options: { readonly seed: number; readonly sequences: number; readonly concurrency: number }
 ): Promise<Report> => {
-  const report: Report = { compared: 0, events: 0, rejected: new Map(), replayed: 0, fields: new Set(), failures: [] }
+  const report: Report = {
+    compared: 0,
+    events: 0,
+    rejected: new Map(),
+    repeated: 0,
+    replayed: 0,
+    fields: new Set(),
+    failures: []
+  }
   let [started, failed] = [0, 0]
   const runOne = async (seed: number): Promise<void> => {
     const steps = generate(new Rng(seed))
@@ -319,9 +329,15 @@ export const compareServers = async (
       report.failures.push(`seed ${seed}: the released version answered this correctly: ${JSON.stringify(regression)}`)
     }
   }
+  const runWithRetries = (seed: number, retries = 2): Promise<void> =>
+    runOne(seed).catch((error) => {
+      if (!(error instanceof Unavailable) || retries === 0) throw error
+      report.repeated++
+      return runWithRetries(seed, retries - 1)
+    })
   const isDone = () => started === options.sequences || failed >= failuresMax
   await Promise.all(Array.from({ length: options.concurrency }, async () => {
-    while (!isDone()) await runOne(options.seed + started++)
+    while (!isDone()) await runWithRetries(options.seed + started++)
   }))
   return report
 }

@@ -3,10 +3,14 @@
  * that this server has reported.
  */
 /* oxlint-disable no-await-in-loop -- the steps of a sequence depend on each other */
+import { statuses } from "../../../../src/server/etcd/grpc/GrpcError.ts"
 import type { Decoded, Message } from "../../../../src/server/etcd/grpc/Message.ts"
 import * as Messages from "../../../../src/server/etcd/Messages.ts"
 import type { GrpcClient, GrpcStream, Result } from "../support/GrpcClient.ts"
 import type { Fields, Revision, Step } from "./Steps.ts"
+
+/** The outcome of a request is unknown, as happens on an overloaded machine, so the sequence proves nothing. */
+export class Unavailable extends Error {}
 
 type AnyMessage = Message<unknown, never>
 
@@ -61,10 +65,12 @@ export class Server {
     return this.call(call, this.resolve(request), via)
   }
 
-  call(call: string, request: object, via: number): Promise<Result<unknown>> {
+  async call(call: string, request: object, via: number): Promise<Result<unknown>> {
     const [requestType, responseType] = types[call]!
     const path = `${packages[call.split("/")[0]!] ?? ""}${call}`
-    return this.#client(via).call(path, requestType, request as never, responseType)
+    const result = await this.#client(via).call(path, requestType, request as never, responseType)
+    if (result.status === statuses.unavailable) throw new Unavailable(result.message)
+    return result
   }
 
   resolve(fields: Fields): Record<string, unknown> {
@@ -173,6 +179,7 @@ export class Server {
     const known = "of" in revision
       ? this.created.get(this.#key(revision.of).toString("hex")) ?? this.writes.at(-1)
       : this.writes.at(-1 - revision.back % this.writes.length)
-    return known! + BigInt(revision.delta)
+    // On a new etcd, the revision before the first read is 0, which means "no limit".
+    return known === this.writes[0] && revision.delta < 0 ? known! : known! + BigInt(revision.delta)
   }
 }
