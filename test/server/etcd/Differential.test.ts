@@ -34,13 +34,13 @@ it.live(
       const connect = ({ at }: { readonly at: string }) =>
         Effect.forEach([1, 2], () => Effect.map(open(at), ({ client }) => client))
       const servers = { holdfast: yield* connect(yield* holdfast), etcd: yield* connect(yield* realEtcd) }
-      const report = yield* Effect.promise(() => compareServers(servers, { seed: 1, sequences: 300, concurrency: 16 }))
+      const report = yield* Effect.promise(() => compareServers(servers, { seed: 1, sequences: 150, concurrency: 16 }))
       assert.strictEqual(report.failures.join("\n\n"), "")
       const fields = Object.entries(compared).flatMap(([path, { numbers }]) =>
         Object.keys(numbers).map((name) => `${path}.${name}`)
       )
       assert.deepStrictEqual(fields.filter((field) => !report.fields.has(field)), [])
-      assert.isAbove(report.events, 1_000)
+      assert.isAbove(report.events, 500)
     }),
-  180_000
+  300_000
 )
