@@ -1,21 +1,21 @@
 #!/bin/sh
-# A cron job that is on several hosts, so that it runs when one of them is down, and that runs once:
+# A cron job that is installed on several hosts for availability, but runs only once:
 #
 #   0 3 * * *  /opt/jobs/cron.sh nightly-report /opt/jobs/report.sh
 #
-# The host that gets the lock runs the job. The others find it taken, and end at once. The clocks of hosts differ by a
-# little, and a job may be done quickly: so the lock stays taken for ten minutes at least, also if the job fails.
+# The host that acquires the lock runs the job, and the others exit immediately. Clocks differ slightly between hosts
+# and the job may finish quickly, so the lock is held for at least ten minutes, even if the job fails.
 set -u
 lock=$1
 shift
 
-# Neither `holdfast` nor `node` is on the PATH of cron. After `npm install holdfast` in /opt/jobs they are here.
+# Neither `holdfast` nor `node` is on cron's PATH. These are their locations after `npm install holdfast` in /opt/jobs.
 PATH=/opt/jobs/node_modules/.bin:/usr/local/bin:$PATH
 export PATH
 
 holdfast run "$lock" --at-least 10m --wait 0 --quiet -- "$@"
 code=$?
 
-# 75: another host runs it or has run it, which is as it should be. cron mails everything else.
+# Exit code 75 means that another host is running the job or has run it, which is expected. cron mails any other failure.
 if [ "$code" -eq 75 ]; then exit 0; fi
 exit "$code"

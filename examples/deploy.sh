@@ -1,6 +1,6 @@
 #!/bin/sh
-# A script that never runs twice at a time, wherever it is started: it takes a lock and starts itself again under it.
-# If the lock is lost, `holdfast run` ends this script and all that it has started before anybody else gets the lock.
+# A script that never runs concurrently, on any host: it acquires a lock and re-executes itself under it. If the lock is
+# lost, `holdfast run` terminates the script and its child processes before another client can acquire the lock.
 set -eu
 
 if [ "${HOLDFAST_LOCK:-}" != deploy ]; then

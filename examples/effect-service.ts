@@ -1,6 +1,6 @@
 /**
- * A service of an Effect program whose method never runs twice at a time, in any number of processes: it is wrapped
- * in `withLock`. If the lock is lost, the effect is interrupted. It sends the token with its writes.
+ * An Effect service whose method never runs concurrently, across any number of processes, because it is wrapped in
+ * `withLock`. If the lock is lost, the effect is interrupted. It sends the fencing token with its writes.
  */
 import { Console, Context, Effect, Layer } from "effect"
 import { CurrentLock, LockClient } from "holdfast"
@@ -19,16 +19,16 @@ class Reports extends Context.Service<Reports, {
   )
 }
 
-/** Any error of the client or of the work names itself in `_tag`; `LockLost` says that the work was interrupted. */
+/** Every error of the client or the work has its name in `_tag`. `LockLost` means that the work was interrupted. */
 type PublishError = Effect.Error<ReturnType<ReturnType<LockClient["Service"]["withLock"]>>>
 
-const who = process.argv[2] ?? "somebody"
+const name = process.argv[2] ?? "publisher"
 
 const write = Effect.fn("write")(function*(day: string) {
   const token = yield* (yield* CurrentLock).token
-  yield* Console.log(`${who} begins ${day} with token ${token}`)
+  yield* Console.log(`${name} is publishing ${day} with token ${token}`)
   yield* Effect.sleep("300 millis")
-  yield* Console.log(`${who} has published ${day}`)
+  yield* Console.log(`${name} has published ${day}`)
 })
 
 const nodes = (process.env["HOLDFAST_NODES"] ?? "127.0.0.1:7081,127.0.0.1:7082,127.0.0.1:7083").split(",")
@@ -40,5 +40,5 @@ const program = Effect.gen(function*() {
 
 await Effect.runPromise(program.pipe(
   Effect.provide(Reports.layer),
-  Effect.provide(LockClient.layerRpc({ nodes, label: who }))
+  Effect.provide(LockClient.layerRpc({ nodes, label: name }))
 ))

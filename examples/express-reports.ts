@@ -1,9 +1,9 @@
 /**
- * An Express service that keeps reports, and lets only the holder of a report's lock change it. Two clients show it.
- * Ann loses the lock while her request is in progress, and hangs up. Ben has the lock now, and his request waits until
- * the handler of hers is done: so his text is the one that stays. Then Ann is refused.
+ * An Express service that stores reports and lets only the holder of a report's lock change it. Ann loses the lock
+ * while her request is in progress, and disconnects. Ben now holds the lock, and his request waits until her handler is
+ * done, so his text is the one that remains. Ann's next request is rejected.
  *
- * The tokens are made up here. A client gets its own with the lock `report/17` (see `withLock`).
+ * The tokens here are made up. A real client gets its token by acquiring the lock `report/17` (see `withLock`).
  */
 import express, { type Request, type Response } from "express"
 import { lockTokenHeader, requireLockToken } from "holdfast/fencing"
@@ -12,9 +12,9 @@ import { text } from "node:stream/consumers"
 import { setTimeout as sleep } from "node:timers/promises"
 
 const reports = new Map<string, string>()
-const { promise: hasBegun, resolve: begins } = Promise.withResolvers<void>()
+const { promise: started, resolve: onStarted } = Promise.withResolvers<void>()
 
-// From the route's parameter and not from the URL: /reports/17 and /reports/17?draft=1 are one report.
+// Use the route parameter, not the URL: /reports/17 and /reports/17?draft=1 are the same report.
 const needsToken = requireLockToken<Request, Response>({ lock: ({ params }) => `report/${params["id"]}` })
 
 const app = express()
@@ -22,11 +22,11 @@ app.put(
   "/reports/:id",
   needsToken(async (request, response) => {
     const report = await text(request)
-    console.log(`begins to save ${report}`)
-    begins()
+    console.log(`saving ${report}`)
+    onStarted()
     await sleep(500) // a slow disk
     reports.set(`${request.params["id"]}`, report)
-    console.log(`has saved ${report}`)
+    console.log(`saved ${report}`)
     response.send("saved\n")
   })
 )
@@ -43,10 +43,10 @@ const save = async (token: number, report: string, signal?: AbortSignal) => {
   return response.status
 }
 
-// A real lock has a `signal` of its own, which aborts when the lock is lost.
+// A real lock has its own `signal`, which aborts when the lock is lost.
 const lock = new AbortController()
-void hasBegun.then(() => lock.abort())
-await save(33, "Ann's text", lock.signal).catch(() => console.log("Ann has lost the lock, and hangs up"))
+void started.then(() => lock.abort())
+await save(33, "Ann's text", lock.signal).catch(() => console.log("Ann loses the lock and disconnects"))
 console.log(`Ben gets ${await save(34, "Ben's text")}`)
 console.log(`Ann gets ${await save(33, "Ann's text")}`)
 console.log(`the report is ${reports.get("17")}`)

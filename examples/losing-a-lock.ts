@@ -1,15 +1,15 @@
 /**
- * How a program is tested against the loss of its lock. A nightly report is written in three parts. Each run loses the
- * lock at another moment, in a cluster in memory and on the clock of the test, so all of them take no time.
+ * Tests a program against losing its lock. A nightly report is written in three parts. Each run loses the lock at a
+ * different point, in an in-memory cluster on the test clock, so the runs take no real time.
  *
- * The careless report writes on when its lock is gone. The careful one asks before each part.
+ * The careless report keeps writing after its lock is lost. The careful one checks the lock before each part.
  */
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { CurrentLock, LockClient } from "holdfast"
 import { loseAtEveryAwait, TestCluster } from "holdfast/testing"
 
-const report = (isCareful: boolean, written: (isOurs: boolean) => void) =>
+const report = (isCareful: boolean, written: (isHeld: boolean) => void) =>
   Effect.gen(function*() {
     const locks = yield* LockClient
     const cluster = yield* TestCluster
@@ -19,18 +19,18 @@ const report = (isCareful: boolean, written: (isOurs: boolean) => void) =>
       if (isCareful) yield* (yield* CurrentLock).assertHeld
       written(holders.length === 1)
     })
-    // What must not be cut in two is uninterruptible, and then has to look for itself.
+    // Each part must be atomic, so it is uninterruptible and has to check the lock itself.
     yield* locks.withLock("report")(Effect.replicateEffect(Effect.uninterruptible(part), 3))
   })
 
-const tryOut = Effect.fnUntraced(function*(isCareful: boolean) {
+const check = Effect.fnUntraced(function*(isCareful: boolean) {
   let without = 0
-  const exits = yield* loseAtEveryAwait("report", report(isCareful, (isOurs) => without += isOurs ? 0 : 1))
+  const exits = yield* loseAtEveryAwait("report", report(isCareful, (isHeld) => without += isHeld ? 0 : 1))
   const finished = exits.filter(({ _tag }) => _tag === "Success").length
-  console.log(`${isCareful ? "careful" : "careless"}: ${exits.length} runs, ${finished} of them to the end`)
+  console.log(`${isCareful ? "careful" : "careless"}: ${exits.length} runs, ${finished} completed`)
   console.log(`  parts written without the lock: ${without}`)
 })
 
 await Effect.runPromise(
-  Effect.andThen(tryOut(false), tryOut(true)).pipe(Effect.provide(TestClock.layer()))
+  Effect.andThen(check(false), check(true)).pipe(Effect.provide(TestClock.layer()))
 )

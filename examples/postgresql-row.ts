@@ -1,9 +1,10 @@
 /**
- * A row of PostgreSQL, protected by a lock. Two tellers pay into one account: each takes the lock, reads the balance,
- * and writes the sum. One of them is held up for longer than its lease lasts, so the other gets the lock meanwhile.
+ * A PostgreSQL row protected by a lock. Two tellers deposit into one account: each acquires the lock, reads the
+ * balance, and writes the new total. One of them stalls for longer than its lease, so the other acquires the lock
+ * meanwhile.
  *
- * Without a fence the one that was held up writes over what the other has paid in. With the fence PostgreSQL refuses
- * it, and it begins anew. Needs `psql` with a database to try it in (PGHOST, PGUSER, … say which), and a node
+ * Without a fence, the stalled teller overwrites the other's deposit. With the fence, PostgreSQL rejects the stale
+ * write, and the teller retries. Requires `psql` with a scratch database (set PGHOST, PGUSER and so on) and a node
  * (HOLDFAST_HTTP).
  */
 import { postgresqlFence, postgresqlStaleToken } from "holdfast/fencing"
@@ -23,14 +24,14 @@ const post = (operation: string, body: object): Promise<Response> =>
     body: JSON.stringify(body)
   })
 
-/** With the shortest possible lease and without renewals, so that the failure comes soon. */
+/** Uses the shortest lease and never renews it, so that it expires quickly. */
 const acquire = async (label: string): Promise<Lock> => {
   const response = await post("acquire", { label, ttlMs: 1000, waitMs: 60_000 })
   if (!response.ok) throw new Error(await response.text())
   return await response.json() as Lock
 }
 
-/** One that is lost is refused, which changes nothing. */
+/** Releasing a lost lock is rejected, which is harmless. */
 const release = (lock: Lock) => post("release", lock)
 
 const sql = (statements: string): string => {
@@ -46,15 +47,15 @@ const readBalance = () => Number(sql("SELECT balance FROM account WHERE id = 1;"
 
 type Write = (balance: number, token: number) => void
 
-const writePlainly: Write = (balance) => void sql(`UPDATE account SET balance = ${balance} WHERE id = 1;`)
+const writeUnfenced: Write = (balance) => void sql(`UPDATE account SET balance = ${balance} WHERE id = 1;`)
 
-/** The fence and the change are one transaction: both happen, or neither. */
+/** The fence and the update are in one transaction, so both take effect or neither does. */
 const writeFenced: Write = (balance, token) =>
   void sql(`BEGIN; SELECT holdfast_fence('account-1', ${token});
             UPDATE account SET balance = ${balance} WHERE id = 1; COMMIT;`)
 
-/** Pays in 10; between reading and writing, something else happens. */
-const payIn = async (teller: string, meanwhile: () => Promise<void>, write: Write): Promise<void> => {
+/** Deposits 10. `meanwhile` runs between the read and the write. */
+const deposit = async (teller: string, meanwhile: () => Promise<void>, write: Write): Promise<void> => {
   const lock = await acquire(teller)
   const balance = readBalance()
   console.log(`  ${teller} has the lock, with token ${lock.token}, and reads ${balance}`)
@@ -64,18 +65,18 @@ const payIn = async (teller: string, meanwhile: () => Promise<void>, write: Writ
     console.log(`  ${teller} writes ${balance + 10}`)
   } catch (error) {
     if (!String(error).includes(postgresqlStaleToken)) throw error
-    console.log(`  ${teller} is refused, because its token is out of date, and begins anew`)
-    return payIn(teller, nothing, write)
+    console.log(`  ${teller} is rejected because the token is stale, and retries`)
+    return deposit(teller, nothing, write)
   }
   await release({ session: lock.session, token: lock.token })
 }
 
 const nothing = () => Promise.resolve()
 
-/** Ann is held up for as long as it takes until her lease is over and Ben has come and gone. */
+/** Ann stalls until her lease has expired and Ben has made his deposit. */
 const twoTellers = async (write: Write) => {
   sql("UPDATE account SET balance = 100 WHERE id = 1;")
-  await payIn("Ann", () => payIn("Ben", nothing, write), write)
+  await deposit("Ann", () => deposit("Ben", nothing, write), write)
   console.log(`  two payments of 10 into 100 make ${readBalance()}`)
 }
 
@@ -83,6 +84,6 @@ sql(`SET client_min_messages = error; ${postgresqlFence}
      CREATE TABLE IF NOT EXISTS account (id int PRIMARY KEY, balance int NOT NULL);
      INSERT INTO account VALUES (1, 100) ON CONFLICT DO NOTHING;`)
 console.log("without the fence")
-await twoTellers(writePlainly)
+await twoTellers(writeUnfenced)
 console.log("with the fence")
 await twoTellers(writeFenced)

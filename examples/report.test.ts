@@ -1,5 +1,5 @@
 /**
- * The tests of `report.ts`, with a cluster in memory. They are for Vitest. For Jest, this is the first import:
+ * Tests of `report.ts` with an in-memory cluster, written for Vitest. For Jest, replace the `vitest` import with:
  *
  *     import { afterEach, beforeEach, expect, jest as vi, test } from "@jest/globals"
  */
@@ -21,7 +21,7 @@ test("writes all parts", async () => {
   expect(written).toEqual(["sales", "stock", "staff"])
 })
 
-test("writes no further part when the lock is lost", async () => {
+test("stops writing when the lock is lost", async () => {
   const client = await cluster.createClient()
   const written: Array<string> = []
   const running = writeReport(client, async (part) => {
@@ -32,7 +32,7 @@ test("writes no further part when the lock is lost", async () => {
   expect(written).toEqual(["sales", "stock"])
 })
 
-test("waits for the host that writes already", async () => {
+test("waits while another host holds the lock", async () => {
   const other = await (await cluster.createClient({ label: "web1" })).acquire("report")
   const written: Array<string> = []
   const running = writeReport(await cluster.createClient({ label: "web2" }), async (part) => void written.push(part))
@@ -44,7 +44,7 @@ test("waits for the host that writes already", async () => {
   expect(written).toHaveLength(3)
 })
 
-test("gives up after a minute", async () => {
+test("times out after a minute", async () => {
   vi.useFakeTimers()
   const later = createTestCluster()
   await (await later.createClient()).acquire("report")

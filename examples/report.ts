@@ -1,6 +1,6 @@
 /**
- * A report that one host writes at a time, in three parts. If its lock is lost, it writes no further part: another host
- * may have begun. `report.test.ts` takes the lock away and looks.
+ * A three-part report that only one host writes at a time. If the lock is lost, it writes no further parts, because
+ * another host may have started. `report.test.ts` tests this by making the client lose the lock.
  */
 import type { Client } from "holdfast/promise"
 

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Terraform under a lock, for a state whose backend has none: `terraform.sh apply` instead of `terraform apply`. The lock
-# of Terraform's own `http` backend does not speak with Holdfast: leave `lock_address` out.
+# Runs Terraform under a lock, for a backend without state locking: use `terraform.sh apply` instead of `terraform apply`.
+# The locking protocol of Terraform's `http` backend is not compatible with Holdfast, so do not set `lock_address`.
 #
-# A second one ends with 75 at once, and says who has the lock. With WAIT=10m it waits for as long.
-# Instead of `terraform force-unlock` say `holdfast free tfstate/prod`: the Terraform that has the lock then ends in order.
+# A concurrent run exits immediately with code 75 and names the holder. Set WAIT=10m to wait instead.
+# In place of `terraform force-unlock`, run `holdfast free tfstate/prod`, which stops the running Terraform gracefully.
 set -eu
-state=tfstate/prod # the same for everybody who changes this state
+state=tfstate/prod # must be the same for everyone who changes this state
 
 exec holdfast run "$state" --wait "${WAIT:-0}" -- terraform "$@"

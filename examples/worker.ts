@@ -1,6 +1,6 @@
 /**
- * A worker that runs on many hosts, of which one does the work: the leader. When that one dies or is cut off, another
- * is elected, and what the old one still does is recognised by its token, which is lower.
+ * A worker that runs on many hosts, of which only the leader does the work. If the leader crashes or is partitioned,
+ * another is elected, and any late writes from the old leader can be recognized by their lower token.
  */
 import { createClient } from "holdfast/promise"
 import { setInterval } from "node:timers/promises"
@@ -13,21 +13,20 @@ const client = await createClient({ nodes, label: name, ttl: "2 seconds" })
 const stop = new AbortController()
 process.once("SIGTERM", () => stop.abort())
 
-/** To stop ends the standing by too. */
+/** Stopping also cancels the campaign of a standby. */
 const election = client.elect("reports", { signal: stop.signal })
 
 /**
- * The signal aborts when this worker no longer leads, or when it is time to stop. Then all work that was started here
- * must end.
+ * The signal aborts when this worker is no longer the leader or is told to stop. All work started here must then end.
  */
 const leading = election.lead(async ({ signal, token }) => {
-  console.log(`${name} leads, with token ${token}`)
+  console.log(`${name} is the leader, with token ${token}`)
   for await (const _ of setInterval(100)) {
     if (signal.aborted) break
-    // One piece of work. It sends the token with its writes.
+    // Do one unit of work here, and send the token with its writes.
   }
-  // To return while leading is to resign: another is elected at once, and not when the TTL has run.
-  console.log(stop.signal.aborted ? `${name} resigns` : `${name} has lost the lead`)
+  // Returning resigns: another worker is elected immediately, without waiting for the TTL.
+  console.log(stop.signal.aborted ? `${name} resigns` : `${name} is no longer the leader`)
 })
 
 await leading.catch((error: unknown) => {

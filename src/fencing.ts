@@ -1,6 +1,6 @@
 /**
- * `holdfast/fencing`: lets the resources that a lock protects refuse a client that has lost the lock.
- *   [docs/fencing.md](../docs/fencing.md) says when you need it, and shows an example of each function.
+ * `holdfast/fencing` lets protected resources reject a client that has lost its lock.
+ * [docs/fencing.md](../docs/fencing.md) explains when you need it, with an example of each function.
  */
 export { requireLockTokenEffect } from "./fencing/EffectHttp.ts"
 export { type Fence, type FenceOptions, makeFence, StaleToken } from "./fencing/Fence.ts"

@@ -1,7 +1,7 @@
 /**
- * The package for Effect programs: the client of the lock service, and its HTTP API as one value, from which
- * `HttpApiClient.make(Api, { baseUrl })` derives a client for everything else. It contains no server. `createClient` is
- * here too, because this is where one looks for it first; its types are those of `holdfast/promise`.
+ * The entry point for Effect programs: the lock client, and the `Api` value, from which `HttpApiClient.make(Api, {
+ * baseUrl })` derives a client for the rest of the HTTP API. It contains no server code. `createClient` is also
+ * exported here for discoverability; its types are in `holdfast/promise`.
  */
 export { Api } from "./api/Api.ts"
 export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/LaterProblems.ts"

@@ -1,6 +1,6 @@
 /**
- * The package for programs that use promises: `createClient`, its types, and its errors. No signature contains a type
- * of Effect. It contains no server.
+ * The entry point for programs that use promises: `createClient`, its types and its errors. It exposes no Effect types
+ * and contains no server code.
  */
 export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/LaterProblems.ts"
 export {

@@ -1,6 +1,6 @@
 /**
- * For tests of programs that use locks: the client with a cluster in memory, on the test's clock. A test can lose a
- * lock, an answer or a connection at any moment.
+ * The entry point for testing Effect programs that use locks: the real client with an in-memory cluster, on the test
+ * clock. A test can make the client lose a lock, a response or its connection at any moment.
  */
 export { TestClient } from "./testing/TestClient.ts"
 export { TestCluster } from "./testing/TestCluster.ts"

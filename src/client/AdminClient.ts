@@ -1,8 +1,7 @@
 /**
- * The client of an operator. It uses the first of the given nodes that answers; that node forwards to the leader what
- * only the leader can do.
+ * The administrative client. It uses the first node that responds, which forwards leader-only requests to the leader.
  *
- * If the answer to a change is lost, the client does not send the change again: it fails with `OutcomeUnknown`.
+ * Changes are never retried: if the response to one is lost, the call fails with `OutcomeUnknown`.
  */
 import { Context, Effect, Layer, Result, type Scope, Stream } from "effect"
 import type { RpcClientError } from "effect/rpc"
@@ -39,7 +38,7 @@ export class AdminClient extends Context.Service<AdminClient, {
   readonly address: string
   readonly status: Effect.Effect<Status, NotAllowed | NodeLost>
   readonly members: Effect.Effect<Members, NotAllowed | NodeLost>
-  /** A page of the locks that are held or waited for, ordered by name. */
+  /** Returns a page of the locks that have holders or waiters, ordered by name. */
   readonly listLocks: (
     options: { readonly prefix: string; readonly limit: number; readonly cursor: string | null }
   ) => Effect.Effect<LockPage, Unreadable | NotAllowed | NodeLost>
@@ -51,18 +50,18 @@ export class AdminClient extends Context.Service<AdminClient, {
   readonly takeSnapshot: Effect.Effect<SnapshotTaken, SnapshotFailed | NotAllowed | NodeLost>
   readonly downloadSnapshot: Stream.Stream<Uint8Array, SnapshotFailed | NotAllowed | NodeLost>
 }>()("client/AdminClient") {
-  /** Fails if none of the nodes answers. */
+  /** Fails if no node responds. */
   static readonly layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<AdminClient, NoNodeAnswers | NotAllowed> =>
     Layer.effect(AdminClient, Effect.map(Effect.flatMap(expandNodes(nodes), connectToAny), clientOf))
 }
 
-/** The status of one node, as it reports it. */
+/** The status that one node reports. */
 export const statusOf = (node: HostAndPort): Effect.Effect<Status, NoAnswer> =>
   Effect.scoped(Effect.map(connect(node), ({ status }) => status))
 
 /**
- * The earlier release to which the node could go back; null if there is none. Nodes of the first release do not
- * report it.
+ * A node's status, with the oldest release to which it can be downgraded, or null if there is none. Nodes of the first
+ * release do not report `goesBackTo`.
  */
 export interface NodeStatusReport {
   readonly status: Status
@@ -78,36 +77,36 @@ export const statusReportOf = (node: HostAndPort): Effect.Effect<NodeStatusRepor
         onFailure: (error) => new NoAnswer({ address, why: describeRpcError(error) })
       })))
 
-/** Tries one node after the other. The connection lasts as long as the scope. */
+/** Tries the nodes in order. The connection closes with the scope. */
 export const connectToAny = Effect.fnUntraced(function*(
   nodes: ReadonlyArray<HostAndPort>
 ): Effect.fn.Return<RpcNode, NoNodeAnswers | NotAllowed, Scope.Scope> {
-  const silent: Array<NoAnswer> = []
+  const failures: Array<NoAnswer> = []
   for (const node of nodes) {
     const attempt = yield* Effect.result(connect(node))
     if (Result.isSuccess(attempt)) return attempt.success
-    silent.push(attempt.failure)
+    failures.push(attempt.failure)
   }
-  return yield* unreachableError(silent)
+  return yield* unreachableError(failures)
 })
 
 const clientOf = ({ address, rpc }: RpcNode): AdminClient["Service"] => {
-  const question = orLost(address)
+  const read = orLost(address)
   const change = orUnknown(address)
   return {
     address,
-    status: question(rpc.status()),
-    members: question(rpc.members()),
+    status: read(rpc.status()),
+    members: read(rpc.members()),
     listLocks: ({ cursor, limit, prefix }) =>
-      question(
+      read(
         rpc.listLocks({ prefix, limit, consistency: "linearizable", ...(cursor === null ? undefined : { cursor }) })
       ),
-    explainLock: (name) => question(rpc.explainLock({ name, consistency: "linearizable" })),
-    lockHistory: (name) => question(rpc.lockHistory({ name, consistency: "linearizable" })),
+    explainLock: (name) => read(rpc.explainLock({ name, consistency: "linearizable" })),
+    lockHistory: (name) => read(rpc.lockHistory({ name, consistency: "linearizable" })),
     addMember: (member) => change(rpc.addMember(member)),
     removeMember: (nodeId) => change(rpc.removeMember({ nodeId })),
     transferLeadership: (to) => change(rpc.transferLeadership(to === null ? {} : { to })),
-    takeSnapshot: question(rpc.takeSnapshot()),
+    takeSnapshot: read(rpc.takeSnapshot()),
     downloadSnapshot: Stream.catchIf(
       rpc.downloadSnapshot(),
       isConnectionError,
@@ -118,22 +117,27 @@ const clientOf = ({ address, rpc }: RpcNode): AdminClient["Service"] => {
 
 const lost = (address: string, error: unknown) => new NodeLost({ message: `${address}: ${describeRpcError(error)}` })
 
-type Answered<E> = Exclude<E, RpcClientError.RpcClientError>
+type WithoutConnectionError<E> = Exclude<E, RpcClientError.RpcClientError>
 
-const orLost = (address: string) => <A, E>(asked: Effect.Effect<A, E>): Effect.Effect<A, Answered<E> | NodeLost> =>
-  Effect.mapError(asked, (error) => isConnectionError(error) ? lost(address, error) : error as Answered<E>)
+const orLost =
+  (address: string) => <A, E>(call: Effect.Effect<A, E>): Effect.Effect<A, WithoutConnectionError<E> | NodeLost> =>
+    Effect.mapError(
+      call,
+      (error) => isConnectionError(error) ? lost(address, error) : error as WithoutConnectionError<E>
+    )
 
-/** Longer than a node takes to give up and say so. */
+/** Longer than a node's own request timeout. */
 const changeMillisMax = 30_000
 
 const orUnknown =
-  (address: string) => <A, E>(asked: Effect.Effect<A, E>): Effect.Effect<A, Answered<E> | OutcomeUnknown> => {
+  (address: string) =>
+  <A, E>(call: Effect.Effect<A, E>): Effect.Effect<A, WithoutConnectionError<E> | OutcomeUnknown> => {
     const unknown = new OutcomeUnknown({
-      detail: `${address} was lost before it answered. The change may or may not have been made: list the members ` +
-        "before you ask again."
+      detail: `The connection to ${address} was lost before the node responded. The change may or may not have ` +
+        "been made: list the members before you retry."
     })
-    return asked.pipe(
-      Effect.mapError((error) => isConnectionError(error) ? unknown : error as Answered<E>),
+    return call.pipe(
+      Effect.mapError((error) => isConnectionError(error) ? unknown : error as WithoutConnectionError<E>),
       Effect.catchDefect(() => Effect.fail(unknown)),
       Effect.timeoutOrElse({ duration: changeMillisMax, orElse: () => Effect.fail(unknown) })
     )

@@ -1,5 +1,5 @@
 /**
- * Errors between a client and the nodes, as opposed to the problems that a node answers with.
+ * Errors that the client raises itself, as opposed to the problems that nodes return.
  */
 import { Schema } from "effect"
 import { RpcClientError } from "effect/rpc"
@@ -8,16 +8,16 @@ import { Forbidden, type NotAllowed, Unauthenticated } from "../api/LaterProblem
 import type { Problem } from "../api/rpc/Conversation.ts"
 import { ProtocolMismatch } from "../api/rpc/Wire.ts"
 
-/** One node has not answered. */
+/** One node did not respond. */
 export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {
   address: Schema.String,
   why: Schema.String,
-  /** It has answered that it does not talk to this caller. */
+  /** Set if the node responded by denying access to this caller. */
   refusal: Schema.optionalKey(Schema.Union([Unauthenticated, Forbidden]))
 }) {}
 
 /**
- * None of the given nodes has answered. Nothing was done.
+ * None of the nodes is reachable. Nothing was changed.
  *
  * @example
  * ```ts
@@ -35,44 +35,44 @@ export class NoNodeAnswers extends Schema.TaggedError<NoNodeAnswers>()("NoNodeAn
   message: Schema.String
 }) {}
 
-/** What none of the nodes asked has answered, or that one does not talk to this caller. */
+/** Combines the failures of all nodes into one error. A denial of access takes precedence. */
 export const unreachableError = (nodes: ReadonlyArray<NoAnswer>): NoNodeAnswers | NotAllowed =>
   nodes.find(({ refusal }) => refusal !== undefined)?.refusal ?? new NoNodeAnswers({
-    message: `no node answers at ${nodes.map(({ address, why }) => `${address} (${why})`).join(", ")}`
+    message: `no node is reachable at ${nodes.map(({ address, why }) => `${address} (${why})`).join(", ")}`
   })
 
 /**
  * Why a lock is no longer held:
- * - `expired`: the client could not renew its lease in time, by its own clock
- * - `session-ended`: the cluster has ended its session
- * - `max-hold`: its `maxHold` is over
- * - `freed`: it was taken back, after a `notice`
- * - `no-progress`: its work did not call `beat` for as long as `progress` allows
+ * - `expired`: by the client's own clock, the lease was not renewed in time
+ * - `session-ended`: the cluster ended its session
+ * - `max-hold`: its `maxHold` elapsed
+ * - `freed`: it was force-released, after a `notice`
+ * - `no-progress`: its work did not call `beat` within the `progress` timeout
  * - `closed`: its client was closed
- * - `released`: its holder released it, by this handle or by another one of the same owner
+ * - `released`: it was released through this handle or another handle of the same owner
  *
  * @example
  * ```ts
  * import type { LossReason } from "holdfast/promise"
  *
- * const isToBeToldToAnOperator = (reason: LossReason): boolean => reason === "expired" || reason === "session-ended"
- * console.log(isToBeToldToAnOperator("expired"))
+ * const needsAlert = (reason: LossReason): boolean => reason === "expired" || reason === "session-ended"
+ * console.log(needsAlert("expired"))
  * ```
  */
 export type LossReason = "expired" | "session-ended" | "max-hold" | "freed" | "no-progress" | "closed" | "released"
 
-const lossWords: Record<LossReason, string> = {
-  "expired": "its lease could not be renewed in time, because no node answered or this program was busy",
-  "session-ended": "the cluster has ended its session",
-  "max-hold": "its maxHold is over",
-  "freed": "it was taken back",
-  "no-progress": "its work has shown no progress for too long",
+const lossMessages: Record<LossReason, string> = {
+  "expired": "its lease could not be renewed in time, because no node responded or this program was busy",
+  "session-ended": "the cluster ended its session",
+  "max-hold": "its maxHold has elapsed",
+  "freed": "it was force-released",
+  "no-progress": "its work reported no progress within the progress timeout",
   "closed": "its client was closed",
-  "released": "it has been released"
+  "released": "it was released"
 }
 
 /**
- * The lock is no longer held. From now on another client may hold it.
+ * The lock is no longer held, and another client may now hold it.
  *
  * @example
  * ```ts
@@ -88,46 +88,46 @@ const lossWords: Record<LossReason, string> = {
 export class LockLost extends Schema.TaggedError<LockLost>()("LockLost", {
   /** The name of the lock. */
   lock: Schema.String,
-  /** The fencing token of the grant that is over. */
+  /** The fencing token of the grant that has ended. */
   token: Schema.Natural,
-  /** Why: a `LossReason`. */
+  /** Why the lock was lost; see `LossReason`. */
   reason: Schema.Literals(["expired", "session-ended", "max-hold", "freed", "no-progress", "closed", "released"]),
   message: Schema.String
 }) {
-  /** An error for this lock, with the message for the reason. */
+  /** Creates the error with the standard message for the reason. */
   static readonly of = (lock: string, token: number, reason: LossReason): LockLost =>
-    new LockLost({ lock, token, reason, message: `${JSON.stringify(lock)} is no longer held: ${lossWords[reason]}` })
+    new LockLost({ lock, token, reason, message: `${JSON.stringify(lock)} is no longer held: ${lossMessages[reason]}` })
 }
 
 /**
- * No node has answered before the deadline. The lock is not held, and when a node answers again, the client withdraws
- * what it sent.
+ * No node responded before the deadline. The lock is not held, and the client withdraws its request as soon as a node
+ * responds again.
  *
  * @example
  * ```ts
  * import { createClient, Unavailable } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const refusal: unknown = await client.acquire("report", { wait: "3 seconds" }).catch((error: unknown) => error)
- * if (refusal instanceof Unavailable) console.log(refusal.message)
+ * const failure: unknown = await client.acquire("report", { wait: "3 seconds" }).catch((error: unknown) => error)
+ * if (failure instanceof Unavailable) console.log(failure.message)
  * ```
  */
 export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable", {
   message: Schema.String
 }) {}
 
-/** The node stopped answering before it answered a question, or while it sent a snapshot. */
+/** The connection was lost during a read or a snapshot download. */
 export class NodeLost extends Schema.TaggedError<NodeLost>()("NodeLost", {
   message: Schema.String
 }) {}
 
-// All errors that the package exports.
+// Makes `instanceof` work for the exported errors across the package's entry points.
 knowEachOther({ LockLost, NoNodeAnswers, Unavailable })
 
 export const isConnectionError = (error: unknown): error is RpcClientError.RpcClientError =>
   error instanceof RpcClientError.RpcClientError
 
-/** Why a node does not answer, as text that follows its address. */
+/** Describes an RPC failure as a phrase that follows the node's address. */
 export const describeRpcError = (error: unknown): string => {
   if (!isConnectionError(error)) return "failed"
   const { reason } = error
@@ -135,31 +135,33 @@ export const describeRpcError = (error: unknown): string => {
     case "SocketOpenError":
       return reason.kind === "Timeout" ? connectTimeoutMessage : describeConnectError(reason.cause)
     case "SocketReadError":
-      return codeOf(reason.cause) === "" ? "went silent" : "ended the connection"
+      return codeOf(reason.cause) === "" ? "stopped responding" : "ended the connection"
     case "RpcClientDefect":
-      return reason.cause instanceof ProtocolMismatch ? reason.cause.message : "speaks no client RPC of this release"
+      return reason.cause instanceof ProtocolMismatch
+        ? reason.cause.message
+        : "does not support this release's RPC protocol"
     default:
       return "ended the connection"
   }
 }
 
-export const connectTimeoutMessage = "cannot be reached in time"
+export const connectTimeoutMessage = "connection timed out"
 
 /**
- * The node or the client could not prove its identity to the other. The message says why, as text that follows the
- * node's address.
+ * Credentials could not be loaded, or the client or the node failed to authenticate. The message is a phrase that
+ * follows the node's address.
  */
 export class CredentialsError extends Error {}
 
-/** The same for the error of a socket that could not connect. */
+/** Describes a socket's failure to connect as a phrase that follows the node's address. */
 export const describeConnectError = (cause: unknown): string =>
-  cause instanceof CredentialsError ? cause.message : openWords[codeOf(cause)] ?? "unreachable"
+  cause instanceof CredentialsError ? cause.message : connectErrorMessages[codeOf(cause)] ?? "unreachable"
 
-const openWords: Readonly<Record<string, string>> = {
+const connectErrorMessages: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
   ENOTFOUND: "no such host",
-  EAI_AGAIN: "DNS does not answer",
-  EHOSTUNREACH: "no route to this host",
+  EAI_AGAIN: "temporary DNS failure",
+  EHOSTUNREACH: "no route to host",
   ETIMEDOUT: connectTimeoutMessage
 }
 
@@ -186,7 +188,7 @@ export const codeOf = (cause: unknown): string => cause instanceof Error && "cod
 export type AcquireError = Exclude<Problem, { readonly _tag: "NotHolder" | "RequestStale" }> | Unavailable
 
 /**
- * Why a read has no answer.
+ * Why a read failed.
  *
  * @example
  * ```ts
@@ -196,7 +198,7 @@ export type AcquireError = Exclude<Problem, { readonly _tag: "NotHolder" | "Requ
  * const program = Effect.gen(function*() {
  *   const locks = yield* LockClient
  *   return (yield* locks.get("report")).queueLength
- * }).pipe(Effect.catch((error: AskError) => Effect.log(`the outcome is unknown: ${error._tag}`)))
+ * }).pipe(Effect.catch((error: AskError) => Effect.log(`the read failed: ${error._tag}`)))
  *
  * await Effect.runPromise(program.pipe(Effect.provide(LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] }))))
  * ```

@@ -1,6 +1,6 @@
 /**
- * The options of a client for Effect programs. They are checked before any connection: a malformed address or
- * duration fails at once.
+ * The options of the Effect client. They are validated before connecting, so a malformed address or duration fails
+ * immediately.
  */
 import { Effect, Layer, Option } from "effect"
 import { parseAddress } from "../api/Address.ts"
@@ -18,7 +18,7 @@ import * as RpcTransport from "./transport/RpcTransport.ts"
 import { checkCa } from "./transport/TrustRoots.ts"
 
 /**
- * The options of a client. If one is wrong, `InvalidRequest` names it.
+ * The options of a client. An invalid option fails with an `InvalidRequest` that names it.
  *
  * @example
  * ```ts
@@ -36,37 +36,37 @@ import { checkCa } from "./transport/TrustRoots.ts"
  */
 export interface ClientOptions {
   /**
-   * The addresses of the nodes' client RPC, `host:port`. If only HTTP gets through, the base URLs of their HTTP
-   * instead, `http://host:port`. A few nodes are enough: any node forwards to the leader. A name with several
-   * addresses stands for as many nodes; the client looks it up whenever it needs another node. A URL may have a path,
-   * and a user and a password for a proxy: `https://user:password@host/holdfast`.
+   * The nodes' RPC addresses (`host:port`) or, where only HTTP is allowed, their base URLs (`http://host:port`). A few
+   * nodes are enough, because every node forwards to the leader. A host name with several addresses counts as several
+   * nodes, and is resolved again whenever the client needs another node. A URL may include a path and credentials for a
+   * proxy: `https://user:password@host/holdfast`.
    */
   readonly nodes: ReadonlyArray<string>
-  /** Over HTTP, additional headers for each request: an object, or a function that is called for each request. */
+  /** Additional HTTP headers: an object, or a function that is called for each request. */
   readonly headers?: HttpHeaders | undefined
   /**
-   * The access key of the program, or a function that returns it for each new connection. With a key the client
-   * encrypts its connections, and sends the key only to a node that has proved to belong to the cluster. Default: the
-   * key in `HOLDFAST_KEY`, or in the file that `HOLDFAST_KEY_FILE` names, as soon as a node asks for one.
+   * The access key, or a function that returns it for each new connection. With a key, the client uses TLS and sends
+   * the key only after it has verified the node's certificate. Default: `HOLDFAST_KEY` or the contents of
+   * `HOLDFAST_KEY_FILE`, used as soon as a node requires authentication.
    */
   readonly key?: KeySource | undefined
   /**
-   * Whose certificates the client trusts besides the cluster of its key, where a proxy ends TLS: authorities in PEM, or
-   * `"default"` for those that Node trusts. Default: those in the file that `HOLDFAST_CA_FILE` names, or else none.
+   * CAs to trust in addition to the cluster's certificate, for a proxy that terminates TLS: PEM, or `"default"` for
+   * Node's trust store. Default: the contents of `HOLDFAST_CA_FILE`, or none.
    */
   readonly ca?: string | undefined
-  /** How long a lock stays held after its holder has died, unless the acquire says otherwise. Default: 15 seconds. */
+  /** How long a lock stays held after its holder crashes. An acquire can override it. Default: 15 seconds. */
   readonly ttl?: DurationInput | undefined
   /**
-   * The name under which others see this client as a holder: at most 128 bytes of UTF-8. Default: user, host and
-   * process, such as `ann@web1 pid 2271`; in `holdfast/testing` empty.
+   * The name that other clients see for this holder, up to 128 bytes of UTF-8. Default: the user, host and process,
+   * such as `ann@web1 pid 2271`; empty in `holdfast/testing`.
    */
   readonly label?: string | undefined
 }
 
 export type EngineOptions = Omit<ClientOptions, "nodes" | "headers" | "key" | "ca">
 
-/** A client of these nodes. */
+/** An engine that connects to these nodes. */
 export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidRequest> =>
   Client.layer({ ...options, label: options.label ?? processLabel() }).pipe(
     Layer.provide([Layer.unwrap(transportTo(options)), LeaseClock.layer])
@@ -74,45 +74,45 @@ export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidReq
 
 const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes }: ClientOptions) {
   const isList: unknown = Array.isArray(nodes) && nodes.length > 0 && nodes.every((node) => typeof node === "string")
-  if (isList !== true) return yield* wrong("must be a list that names at least one node")
+  if (isList !== true) return yield* wrong("must be an array of at least one address")
   const given = nodes.map((node) => node.trim())
   const urls = given.filter((node) => /^https?:/i.test(node))
   if (urls.length > 0 && urls.length < given.length) {
-    return yield* wrong("must be all alike: addresses of client RPC, or URLs of HTTP")
+    return yield* wrong("must be either all RPC addresses or all HTTP URLs")
   }
   yield* checkHeaders(headers)
   yield* checkCa(ca)
-  const proofs = key === undefined ? null : yield* credentialsOf(key, ca)
-  const proven = (transport: Layer.Layer<ClientTransport>) =>
-    proofs === null ? withEnvironmentKey(transport, ca) : withCredentials(transport, proofs)
+  const credentials = key === undefined ? null : yield* credentialsOf(key, ca)
+  const withAuth = (transport: Layer.Layer<ClientTransport>) =>
+    credentials === null ? withEnvironmentKey(transport, ca) : withCredentials(transport, credentials)
   if (urls.length > 0) {
-    if (key !== undefined && urls.some((url) => /^http:/i.test(url))) return yield* notPlain
-    return proven(HttpTransport.layer(yield* readAll(urls, (url) => parseNode(url, headers))))
+    if (key !== undefined && urls.some((url) => /^http:/i.test(url))) return yield* keyWithoutTls
+    return withAuth(HttpTransport.layer(yield* parseAll(urls, (url) => parseNode(url, headers))))
   }
-  if (headers !== undefined) return yield* noHeaders
-  return proven(RpcTransport.layer(yield* readAll(given, parseAddress)))
+  if (headers !== undefined) return yield* headersWithoutHttp
+  return withAuth(RpcTransport.layer(yield* parseAll(given, parseAddress)))
 })
 
-const notPlain = Effect.fail(
+const keyWithoutTls = Effect.fail(
   new InvalidRequest({
     field: "key",
-    detail: "A key goes over encrypted connections only: begin `nodes` with https://."
+    detail: "An access key requires TLS: use https:// URLs in `nodes`."
   })
 )
 
-const readAll = <A>(nodes: ReadonlyArray<string>, read: (node: string) => Option.Option<A>) =>
+const parseAll = <A>(nodes: ReadonlyArray<string>, read: (node: string) => Option.Option<A>) =>
   Effect.forEach(
     nodes,
-    (node) => Option.match(read(node), { onNone: () => wrong(notLike(node)), onSome: Effect.succeed })
+    (node) => Option.match(read(node), { onNone: () => wrong(malformedNode(node)), onSome: Effect.succeed })
   )
 
 const wrong = (what: string) => Effect.fail(new InvalidRequest({ field: "nodes", detail: `\`nodes\` ${what}.` }))
 
-const noHeaders = Effect.fail(
-  new InvalidRequest({ field: "headers", detail: "`headers` are for nodes that are given by URLs of their HTTP." })
+const headersWithoutHttp = Effect.fail(
+  new InvalidRequest({ field: "headers", detail: "`headers` can be used only if `nodes` are HTTP URLs." })
 )
 
-const notLike = (node: string) =>
-  `must be like "127.0.0.1:7081" or "http://127.0.0.1:8081", and ${JSON.stringify(withoutPassword(node))} is not`
+const malformedNode = (node: string) =>
+  `must look like "127.0.0.1:7081" or "http://127.0.0.1:8081", not ${JSON.stringify(withoutPassword(node))}`
 
 const withoutPassword = (node: string): string => node.replace(/^(\w+:\/\/)?.*@/s, "$1…@")

@@ -1,6 +1,6 @@
 /**
- * The label of a holder without a given one: user, host and process. If the system has no name for the user, as in a
- * container that runs under a bare number, the number takes its place.
+ * The default label of a holder: user, host and process. If the user has no name, as in a container that runs under a
+ * bare UID, the UID is used instead.
  */
 import { hostname, userInfo } from "node:os"
 
@@ -18,7 +18,7 @@ const userName = (): string => {
   }
 }
 
-/** At most 100 of the label's 128 bytes, to leave room for the process id. No character is cut in two. */
+/** Truncates to 100 of the label's 128 bytes, at a character boundary, to leave room for the process ID. */
 export const labelOf = (user: string, host: string): string => {
   const text = `${user}@${host}`
   const { read } = new TextEncoder().encodeInto(text, new Uint8Array(bytesMax))

@@ -1,5 +1,5 @@
 /**
- * Durations as people write them: `15s` as on the command line, and `15 seconds` as in Effect.
+ * Parses durations in the command-line notation (`15s`) and in Effect's notation (`15 seconds`).
  */
 import { Duration, Option } from "effect"
 
@@ -10,7 +10,7 @@ export type ShortDuration = `${number}${Unit}` | `${number}h${number}m`
 
 const unitMillis: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
-/** A duration in either notation, in milliseconds. */
+/** Returns the milliseconds of a duration in either notation. */
 export const parseMillis = (text: string): Option.Option<number> => {
   if (!/^(\d+(\.\d+)?(ms|s|m|h|d))+$/.test(text)) {
     return Option.map(Duration.fromInput(text as Duration.Input), Duration.toMillis)

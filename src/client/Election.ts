@@ -1,8 +1,8 @@
 /**
- * Leader election: the client that holds the lock of a name leads, and all others can see which one it is.
+ * Leader election: the holder of a lock is the leader, and every client can observe who that is.
  *
- * A leader learns that it has lost the lock before another client can be elected. Only a paused process may learn it
- * too late: against that, protect the resource with the token.
+ * A leader is notified that it has lost the lock before another client can be elected. Only a paused process may notice
+ * too late; the fencing token protects resources against that.
  */
 import { Effect, type Exit, Stream } from "effect"
 import type { WatchEvent } from "../api/Events.ts"
@@ -13,14 +13,14 @@ import type { Client } from "./engine/Client.ts"
 import { acquireHeld, asWorkOf, CurrentLock, lockOf, whileHeld } from "./Lock.ts"
 
 /**
- * The present leader, as all clients can see it.
+ * The current leader of an election.
  *
  * @example
  * ```ts
  * import { Effect, Stream } from "effect"
  * import { type Leader, LockClient } from "holdfast"
  *
- * const show = (leader: Leader | null) => leader === null ? "nobody leads" : `${leader.label} leads: ${leader.value}`
+ * const show = (leader: Leader | null) => leader === null ? "no leader" : `${leader.label} at ${leader.value}`
  *
  * const program = Effect.gen(function*() {
  *   const { observe } = (yield* LockClient).elect("scheduler")
@@ -33,26 +33,24 @@ import { acquireHeld, asWorkOf, CurrentLock, lockOf, whileHeld } from "./Lock.ts
 export interface Leader {
   /** The label of the leader's client. */
   readonly label: string
-  /** Its fencing token. Later leaders have greater tokens. */
+  /** The leader's fencing token. Later leaders have higher tokens. */
   readonly token: number
   /** The `value` with which the leader campaigned. */
   readonly value: string | null
 }
 
-type Engine = Client["Service"]
-
 /**
- * Runs the effect whenever this client is elected, and campaigns again when the leadership is lost. Ends when the
- * effect ends.
+ * Runs the effect whenever this client is elected, and campaigns again when leadership is lost. Completes when the
+ * effect completes.
  */
 export const lead = <A, E, R>(
-  client: Engine,
+  client: Client["Service"],
   request: AcquireRequest,
   effect: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | AcquireError, Exclude<R, CurrentLock>> => {
   const term = Effect.scoped(Effect.flatMap(acquireHeld(client, request), (held) => {
     const led = Effect.provideService(effect, CurrentLock, lockOf(client, held))
-    // The effect may fail with the loss of a lock of its own.
+    // The effect's own failures are wrapped in an `Exit`: it may fail with the `LockLost` of another lock.
     return whileHeld([held], Effect.exit(asWorkOf([held], led)))
   }))
   type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<R, CurrentLock>>
@@ -60,16 +58,19 @@ export const lead = <A, E, R>(
   return Effect.flatMap(terms, (exit) => exit)
 }
 
-/** The present leader, and each later one; null while there is none. */
-export const observe = (client: Engine, name: string): Stream.Stream<Leader | null, AskError | NoNodeAnswers> =>
+/** Emits the current leader and every change of leader; null while there is none. */
+export const observe = (
+  client: Client["Service"],
+  name: string
+): Stream.Stream<Leader | null, AskError | NoNodeAnswers> =>
   client.watch(name).pipe(
-    Stream.filter((event) => isAbout(event, name)),
+    Stream.filter((event) => mayChangeLeader(event, name)),
     Stream.mapEffect(() => Effect.map(client.get(name), ({ holders }) => leaderOf(holders[0]))),
     Stream.changesWith((one, other) => one?.token === other?.token)
   )
 
-/** Whether the leader may have changed. At its start and at a gap a watch may have missed a change. */
-const isAbout = (event: WatchEvent, name: string): boolean => {
+/** Whether the leader may have changed. A watch may have missed a change before its start or during a gap. */
+const mayChangeLeader = (event: WatchEvent, name: string): boolean => {
   switch (event.event) {
     case "at":
     case "gap":

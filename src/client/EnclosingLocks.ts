@@ -1,6 +1,6 @@
 /**
- * The locks that a program keeps while it waits for another one. With them the cluster can find programs that wait
- * for each other.
+ * Tracks the locks of the `withLock` and `withLocks` calls around the running code. An acquire reports them to the
+ * cluster, which uses them to detect deadlocks.
  */
 import { Context, Effect } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
@@ -9,22 +9,22 @@ import type { HeldLock } from "./engine/HeldLock.ts"
 
 const storage = Symbol.for("holdfast/keeping")
 
-const nothing: GetHeldLocks = () => []
+const noLocks: GetHeldLocks = () => []
 
-export const EnclosingLocks = Context.Reference<GetHeldLocks>("client/Keeping", { defaultValue: () => nothing })
+export const EnclosingLocks = Context.Reference<GetHeldLocks>("client/EnclosingLocks", { defaultValue: () => noLocks })
 
-/** Adds these locks, for as long as they are held and `isOver` does not say that their work has ended. */
+/** Adds these locks to the outer ones, for as long as they are held and `isOver` returns false. */
 export const addLocks = (
   outer: GetHeldLocks,
   locks: ReadonlyArray<HeldLock>,
   isOver: () => boolean = () => false
 ): GetHeldLocks =>
 () => {
-  const kept = isOver() ? [] : locks.filter(({ loss }) => loss === null)
-  return [...outer(), ...kept.map(({ grant: { name, token } }) => ({ name, token }))]
+  const held = isOver() ? [] : locks.filter(({ loss }) => loss === null)
+  return [...outer(), ...held.map(({ grant: { name, token } }) => ({ name, token }))]
 }
 
-/** Runs an effect as the work of these locks. */
+/** Runs an effect with these locks added to the enclosing locks. */
 export const whileHolding = <A, E, R>(
   locks: ReadonlyArray<HeldLock>,
   work: Effect.Effect<A, E, R>
@@ -37,8 +37,8 @@ export const whileHolding = <A, E, R>(
     )
   })
 
-// One for the process, which may contain this module several times: by `import`, by `require`, and with the `effect` of
-// the program. Made at the first `withLock`, so that other programs do not pay for it.
+// The storage is global because a process may load this module several times: by `import`, by `require`, and with the
+// program's own `effect`. It is created by the first `withLock`, so that other programs do not pay for it.
 const shared = globalThis as {
   [storage]?: AsyncLocalStorage<GetHeldLocks & { readonly locks?: ReadonlyArray<HeldLock> }>
 }
@@ -46,10 +46,10 @@ const shared = globalThis as {
 /** The locks of the promise work around this call, including lost ones. */
 export const enclosingWork = (): ReadonlyArray<HeldLock> => shared[storage]?.getStore()?.locks ?? []
 
-/** The locks that are kept by the promise work around this call. */
-export const enclosingLocks = (): GetHeldLocks => shared[storage]?.getStore() ?? nothing
+/** The locks that the promise work around this call holds. */
+export const enclosingLocks = (): GetHeldLocks => shared[storage]?.getStore() ?? noLocks
 
-/** Runs promise work as the work of these locks. */
+/** Runs promise work with these locks added to the enclosing locks. */
 export const runWhileHolding = <A>(locks: ReadonlyArray<HeldLock>, work: () => PromiseLike<A> | A): Promise<A> => {
   const around = shared[storage] ??= new AsyncLocalStorage()
   let isOver = false

@@ -1,5 +1,5 @@
 /**
- * Taking a lock back from its holder: the options, the result, and the request.
+ * Force-release of a lock: the options, the result and the request.
  */
 import { Effect } from "effect"
 import { type InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems.ts"
@@ -10,55 +10,55 @@ import { notHeldMessage } from "./LockMessages.ts"
 import { type DurationInput, invalidField, isSendableString, isToken, millisOf } from "./LockOptions.ts"
 
 /**
- * How a lock is taken back.
+ * The options of a force-release.
  *
  * @example
  * ```ts
  * import { Effect } from "effect"
  * import { type FreeOptions, LockClient } from "holdfast"
  *
- * const options: FreeOptions = { within: "1 minute", reason: "a new version is deployed" }
+ * const options: FreeOptions = { within: "1 minute", reason: "deploying a new version" }
  *
  * const program = Effect.gen(function*() {
  *   const { endsInMs } = yield* (yield* LockClient).free("report", options)
  *   yield* Effect.log(`free in ${endsInMs} ms at the latest`)
- * }).pipe(Effect.catchTag("NotHolder", () => Effect.log("nobody holds it")))
+ * }).pipe(Effect.catchTag("NotHolder", () => Effect.log("the lock is not held")))
  *
  * await Effect.runPromise(program.pipe(Effect.provide(LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] }))))
  * ```
  */
 export interface FreeOptions {
-  /** The fencing token of the holder that is meant, if several clients hold the lock. */
+  /** Selects a holder by its fencing token, if the lock has several. */
   readonly token?: number | undefined
   /**
-   * How long the holder has to release the lock, up to 1 day. 0 ends the grant at once: then only the fencing token
-   * protects the resource. Default: 30 seconds.
+   * How long the holder has to release the lock, up to 1 day. With 0 the grant ends immediately, and only the fencing
+   * token protects the resource. Default: 30 seconds.
    */
   readonly within?: DurationInput | undefined
-  /** Text for the holder. */
+  /** A message for the holder. */
   readonly reason?: string | undefined
-  /** `"session"` takes back all locks of the holder's session. Default: `"lock"`. */
+  /** `"session"` force-releases all locks of the holder's session. Default: `"lock"`. */
   readonly scope?: "lock" | "session" | undefined
 }
 
 /**
- * The result of taking a lock back.
+ * The result of a force-release.
  *
  * @example
  * ```ts
  * import { createClient, type Freed } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const say = ({ alsoEnds, endsInMs }: Freed) => console.log(`ends in ${endsInMs} ms, with ${alsoEnds.length} others`)
- * await client.free("report").then(say, () => console.log("nobody holds it"))
+ * const log = ({ alsoEnds, endsInMs }: Freed) => console.log(`ends in ${endsInMs} ms, with ${alsoEnds.length} others`)
+ * await client.free("report").then(log, () => console.log("the lock is not held"))
  * ```
  */
 export interface Freed {
-  /** Milliseconds until the cluster ends the grant, unless the holder releases it before. */
+  /** Milliseconds until the cluster ends the grant, unless the holder releases it first. */
   readonly endsInMs: number
   /**
-   * Other locks that end as well, because an older client cannot be notified of a single lock. Null stands for a lock
-   * that you may not look at.
+   * Other locks that also end, because the holder's client is too old to receive a notice for a single lock. Null
+   * represents a lock that you are not permitted to read.
    */
   readonly alsoEnds: ReadonlyArray<string | null>
 }
@@ -71,12 +71,12 @@ export const forceRelease = (
   options: FreeOptions = {}
 ): Effect.Effect<Freed, FreeError> =>
   Effect.gen(function*() {
-    const asked = yield* read(options)
-    if (asked.token !== undefined) return yield* client.free(name, asked)
-    // The request may be sent twice. With its token the second copy cannot take the lock from the next holder.
+    const request = yield* read(options)
+    if (request.token !== undefined) return yield* client.free(name, request)
+    // The request may be retried. With a token, a duplicate cannot affect the next holder.
     const { holders: [holder, ...others] } = yield* client.get(name)
-    const isOne = holder !== undefined && others.length === 0
-    return yield* client.free(name, isOne ? { ...asked, token: holder.token } : asked)
+    const isSoleHolder = holder !== undefined && others.length === 0
+    return yield* client.free(name, isSoleHolder ? { ...request, token: holder.token } : request)
   }).pipe(
     Effect.catchTag("NotHolder", () => Effect.fail(new NotHolder({ detail: notHeldMessage(name, options.token) })))
   )

@@ -1,12 +1,12 @@
 /**
- * The clock that leases are counted on: the larger of the monotonic clock and the machine's uptime, because the
- * monotonic clock stops while a laptop sleeps. It never goes back, and does not depend on the time of day.
+ * The clock for leases: the larger of the monotonic clock and the system uptime, because the monotonic clock stops
+ * while the system is suspended. It never goes backward and does not depend on the wall clock.
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { platform, uptime } from "node:os"
 
 /**
- * The clock by which a client judges how long it holds a lock. `layer` is the clock of this machine.
+ * The clock with which a client measures its leases. `layer` provides this machine's clock.
  *
  * @example
  * ```ts
@@ -21,26 +21,26 @@ import { platform, uptime } from "node:os"
  * ```
  */
 export class LeaseClock extends Context.Service<LeaseClock, {
-  /** Milliseconds since some past moment of this process. It asks the machine, which takes a few microseconds. */
+  /** Milliseconds since an arbitrary point in this process. Reading it takes a few microseconds. */
   readonly now: () => number
-  /** A lower bound of `now` that asks nothing: it lags by a sleep of the machine that was not noticed yet. */
+  /** A cheaper lower bound of `now`, which omits any suspend that `now` has not yet observed. */
   readonly atLeast: () => number
 }>()("client/LeaseClock") {
-  /** A clock that counts on while the machine sleeps. */
+  /** A clock that keeps advancing while the system is suspended. */
   static readonly layer = Layer.effect(
     LeaseClock,
     Effect.gen(function*() {
       const clock = yield* Clock.Clock
       const machineMillis = yield* MachineUptime
       const monotonicMillis = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-      // By how much the machine's uptime exceeds the monotonic clock. It grows whenever the machine sleeps.
-      let asleepMillis = machineMillis(clock) - monotonicMillis()
-      const from = asleepMillis
-      const atLeast = () => monotonicMillis() + asleepMillis - from
+      // The offset of the uptime from the monotonic clock, which grows with every suspend.
+      let suspendedMillis = machineMillis(clock) - monotonicMillis()
+      const from = suspendedMillis
+      const atLeast = () => monotonicMillis() + suspendedMillis - from
       return LeaseClock.of({
         atLeast,
         now: () => {
-          asleepMillis = Math.max(asleepMillis, machineMillis(clock) - monotonicMillis())
+          suspendedMillis = Math.max(suspendedMillis, machineMillis(clock) - monotonicMillis())
           return atLeast()
         }
       })
@@ -48,39 +48,39 @@ export class LeaseClock extends Context.Service<LeaseClock, {
   )
 }
 
-/** Milliseconds since this machine started, sleep included. */
+/** Milliseconds since boot, including time spent suspended. */
 export const MachineUptime = Context.Reference<(clock: Clock.Clock) => number>("client/MachineUptime", {
   defaultValue: () => uptimeOn(platform(), () => uptime() * 1000)
 })
 
 /**
- * Linux and Windows report their uptime to a few milliseconds. Other systems report whole seconds, which would end
- * leases up to a second early. There Node's monotonic clock is enough, because it goes on while the machine sleeps.
+ * Linux and Windows report uptime to within a few milliseconds. Other systems report whole seconds, which would end
+ * leases up to a second early. They need no uptime, because there Node's monotonic clock advances during a suspend.
  */
 export const uptimeOn = (system: NodeJS.Platform, read: () => number): (clock: Clock.Clock) => number =>
   system === "linux" || system === "win32" ? makeUptime(read) : () => 0
 
 /**
- * Reading the uptime opens a file. So it is read only now and then, and when the time of day and the monotonic clock
- * have moved apart, as they do while the machine sleeps. The time of day decides nothing else.
+ * Reading the uptime opens a file, so the value is cached. It is refreshed periodically, and whenever the wall clock
+ * and the monotonic clock diverge, as they do during a suspend. The wall clock has no other effect.
  */
 const makeUptime = (read: () => number): (clock: Clock.Clock) => number => {
   let uptime = 0
   let readAt = -Infinity
-  let ahead = 0
+  let lastWallOffset = 0
   return (clock) => {
     const monotonic = Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-    const dayAhead = clock.currentTimeMillisUnsafe() - monotonic
-    if (monotonic - readAt >= trustedMillis || Math.abs(dayAhead - ahead) >= driftMillis) {
+    const wallOffset = clock.currentTimeMillisUnsafe() - monotonic
+    if (monotonic - readAt >= cacheMillis || Math.abs(wallOffset - lastWallOffset) >= driftMillis) {
       uptime = read()
       readAt = monotonic
-      ahead = dayAhead
+      lastWallOffset = wallOffset
     }
     return uptime + monotonic - readAt
   }
 }
 
-/** Small beside the part of the shortest TTL that a client leaves unused. */
-const trustedMillis = 20
-/** The time of day has whole milliseconds. */
+/** Small compared with the safety margin of the shortest TTL. */
+const cacheMillis = 20
+/** The wall clock has millisecond resolution. */
 const driftMillis = 5

@@ -1,5 +1,5 @@
 /**
- * A lock that an Effect program holds, and effects that run while it is held.
+ * The lock handle of the Effect client, and combinators that run effects while locks are held.
  */
 import { Context, Effect, type Scope } from "effect"
 import type { AcquireError, LockLost } from "./ClientErrors.ts"
@@ -8,7 +8,7 @@ import { type Client, EnclosingWork } from "./engine/Client.ts"
 import type { HeldLock, LockState } from "./engine/HeldLock.ts"
 
 /**
- * A lock that is held, until it is released or lost.
+ * A lock that is held until it is released or lost.
  *
  * @example
  * ```ts
@@ -16,7 +16,7 @@ import type { HeldLock, LockState } from "./engine/HeldLock.ts"
  * import { type Lock, LockClient } from "holdfast"
  *
  * const write = Effect.fn(function*(lock: Lock, text: string) {
- *   yield* Effect.log(`writes ${text} with token ${yield* lock.token}`) // fails with LockLost once it is lost
+ *   yield* Effect.log(`writing ${text} with token ${yield* lock.token}`) // fails with LockLost once it is lost
  * })
  *
  * const program = Effect.gen(function*() {
@@ -29,39 +29,41 @@ import type { HeldLock, LockState } from "./engine/HeldLock.ts"
  * ```
  */
 export interface Lock {
-  /** The name with which it was acquired. */
+  /** The name of the lock. */
   readonly name: string
   /**
-   * The fencing token: send it with each request to the resource that the lock protects. Later grants have greater
-   * tokens. Fails once the lock is lost; after a release it still returns the token.
+   * The fencing token. Send it with every request to the protected resource. Later grants have higher tokens. Fails
+   * once the lock is lost, but still succeeds after a release.
    */
   readonly token: Effect.Effect<number, LockLost>
-  /** `"jeopardy"` while a renewal is overdue: the lock is still held, and will be lost unless a node answers soon. */
+  /**
+   * `"jeopardy"` means that a renewal is overdue: the lock is still held, but will be lost unless a node responds soon.
+   */
   readonly state: Effect.Effect<LockState>
-  /** Milliseconds until the lock is lost if no renewal succeeds any more. */
+  /** Milliseconds until the lock is lost if no further renewal succeeds. */
   readonly leftMillis: Effect.Effect<number>
-  /** Aborts when the lock is lost, with the `LockLost` as its reason. A release does not abort it. */
+  /** Aborts with a `LockLost` when the lock is lost. A release does not abort it. */
   readonly signal: AbortSignal
   /**
-   * Call this at least as often as `progress` says, while the work makes progress. Without `progress` it does
-   * nothing.
+   * The heartbeat for the `progress` option. Run it at least that often while the work makes progress. Without
+   * `progress` it has no effect.
    */
   readonly beat: Effect.Effect<void>
   /**
-   * Aborts when an operator or another client takes the lock back, with a `Notice` as its reason: release the lock
-   * soon. It is held until `signal` aborts.
+   * Aborts with a `Notice` when an operator or another client force-releases the lock. Release the lock soon; it
+   * remains held until `signal` aborts.
    */
   readonly notice: AbortSignal
-  /** Fails if the lock is lost or released. */
+  /** Fails if the lock has been lost or released. */
   readonly assertHeld: Effect.Effect<void, LockLost>
-  /** Fails when the lock is lost; never succeeds. */
+  /** Fails when the lock is lost, and never succeeds. */
   readonly lost: Effect.Effect<never, LockLost>
-  /** Releases the lock. It may be called again, and does not fail if the lock has expired. */
+  /** Releases the lock. It is idempotent, and does not fail if the lock has expired. */
   readonly release: Effect.Effect<void>
 }
 
 /**
- * The lock that `withLock` or `lead` holds around an effect.
+ * The lock of the enclosing `withLock` or `lead`.
  *
  * @example
  * ```ts
@@ -70,7 +72,7 @@ export interface Lock {
  *
  * const work = Effect.gen(function*() {
  *   const { token } = yield* CurrentLock
- *   yield* Effect.log(`works with token ${yield* token}`)
+ *   yield* Effect.log(`working with token ${yield* token}`)
  * })
  *
  * const program = Effect.gen(function*() {
@@ -82,11 +84,9 @@ export interface Lock {
  */
 export class CurrentLock extends Context.Service<CurrentLock, Lock>()("holdfast/CurrentLock") {}
 
-type Engine = Client["Service"]
-
 /** Acquires a lock that is held until the scope closes. */
 export const acquireHeld = (
-  client: Engine,
+  client: Client["Service"],
   request: AcquireRequest
 ): Effect.Effect<HeldLock, AcquireError, Scope.Scope> =>
   Effect.uninterruptibleMask((restore) =>
@@ -94,9 +94,9 @@ export const acquireHeld = (
   )
 
 /**
- * Runs an effect while all these locks are held, and fails with the first `LockLost`. If a lock is lost before, the
- * effect does not start. If one is lost by the time the effect ends, that is a loss as well: not all of the work was
- * done under the lock.
+ * Runs an effect while all these locks are held, and fails with the first `LockLost`. The effect does not start if a
+ * lock is already lost. A loss detected when the effect ends also fails it, because some of the work may have run
+ * without the lock.
  */
 export const whileHeld = <A, E, R>(
   locks: ReadonlyArray<HeldLock>,
@@ -116,9 +116,11 @@ export const asWorkOf = <A, E, R>(
     return Effect.provideService(work, EnclosingWork, [...outer, ...locks])
   })
 
-/** Runs the work of these locks, as `whileHeld`. However it ends, they then end or stay taken: see `atLeast`. */
+/**
+ * Runs the work of these locks like `whileHeld`. However the work ends, each lock is released or kept for `atLeast`.
+ */
 export const runWork = <A, E, R>(
-  client: Engine,
+  client: Client["Service"],
   locks: ReadonlyArray<HeldLock>,
   work: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | LockLost, R> =>
@@ -130,14 +132,14 @@ export const runWork = <A, E, R>(
 const assertHeld = (held: HeldLock): Effect.Effect<void, LockLost> =>
   Effect.suspend(() => held.loss === null ? Effect.void : Effect.fail(held.loss))
 
-/** A lock that its holder released is not lost. */
+/** A lock that its holder released does not count as lost. */
 const assertNotLost = (held: HeldLock): Effect.Effect<void, LockLost> =>
   Effect.suspend(() => held.unexpectedLoss === null ? Effect.void : Effect.fail(held.unexpectedLoss))
 
 const lost = (held: HeldLock): Effect.Effect<never, LockLost> =>
   Effect.callback((resume) => Effect.sync(held.onLost((loss) => resume(Effect.fail(loss)))))
 
-export const lockOf = (client: Engine, held: HeldLock): Lock => ({
+export const lockOf = (client: Client["Service"], held: HeldLock): Lock => ({
   name: held.name,
   token: Effect.as(assertNotLost(held), held.grant.token),
   state: Effect.sync(() => held.state),

@@ -1,8 +1,8 @@
 /**
- * Locks for Effect programs. A lock is acquired for a scope or around an effect, and renewed while it is held. The
- * program learns that a lock is lost before another client can get it.
+ * The lock client for Effect programs. A lock is acquired for a scope or around an effect, and is renewed while it is
+ * held. The holder is notified of a loss before another client can acquire the lock.
  *
- * If a node dies, the leader changes or an answer is lost, the client retries until the caller's deadline.
+ * If a node fails, the leader changes or a response is lost, the client retries until the caller's deadline.
  */
 import { Context, Effect, Layer, type Scope, Stream } from "effect"
 import type { NotAllowed } from "../api/LaterProblems.ts"
@@ -30,12 +30,12 @@ import type { ClientTransport } from "./transport/ClientTransport.ts"
 
 type Acquired = Effect.Effect<Lock, AcquireError, Scope.Scope>
 
-type While<Given> = <A, E, R>(
+type WithLock<Provided> = <A, E, R>(
   effect: Effect.Effect<A, E, R>
-) => Effect.Effect<A, E | AcquireError | LockLost, Exclude<R, Given>>
+) => Effect.Effect<A, E | AcquireError | LockLost, Exclude<R, Provided>>
 
 /**
- * Leadership under one name.
+ * A leader election, identified by a lock name.
  *
  * @example
  * ```ts
@@ -43,7 +43,7 @@ type While<Given> = <A, E, R>(
  * import { CurrentLock, type ElectionOf, LockClient } from "holdfast"
  *
  * const work = Effect.gen(function*() {
- *   yield* Effect.log(`leads with token ${yield* (yield* CurrentLock).token}`)
+ *   yield* Effect.log(`leading with token ${yield* (yield* CurrentLock).token}`)
  * })
  *
  * const program = Effect.gen(function*() {
@@ -55,21 +55,21 @@ type While<Given> = <A, E, R>(
  * ```
  */
 export interface ElectionOf {
-  /** Waits to be elected, and leads until the scope closes or the lock is released or lost. */
+  /** Waits to be elected. Leadership lasts until the scope closes or the lock is released or lost. */
   readonly campaign: Acquired
   /**
-   * Runs an effect while leading. If the leadership is lost, the effect is interrupted, and starts anew with the next
-   * term. Ends when the effect ends.
+   * Runs an effect as the leader. If leadership is lost, the effect is interrupted, and restarted when this client is
+   * elected again. Completes when the effect completes.
    */
   readonly lead: <A, E, R>(
     effect: Effect.Effect<A, E, R>
   ) => Effect.Effect<A, E | AcquireError, Exclude<R, CurrentLock>>
-  /** The present leader, and each later one; null while there is none. */
+  /** Emits the current leader and every change of leader; null while there is none. */
   readonly observe: Stream.Stream<Election.Leader | null, AskError | NoNodeAnswers>
 }
 
 /**
- * Locks of a cluster.
+ * A client of a Holdfast cluster.
  *
  * @example
  * ```ts
@@ -78,59 +78,61 @@ export interface ElectionOf {
  *
  * const program = Effect.gen(function*() {
  *   const locks = yield* LockClient
- *   yield* locks.withLock("nightly-report")(Effect.log("no other client is doing this"))
+ *   yield* locks.withLock("nightly-report")(Effect.log("no other client is running this"))
  * })
  *
  * Effect.runPromise(Effect.provide(program, LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] })))
  * ```
  */
 export class LockClient extends Context.Service<LockClient, {
-  /** Waits for the lock. It is released when the scope closes. */
+  /** Waits for the lock, which is released when the scope closes. */
   readonly acquire: (name: string, options?: LockOptions) => Acquired
-  /** As `acquire`, but fails with `LockHeld` at once instead of waiting. */
+  /** Like `acquire`, but fails with `LockHeld` instead of waiting. */
   readonly tryAcquire: (name: string, options?: LockOptions) => Acquired
   /**
-   * Runs an effect while holding the lock. If the lock is lost, the effect is interrupted, and this fails with
+   * Runs an effect while holding the lock. If the lock is lost, the effect is interrupted and the call fails with
    * `LockLost`.
    */
-  readonly withLock: (name: string, options?: WorkOptions) => While<CurrentLock>
+  readonly withLock: (name: string, options?: WorkOptions) => WithLock<CurrentLock>
   /**
-   * As `withLock`, with several locks. All callers take them in the same order, so that no two of them wait for each
-   * other. `wait` is the limit for all locks together.
+   * Like `withLock`, for several locks. All callers acquire them in the same order, which prevents deadlocks between
+   * them. `wait` limits the total wait for all locks.
    */
-  readonly withLocks: (names: ReadonlyArray<string>, options?: WorkOptions) => While<never>
-  /** One of `permits` that may be held at once. All programs that use the semaphore must give the same number. */
+  readonly withLocks: (names: ReadonlyArray<string>, options?: WorkOptions) => WithLock<never>
+  /** Acquires one of `permits` permits. All users of the semaphore must specify the same number. */
   readonly semaphore: (name: string, permits: number, options?: ModeOptions) => Acquired
-  /** A lock that is held together with other readers, and never beside a writer. */
+  /** Acquires a shared lock: other readers may hold it at the same time, but no writer. */
   readonly readLock: (name: string, options?: ModeOptions) => Acquired
-  /** A lock that one writer holds alone. */
+  /** Acquires an exclusive lock, which excludes readers and other writers. */
   readonly writeLock: (name: string, options?: ModeOptions) => Acquired
-  /** Leader election. All others see the leader's `value`. */
+  /** Creates a leader election. Observers can read the leader's `value`. */
   readonly elect: (name: string, options?: ModeOptions) => ElectionOf
   /**
-   * Events of all locks whose names begin with the prefix, from now on. If a node is lost, the watch continues at
-   * another one. If events are missing, it reports a gap.
+   * Streams future events of all locks whose names start with the prefix. If a node fails, the watch resumes on
+   * another. Missed events are reported as a `gap`.
    */
   readonly watch: (prefix?: string) => Stream.Stream<LockEvent, NoNodeAnswers | NotAllowed>
-  /** The present state of the lock. */
+  /** Reads the current state of a lock. */
   readonly get: (name: string) => Effect.Effect<LockView, AskError>
   /**
-   * Takes a lock back from its holder, who gets a notice and has time to release it. The queue stays as it is. To
-   * take a lock back and to wait for it, use `takeBack` in an acquire.
+   * Force-releases a lock. The holder gets a revocation notice and time to release the lock, and the queue is
+   * unaffected. To force-release a lock and also wait for it, use the `takeBack` option of an acquire.
    */
   readonly free: (name: string, options?: FreeOptions) => Effect.Effect<Freed, FreeError>
-  /** Whether the token belongs to a present holder, for resources that verify tokens instead of comparing them. */
+  /** Whether the token belongs to a current holder. For resources that validate tokens instead of comparing them. */
   readonly check: (name: string, token: number) => Effect.Effect<boolean, AskError>
 }>()("holdfast/LockClient") {
-  /** A client of these nodes. Fails if an address is malformed. If the cluster is down, calls wait for it. */
+  /**
+   * A client that connects over RPC. Fails if an address is malformed. While the cluster is down, calls wait for it.
+   */
   static readonly layerRpc = (options: ClientOptions): Layer.Layer<LockClient, InvalidRequest> =>
     Layer.provide(fromEngine, engineOf(options))
 
-  /** The same over HTTP: the nodes are given by their base URLs, `http://host:port`. */
+  /** A client that connects over HTTP. `nodes` are base URLs such as `http://host:port`. */
   static readonly layerHttp = (options: ClientOptions): Layer.Layer<LockClient, InvalidRequest> =>
     Layer.provide(fromEngine, engineOf(options))
 
-  /** A client over the transport and the clock in the context. */
+  /** A client that uses the transport and the lease clock in the context. */
   static readonly layer = (
     options: EngineOptions
   ): Layer.Layer<LockClient, InvalidRequest, ClientTransport | LeaseClock> =>
@@ -139,17 +141,17 @@ export class LockClient extends Context.Service<LockClient, {
 
 const make = (client: Client["Service"]): LockClient["Service"] => {
   const { ttlMillis } = client
-  const asked = (name: string, options: LockOptions, waits: boolean, isForWork = false) =>
+  const requestFor = (name: string, options: LockOptions, waits: boolean, isForWork = false) =>
     Effect.flatMap(EnclosingLocks, (heldLocks) => requestOf(name, options, { ttlMillis, waits, heldLocks, isForWork }))
   const hold = (name: string, options: LockOptions, waits: boolean, isForWork = false) =>
-    Effect.flatMap(asked(name, options, waits, isForWork), (request) => acquireHeld(client, request))
+    Effect.flatMap(requestFor(name, options, waits, isForWork), (request) => acquireHeld(client, request))
   const acquired = (name: string, options: LockOptions, waits = true) =>
     Effect.map(hold(name, options, waits), (held) => lockOf(client, held))
   const holdAll = Effect.fnUntraced(function*(names: ReadonlyArray<string>, options: LockOptions) {
-    const left = yield* remainingWait(options)
+    const remaining = yield* remainingWait(options)
     const all: Array<HeldLock> = []
     for (const name of inLockOrder(names)) {
-      const next = hold(name, { ...options, wait: yield* left }, true, true)
+      const next = hold(name, { ...options, wait: yield* remaining }, true, true)
       all.push(yield* whileHeld(all, whileHolding(all, next)))
     }
     return all
@@ -177,7 +179,7 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
       campaign: acquired(name, options),
       lead: (effect) =>
         Effect.flatMap(
-          asked(name, options, true),
+          requestFor(name, options, true),
           (request) => Election.lead(client, request, effect)
         ),
       observe: Election.observe(client, name)
@@ -189,5 +191,5 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
   }
 }
 
-/** Over the engine in the context. */
+/** A client that uses the engine in the context. */
 export const fromEngine = Layer.effect(LockClient, Effect.map(Client, make))

@@ -1,10 +1,10 @@
 /**
- * The events that a watcher of locks gets, without those that describe its connection.
+ * The lock events of a watch, excluding the events that describe its connection.
  */
 import type { WatchEvent } from "../api/Events.ts"
 
 /**
- * An event of a lock. A `gap` says that events before it are missing.
+ * A lock event. A `gap` means that earlier events were missed.
  *
  * @example
  * ```ts
@@ -15,11 +15,11 @@ import type { WatchEvent } from "../api/Events.ts"
  *
  * const program = Effect.gen(function*() {
  *   const locks = yield* LockClient
- *   const told = yield* Effect.forkChild(
+ *   const watcher = yield* Effect.forkChild(
  *     locks.watch("report").pipe(Stream.take(1), Stream.runForEach((event) => Effect.log(show(event))))
  *   )
  *   yield* locks.withLock("report")(Effect.sleep("100 millis"))
- *   yield* Fiber.interrupt(told)
+ *   yield* Fiber.interrupt(watcher)
  * })
  *
  * await Effect.runPromise(program.pipe(Effect.provide(LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] }))))

@@ -1,5 +1,5 @@
 /**
- * Sentences that say who holds a lock, for a caller that does not get it.
+ * Error details that explain why a lock was not granted.
  */
 import { Duration } from "effect"
 import type { Deadlock, LockHeld, ModeConflict } from "../api/Problems.ts"
@@ -8,49 +8,50 @@ import type { Wish } from "../api/rpc/Conversation.ts"
 type Held = Pick<LockHeld, "holders" | "queueLength" | "lockDelayLeftMs">
 
 /**
- * `"report" is held by ann@web1 pid 2271 (token 7), and 2 wait for it`; or `"report" is kept for another 59m, after the
- * work of ann@web1 pid 2271 (token 7)`.
+ * For example `"report" is held by ann@web1 pid 2271 (token 7), with 2 waiters`, or `"report" is kept for another 59m,
+ * after the work of ann@web1 pid 2271 (token 7)`.
  */
 export const heldMessage = (lock: string, held: Held): string => {
   const { queueLength } = held
-  const who = `${JSON.stringify(lock)} is ${howHeld(held)}`
-  return queueLength === 0 ? who : `${who}, and ${queueLength} ${queueLength === 1 ? "waits" : "wait"} for it`
+  const status = `${JSON.stringify(lock)} is ${describeHolders(held)}`
+  return queueLength === 0 ? status : `${status}, with ${queueLength} ${queueLength === 1 ? "waiter" : "waiters"}`
 }
 
-const howHeld = ({ holders: [first, ...others], lockDelayLeftMs }: Held): string => {
+const describeHolders = ({ holders: [first, ...others], lockDelayLeftMs }: Held): string => {
   if (first !== undefined) {
-    const who = `${first.label || "a holder without a label"} (token ${first.token})`
-    if (others.length > 0) return `held by ${who} and ${others.length} more`
-    return first.kept ? `kept for another ${secondsOf(first.expiresInMs)}, after the work of ${who}` : `held by ${who}`
+    const holder = `${first.label || "an unlabeled holder"} (token ${first.token})`
+    if (others.length > 0) return `held by ${holder} and ${others.length} more`
+    if (!first.kept) return `held by ${holder}`
+    return `kept for another ${secondsOf(first.expiresInMs)}, after the work of ${holder}`
   }
   if (lockDelayLeftMs === 0) return "held"
-  return `held back for ${secondsOf(lockDelayLeftMs)}, after a holder that was lost or a restore from a backup`
+  return `in lock-delay for ${secondsOf(lockDelayLeftMs)}, after an expired holder or a restore from a backup`
 }
 
 const secondsOf = (millis: number): string => Duration.format(Duration.seconds(Math.ceil(millis / 1000)))
 
-/** `nobody holds "report" with token 7; nothing was taken back`. */
+/** For example `nobody holds "report" with token 7; nothing was released`. */
 export const notHeldMessage = (lock: string, token: number | undefined): string =>
-  `nobody holds ${JSON.stringify(lock)}${token === undefined ? "" : ` with token ${token}`}; nothing was taken back`
+  `nobody holds ${JSON.stringify(lock)}${token === undefined ? "" : ` with token ${token}`}; nothing was released`
 
-/** `"pool" has 3 permits, and this acquire gives it 4`. */
+/** For example `"pool" has 3 permits, but this acquire specifies 4`. */
 export const modeConflictMessage = (
   lock: string,
-  present: Pick<ModeConflict, "mode" | "permits">,
+  current: Pick<ModeConflict, "mode" | "permits">,
   { mode = "exclusive", permits = 1 }: Wish
 ): string =>
-  present.permits === permits
-    ? `this owner uses ${JSON.stringify(lock)} as ${present.mode}, and this acquire wants it ${mode}`
-    : `${JSON.stringify(lock)} has ${countOf(present.permits)}, and this acquire gives it ${permits}`
+  current.permits === permits
+    ? `this owner uses ${JSON.stringify(lock)} as ${current.mode}, but this acquire requests ${mode}`
+    : `${JSON.stringify(lock)} has ${countOf(current.permits)}, but this acquire specifies ${permits}`
 
 const countOf = (permits: number): string => permits === 1 ? "1 permit" : `${permits} permits`
 
-/** `"b" cannot be granted, because all wait for each other: "b" is held by web1, "a" is held by web2`. */
+/** For example `"b" cannot be granted because of a deadlock: "b" is held by web1, "a" is held by web2`. */
 export const deadlockMessage = (lock: string, circle: Deadlock["circle"]): string => {
   const steps = circle.map(({ label, name, token }) =>
-    `${name === null ? "another lock" : JSON.stringify(name)} is ${token === null ? "waited for" : "held"} by ${
-      label === null ? "somebody" : label || "a holder without a label"
+    `${name === null ? "another lock" : JSON.stringify(name)} is ${token === null ? "awaited" : "held"} by ${
+      label === null ? "another client" : label || "an unlabeled holder"
     }`
   )
-  return `${JSON.stringify(lock)} cannot be granted, because all wait for each other: ${steps.join(", ")}`
+  return `${JSON.stringify(lock)} cannot be granted because of a deadlock: ${steps.join(", ")}`
 }

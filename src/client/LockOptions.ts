@@ -1,5 +1,5 @@
 /**
- * Checks the options of an acquire before a request is sent. If one is wrong, the error names it.
+ * Validates the options of an acquire before any request is sent. An error names the invalid option.
  */
 import { Clock, Duration, Effect, Option } from "effect"
 import { type Field, makeSentences } from "../api/Fields.ts"
@@ -9,11 +9,12 @@ import type { AcquireOptions, BaseWorkOptions } from "./AcquireOptions.ts"
 import { parseMillis, type ShortDuration } from "./Durations.ts"
 import type { AcquireRequest, GetHeldLocks } from "./engine/AcquireRequest.ts"
 
-/** Milliseconds, text such as `"15 seconds"` or `"15s"`, or any other duration of Effect's. */
+/** Milliseconds, a string such as `"15 seconds"` or `"15s"`, or any other Effect duration. */
 export type DurationInput = Duration.Input | ShortDuration
 
 /**
- * The options of one acquire. Durations are milliseconds, text such as `"15 seconds"` or `"15s"`, or Effect's own.
+ * The options of an acquire. A duration is a number of milliseconds, a string such as `"15 seconds"` or `"15s"`, or an
+ * Effect `Duration`.
  *
  * @example
  * ```ts
@@ -23,7 +24,7 @@ export type DurationInput = Duration.Input | ShortDuration
  * const options: LockOptions = { ttl: "10 seconds", wait: "1 minute", maxHold: "5 minutes", value: "job 4711" }
  *
  * const program = Effect.gen(function*() {
- *   yield* (yield* LockClient).withLock("printer", options)(Effect.log("prints"))
+ *   yield* (yield* LockClient).withLock("printer", options)(Effect.log("printing"))
  * })
  *
  * await Effect.runPromise(program.pipe(Effect.provide(LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] }))))
@@ -39,15 +40,15 @@ export interface LockOptions extends AcquireOptions<DurationInput> {}
  * import { Effect } from "effect"
  * import { LockClient, type WorkOptions } from "holdfast"
  *
- * // Three hosts run this at three in the morning. One of them sends the invoices.
+ * // Three hosts run this at 3 a.m. Only one of them sends the invoices.
  * const options: WorkOptions = { wait: 0, atLeast: "1 hour" }
  *
  * const program = Effect.gen(function*() {
- *   yield* (yield* LockClient).withLock("nightly-invoices", options)(Effect.log("sends the invoices"))
+ *   yield* (yield* LockClient).withLock("nightly-invoices", options)(Effect.log("sending the invoices"))
  * })
  *
  * await Effect.runPromise(program.pipe(
- *   Effect.catchTag("LockHeld", () => Effect.log("another host has sent them, or does so")),
+ *   Effect.catchTag("LockHeld", () => Effect.log("another host is sending them or has sent them")),
  *   Effect.provide(LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] }))
  * ))
  * ```
@@ -55,7 +56,7 @@ export interface LockOptions extends AcquireOptions<DurationInput> {}
 export interface WorkOptions extends BaseWorkOptions<DurationInput> {}
 
 /**
- * The options of `semaphore`, `readLock` and `writeLock`, which set the mode and the permits themselves.
+ * The options of `semaphore`, `readLock` and `writeLock`, which set `mode` and `permits` themselves.
  *
  * @example
  * ```ts
@@ -73,14 +74,14 @@ export interface WorkOptions extends BaseWorkOptions<DurationInput> {}
  */
 export type ModeOptions = Omit<LockOptions, "mode" | "permits">
 
-/** 15 seconds: a few missed renewals do no harm, and the lock of a dead holder is soon free. */
+/** Long enough to survive a few missed renewals, and short enough to free a crashed holder's lock soon. */
 export const ttlMillisDefault = 15_000
 
 interface Defaults {
   readonly ttlMillis: number
   readonly waits: boolean
   readonly heldLocks: GetHeldLocks
-  /** Whether the client itself knows when the work under the lock has ended. */
+  /** Whether the client runs the work under the lock, and so knows when it ends. */
   readonly isForWork?: boolean
 }
 
@@ -100,7 +101,7 @@ const read = (
   defaults: Defaults
 ): AcquireRequest | InvalidRequest => {
   if (!isName(name)) return invalidName
-  const field = wrongField(options)
+  const field = findInvalidField(options)
   if (field !== null) return invalidField(field)
   const ttlMillis = readMillis("ttl", options.ttl, 1)
   const waitMillis = readMillis("wait", options.wait, 0)
@@ -116,9 +117,9 @@ const read = (
   if (progressMillis instanceof InvalidRequest) return progressMillis
   const atLeastMillis = readMillis("atLeast", options.atLeast, 0)
   if (atLeastMillis instanceof InvalidRequest) return atLeastMillis
-  const isStaying = atLeastMillis !== null && atLeastMillis > 0
-  if (isStaying && defaults.isForWork !== true) return notForRelease
-  if (isStaying && maxHoldMs !== null && maxHoldMs < atLeastMillis) return shorterHold
+  const hasMinimumHold = atLeastMillis !== null && atLeastMillis > 0
+  if (hasMinimumHold && defaults.isForWork !== true) return atLeastWithoutWork
+  if (hasMinimumHold && maxHoldMs !== null && maxHoldMs < atLeastMillis) return atLeastAboveMaxHold
   const { holding, mode = "exclusive", owner = null, permits = 1, resize = false, take = 1, value } = options
   return {
     name,
@@ -126,10 +127,10 @@ const read = (
     waitMillis: defaults.waits && waitMillis !== 0 ? waitMillis ?? Infinity : null,
     owner,
     progressMillis: progressMillis ?? undefined,
-    atLeastMillis: isStaying ? atLeastMillis : undefined,
+    atLeastMillis: hasMinimumHold ? atLeastMillis : undefined,
     heldLocks: holding === undefined ? defaults.heldLocks : () => holding,
     warning: takeBackMs === 0 ? zeroTakeBack : undefined,
-    // Defaults of the node are left out.
+    // Values that equal the node's defaults are omitted.
     params: {
       ...(mode === "exclusive" ? undefined : { mode }),
       ...(permits === 1 ? undefined : { permits }),
@@ -146,7 +147,7 @@ const read = (
 const zeroTakeBack = "`takeBack: 0` means \"not set\" and does not revoke the lock from its holder. " +
   "To force-release a lock, call `free(name, { within: 0 })` before you acquire it."
 
-/** Excludes names that no node and no URL accepts. The node decides how long a name may be. */
+/** Rejects names that no node or URL accepts. The node enforces the maximum length. */
 export const isName = (name: string): boolean => isSendableString(name) && !/^\.{0,2}$|\0/.test(name)
 
 export const invalidField = (field: Field): InvalidRequest =>
@@ -154,42 +155,42 @@ export const invalidField = (field: Field): InvalidRequest =>
 
 export const invalidName = invalidField("name")
 
-/** The first option that could not be sent at all, as a program without types may pass it. */
-const wrongField = (
+/** Finds the first option that cannot be encoded, which only untyped callers can pass. */
+const findInvalidField = (
   { holding = [], mode = "exclusive", owner = "", permits = 1, resize = false, take = 1, value = "" }: LockOptions
 ): Field | null => {
   if (!isSendableString(owner)) return "owner"
   if (!isSendableString(value)) return "value"
   if (mode !== "exclusive" && mode !== "shared") return "mode"
   if (!isCount(permits) || (mode === "shared" && permits !== 1)) return "permits"
-  // Over HTTP a node would take 0 for an option that is not set.
+  // Over HTTP, a node would treat 0 as "not set".
   if (!isCount(take)) return "take"
   if (resize && resize !== true) return "resize"
-  return Array.isArray(holding) && holding.every((kept) => isName(kept?.name) && isToken(kept.token)) ? null : "holding"
+  return Array.isArray(holding) && holding.every((lock) => isName(lock?.name) && isToken(lock.token)) ? null : "holding"
 }
 
-const notForRelease = new InvalidRequest({
+const atLeastWithoutWork = new InvalidRequest({
   field: "atLeast",
-  detail: "`atLeast` is for `withLock` and `withLocks`. A lock that the program releases itself is free then."
+  detail: "`atLeast` applies only to `withLock` and `withLocks`. An explicit release always frees the lock."
 })
 
-const shorterHold = new InvalidRequest({
+const atLeastAboveMaxHold = new InvalidRequest({
   field: "atLeast",
-  detail: "`atLeast` must be at most `maxHold`, at which the lock ends in any case."
+  detail: "`atLeast` must not exceed `maxHold`, which always ends the lock."
 })
 
 const isCount = (number: number): boolean => Number.isSafeInteger(number) && number >= 1
 
-/** Whether the text can be sent to a node. */
+/** Whether the string can be encoded in a request. */
 export const isSendableString = (text: string): boolean =>
   typeof text === "string" && text.length <= textUnitsMax && text.isWellFormed()
 
-/** Far more than any node accepts, and few enough that a name, an owner and a value fit into one frame. */
+/** Far more than any node accepts, yet small enough that a name, an owner and a value fit in one frame. */
 const textUnitsMax = 100_000
 
 export const isToken = isCount
 
-/** Whole milliseconds; null if the option was not given. Only a wait may be endless. */
+/** Converts a duration option to whole milliseconds; null if it is absent. Only `wait` may be infinite. */
 export const millisOf = (
   option: string,
   given: DurationInput | undefined,
@@ -218,18 +219,18 @@ const readMillis = (
 const durationMillis = (given: Exclude<DurationInput, number>): Option.Option<number> =>
   typeof given === "string" ? parseMillis(given) : Option.map(Duration.fromInput(given), Duration.toMillis)
 
-/** Each name once, ordered by UTF-16 units, which gives the same order on every machine. */
+/** Deduplicates the names and sorts them by UTF-16 code units, which gives the same order on every machine. */
 export const inLockOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => [...new Set(names)].toSorted()
 
 /**
- * The rest of a wait for several locks that begins now; undefined if it is endless. Fails if `progress` is given:
- * with several locks it would be unclear which one a `beat` belongs to.
+ * Starts a wait that several locks share, and returns an effect that yields its remainder, or undefined if the wait is
+ * unlimited. Fails if `progress` is set, because a `beat` could not be attributed to one lock.
  */
 export const remainingWait = (
   { progress, wait }: LockOptions
 ): Effect.Effect<Effect.Effect<DurationInput | undefined>, InvalidRequest> =>
   Effect.gen(function*() {
-    if (progress !== undefined) return yield* notForSeveral
+    if (progress !== undefined) return yield* progressWithSeveralLocks
     const millis = yield* millisOf("wait", wait, 0)
     if (millis === null) return Effect.undefined
     if (millis === 0) return Effect.succeed(0)
@@ -239,7 +240,7 @@ export const remainingWait = (
     return Effect.sync(() => Math.max(1, millis - elapsedSince(from)))
   })
 
-const notForSeveral = new InvalidRequest({
+const progressWithSeveralLocks = new InvalidRequest({
   field: "progress",
-  detail: "`progress` is for one lock: give it to `withLock`, inside `withLocks` or around it."
+  detail: "`progress` applies to a single lock: pass it to a `withLock` inside or around `withLocks`."
 })

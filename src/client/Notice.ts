@@ -1,9 +1,9 @@
 /**
- * What a holder learns when its lock is taken back: from whom, why, and how long it has.
+ * The revocation notice that a holder gets before its lock is force-released.
  */
 
 /**
- * The lock is taken back: the reason with which the `notice` of a lock aborts.
+ * A revocation notice: the reason with which a lock's `notice` signal aborts.
  *
  * @example
  * ```ts
@@ -11,16 +11,16 @@
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * await client.withLock("report", async ({ lock }) => {
- *   const say = ({ by, endsInMs }: Notice) => console.log(`${by} wants it back in ${endsInMs} ms`)
- *   lock.notice.addEventListener("abort", () => say(lock.notice.reason))
+ *   const report = ({ by, endsInMs }: Notice) => console.log(`${by} revokes the lock in ${endsInMs} ms`)
+ *   lock.notice.addEventListener("abort", () => report(lock.notice.reason))
  * })
  * ```
  */
 export interface Notice {
-  /** The operator or client that takes the lock back. */
+  /** The operator or client that force-releases the lock. */
   readonly by: string
-  /** The reason that was given; null if there is none. */
+  /** The reason they gave, or null. */
   readonly reason: string | null
-  /** Milliseconds until the cluster ends the grant. For the holder the lock is lost after nine tenths of them. */
+  /** Milliseconds until the cluster ends the grant. The holder sees the lock as lost after 90% of that time. */
   readonly endsInMs: number
 }

@@ -1,6 +1,6 @@
 /**
- * A connection to one node's client RPC. The node has to answer within a bounded time. A broken connection is not
- * replaced: use another node.
+ * An RPC connection to one node, which must respond within a timeout. A broken connection is not reopened: connect to
+ * another node instead.
  */
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { Effect, Layer, Schedule } from "effect"
@@ -20,20 +20,20 @@ export interface RpcNode {
   /** `host:port`, for messages. */
   readonly address: string
   readonly rpc: RpcClient.FromGroup<typeof NodeRpcs, RpcClientError.RpcClientError>
-  /** The answer with which the node began. */
+  /** The status that the node returned when the connection was opened. */
   readonly status: Status
 }
 
-/** Long enough for a busy node, and short enough for a client that looks for a node that answers. */
-const answerMillisMax = 3000
+/** Long enough for a busy node, and short enough to move on to the next node quickly. */
+const timeoutMillis = 3000
 
-/** An answer may be long: a page of locks with their values, a piece of a snapshot. */
+/** Responses can be large: a page of locks with their values, or a snapshot chunk. */
 const frameBytesMax = 16 * 1024 * 1024
 
-/** Connects, and succeeds when the node has answered. The connection ends with the scope. */
+/** Connects, and succeeds when the node has responded. The connection closes with the scope. */
 export const connect = Effect.fnUntraced(function*(address: HostAndPort) {
   const name = formatAddress(address)
-  // A slow look-up says nothing about the node, so it comes before the time for the answer.
+  // A slow DNS lookup says nothing about the node, so it does not count toward the timeout.
   yield* Effect.mapError(
     resolveHost(address),
     (cause) => new NoAnswer({ address: name, why: describeConnectError(cause) })
@@ -51,18 +51,18 @@ export const connect = Effect.fnUntraced(function*(address: HostAndPort) {
         : new NoAnswer({ address: name, why: describeRpcError(error) })
     ),
     Effect.timeoutOrElse({
-      duration: answerMillisMax,
-      orElse: () => Effect.fail(new NoAnswer({ address: name, why: `no answer within ${answerMillisMax / 1000} s` }))
+      duration: timeoutMillis,
+      orElse: () => Effect.fail(new NoAnswer({ address: name, why: `no response within ${timeoutMillis / 1000} s` }))
     })
   )
   return { address: name, rpc, status } satisfies RpcNode
 })
 
-/** When the connection ends, open requests fail. */
+/** Pending requests fail when the connection closes. */
 export const protocolTo = (address: HostAndPort) =>
   RpcClient.layerProtocolSocket({ retryPolicy: Schedule.recurs(0) }).pipe(
     Layer.provide([
-      Layer.effect(Socket.Socket, NodeSocket.fromDuplex(open(address), { openTimeout: answerMillisMax })),
+      Layer.effect(Socket.Socket, NodeSocket.fromDuplex(open(address), { openTimeout: timeoutMillis })),
       layerSerialization(frameBytesMax)
     ])
   )

@@ -1,9 +1,9 @@
 /**
- * Watches locks for as long as the caller wants. If a node is lost, the next one continues after the last event, so
- * no event comes twice; if events are missing, the watch reports a gap.
+ * Watches locks over RPC until it is interrupted. If a node fails, the watch resumes on the next node after the last
+ * event, so no event is delivered twice. Missed events are reported as a gap.
  *
- * It fails only at the start: if no node answers, or if the first events cannot be read. Later it reports that no
- * node answers, and goes on trying.
+ * The watch fails only at the start: if no node responds, or if the first events cannot be decoded. After that it
+ * reports outages and keeps retrying.
  */
 import { Effect, Stream } from "effect"
 import type { HostAndPort } from "../api/Address.ts"
@@ -15,7 +15,7 @@ import { describeRpcError, isConnectionError, NoAnswer, type NoNodeAnswers, unre
 import { expandNodes } from "./transport/NodeResolution.ts"
 import { WatchCursor } from "./WatchCursor.ts"
 
-/** What happened to the connection between the events. */
+/** A change in the state of the watch's connection. */
 export type ConnectionEvent =
   | { readonly event: "watching"; readonly address: string }
   | { readonly event: "lost"; readonly message: string }
@@ -25,54 +25,54 @@ export type WatchUpdate = WatchEvent | ConnectionEvent
 export interface WatchOptions {
   readonly nodes: ReadonlyArray<HostAndPort>
   readonly prefix: string
-  readonly onUpdate: (watched: WatchUpdate) => Effect.Effect<void>
+  readonly onUpdate: (update: WatchUpdate) => Effect.Effect<void>
 }
 
 export const watchEvents = Effect.fnUntraced(
   function*({ nodes, prefix, onUpdate }: WatchOptions): Effect.fn.Return<never, NoNodeAnswers | NotAllowed> {
-    const heard = new WatchCursor()
-    let hasBegun = false
+    const cursor = new WatchCursor()
+    let hasStarted = false
     const listen = Effect.gen(function*() {
       const { address, rpc } = yield* connectToAny(yield* expandNodes(nodes))
-      hasBegun = true
-      // A node begins its stream with an event that says where the stream starts.
+      hasStarted = true
+      // A node starts its stream with an event that gives the starting position.
       let isNew = true
-      const hear = (event: WatchEvent) => {
-        const toldBefore = isNew ? onUpdate({ event: "watching", address }) : Effect.void
+      const onEvent = (event: WatchEvent) => {
+        const announce = isNew ? onUpdate({ event: "watching", address }) : Effect.void
         isNew = false
-        return Effect.andThen(toldBefore, Effect.forEach(heard.hear(event), onUpdate, { discard: true }))
+        return Effect.andThen(announce, Effect.forEach(cursor.advance(event), onUpdate, { discard: true }))
       }
-      const { after } = heard
+      const { after } = cursor
       const events = rpc.watch(after === undefined ? { prefix } : { prefix, after })
-      const told = Stream.runForEach(events, hear)
-      const failure = yield* Effect.match(Effect.catchDefect(told, Effect.fail), {
+      const consume = Stream.runForEach(events, onEvent)
+      const failure = yield* Effect.match(Effect.catchDefect(consume, Effect.fail), {
         onSuccess: () => null,
         onFailure: (error: unknown) => error
       })
-      heard.ended()
+      cursor.ended()
       if (failure === null) return `${address}: ended the stream`
       if (isNotAllowed(failure)) return yield* Effect.fail(failure)
-      if (isConnectionError(failure) || failure instanceof Overloaded) return `${address}: ${whyOf(failure)}`
-      if (heard.after === undefined) {
-        hasBegun = false
+      if (isConnectionError(failure) || failure instanceof Overloaded) return `${address}: ${describeError(failure)}`
+      if (cursor.after === undefined) {
+        hasStarted = false
         return yield* unreachableError([new NoAnswer({ address, why: unreadable })])
       }
-      yield* onUpdate(heard.passOver(heard.after))
+      yield* onUpdate(cursor.skip(cursor.after))
       return `${address}: ${unreadable}`
     })
     while (true) {
       const why: string = yield* Effect.scoped(listen).pipe(
-        Effect.catchTag("NoNodeAnswers", (error) => hasBegun ? Effect.succeed(error.message) : Effect.fail(error))
+        Effect.catchTag("NoNodeAnswers", (error) => hasStarted ? Effect.succeed(error.message) : Effect.fail(error))
       )
       yield* onUpdate({ event: "lost", message: why })
-      yield* Effect.sleep(pauseMillis)
+      yield* Effect.sleep(retryMillis)
     }
   }
 )
 
-const unreadable = "tells what this release cannot read"
+const unreadable = "sent an event that this release cannot decode"
 
-const whyOf = (error: unknown): string =>
+const describeError = (error: unknown): string =>
   isConnectionError(error) || !(error instanceof Error) ? describeRpcError(error) : error.message
 
-const pauseMillis = 500
+const retryMillis = 500

@@ -1,38 +1,38 @@
 /**
- * The position of a watch over all its streams: the event after which the next stream continues, and whether a gap
- * has to be reported first.
+ * The position of a watch across its streams: the event after which the next stream resumes, and whether a gap must be
+ * reported first.
  */
 import type { WatchEvent } from "../api/Events.ts"
 
 export class WatchCursor {
   #after: string | undefined = undefined
-  #isMissing = false
+  #hasGap = false
 
-  /** The id of the last event; undefined if there is none to continue after. */
+  /** The ID of the last event, or undefined if there is none to resume after. */
   get after(): string | undefined {
     return this.#after
   }
 
   /**
-   * What to report for an event. If a stream ended before its first event, the events that it would have brought are
-   * unknown: then a gap comes first.
+   * Advances past an event and returns the events to report. If the previous stream ended before its first event,
+   * events may have been missed, so a gap is reported first.
    */
-  hear(event: WatchEvent): ReadonlyArray<WatchEvent> {
-    const isMissing = this.#isMissing
-    this.#isMissing = false
+  advance(event: WatchEvent): ReadonlyArray<WatchEvent> {
+    const hasGap = this.#hasGap
+    this.#hasGap = false
     this.#after = event.id
-    return isMissing ? [gapOf(event.id, "0.0"), event] : [event]
+    return hasGap ? [gapOf(event.id, "0.0"), event] : [event]
   }
 
   ended(): void {
-    this.#isMissing = this.#after === undefined
+    this.#hasGap = this.#after === undefined
   }
 
   /**
-   * Skips an event that this release cannot read, because it would come again and again. The watch continues with new
-   * events.
+   * Skips an event that this release cannot decode and that would otherwise be redelivered forever. The watch continues
+   * with new events.
    */
-  passOver(after: string): WatchEvent {
+  skip(after: string): WatchEvent {
     this.#after = undefined
     return gapOf(after, after)
   }

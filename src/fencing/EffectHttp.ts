@@ -1,23 +1,23 @@
 /**
- * The middleware of `NodeHttp.ts` for Effect's HTTP server.
+ * The fencing middleware for Effect's HTTP server. It behaves like the one in `NodeHttp.ts`.
  */
 import { Context, Effect, Exit, Fiber, Option, Scope } from "effect"
 import { HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
-import { lockTokenHeader, type Refusal } from "./LockToken.ts"
+import { lockTokenHeader, type Rejection } from "./LockToken.ts"
 import { type CheckEffect, type LockTokenOptions, makeAdmission } from "./TokenAdmission.ts"
 
 type Request = HttpServerRequest.HttpServerRequest
 type Handler<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
 
-/** The parameters that the route has found in the path. */
+/** The route's path parameters. */
 type PathParams = Readonly<Record<string, string | undefined>>
 
 /**
- * Use it with `HttpRouter.middleware` or around a single handler. It answers requests without a valid token itself.
- * `lock` also gets the parameters of the route.
+ * A middleware that rejects requests without a valid token. Use it with `HttpRouter.middleware` or around a single
+ * handler. `lock` also receives the route's parameters.
  *
- * Once a handler has begun, it runs to its end, even if its client has gone: an interruption would not stop a promise
- * that it waits for, and the next holder would begin beside it. Put time limits inside the handler.
+ * Once a handler has started, it runs to completion even if its client disconnects: an interruption would not stop a
+ * promise that the handler awaits, and the next holder would run concurrently with it. Put timeouts inside the handler.
  *
  * @example
  * ```ts
@@ -49,14 +49,14 @@ export const requireLockTokenEffect = (options: LockTokenOptions<Request, CheckE
         return yield* restore(Scope.provide(admit(request, params), fence))
           .pipe(
             Effect.matchEffect({
-              onFailure: (refusal) => Effect.succeed(Effect.succeed(answer(refusal))),
-              onSuccess: () => Effect.succeed(runToItsEnd(handler))
+              onFailure: (rejection) => Effect.succeed(Effect.succeed(responseOf(rejection))),
+              onSuccess: () => Effect.succeed(runToCompletion(handler))
             }),
             Effect.flatten,
             Effect.onExit((exit) => {
               const streams = Exit.isSuccess(exit) && exit.value.body._tag === "Stream"
               const ofRequest = Context.getOption(services, Scope.Scope)
-              // The server runs the stream after the handler, and closes the scope of the request after both.
+              // The server runs the stream after the handler, and closes the request's scope after both.
               return streams && Option.isSome(ofRequest) ? Scope.addFinalizer(ofRequest.value, leave) : leave
             })
           )
@@ -64,12 +64,12 @@ export const requireLockTokenEffect = (options: LockTokenOptions<Request, CheckE
     )
 }
 
-/** The handler has a fiber of its own. So its own time limits can interrupt it, and a client that hangs up cannot. */
-const runToItsEnd = <A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+/** Runs the handler in its own fiber, so that its own timeouts can interrupt it but a client disconnect cannot. */
+const runToCompletion = <A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.flatMap(Effect.forkChild(Effect.interruptible(handler), { startImmediately: true }), Fiber.join)
 
-const answer = ({ status, ...words }: Refusal) =>
-  HttpServerResponse.jsonUnsafe({ status, ...words }, {
+const responseOf = ({ status, ...problem }: Rejection) =>
+  HttpServerResponse.jsonUnsafe({ status, ...problem }, {
     status,
     contentType: "application/problem+json",
     headers: status === 503 ? { "retry-after": "1" } : {}

@@ -1,16 +1,14 @@
 /**
- * A fence around resources in this process. It remembers the highest token of each resource and refuses lower ones. A
- * holder with a higher token waits until those with lower ones are done, so nothing of an old holder happens after
- * the first action of a new one.
+ * An in-process fence. It records the highest token for each resource and rejects lower ones. A holder with a higher
+ * token waits until holders with lower tokens are done, so an old holder never acts after a new one has started.
  *
- * The fence forgets everything when the process ends: data that outlives the process needs a fence where it is
- * stored. If the fence has to forget a resource, it still admits no old token: a forgotten resource gets the highest
- * of all forgotten tokens.
+ * The fence is lost when the process exits, so persistent data needs a fence where it is stored. Evicting a resource
+ * never admits an old token: an unknown resource starts at the highest of all evicted tokens.
  */
 import { Deferred, Effect, Schema, type Scope } from "effect"
 
 /**
- * A later token was used: the holder of this one has lost the lock.
+ * A higher token has already been used, so the holder of this one has lost the lock.
  *
  * @example
  * ```ts
@@ -20,19 +18,19 @@ import { Deferred, Effect, Schema, type Scope } from "effect"
  * const fence = makeFence()
  * const write = (token: number) => Effect.scoped(Effect.as(fence.enter("report", token), `written with ${token}`))
  * console.log(await Effect.runPromise(write(34)))
- * const refusal: unknown = await Effect.runPromise(write(33)).catch((error: unknown) => error)
- * if (refusal instanceof StaleToken) console.log(`${refusal.token} is older than ${refusal.highest}`)
+ * const failure: unknown = await Effect.runPromise(write(33)).catch((error: unknown) => error)
+ * if (failure instanceof StaleToken) console.log(`${failure.token} is older than ${failure.highest}`)
  * ```
  */
 export class StaleToken extends Schema.TaggedError<StaleToken>()("StaleToken", {
   /** The name of the resource. */
   resource: Schema.String,
-  /** The refused token. */
+  /** The rejected token. */
   token: Schema.Int,
-  /** The highest token so far. */
+  /** The highest token seen so far. */
   highest: Schema.Int
 }) {
-  // Said once more for programs without `effect`, whose compiler does not know the fields above.
+  // Redeclared for programs without `effect`, whose compiler cannot see the fields above.
   declare readonly resource: string
   declare readonly token: number
   declare readonly highest: number
@@ -43,7 +41,7 @@ export class StaleToken extends Schema.TaggedError<StaleToken>()("StaleToken", {
 }
 
 /**
- * Refuses tokens that are lower than the highest one that was used for the resource.
+ * Rejects tokens that are lower than the highest token used for the resource.
  *
  * @example
  * ```ts
@@ -51,12 +49,12 @@ export class StaleToken extends Schema.TaggedError<StaleToken>()("StaleToken", {
  * import { type Fence, makeFence } from "holdfast/fencing"
  *
  * const save = (fence: Fence, token: number, text: string) =>
- *   Effect.scoped(Effect.andThen(fence.enter("report", token), Effect.log(`saves ${text}`)))
+ *   Effect.scoped(Effect.andThen(fence.enter("report", token), Effect.log(`saving ${text}`)))
  * await Effect.runPromise(save(makeFence(), 33, "the new text"))
  * ```
  */
 export interface Fence {
-  /** Passes with this token, and stays inside until the scope closes. */
+  /** Enters the fence with this token, and stays inside until the scope closes. */
   readonly enter: (resource: string, token: number) => Effect.Effect<void, StaleToken, Scope.Scope>
 }
 
@@ -72,20 +70,20 @@ export interface Fence {
  * ```
  */
 export interface FenceOptions {
-  /** How many resources the fence remembers. Default: 100,000. */
+  /** How many resources the fence tracks. Default: 100,000. */
   readonly resourcesMax?: number
 }
 
-interface Seen {
+interface ResourceState {
   highest: number
-  /** How many are inside, and how many of them have a lower token than the highest. */
+  /** How many callers are inside, and how many of those have a token below the highest. */
   inside: number
   older: number
   readonly waiting: Set<Deferred.Deferred<void>>
 }
 
 /**
- * Makes a fence that has seen no token yet.
+ * Creates an empty fence.
  *
  * @example
  * ```ts
@@ -94,42 +92,42 @@ interface Seen {
  *
  * const fence = makeFence()
  * const write = (token: number, text: string) =>
- *   Effect.scoped(Effect.andThen(fence.enter("report", token), Effect.log(`writes ${text}`)))
+ *   Effect.scoped(Effect.andThen(fence.enter("report", token), Effect.log(`writing ${text}`)))
  * await Effect.runPromise(write(33, "the new text"))
  * ```
  */
 export const makeFence = ({ resourcesMax = 100_000 }: FenceOptions = {}): Fence => {
-  const memory = new Memory(resourcesMax)
+  const cache = new ResourceCache(resourcesMax)
 
-  /** Succeeds when it is inside. It can be interrupted only while it waits. */
+  /** Succeeds once the caller is inside. Interruptible only while it waits. */
   const pass = (resource: string, token: number, restore: Restore): Effect.Effect<void, StaleToken> =>
     Effect.suspend(() => {
-      const seen = memory.of(resource)
-      if (token < seen.highest) return new StaleToken({ resource, token, highest: seen.highest })
-      if (token > seen.highest) {
-        seen.highest = token
-        seen.older = seen.inside
+      const state = cache.of(resource)
+      if (token < state.highest) return new StaleToken({ resource, token, highest: state.highest })
+      if (token > state.highest) {
+        state.highest = token
+        state.older = state.inside
       }
-      if (seen.older === 0) {
-        seen.inside++
+      if (state.older === 0) {
+        state.inside++
         return Effect.void
       }
       const turn = Deferred.makeUnsafe<void>()
-      seen.waiting.add(turn)
+      state.waiting.add(turn)
       return restore(Deferred.await(turn)).pipe(
-        Effect.ensuring(Effect.sync(() => seen.waiting.delete(turn))),
-        // A still later token may have come meanwhile.
+        Effect.ensuring(Effect.sync(() => state.waiting.delete(turn))),
+        // An even higher token may have arrived meanwhile.
         Effect.andThen(pass(resource, token, restore))
       )
     })
 
   const leave = (resource: string, token: number) =>
     Effect.sync(() => {
-      const seen = memory.of(resource)
-      seen.inside--
-      if (token < seen.highest) seen.older--
-      if (seen.older > 0) return
-      for (const turn of seen.waiting) Deferred.doneUnsafe(turn, Effect.void)
+      const state = cache.of(resource)
+      state.inside--
+      if (token < state.highest) state.older--
+      if (state.older > 0) return
+      for (const turn of state.waiting) Deferred.doneUnsafe(turn, Effect.void)
     })
 
   return {
@@ -142,32 +140,32 @@ export const makeFence = ({ resourcesMax = 100_000 }: FenceOptions = {}): Fence 
 
 type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 
-class Memory {
+class ResourceCache {
   readonly #resourcesMax: number
-  /** Ordered by their last use. */
-  readonly #resources = new Map<string, Seen>()
-  /** The highest token of all forgotten resources. */
-  #forgotten = 0
+  /** Ordered from least to most recently used. */
+  readonly #resources = new Map<string, ResourceState>()
+  /** The highest token of all evicted resources. */
+  #highestEvicted = 0
 
   constructor(resourcesMax: number) {
     this.#resourcesMax = resourcesMax
   }
 
-  of(resource: string): Seen {
-    const seen = this.#resources.get(resource) ??
-      { highest: this.#forgotten, inside: 0, older: 0, waiting: new Set() }
+  of(resource: string): ResourceState {
+    const state = this.#resources.get(resource) ??
+      { highest: this.#highestEvicted, inside: 0, older: 0, waiting: new Set() }
     this.#resources.delete(resource)
-    this.#resources.set(resource, seen)
-    if (this.#resources.size > this.#resourcesMax) this.#forgetOne(resource)
-    return seen
+    this.#resources.set(resource, state)
+    if (this.#resources.size > this.#resourcesMax) this.#evictOne(resource)
+    return state
   }
 
-  /** Forgets the resource that was unused for longest. One in use stays. */
-  #forgetOne(but: string): void {
+  /** Evicts the least recently used resource that is not in use. */
+  #evictOne(except: string): void {
     for (const [resource, { highest, inside, waiting }] of this.#resources) {
-      if (inside > 0 || waiting.size > 0 || resource === but) continue
+      if (inside > 0 || waiting.size > 0 || resource === except) continue
       this.#resources.delete(resource)
-      this.#forgotten = Math.max(this.#forgotten, highest)
+      this.#highestEvicted = Math.max(this.#highestEvicted, highest)
       return
     }
   }

@@ -1,9 +1,9 @@
 /**
- * The `Lock-Token` header of a request: the fencing token of the lock that its sender holds. A missing or wrong token
- * is answered with a problem of RFC 9457.
+ * The `Lock-Token` request header, which carries the sender's fencing token. A missing or invalid token gets an RFC
+ * 9457 problem response.
  */
 /**
- * The name of the header for the token. Header names ignore case.
+ * The name of the header that carries the fencing token. Header names are case-insensitive.
  *
  * @example
  * ```ts
@@ -23,62 +23,63 @@
  */
 export const lockTokenHeader = "Lock-Token"
 
-/** The answer to a refused request. */
-export interface Refusal {
+/** The response to a rejected request. */
+export interface Rejection {
   readonly status: 400 | 412 | 428 | 500 | 503
   readonly title: string
   readonly detail: string
-  /** The highest token so far, if it is higher than that of the request. */
+  /** The highest token seen so far, if it exceeds the request's token. */
   readonly highest?: number
 }
 
-export const missing: Refusal = {
+export const missing: Rejection = {
   status: 428,
-  title: "A lock token is needed",
+  title: "A lock token is required",
   detail: `Acquire the lock, and send its token in the ${lockTokenHeader} header.`
 }
 
-export const malformed: Refusal = {
+export const malformed: Rejection = {
   status: 400,
-  title: "Not a lock token",
+  title: "The lock token is malformed",
   detail: `${lockTokenHeader} must be a whole number from 1 to ${Number.MAX_SAFE_INTEGER}.`
 }
 
-export const stale = (highest: number): Refusal => ({
+export const stale = (highest: number): Rejection => ({
   status: 412,
   title: "The lock token is out of date",
-  detail: "A later holder of the lock has been here: the lock was lost. Nothing was done.",
+  detail: "A newer token has already been used, so the lock was lost. Nothing was changed.",
   highest
 })
 
-export const invalid: Refusal = {
+export const invalid: Rejection = {
   status: 412,
-  title: "The lock token is not of a present holder",
-  detail: "The lock was lost or released. Nothing was done."
+  title: "The lock token does not belong to a current holder",
+  detail: "The lock was lost or released. Nothing was changed."
 }
 
-export const unchecked: Refusal = {
+export const unchecked: Rejection = {
   status: 503,
   title: "The lock token could not be checked",
-  detail: "The lock service did not answer. Nothing was done."
+  detail: "The lock service did not respond. Nothing was changed."
 }
 
-/** In a program without types, `lock` can read a parameter that the route does not have. */
-export const unnamed: Refusal = {
+/** In an untyped program, the `lock` option can read a parameter that the route does not have. */
+export const unnamed: Rejection = {
   status: 500,
   title: "The lock has no name",
-  detail: "The option `lock` has found none in this request. This is a defect of the server. Nothing was done."
+  detail: "The `lock` option returned no name for this request. This is a server bug. Nothing was changed."
 }
 
-/** The middleware or its `lock` option has thrown. */
-export const defect: Refusal = {
+/** The middleware or its `lock` option threw an exception. */
+export const defect: Rejection = {
   status: 500,
-  title: "The lock token could not be looked at",
-  detail: "This is a defect of the server. Nothing was done."
+  title: "The lock token could not be processed",
+  detail: "This is a server bug. Nothing was changed."
 }
 
 /**
- * The token in a header; null if it is malformed. Only digits are allowed: no sign, fraction or exponent.
+ * Parses the value of the header. Returns null unless it is a valid token in plain digits, with no sign, fraction or
+ * exponent.
  *
  * @example
  * ```ts

@@ -1,15 +1,15 @@
 /**
- * A middleware for node:http and frameworks on top of it (Express, Connect, Polka). A request that changes a resource
- * needs the token of the lock that protects it.
+ * The fencing middleware for node:http and the frameworks built on it (Express, Connect, Polka). A request that changes
+ * a resource must carry the token of the lock that protects it.
  */
 import { Effect, Exit, Option, Scope } from "effect"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
-import { defect, lockTokenHeader, type Refusal } from "./LockToken.ts"
+import { defect, lockTokenHeader, type Rejection } from "./LockToken.ts"
 import { type LockTokenOptions, makeAdmission } from "./TokenAdmission.ts"
 
 /**
- * Asks the lock service whether the token belongs to a present holder.
+ * Asks the lock service whether the token belongs to a current holder.
  *
  * @example
  * ```ts
@@ -24,15 +24,14 @@ import { type LockTokenOptions, makeAdmission } from "./TokenAdmission.ts"
 export type CheckPromise = (lock: string, token: number) => PromiseLike<boolean>
 
 /**
- * The middleware that `requireLockToken` returns. Give it a handler, or put it in front of one.
+ * The middleware returned by `requireLockToken`. Wrap a handler in it, or put it before one.
  *
- * **Around a handler** (`needsToken(handler)`) it knows when the handler is done: when the returned promise has
- *   settled. Requests of the next holder begin only after that.
+ * **Wrapping a handler** (`needsToken(handler)`): the handler is done when its promise settles, and only then do the
+ * next holder's requests start.
  *
- * **In front of handlers** (`app.put(path, needsToken, handler)`) it sees the promise only if `next` returns it,
- *   which Express and Connect do not do. There a handler counts as done when it has ended its answer, so it must do
- *   nothing after that. If the client has gone and the answer never ends, the handler counts as done after five
- *   minutes.
+ * **Before a handler** (`app.put(path, needsToken, handler)`): the middleware sees the promise only if `next` returns
+ * it, which Express and Connect do not. There a handler is done when it ends its response, so it must do nothing
+ * afterward. If the client disconnects and the response never ends, the handler is considered done after five minutes.
  *
  * @example
  * ```ts
@@ -56,9 +55,10 @@ export interface NeedsLockToken<Request extends IncomingMessage, Response extend
 type Next = (error?: unknown) => void
 
 /**
- * Admits a request with a valid token, and answers all others: 428 without a token, 400 if it is malformed, 412 if it
- * is out of date, 503 if it could not be checked. Requests of one holder run side by side. Those of a new holder
- * begin when the handlers of the old one are done, even if their clients have gone.
+ * Creates a middleware that admits requests with a valid token and rejects all others: 428 if the token is missing, 400
+ * if it is malformed, 412 if it is stale, and 503 if it could not be checked. Requests from one holder run
+ * concurrently. A new holder's requests start when the previous holder's handlers are done, even if their clients have
+ * disconnected.
  *
  * @example
  * ```ts
@@ -69,7 +69,7 @@ type Next = (error?: unknown) => void
  * const needsToken = requireLockToken({ lock: () => "report" })
  * const saveReport = needsToken(async (request, response) => {
  *   await writeFile("report.txt", request)
- *   response.end("written by the present holder of the lock")
+ *   response.end("written by the current holder of the lock")
  * })
  * const server = createServer(saveReport)
  * server.listen(0, () => server.close())
@@ -83,22 +83,22 @@ export const requireLockToken = <
   const admit = makeAdmission(
     options,
     check === undefined ? undefined : (lock, token) => Effect.tryPromise(() => check(lock, token)),
-    look
+    inspect
   )
 
   const guard = (request: Request, response: ServerResponse, handle: () => unknown): void => {
     const scope = Scope.makeUnsafe()
     const leave = () => void Effect.runFork(Scope.close(scope, Exit.void))
     const admission = Effect.runFork(Scope.provide(admit(request), scope))
-    const giveUp = () => admission.interruptUnsafe()
-    response.once("close", giveUp)
+    const cancel = () => admission.interruptUnsafe()
+    response.once("close", cancel)
     admission.addObserver((exit) => {
-      response.off("close", giveUp)
-      // If the client has gone by now, the handler does not start.
-      const isGone = response.destroyed || response.closed
-      if (Exit.isSuccess(exit) && !isGone) return runToItsEnd(response, handle, leave)
+      response.off("close", cancel)
+      // The handler does not start if the client has already disconnected.
+      const isDisconnected = response.destroyed || response.closed
+      if (Exit.isSuccess(exit) && !isDisconnected) return runToCompletion(response, handle, leave)
       leave()
-      if (!isGone) answer(response, Option.getOrElse(Exit.findErrorOption(exit), () => defect))
+      if (!isDisconnected) respond(response, Option.getOrElse(Exit.findErrorOption(exit), () => defect))
     })
   }
 
@@ -127,7 +127,7 @@ const handle = <Request, Response>(
 ): unknown => {
   if (next === undefined) return handler(request, response, () => {})
   // Without an error, `next` would continue as if the handler had succeeded.
-  const fail = (error: unknown) => next(error ?? new Error("The handler has failed, and does not say why"))
+  const fail = (error: unknown) => next(error ?? new Error("The handler failed without an error value"))
   try {
     const result = handler(request, response, next)
     return isPromise(result) ? result.then(undefined, fail) : result
@@ -140,42 +140,42 @@ const isPromise = (value: unknown): value is PromiseLike<unknown> =>
   typeof value === "object" && value !== null && "then" in value && typeof value.then === "function"
 
 /**
- * Leaves the fence when the handler is done. A promise settles then. Without a promise only the end of the answer
- * shows it: that the client has gone says nothing about the handler.
+ * Leaves the fence when the handler is done: when its promise settles or, without a promise, when the response ends. A
+ * client disconnect says nothing about the handler.
  */
-const runToItsEnd = (response: ServerResponse, handle: () => unknown, leave: () => void): void => {
+const runToCompletion = (response: ServerResponse, handle: () => unknown, leave: () => void): void => {
   const ended = endOf(response)
   const { socket } = response
   const closed = new Promise<void>((resolve) => response.once("close", resolve))
-  // If the handler has left the answer to a stream or an error handler, the end of the answer counts.
-  const leaveAfterAnswer = () => void Promise.race([ended, closed]).then(leave)
+  // If the handler has passed the response on to a stream or an error handler, the end of the response decides.
+  const leaveAfterResponse = () => void Promise.race([ended, closed]).then(leave)
   let result: unknown
   try {
     result = handle()
   } catch (error) {
-    leaveAfterAnswer()
+    leaveAfterResponse()
     throw error
   }
-  if (isPromise(result)) void Promise.resolve(result).finally(leaveAfterAnswer)
-  else void Promise.race([ended, closed.then(() => isClosedHere(socket) ? undefined : silence())]).then(leave)
+  if (isPromise(result)) void Promise.resolve(result).finally(leaveAfterResponse)
+  else void Promise.race([ended, closed.then(() => isClosedHere(socket) ? undefined : idleTimeout())]).then(leave)
 }
 
 /**
- * Whether this server closed the connection, as Express does if a handler fails in the middle of its answer. A client
- * that goes leaves an end or an error, and a time limit of the server says nothing about the handler.
+ * Whether this server closed the connection, as Express does when a handler fails in the middle of its response. A
+ * client disconnect leaves an end of stream or an error, and a server timeout says nothing about the handler.
  */
 const isClosedHere = (socket: Socket | null): boolean =>
   socket !== null && socket.errored === null && !socket.readableEnded && !socket.timeout
 
 /**
- * A stream that is piped into an answer does not end it when the client has gone. Without this limit one such client
- * would keep out later holders for ever.
+ * A stream piped into a response does not end the response if the client disconnects. Without this timeout, one such
+ * client would block later holders forever.
  */
-const silence = () => new Promise<void>((resolve) => setTimeout(resolve, silentMillisMax).unref())
+const idleTimeout = () => new Promise<void>((resolve) => setTimeout(resolve, idleMillisMax).unref())
 
-const silentMillisMax = 300_000
+const idleMillisMax = 300_000
 
-/** Resolves when `end` is called. Node has no event for this that also comes after the client has gone. */
+/** Resolves when `end` is called. Node has no event for this that still fires after the client has disconnected. */
 const endOf = (response: ServerResponse) =>
   new Promise<void>((resolve) => {
     response.end = new Proxy(response.end, {
@@ -186,14 +186,14 @@ const endOf = (response: ServerResponse) =>
     })
   })
 
-const look = ({ headers, method = "GET" }: IncomingMessage) => {
+const inspect = ({ headers, method = "GET" }: IncomingMessage) => {
   const header = headers[lockTokenHeader.toLowerCase()]
   return { method, header: Array.isArray(header) ? header.join() : header }
 }
 
-const answer = (response: ServerResponse, { status, ...words }: Refusal) => {
+const respond = (response: ServerResponse, { status, ...problem }: Rejection) => {
   response.setHeader("content-type", "application/problem+json")
   if (status === 503) response.setHeader("retry-after", 1)
   response.statusCode = status
-  response.end(JSON.stringify({ status, ...words }))
+  response.end(JSON.stringify({ status, ...problem }))
 }

@@ -1,19 +1,19 @@
 /**
- * Lets a PostgreSQL database refuse a client that has lost the lock: a table of the highest tokens, and a function to
- * call first in each transaction that changes a protected resource.
+ * Fencing for PostgreSQL: a table of the highest token for each resource, and a function to call first in every
+ * transaction that changes a protected resource.
  *
- * The function keeps the row of the resource locked until the transaction ends. So a transaction with a newer token
- * waits for an admitted one with an older token, and sees its changes.
+ * The function locks the resource's row until the transaction ends, so a transaction with a newer token waits for an
+ * admitted one with an older token, and sees its changes.
  */
 
 /**
- * The SQLSTATE of a refusal.
+ * The SQLSTATE with which the fence rejects a stale token.
  *
  * @example
  * ```ts
  * import { postgresqlStaleToken } from "holdfast/fencing"
  *
- * // Of an error of the driver `pg`, which has the SQLSTATE in `code`.
+ * // The `pg` driver reports the SQLSTATE in `code`.
  * const hasLostItsLock = (error: { readonly code?: string }): boolean => error.code === postgresqlStaleToken
  * console.log(hasLostItsLock({ code: "HF001" }))
  * ```
@@ -21,7 +21,7 @@
 export const postgresqlStaleToken = "HF001"
 
 /**
- * The SQL that installs it, again as often as you like:
+ * The SQL that installs the fence. It is idempotent. Call the installed function like this:
  *
  * ```sql
  * BEGIN;
@@ -32,12 +32,12 @@ export const postgresqlStaleToken = "HF001"
  *
  * **Gotchas**
  *
- * Call it before you read what you are about to change: what was read earlier in the transaction may be out of date by
- * the time that the function returns. It fences exclusive locks; holders of a shared lock or of a semaphore are valid
- * together, with any tokens.
+ * Call the function before you read the data that you are about to change: anything read earlier in the transaction may
+ * be stale by the time it returns. It fences only exclusive locks, because the holders of a shared lock or a semaphore
+ * are all valid at once, whatever their tokens.
  *
- * At REPEATABLE READ and SERIALIZABLE a transaction that had to wait fails with SQLSTATE 40001, and has to be repeated
- * from its start, as any other at these levels. Another role than the one that installs it needs
+ * At REPEATABLE READ and SERIALIZABLE, a transaction that had to wait fails with SQLSTATE 40001 and must be retried
+ * from the start, as is usual at these levels. Roles other than the one that installed the fence need
  * `GRANT SELECT, INSERT, UPDATE ON holdfast_fences`.
  *
  * @example
@@ -50,7 +50,7 @@ export const postgresqlStaleToken = "HF001"
 export const postgresqlFence = `\
 DO $install$
 BEGIN
--- One at a time: PostgreSQL fails if two sessions create or replace the same thing at once.
+-- Serialize installations: PostgreSQL fails if two sessions create or replace the same object at once.
 PERFORM pg_advisory_xact_lock(hashtext('holdfast_fences'));
 
 CREATE TABLE IF NOT EXISTS holdfast_fences (
@@ -73,7 +73,8 @@ BEGIN
   IF NOT FOUND THEN
     SELECT token INTO highest FROM holdfast_fences WHERE resource = fenced_resource;
     RAISE EXCEPTION 'token % of % is out of date: % has been seen', fencing_token, fenced_resource, highest
-      USING ERRCODE = '${postgresqlStaleToken}', HINT = 'The lock was lost. Give up, or acquire it anew.';
+      USING ERRCODE = '${postgresqlStaleToken}',
+        HINT = 'The lock was lost, or the cluster was re-created and its tokens have restarted.';
   END IF;
 END
 $$;

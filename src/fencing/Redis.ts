@@ -1,10 +1,9 @@
 /**
- * Lets Redis refuse a client that has lost the lock: a script checks the token and runs a command in one step, so no
- * other command can come between the two.
+ * Fencing for Redis: a script that checks the token and runs a command atomically.
  */
 
 /**
- * The beginning of a refusal's error message.
+ * The prefix of the error message with which the script rejects a stale token.
  *
  * @example
  * ```ts
@@ -17,8 +16,8 @@
 export const redisStaleToken = "STALETOKEN"
 
 /**
- * The Lua script. `KEYS[1]` is where the highest token is kept, further keys are those that the command uses; `ARGV[1]`
- * is the token, and the rest of `ARGV` is the command, whose reply is the reply of the script:
+ * The Lua script. `KEYS[1]` stores the highest token, and the remaining keys are those that the command uses. `ARGV[1]`
+ * is the token, and the rest of `ARGV` is the command. The script returns the command's reply:
  *
  * ```sh
  * redis-cli EVAL "$SCRIPT" 2 '{report}:fence' '{report}' 33 SET '{report}' 'the new text'
@@ -26,15 +25,15 @@ export const redisStaleToken = "STALETOKEN"
  *
  * **Gotchas**
  *
- * The key of the token must not expire and not be evicted, and in a cluster it must share a slot with the other keys:
- * write the part they share in braces. A failover of Redis may forget the latest writes, tokens among them.
- * It fences exclusive locks; holders of a shared lock or of a semaphore are valid together.
+ * The token's key must never expire or be evicted. In Redis Cluster it must be in the same slot as the other keys, so
+ * use a hash tag. A Redis failover may lose the latest writes, including tokens. The script fences only exclusive
+ * locks, because the holders of a shared lock or a semaphore are all valid at once.
  *
  * @example
  * ```ts
  * import { redisFence } from "holdfast/fencing"
  *
- * // Of a client such as `redis` or `ioredis`.
+ * // Provided by a client such as `redis` or `ioredis`.
  * type Eval = (script: string, keys: ReadonlyArray<string>, args: ReadonlyArray<string>) => Promise<unknown>
  *
  * export const setFenced = (run: Eval, token: number, text: string) =>
@@ -48,8 +47,8 @@ if not token or token < 1 or token > 9007199254740991 or token % 1 ~= 0 then
 end
 local seen = tonumber(redis.call("GET", KEYS[1]) or "0")
 if token < seen then
-  local words = "${redisStaleToken} token %.0f is out of date: %.0f has been seen"
-  return redis.error_reply(string.format(words, token, seen))
+  local message = "${redisStaleToken} token %.0f is out of date: %.0f has been seen"
+  return redis.error_reply(string.format(message, token, seen))
 end
 redis.call("SET", KEYS[1], string.format("%.0f", token))
 if #ARGV == 1 then

@@ -1,13 +1,13 @@
 /**
- * Decides whether a request may pass with its lock token, and keeps it inside the fence until it is done. The
- * middlewares for node:http and for Effect share this; they differ only in how they read requests and send answers.
+ * Decides whether to admit a request based on its lock token, and keeps it inside the fence until it completes. The
+ * node:http and Effect middlewares share this logic, and differ only in how they read requests and send responses.
  */
 import { Duration, Effect, type Scope } from "effect"
 import { type Fence, makeFence } from "./Fence.ts"
-import { invalid, malformed, missing, parseLockToken, type Refusal, stale, unchecked, unnamed } from "./LockToken.ts"
+import { invalid, malformed, missing, parseLockToken, type Rejection, stale, unchecked, unnamed } from "./LockToken.ts"
 
 /**
- * Which requests need a token, and for which lock.
+ * Specifies which requests require a token, and for which lock.
  *
  * @example
  * ```ts
@@ -26,35 +26,35 @@ import { invalid, malformed, missing, parseLockToken, type Refusal, stale, unche
 export type LockTokenOptions<Request, Check, Route extends Array<unknown> = []> =
   & {
     /**
-     * The name of the lock that protects what this request changes. Make it from the parameters of the route and not
-     * from the URL: one resource has many URLs (`/a`, `/a?b`, `//a`, `/%61`), and each would have its own fence.
+     * Returns the name of the lock that protects the request's resource. Derive it from the route's parameters, not
+     * from the URL: one resource has many URLs (`/a`, `/a?b`, `//a`, `/%61`), and each would get its own fence.
      */
     readonly lock: (request: Request, ...route: Route) => string
-    /** The methods that need a token. Default: POST, PUT, PATCH and DELETE. */
+    /** The methods that require a token. Default: POST, PUT, PATCH and DELETE. */
     readonly methods?: ReadonlyArray<string>
-    /** How many milliseconds a request waits for unfinished requests of an earlier holder. Default: 30,000. */
+    /** How many milliseconds a request waits for a previous holder's requests to complete. Default: 30,000. */
     readonly waitMillisMax?: number
   }
   & ({
     /**
-     * One holder at a time: the highest token wins. The fence remembers tokens only while the process lives. If an
-     * earlier holder must not pass after a restart either, use `check` as well.
+     * One holder at a time: the highest token wins. The fence keeps tokens only in memory. To reject previous holders
+     * after a restart too, also set `check`.
      */
     readonly mode?: "exclusive"
     readonly check?: Check
-    /** A fence that this middleware shares with others in this process. Default: a fence of its own. */
+    /** A fence to share with other middlewares in this process. Default: a separate fence. */
     readonly fence?: Fence
   } | {
     /**
-     * Several holders at a time, of a shared lock or a semaphore. Their tokens have no order, so the lock service is
-     * asked.
+     * Several holders at a time, for a shared lock or a semaphore. Their tokens cannot be compared, so each is
+     * validated with `check`.
      */
     readonly mode: "shared"
     readonly check: Check
   })
 
 /**
- * Asks the lock service whether the token belongs to a present holder.
+ * Asks the lock service whether the token belongs to a current holder.
  *
  * @example
  * ```ts
@@ -73,41 +73,41 @@ export type LockTokenOptions<Request, Check, Route extends Array<unknown> = []> 
  */
 export type CheckEffect = (lock: string, token: number) => Effect.Effect<boolean, unknown>
 
-export interface Asked {
+export interface RequestInfo {
   readonly method: string
   readonly header: string | undefined
 }
 
-const changing: ReadonlyArray<string> = ["POST", "PUT", "PATCH", "DELETE"]
+const mutatingMethods: ReadonlyArray<string> = ["POST", "PUT", "PATCH", "DELETE"]
 
-/** Fails with the answer to send. An admitted request is inside the fence until the scope closes. */
+/** Fails with the response to send. An admitted request stays inside the fence until the scope closes. */
 export const makeAdmission = <Request, Route extends Array<unknown>>(
   options: LockTokenOptions<Request, unknown, Route>,
   check: CheckEffect | undefined,
-  look: (request: Request) => Asked
-): (request: Request, ...route: Route) => Effect.Effect<void, Refusal, Scope.Scope> => {
-  const { methods = changing, waitMillisMax = 30_000 } = options
-  if (options.mode === "shared" && check === undefined) throw new TypeError("mode \"shared\" needs a check")
+  inspect: (request: Request) => RequestInfo
+): (request: Request, ...route: Route) => Effect.Effect<void, Rejection, Scope.Scope> => {
+  const { methods = mutatingMethods, waitMillisMax = 30_000 } = options
+  if (options.mode === "shared" && check === undefined) throw new TypeError("mode \"shared\" requires the check option")
   const fence = options.mode === "shared" ? null : options.fence ?? makeFence()
   return Effect.fnUntraced(function*(request: Request, ...route: Route) {
-    const { header, method } = look(request)
+    const { header, method } = inspect(request)
     if (!methods.includes(method)) return
     if (header === undefined) return yield* Effect.fail(missing)
     const token = parseLockToken(header)
     if (token === null) return yield* Effect.fail(malformed)
     const lock: unknown = options.lock(request, ...route)
     if (typeof lock !== "string" || lock === "") return yield* Effect.fail(unnamed)
-    // The check comes first: a token that was never granted must not be remembered as the highest, because it would
-    // keep out valid ones.
-    if (check !== undefined) yield* ask(check, lock, token)
+    // The check comes first: a token that was never granted must not be recorded as the highest, because it would lock
+    // out valid tokens.
+    if (check !== undefined) yield* validate(check, lock, token)
     if (fence === null) return
     const [waited] = yield* Effect.timed(enter(fence, lock, token, waitMillisMax))
-    if (check !== undefined && Duration.toMillis(waited) >= outdatedMillis) yield* ask(check, lock, token)
+    if (check !== undefined && Duration.toMillis(waited) >= recheckMillis) yield* validate(check, lock, token)
   })
 }
 
-/** After so long a wait for an earlier holder the token may be out of date, so it is checked again. */
-const outdatedMillis = 100
+/** After waiting this long for a previous holder, the token may be stale and is checked again. */
+const recheckMillis = 100
 
 const enter = (fence: Fence, lock: string, token: number, waitMillisMax: number) =>
   fence.enter(lock, token).pipe(
@@ -115,13 +115,13 @@ const enter = (fence: Fence, lock: string, token: number, waitMillisMax: number)
     Effect.timeoutOrElse({ duration: waitMillisMax, orElse: () => Effect.fail(unfinished) })
   )
 
-const unfinished: Refusal = {
+const unfinished: Rejection = {
   status: 503,
-  title: "An earlier holder is not done",
-  detail: "Requests of an earlier holder of the lock are still in progress. Nothing was done."
+  title: "A previous holder is still active",
+  detail: "Requests from a previous holder of the lock are still in progress. Nothing was changed."
 }
 
-const ask = (check: CheckEffect, lock: string, token: number) =>
+const validate = (check: CheckEffect, lock: string, token: number) =>
   Effect.flatMap(
     Effect.mapError(check(lock, token), () => unchecked),
     (isValid) => isValid ? Effect.void : Effect.fail(invalid)

@@ -1,15 +1,15 @@
 /**
- * The fence of `Fence.ts` for programs without Effect, and for frameworks without a middleware here.
+ * A promise interface to `Fence`, for programs without Effect and for frameworks that have no middleware here.
  */
 import { Effect } from "effect"
 import type { Fence } from "./Fence.ts"
 
 /**
- * Runs `work` inside a fence. It is done when the returned promise has settled; work with a higher token begins after
- * that. If a higher token was used, this rejects with `StaleToken`, and `work` does not run.
+ * Runs `work` inside a fence. Work with a higher token starts only after the promise returned by `work` has settled. If
+ * a higher token has already been used, the call rejects with `StaleToken` and `work` does not run.
  *
- * It waits for unfinished work with a lower token until `signal` aborts. Once `work` has begun, the signal does not
- * abort it.
+ * The call waits for running work with a lower token until `signal` aborts. The signal has no effect once `work` has
+ * started.
  *
  * @example
  * ```ts
@@ -17,7 +17,7 @@ import type { Fence } from "./Fence.ts"
  *
  * const fence = makeFence()
  * const save = (token: number, text: string) =>
- *   withFence(fence, "report", token, async () => console.log(`saves ${text}`), { signal: AbortSignal.timeout(5_000) })
+ *   withFence(fence, "report", token, async () => console.log(`saving ${text}`), { signal: AbortSignal.timeout(5_000) })
  *
  * await save(34, "the new text")
  * await save(33, "the old text").catch((error: unknown) => {
@@ -32,7 +32,7 @@ export const withFence = <A>(
   token: number,
   work: () => A | PromiseLike<A>,
   { signal }: {
-    /** Ends the wait for work with a lower token. Default: no limit. */
+    /** Cancels the wait for work with a lower token. Default: no limit. */
     readonly signal?: AbortSignal
   } = {}
 ): Promise<A> =>

@@ -1,6 +1,6 @@
 /**
- * The locks that a test client holds, so that a test can take one away at any moment: the cluster ends the session,
- * and the client learns of it at once.
+ * Tracks the locks that a test client holds, so that a test can make it lose one at any moment: the cluster ends the
+ * session, and the client is notified immediately.
  */
 import { Effect, Scheduler } from "effect"
 import type { SessionId } from "../api/Fields.ts"
@@ -11,33 +11,33 @@ export class HeldLocks {
   readonly #endSession: (session: SessionId) => void
   readonly #locks = new Map<string, Set<HeldLock>>()
 
-  /** `endSession` ends a session in the cluster at once. */
+  /** `endSession` must end the session in the cluster synchronously. */
   constructor(endSession: (session: SessionId) => void) {
     this.#endSession = endSession
   }
 
-  /** The client, which reports each granted lock to this object. */
-  watching(client: Client["Service"]): Client["Service"] {
+  /** Wraps a client so that its grants are tracked. */
+  track(client: Client["Service"]): Client["Service"] {
     return {
       ...client,
       acquire: (request, restore) =>
-        Effect.tap(client.acquire(request, restore), (held) => Effect.sync(() => this.#note(held)))
+        Effect.tap(client.acquire(request, restore), (held) => Effect.sync(() => this.#add(held)))
     }
   }
 
-  #note(held: HeldLock): void {
+  #add(held: HeldLock): void {
     const locks = this.#locks.get(held.name) ?? new Set()
     this.#locks.set(held.name, locks.add(held))
   }
 
-  /** The present handles for a lock. */
+  /** Returns the handles that currently hold a lock. */
   of(name: string): ReadonlyArray<HeldLock> {
     const locks = this.#locks.get(name) ?? new Set()
     for (const held of locks) if (held.loss !== null) locks.delete(held)
     return [...locks]
   }
 
-  /** The client loses the lock before the cluster can grant it to another client. Returns whether it held the lock. */
+  /** Returns whether the client held the lock. The client sees the loss before the cluster can grant the lock again. */
   lose(name: string): boolean {
     const held = this.of(name)
     for (const { grant: { session } } of held) {
@@ -49,8 +49,8 @@ export class HeldLocks {
   }
 
   /**
-   * Runs an effect, and loses the lock at the n-th await under it: the n-th time that one of the effect's fibers
-   * begins, or continues after a wait.
+   * Runs an effect and loses the lock at the `nth` await under it: the `nth` time that one of the effect's fibers
+   * starts or resumes.
    */
   losingAtAwait<A, E, R>(name: string, nth: number, effect: Effect.Effect<A, E, R>) {
     return Effect.gen({ self: this }, function*() {

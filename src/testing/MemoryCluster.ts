@@ -1,6 +1,6 @@
 /**
- * What both faces of a cluster for tests are made of: a node in memory, the guard and the conversations of a real one,
- * and for each client an engine over a wire that the test can cut.
+ * The shared core of the Effect and promise test clusters: an in-memory node, the real guard and client streams, and
+ * for each client an engine over a connection that the test controls.
  */
 import { Clock, Context, Effect, Layer, References } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -12,6 +12,7 @@ import type { EngineOptions } from "../client/ClientOptions.ts"
 import { Client } from "../client/engine/Client.ts"
 import { LeaseClock, MachineUptime } from "../client/LeaseClock.ts"
 import { ClientTransport } from "../client/transport/ClientTransport.ts"
+import type { EventLog, Position } from "../node/EventLog.ts"
 import { ClusterKeys } from "../node/keys/ClusterKeys.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { Guard } from "../server/access/Guard.ts"
@@ -29,31 +30,30 @@ import * as MemoryNode from "./MemoryNode.ts"
 import { ProcessPause } from "./ProcessPause.ts"
 import { makeTransport, TestConnection } from "./TestConnection.ts"
 import { TestKey } from "./TestKey.ts"
-import { until } from "./Until.ts"
 
-/** A client that is not started yet, and all by which a test can disturb it. */
-export interface Seat {
+/** A client that has not started yet, with the controls for injecting faults into it. */
+export interface ClientControls {
   readonly engine: Layer.Layer<Client, InvalidRequest>
-  readonly wire: TestConnection
-  readonly standstill: ProcessPause
+  readonly connection: TestConnection
+  readonly processPause: ProcessPause
   readonly held: HeldLocks
   readonly key: TestKey
 }
 
 export class MemoryCluster extends Context.Service<MemoryCluster, {
-  readonly seat: (options: EngineOptions) => Seat
+  readonly addClient: (options: EngineOptions) => ClientControls
   readonly get: (name: string) => Effect.Effect<LockView>
-  /** The same with those who wait. */
+  /** Like `get`, including the waiters. */
   readonly explain: (name: string) => Effect.Effect<Explanation>
-  /** The state of the lock as soon as it is so. The condition is asked again after each change in the cluster. */
-  readonly until: (name: string, isSo: (lock: Explanation) => boolean) => Effect.Effect<Explanation>
+  /** Waits until the lock's state satisfies the condition, which is checked again after every event. */
+  readonly until: (name: string, condition: (lock: Explanation) => boolean) => Effect.Effect<Explanation>
 }>()("testing/MemoryCluster") {
   static readonly layer: Layer.Layer<MemoryCluster> = Layer.suspend(() =>
     Layer.provide(Layer.effect(MemoryCluster, make), services)
   )
 }
 
-// In tests the ids of sessions need not be secret. They are the same in each run.
+// Session IDs need not be secret in tests, so they are deterministic.
 const countedBytes = () => {
   let drawn = 0
   return SecureRandom.make((size) => {
@@ -62,14 +62,14 @@ const countedBytes = () => {
   })
 }
 
-/** What clients get. Refusals are for their programs, and not for the log of a test. */
+/** Denials are returned to the program, and would only clutter the test's log. */
 const guardedLocks = Layer.effect(Locks, GuardedLocks.make).pipe(
   Layer.provide(Guard.layer),
   Layer.provide([ClusterKeys.layerNone, layerTraffic]),
   Layer.provide(Layer.succeed(References.MinimumLogLevel, "None"))
 )
 
-/** Watchers hear everything at once, even if a test never moves its clock. */
+/** Watchers receive events immediately, even if the test never advances its clock. */
 const unpacedEvents = Layer.provide(Events.layer, Layer.succeed(PaceMillis, 0))
 
 const services = Layer.mergeAll(Layer.provide(Conversations.layer, guardedLocks), unpacedEvents).pipe(
@@ -98,13 +98,33 @@ const services = Layer.mergeAll(Layer.provide(Conversations.layer, guardedLocks)
   Layer.provide(Layer.sync(SecureRandom.SecureRandom, countedBytes))
 )
 
+type EventSource = Pick<EventLog, "end" | "listen" | "read">
+
+/** Repeats `read` after each event until its result satisfies the condition. It needs no time to pass. */
+const until = <A>(events: EventSource, read: Effect.Effect<A>, condition: (value: A) => boolean): Effect.Effect<A> =>
+  Effect.suspend(() => {
+    const retry = Effect.andThen(eventAfter(events, events.end), until(events, read, condition))
+    return Effect.flatMap(read, (value) => condition(value) ? Effect.succeed(value) : retry)
+  })
+
+const eventAfter = (events: EventSource, position: Position): Effect.Effect<void> =>
+  Effect.callback((resume) => {
+    let unsubscribe: () => void = () => {}
+    const listen = () => {
+      if (events.read(position, 1).events.length > 0) resume(Effect.void)
+      else unsubscribe = events.listen(listen)
+    }
+    listen()
+    return Effect.sync(() => unsubscribe())
+  })
+
 const make = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const node = yield* RaftNode
   const locks = yield* Locks
   const conversations = yield* Conversations
   const events = yield* Events
-  /** A session may be older than the key of its client. */
+  /** The session may have been opened before the client got its key. */
   const endSessionOf = ({ account }: TestKey): ConstructorParameters<typeof HeldLocks>[0] => (id) => {
     for (const owner of [null, account]) {
       node.propose((request) => ({ _tag: "EndSession", request, session: hashOf(id, owner) }), 0, () => {})
@@ -115,25 +135,25 @@ const make = Effect.gen(function*() {
   return MemoryCluster.of({
     get: (name) => Effect.orDie(locks.get(name, "linearizable")),
     explain,
-    until: (name, isSo) => until(node.events, explain(name), isSo),
-    seat: (options) => {
-      const wire = new TestConnection()
-      const standstill = new ProcessPause(clock, wire)
+    until: (name, condition) => until(node.events, explain(name), condition),
+    addClient: (options) => {
+      const connection = new TestConnection()
+      const processPause = new ProcessPause(clock, connection)
       const key = new TestKey(`client${clients += 1}`, node)
       const held = new HeldLocks(endSessionOf(key))
-      const transport = makeTransport(wire, key.caller, conversations, events)
+      const transport = makeTransport(connection, key.caller, conversations, events)
       const watched = Effect.gen(function*() {
         const client = yield* Client
         // Runs before the client's own finalizer, whose remaining waits must not need the test clock.
-        yield* Effect.addFinalizer(() => Effect.andThen(client.drain, Effect.sync(() => standstill.end())))
-        return held.watching(client)
+        yield* Effect.addFinalizer(() => Effect.andThen(client.drain, Effect.sync(() => processPause.end())))
+        return held.track(client)
       })
       const engine = Layer.effect(Client, watched).pipe(
         Layer.provide(Client.layer(options)),
         Layer.provide([Layer.succeed(ClientTransport, transport), LeaseClock.layer]),
-        Layer.provide([Layer.succeed(MachineUptime, () => 0), Layer.succeed(Clock.Clock, standstill.clock)])
+        Layer.provide([Layer.succeed(MachineUptime, () => 0), Layer.succeed(Clock.Clock, processPause.clock)])
       )
-      return { engine, wire, standstill, held, key }
+      return { engine, connection, processPause, held, key }
     }
   })
 })

@@ -1,6 +1,6 @@
 /**
- * A node for tests that is a whole cluster by itself. It has the real lock table, and decides each request at once,
- * by the clock in the context. It has no elections and no operators, and forgets everything when its scope closes.
+ * A single-node cluster for tests. It uses the real lock table and applies each request immediately, using the clock in
+ * the context. It has no elections and no administration, and discards its state when its scope closes.
  */
 import { Clock, Effect, Latch, Layer, Stream } from "effect"
 import { AccessTable } from "../access/AccessTable.ts"
@@ -31,7 +31,7 @@ const make = Effect.gen(function*() {
 
   const apply = (commands: ReadonlyArray<LockCommand>, revoked?: ReadonlyArray<Revoked>): void => {
     const settled = table.apply(now(), commands, undefined, revoked)
-    tellAll(noticeListeners, table.takeToTell())
+    notifyAll(noticeListeners, table.takeToTell())
     events.add(++index, table.takeEvents())
     events.wake()
     settleAll(waiting, settled)
@@ -45,10 +45,10 @@ const make = Effect.gen(function*() {
     apply([table.addressed(command, access.isClosed)])
     return () => waiting.delete(command.request)
   }
-  const query: RaftNode["Service"]["queryStale"] = (asked) =>
+  const query: RaftNode["Service"]["queryStale"] = (query) =>
     Effect.sync(() => {
       apply([])
-      return LockQuery.answer(table, asked, table.time)
+      return LockQuery.answer(table, query, table.time)
     })
   yield* Effect.forkScoped(tick(applied, () => ({ left: (table.nextDeadline() ?? Infinity) - now(), apply })))
   return RaftNode.of({
@@ -72,7 +72,7 @@ const make = Effect.gen(function*() {
     ...accessOf(clock, access, table, (revoked) => apply([], revoked)),
     events,
     readSnapshot: () => Stream.unwrap(absent("snapshots")),
-    ...unasked
+    ...unsupported
   })
 })
 
@@ -105,8 +105,8 @@ const settleAll = (waiting: Map<string, (outcome: Outcome) => void>, settled: Re
   }
 }
 
-const tellAll = <A>(listeners: Iterable<(told: A) => void>, all: ReadonlyArray<A>): void => {
-  for (const one of all) for (const tell of listeners) tell(one)
+const notifyAll = <A>(listeners: Iterable<(value: A) => void>, all: ReadonlyArray<A>): void => {
+  for (const one of all) for (const listener of listeners) listener(one)
 }
 
 const listenTo = <Listener>(listeners: Set<Listener>, listener: Listener) => {
@@ -119,7 +119,7 @@ interface Due {
   readonly apply: (commands: ReadonlyArray<LockCommand>) => void
 }
 
-/** Ends claims and sessions at their deadlines. */
+/** Expires claims and sessions at their deadlines. */
 const tick = (applied: Latch.Latch, due: () => Due): Effect.Effect<never> =>
   Effect.forever(Effect.suspend(() => {
     applied.closeUnsafe()
@@ -128,9 +128,9 @@ const tick = (applied: Latch.Latch, due: () => Due): Effect.Effect<never> =>
     return Effect.raceFirst(Effect.andThen(time, Effect.sync(() => apply([]))), applied.await)
   }))
 
-const absent = (what: string) => Effect.die(new Error(`a cluster for tests has no ${what}`))
+const absent = (what: string) => Effect.die(new Error(`the in-memory cluster has no ${what}`))
 
-const unasked = {
+const unsupported = {
   handOver: Effect.void,
   join: Effect.never,
   status: absent("status"),

@@ -1,19 +1,18 @@
 /**
- * A process for tests that can be paused: its client's timers and messages stop, while time passes for everything
- * else.
+ * Simulates a paused process: its client's timers and messages stop while time passes for everything else.
  */
 import { Clock, Effect, Latch } from "effect"
 import type { TestConnection } from "./TestConnection.ts"
 
 export class ProcessPause {
-  /** The clock for everything in the process that runs by itself. */
+  /** The clock for the client's background fibers. */
   readonly clock: Clock.Clock
   readonly #running = Latch.makeUnsafe(true)
-  readonly #wire: TestConnection
+  readonly #connection: TestConnection
   #isOver = false
 
-  constructor(clock: Clock.Clock, wire: TestConnection) {
-    this.#wire = wire
+  constructor(clock: Clock.Clock, connection: TestConnection) {
+    this.#connection = connection
     this.clock = {
       currentTimeMillis: clock.currentTimeMillis,
       currentTimeMillisUnsafe: () => clock.currentTimeMillisUnsafe(),
@@ -26,26 +25,26 @@ export class ProcessPause {
     }
   }
 
-  /** From now on the process is not paused any more: after the end of a test no time passes. */
+  /** Makes later sleeps return without the clock advancing, because no time passes after a test has ended. */
   end(): void {
     this.#isOver = true
   }
 
-  /** Pauses the process while the effect `time` runs. The caller continues before anything else in the process. */
+  /** Pauses the process while `time` runs. The caller resumes before anything else in the process. */
   during<E, R>(time: Effect.Effect<void, E, R>): Effect.Effect<void, E, R> {
     const stop = Effect.sync(() => {
       this.#running.closeUnsafe()
-      this.#wire.sending.closeUnsafe()
-      this.#wire.holdAnswers()
+      this.#connection.sending.closeUnsafe()
+      this.#connection.holdResponses()
     })
-    const goOn = Effect.sync(() => {
+    const resume = Effect.sync(() => {
       this.#running.openUnsafe()
-      this.#wire.sending.openUnsafe()
-      this.#wire.tellAnswers()
+      this.#connection.sending.openUnsafe()
+      this.#connection.deliverResponses()
     })
-    return Effect.acquireUseRelease(stop, () => time, () => Effect.asVoid(Effect.forkDetach(goOn)))
+    return Effect.acquireUseRelease(stop, () => time, () => Effect.asVoid(Effect.forkDetach(resume)))
   }
 }
 
-/** Succeeds when everything that needs no time has run. */
+/** Succeeds once all work that needs no time has run. */
 const soon = Effect.asVoid(Effect.replicateEffect(Effect.yieldNow, 100, { discard: true }))

@@ -1,6 +1,6 @@
 /**
- * A client with a cluster in memory. A test can take its locks away, cut it off, lose its answers, and pause its
- * whole process: everything that can happen to a real client, at a moment of the test's choice.
+ * A client of an in-memory cluster, with fault injection. At a moment of its choice, a test can make the client lose a
+ * lock, a connection or a response, or pause its whole process.
  */
 import { Context, type Duration, Effect, type Exit, Fiber } from "effect"
 import type { LockClient } from "../client/LockClient.ts"
@@ -9,15 +9,15 @@ import type { ProcessPause } from "./ProcessPause.ts"
 import type { TestConnection } from "./TestConnection.ts"
 import type { TestKey } from "./TestKey.ts"
 
-/** How an effect ended, and whether its lock was lost before. */
-export interface Disturbed<A, E> {
+/** How an effect ended, and whether it lost its lock first. */
+export interface LossRun<A, E> {
   readonly exit: Exit.Exit<A, E>
-  /** False if the effect had fewer awaits under the lock. Then it ran undisturbed. */
+  /** False if the effect had fewer awaits under the lock, and so ran undisturbed. */
   readonly isLost: boolean
 }
 
 /**
- * A client with a cluster in memory. Its methods cause what can happen to a real client.
+ * A client of an in-memory cluster, with methods that inject the faults that a real client can encounter.
  *
  * @example
  * ```ts
@@ -41,41 +41,38 @@ export class TestClient extends Context.Service<TestClient, {
   /** The client for the program under test. */
   readonly locks: LockClient["Service"]
   /**
-   * Takes a lock away that this client holds: the cluster ends its session, and the client learns of it at once. Dies
-   * if the client does not hold the lock.
+   * Makes this client lose a lock: the cluster ends its session, and the client is notified immediately. Dies if the
+   * client does not hold the lock.
    */
   readonly lose: (name: string) => Effect.Effect<void>
   /**
-   * Runs an effect, and loses the lock at the `nth` await under it, counted from 1: when one of the effect's fibers
-   * begins, or continues after a wait. See `loseAtEveryAwait`.
+   * Runs an effect and loses the lock at the `nth` await under it, counting from 1. An await is each time that one of
+   * the effect's fibers starts or resumes. See `loseAtEveryAwait`.
    */
   readonly loseAtAwait: (
     name: string,
     nth: number
-  ) => <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<Disturbed<A, E>, never, R>
+  ) => <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<LossRun<A, E>, never, R>
   /**
-   * Pauses the whole process of this client, as a long garbage collection or a sleeping laptop does. Meanwhile it
-   * sends no renewal, gets no answer, and none of its timers fires. The caller continues before the client notices.
-   * The test moves the clock meanwhile.
+   * Pauses this client's whole process, like a long garbage collection or a system suspend. The client sends no
+   * renewals, receives no responses and fires no timers. The test must advance the clock during the pause. Afterward
+   * the caller resumes before the client's background work does.
    */
   readonly pause: (duration: Duration.Input) => Effect.Effect<void>
   /**
-   * From now on this client has an access key with exactly these rights, such as `acquire:jobs/*`. Without any right
-   * the key is not valid, as if it had been revoked. Until the first call the client may do everything.
+   * Gives this client an access key with exactly these permissions, such as `acquire:jobs/*`. With no permissions, the
+   * key behaves as if it had been revoked. Until the first call, the client has all permissions.
    */
   readonly allow: (...rights: ReadonlyArray<string>) => Effect.Effect<void>
-  /** Cuts the client off from all nodes, until `reconnect`. */
+  /** Disconnects the client from all nodes until `reconnect`. */
   readonly disconnect: Effect.Effect<void>
-  /** Lets the client reach the nodes again. */
+  /** Restores the client's connection. */
   readonly reconnect: Effect.Effect<void>
-  /**
-   * The cluster does what the client asks for next, but the answer is lost together with the connection; `count`
-   * times.
-   */
+  /** Drops the next `count` responses, each with its connection. The cluster still applies the requests. */
   readonly loseAnswers: (count: number) => Effect.Effect<void>
   /**
-   * Runs an acquire and interrupts it in the same turn in which the lock is granted, after the grant has arrived or
-   * before. Dies if the lock is not free.
+   * Runs an acquire and interrupts it in the same turn as the grant. `first` selects which of the two happens first.
+   * Dies if the lock is not free.
    */
   readonly raceGrantWithCancel: <A, E, R>(
     acquire: Effect.Effect<A, E, R>,
@@ -85,47 +82,47 @@ export class TestClient extends Context.Service<TestClient, {
 
 interface Parts {
   readonly locks: LockClient["Service"]
-  readonly wire: TestConnection
-  readonly standstill: ProcessPause
+  readonly connection: TestConnection
+  readonly processPause: ProcessPause
   readonly held: HeldLocks
   readonly key: TestKey
 }
 
-export const make = ({ held, key, locks, standstill, wire }: Parts): TestClient["Service"] => ({
+export const make = ({ held, key, locks, processPause, connection }: Parts): TestClient["Service"] => ({
   locks,
   lose: (name) =>
     Effect.suspend(() =>
       held.lose(name) ? Effect.void : Effect.die(new Error(`this client holds no lock ${JSON.stringify(name)}`))
     ),
   loseAtAwait: (name, nth) => (effect) => held.losingAtAwait(name, nth, effect),
-  pause: (duration) => standstill.during(Effect.sleep(duration)),
+  pause: (duration) => processPause.during(Effect.sleep(duration)),
   allow: (...rights) => key.allow(rights),
-  disconnect: Effect.sync(() => wire.cut()),
+  disconnect: Effect.sync(() => connection.cut()),
   reconnect: Effect.sync(() => {
-    wire.isCut = false
+    connection.isCut = false
   }),
   loseAnswers: (count) =>
     Effect.sync(() => {
-      wire.answersToLose = count
+      connection.responsesToDrop = count
     }),
-  raceGrantWithCancel: (acquire, first) => raceGrantWithCancel(wire, acquire, first)
+  raceGrantWithCancel: (acquire, first) => raceGrantWithCancel(connection, acquire, first)
 })
 
 const turnsMax = 1_000
 
 const raceGrantWithCancel = Effect.fnUntraced(function*<A, E, R>(
-  wire: TestConnection,
+  connection: TestConnection,
   acquire: Effect.Effect<A, E, R>,
   first: "grant" | "cancel"
 ) {
-  wire.holdGrants()
+  connection.holdGrants()
   const fiber = yield* Effect.forkChild(acquire, { startImmediately: true })
-  for (let turn = 0; !wire.hasGrant && fiber.pollUnsafe() === undefined; turn++) {
+  for (let turn = 0; !connection.hasGrant && fiber.pollUnsafe() === undefined; turn++) {
     if (turn === turnsMax) return yield* Effect.die(new Error("the lock was not granted: is it free?"))
     yield* Effect.yieldNow
   }
-  if (first === "grant") wire.tellAnswers()
+  if (first === "grant") connection.deliverResponses()
   fiber.interruptUnsafe()
-  wire.tellAnswers()
+  connection.deliverResponses()
   return yield* Fiber.await(fiber)
-}, (effect, wire) => Effect.ensuring(effect, Effect.sync(() => wire.tellAnswers())))
+}, (effect, connection) => Effect.ensuring(effect, Effect.sync(() => connection.deliverResponses())))

@@ -1,8 +1,8 @@
 /**
- * A cluster in memory for tests of programs that use locks. It has the real client and the real lock table, on the
- * test's clock and without a network, so a test decides exactly when a lock is lost.
+ * An in-memory cluster for testing programs that use locks. It runs the real client and the real lock table on the test
+ * clock and without a network, so a test controls exactly when a lock is lost.
  *
- * It answers each request at once. Time passes only when the test lets it.
+ * The cluster responds to every request immediately. Time passes only when the test advances the clock.
  */
 import { Context, Effect, Layer, type Scope } from "effect"
 import type { LockView } from "../api/Locks.ts"
@@ -13,9 +13,8 @@ import { MemoryCluster } from "./MemoryCluster.ts"
 import { make as makeTestClient, TestClient } from "./TestClient.ts"
 
 /**
- * A cluster in memory on the test's clock, with a `LockClient` for the program and a `TestClient` for the test.
- * Provide the clock after the cluster, as in this example: in one list with the clock, the cluster would use the real
- * one.
+ * An in-memory cluster on the test clock, with a `LockClient` for the program and a `TestClient` for the test. Provide
+ * the clock after the cluster, as in this example. If both are in one list, the cluster uses the real clock.
  *
  * @example
  * ```ts
@@ -28,8 +27,8 @@ import { make as makeTestClient, TestClient } from "./TestClient.ts"
  *   const { client, look } = yield* TestCluster
  *   const { locks: others } = yield* client({ label: "another process" })
  *   yield* others.acquire("report")
- *   const refusal = yield* Effect.flip((yield* LockClient).tryAcquire("report"))
- *   console.log(refusal._tag, (yield* look("report")).holders.map(({ label }) => label))
+ *   const error = yield* Effect.flip((yield* LockClient).tryAcquire("report"))
+ *   console.log(error._tag, (yield* look("report")).holders.map(({ label }) => label))
  * })
  * await Effect.runPromise(
  *   program.pipe(Effect.scoped, Effect.provide(TestCluster.layer()), Effect.provide(TestClock.layer()))
@@ -37,12 +36,12 @@ import { make as makeTestClient, TestClient } from "./TestClient.ts"
  * ```
  */
 export class TestCluster extends Context.Service<TestCluster, {
-  /** Another client of the same cluster, in a process of its own. It closes with the scope. */
+  /** Creates a `TestClient` that acts as another process. Its `LockClient` is in `locks`. It closes with the scope. */
   readonly client: (options?: EngineOptions) => Effect.Effect<TestClient["Service"], InvalidRequest, Scope.Scope>
-  /** The present state of a lock, as the cluster knows it. */
+  /** Reads the current state of a lock directly from the cluster. */
   readonly look: (name: string) => Effect.Effect<LockView>
 }>()("holdfast/testing/TestCluster") {
-  /** A new cluster with one client: `LockClient` for the program, `TestClient` for the test. */
+  /** A new cluster with one client, provided as `LockClient` for the program and as `TestClient` for the test. */
   static readonly layer = (
     options: EngineOptions = {}
   ): Layer.Layer<TestCluster | TestClient | LockClient, InvalidRequest> =>
@@ -60,9 +59,9 @@ const make = Effect.gen(function*() {
   return TestCluster.of({
     look: cluster.get,
     client: Effect.fnUntraced(function*(options = {}) {
-      const seat = cluster.seat(options)
-      const context = yield* Layer.build(Layer.fresh(Layer.provide(fromEngine, seat.engine)))
-      return makeTestClient({ locks: Context.get(context, LockClient), ...seat })
+      const controls = cluster.addClient(options)
+      const context = yield* Layer.build(Layer.fresh(Layer.provide(fromEngine, controls.engine)))
+      return makeTestClient({ locks: Context.get(context, LockClient), ...controls })
     })
   })
 })

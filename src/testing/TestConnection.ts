@@ -1,6 +1,6 @@
 /**
- * The connection between a test client and its cluster: a link in memory that can be cut, delayed, and made to lose
- * answers. Delayed answers arrive later, in order. A lost answer is lost together with its link, as on a network.
+ * The in-memory connection between a test client and its cluster. A test can cut it, delay responses or drop them.
+ * Delayed responses arrive in order. As on a real network, a dropped response also ends its link.
  */
 import { Deferred, Effect, Latch, Stream } from "effect"
 import type * as Conversation from "../api/rpc/Conversation.ts"
@@ -12,63 +12,63 @@ import { type Events, eventsIn } from "../server/Events.ts"
 import type { Conversations } from "../server/rpc/Conversations.ts"
 
 type Outcomes = ReadonlyArray<Conversation.Outcome>
-type Hear = (outcomes: Outcomes) => void
+type OnOutcomes = (outcomes: Outcomes) => void
 
-const address = "a cluster in memory"
+const address = "the in-memory cluster"
 
 /** The connection of one client. */
 export class TestConnection {
-  /** Closed while nothing that the client sends may leave. */
+  /** Closed while the client's requests are held back. */
   readonly sending = Latch.makeUnsafe(true)
   isCut = false
-  /** How many of the next answers are lost. */
-  answersToLose = 0
+  /** How many of the next responses are dropped. */
+  responsesToDrop = 0
   #holds: ((outcomes: Outcomes) => boolean) | null = null
   readonly #held: Array<() => void> = []
   #hasGrant = false
   readonly #links = new Set<Deferred.Deferred<never, NoAnswer>>()
 
-  /** Whether a grant is delayed. */
+  /** Whether a grant is being delayed. */
   get hasGrant(): boolean {
     return this.#hasGrant
   }
 
-  /** Delays all answers from now on. */
-  holdAnswers(): void {
+  /** Delays all responses from now on. */
+  holdResponses(): void {
     this.#holds = () => true
   }
 
-  /** Delays grants from now on, and after the first one all other answers too. */
+  /** Delays the next grant and all responses after it. */
   holdGrants(): void {
     this.#holds = (outcomes) => this.#hasGrant || hasGrant(outcomes)
   }
 
-  /** Delivers all delayed answers in order before it returns. */
-  tellAnswers(): void {
+  /** Synchronously delivers all delayed responses, in order. */
+  deliverResponses(): void {
     this.#holds = null
     this.#hasGrant = false
-    for (const tell of this.#held.splice(0)) tell()
+    for (const deliver of this.#held.splice(0)) deliver()
   }
 
-  hear(link: Deferred.Deferred<never, NoAnswer>, outcomes: Outcomes, hear: Hear): void {
-    const isAnswer = outcomes.some(({ _tag }) => _tag !== "Leader" && _tag !== "Pong")
-    if (isAnswer && this.answersToLose > 0) {
-      this.answersToLose -= 1
-      return this.#end(link, "an answer was lost")
+  deliver(link: Deferred.Deferred<never, NoAnswer>, outcomes: Outcomes, onOutcomes: OnOutcomes): void {
+    const isResponse = outcomes.some(({ _tag }) => _tag !== "Leader" && _tag !== "Pong")
+    if (isResponse && this.responsesToDrop > 0) {
+      this.responsesToDrop -= 1
+      return this.#end(link, "a response was lost")
     }
-    const tell = () => {
-      if (this.#links.has(link)) hear(outcomes)
+    const deliver = () => {
+      if (this.#links.has(link)) onOutcomes(outcomes)
     }
-    if (this.#holds?.(outcomes) !== true) return tell()
+    if (this.#holds?.(outcomes) !== true) return deliver()
     this.#hasGrant ||= hasGrant(outcomes)
-    this.#held.push(tell)
+    this.#held.push(deliver)
     return undefined
   }
 
   /** Ends all links. */
   cut(): void {
     this.isCut = true
-    for (const link of this.#links) this.#end(link, "cut off")
+    for (const link of this.#links) this.#end(link, "disconnected")
   }
 
   opened(): Deferred.Deferred<never, NoAnswer> {
@@ -90,7 +90,7 @@ export class TestConnection {
 const hasGrant = (outcomes: Outcomes): boolean => outcomes.some(({ _tag }) => _tag === "Granted")
 
 export const makeTransport = (
-  wire: TestConnection,
+  connection: TestConnection,
   caller: Caller,
   conversations: Conversations["Service"],
   events: Events["Service"]
@@ -101,18 +101,19 @@ export const makeTransport = (
     Stream.unwrap(
       events.watch({ prefix }).pipe(Effect.orDie, Effect.map(eventsIn), Effect.provideService(CurrentCaller, caller))
     ),
-  connect: Effect.fnUntraced(function*(_, hear) {
-    if (wire.isCut) return yield* new NoAnswer({ address, why: "cut off" })
-    const link = wire.opened()
-    yield* Effect.addFinalizer(() => Effect.sync(() => wire.closed(link)))
+  connect: Effect.fnUntraced(function*(_, onOutcomes) {
+    if (connection.isCut) return yield* new NoAnswer({ address, why: "disconnected" })
+    const link = connection.opened()
+    yield* Effect.addFinalizer(() => Effect.sync(() => connection.closed(link)))
     const operate = yield* conversations.open({
       caller,
-      tell: (outcomes) => wire.hear(link, Packed.outcomes.decode(outcomes), hear),
+      tell: (outcomes) => connection.deliver(link, Packed.outcomes.decode(outcomes), onOutcomes),
       ended: () => {}
     })
     return {
       address,
-      send: (groups) => Effect.andThen(wire.sending.await, Effect.sync(() => operate(Packed.batch.encode(groups)))),
+      send: (groups) =>
+        Effect.andThen(connection.sending.await, Effect.sync(() => operate(Packed.batch.encode(groups)))),
       ended: Deferred.await(link)
     }
   })

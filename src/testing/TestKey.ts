@@ -1,6 +1,6 @@
 /**
- * The access key of a client in tests. The client has none until a test gives it rights; then the guard of a real node
- * judges each of its operations.
+ * The access key of a test client. The client has no key until a test sets its permissions. From then on the real guard
+ * authorizes each of its operations.
  */
 import { Effect, Result } from "effect"
 import type { AccessCommand } from "../access/AccessCommand.ts"
@@ -9,9 +9,9 @@ import type { RaftNode } from "../node/RaftNode.ts"
 import type { Caller } from "../server/access/Caller.ts"
 
 export class TestKey {
-  /** The account of the client, which exists from its first rights on. */
+  /** The client's account, which is created when it first gets permissions. */
   readonly account: string
-  /** What the guard knows of the client, now and later. */
+  /** The client's identity for the guard. It reflects later changes of the key. */
   readonly caller: Caller
   readonly #node: Pick<RaftNode["Service"], "access" | "changeAccess">
   #hash: string | null = null
@@ -30,7 +30,7 @@ export class TestKey {
     }
   }
 
-  /** Without any right, the key is not valid. */
+  /** An empty list of permissions makes the key invalid. */
   allow(may: ReadonlyArray<string>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       for (const right of may) {
@@ -40,11 +40,11 @@ export class TestKey {
       const { account } = this
       this.#hash = may.length === 0 ? `no key of ${account}` : account
       if (may.length === 0) return
-      const asked = { account, may, by: "test", from: "" }
+      const fields = { account, may, by: "test", from: "" }
       const change = (request: string): AccessCommand =>
         this.#node.access().account(account) === undefined
-          ? { _tag: "MakeKey", ...asked, request, hash: account, endsAt: null }
-          : { _tag: "SetRights", ...asked, request }
+          ? { _tag: "MakeKey", ...fields, request, hash: account, endsAt: null }
+          : { _tag: "SetRights", ...fields, request }
       yield* Effect.orDie(this.#node.changeAccess(change))
     })
   }

@@ -1,6 +1,5 @@
 /**
- * Runs programs under the test's clock: until they are done, or once for each moment at which they can lose their
- * lock.
+ * Runs programs on the test clock: to completion, or once for each point at which they can lose their lock.
  */
 import { Effect, type Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
@@ -12,7 +11,8 @@ const stepMillis = 50
 const playMillisMax = 24 * 60 * 60 * 1_000
 
 /**
- * Runs an effect and lets time pass in short steps until it is done. Dies after a day.
+ * Runs an effect and advances the test clock in small steps until the effect completes. Dies after one day of test
+ * time.
  *
  * @example
  * ```ts
@@ -30,7 +30,7 @@ const playMillisMax = 24 * 60 * 60 * 1_000
 export const play = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, R>) {
   const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
   for (let millis = 0; fiber.pollUnsafe() === undefined; millis += stepMillis) {
-    if (millis > playMillisMax) return yield* Effect.die(new Error("it was not done within a day of the test's clock"))
+    if (millis > playMillisMax) return yield* Effect.die(new Error("the effect did not end in one day of test time"))
     yield* TestClock.adjust(stepMillis)
   }
   return yield* Fiber.join(fiber)
@@ -39,9 +39,9 @@ export const play = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A
 const runsMax = 1_000
 
 /**
- * Runs a program again and again, each time with a new cluster. In the first run its lock is lost at the first await,
- * in the second run at the second, and so on, until a run ends earlier. Returns how each run ended; the last one was
- * undisturbed. Put what must always hold into the program itself. Dies after a thousand runs.
+ * Runs a program repeatedly, each time with a new cluster. The first run loses the lock at its first await, the second
+ * run at its second, and so on, until a run completes without losing the lock. Returns the exit of each run; the last
+ * one is the undisturbed run. Put your assertions in the program itself. Dies after 1,000 runs.
  *
  * @example
  * ```ts

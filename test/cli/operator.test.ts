@@ -166,7 +166,7 @@ describe("Without a cluster", () => {
       assert.deepStrictEqual(ran, {
         code: 69,
         stdout: "",
-        stderr: "no node answers at 127.0.0.1:1 (connection refused), localhost:2 (connection refused)"
+        stderr: "no node is reachable at 127.0.0.1:1 (connection refused), localhost:2 (connection refused)"
       })
     }))
 })

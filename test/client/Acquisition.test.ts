@@ -1,6 +1,6 @@
 /**
- * An acquire whose answers come late, twice, or never: what is held is held in the cluster too, and what is given up
- * takes nothing along that others hold.
+ * Acquires whose responses are late, duplicated or lost. A lock that the client reports as held is held in the cluster,
+ * and canceling an acquire never affects another caller's lock.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -9,7 +9,7 @@ import { callWithoutSession } from "../../src/client/engine/Client.ts"
 import { makeByHand } from "./ByHand.ts"
 
 describe("An acquire", () => {
-  it("that found no leader at first and then waits in the queue learns from the node that its time is over", () => {
+  it("fails with the node's WaitTimeout, not an earlier NoLeader, once it has joined the queue", () => {
     const client = makeByHand()
     client.acquire("a")
     client.settle()
@@ -26,7 +26,7 @@ describe("An acquire", () => {
     assert.strictEqual(waiting.refusal, "WaitTimeout")
   })
 
-  it("whose grant ended before it was heard of is made anew, and its session lives", () => {
+  it("is retried in the same session if its grant ended before the response arrived", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
@@ -42,7 +42,7 @@ describe("An acquire", () => {
     assert.deepStrictEqual(client.holders("b"), [asked.lock!.token])
   })
 
-  it("that asks once more what is left of its hold is over a little after its wait, and then holds nothing", () => {
+  it("times out shortly after its wait and holds nothing if the maxHold confirmation gets no response", () => {
     const client = makeByHand()
     const first = client.acquire("a")
     client.settle()
@@ -52,8 +52,8 @@ describe("An acquire", () => {
     first.lock!.release(() => {})
     client.take().forEach(client.perform)
     client.hear()
-    const [question] = client.take()
-    assert.strictEqual(question?.operation._tag, "Acquire")
+    const [request] = client.take()
+    assert.strictEqual(request?.operation._tag, "Acquire")
     for (let waited = 0; waited < 1500; waited += 50) {
       client.pass(50)
       client.dispatcher.tick()
@@ -63,7 +63,7 @@ describe("An acquire", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("is taken back in the moment in which it asks once more, and holds nothing", () => {
+  it("holds nothing if it is canceled while confirming its maxHold", () => {
     const client = makeByHand()
     const first = client.acquire("a")
     client.settle()
@@ -79,15 +79,15 @@ describe("An acquire", () => {
   })
 })
 
-describe("A client that waits for as much as a node takes of it", () => {
-  it("asks for no more, says so at once, and goes on when it waits for less", () => {
+describe("A client at the limit of pending calls", () => {
+  it("rejects new calls with Overloaded, and recovers when the pending calls end", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
-    const question = { session: null, deadline: Infinity, isBlocking: true, settle: () => {} }
+    const request = { session: null, deadline: Infinity, isBlocking: true, settle: () => {} }
     const calls = Array.from(
       { length: 130_000 },
-      () => client.dispatcher.submit({ ...question, operation: (id) => ({ _tag: "Ping", id }) })
+      () => client.dispatcher.submit({ ...request, operation: (id) => ({ _tag: "Ping", id }) })
     )
     assert.strictEqual(client.acquire("b").refusal, "Overloaded")
     assert.strictEqual(client.acquire("b", { waitMillis: null }).refusal, "Overloaded")
@@ -101,7 +101,7 @@ describe("A client that waits for as much as a node takes of it", () => {
 })
 
 describe("A lock with a maxHold", () => {
-  it("is lost in time also for a caller that shares the grant but did not ask for the limit", () => {
+  it("expires in time for a caller that shares the grant but did not set maxHold", () => {
     const client = makeByHand()
     client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
@@ -114,33 +114,33 @@ describe("A lock with a maxHold", () => {
   })
 })
 
-describe("What becomes of a grant with time", () => {
-  const hearOf = (options: { readonly params?: { readonly maxHoldMs: number } }, otherwise: number) => {
+describe("The expiry of a lock", () => {
+  const observeLoss = (options: { readonly params?: { readonly maxHoldMs: number } }, millis: number) => {
     const client = makeByHand()
     const asked = client.acquire("a", options)
     client.settle()
-    const told: Array<string> = []
-    asked.lock!.onLost(({ reason }) => told.push(reason))
-    client.pass(otherwise)
+    const reasons: Array<string> = []
+    asked.lock!.onLost(({ reason }) => reasons.push(reason))
+    client.pass(millis)
     client.wake()
-    return { client, told }
+    return { client, reasons }
   }
 
-  it("is reported also when its timer fires a moment too early", () => {
-    const { client, told } = hearOf({ params: { maxHoldMs: 2000 } }, 1799.5)
-    assert.deepStrictEqual(told, [])
+  it("is reported even if its timer fires slightly early", () => {
+    const { client, reasons } = observeLoss({ params: { maxHoldMs: 2000 } }, 1799.5)
+    assert.deepStrictEqual(reasons, [])
     client.pass(0.5)
     client.wake()
-    assert.deepStrictEqual(told, ["max-hold"])
-    const other = hearOf({}, 13_499.5)
+    assert.deepStrictEqual(reasons, ["max-hold"])
+    const other = observeLoss({}, 13_499.5)
     other.client.pass(0.5)
     other.client.wake()
-    assert.deepStrictEqual(other.told, ["expired"])
+    assert.deepStrictEqual(other.reasons, ["expired"])
   })
 })
 
-describe("A grant of which too little is left", () => {
-  it("is given back, and its owner gets another one", () => {
+describe("A grant whose maxHold is almost over", () => {
+  it("is released, and its owner gets a new grant", () => {
     const client = makeByHand()
     const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
@@ -154,8 +154,8 @@ describe("A grant of which too little is left", () => {
   })
 })
 
-describe("The handles of one owner", () => {
-  it("are all lost when one of them gives the grant back, and say so to who did not", () => {
+describe("Acquires with the same owner", () => {
+  it("all lose the lock when one releases it, and the others are notified", () => {
     const client = makeByHand()
     const [one, two] = [client.acquire("a", { owner: "me" }), client.acquire("a", { owner: "me" })]
     client.settle()
@@ -175,15 +175,15 @@ describe("The handles of one owner", () => {
     assert.strictEqual(again.lock?.state, "held")
   })
 
-  it("keep the grant when an acquire that was to share it is taken back, wherever its answer is", () => {
-    for (const answer of ["lost", "late", "heard"]) {
+  it("keep the grant when one of them is canceled, whether its response is lost, late or delivered", () => {
+    for (const answer of ["lost", "late", "delivered"]) {
       const client = makeByHand()
       const first = client.acquire("a", { owner: "me" })
       client.settle()
       const second = client.acquire("a", { owner: "me" })
       client.take().forEach(client.perform)
       if (answer === "lost") client.lose()
-      if (answer === "heard") {
+      if (answer === "delivered") {
         client.hear()
         second.lock!.discard()
       } else second.acquisition.cancel()
@@ -193,7 +193,7 @@ describe("The handles of one owner", () => {
     }
   })
 
-  it("never have the grant of an acquire that was withdrawn while the cluster had no leader", () => {
+  it("do not reuse the grant of an acquire that was withdrawn while the cluster had no leader", () => {
     const client = makeByHand()
     const other = client.acquire("a")
     client.settle()
@@ -210,7 +210,7 @@ describe("The handles of one owner", () => {
     assert.deepStrictEqual(client.holders("a"), [second.lock!.token])
   })
 
-  it("never have a grant whose release waits for a leader", () => {
+  it("do not reuse a grant whose release is waiting for a leader", () => {
     const client = makeByHand()
     const first = client.acquire("a", { owner: "me" })
     client.settle()
@@ -222,7 +222,7 @@ describe("The handles of one owner", () => {
     assert.deepStrictEqual(client.holders("a"), [second.lock!.token])
   })
 
-  it("wait in one place of the queue, which stays when one of them gives up", () => {
+  it("share one queue position, which remains when one of them is canceled", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
@@ -239,7 +239,7 @@ describe("The handles of one owner", () => {
     assert.deepStrictEqual([two.lock?.state, behind.lock], ["held", null])
   })
 
-  it("wait in one place of the queue for as long as the most patient of them, whichever came first", () => {
+  it("keep their queue position until the longest wait ends, in either order", () => {
     for (const [first, second] of [[3000, 60_000], [60_000, 3000]] as const) {
       const client = makeByHand()
       const held = client.acquire("a")
@@ -260,7 +260,7 @@ describe("The handles of one owner", () => {
     }
   })
 
-  it("leave the queue in time when the patient one has given up before", () => {
+  it("leave the queue at the shorter deadline if the longer wait is canceled", () => {
     const client = makeByHand()
     client.acquire("a")
     client.settle()
@@ -273,7 +273,7 @@ describe("The handles of one owner", () => {
     assert.deepStrictEqual([short.refusal, client.queueLength("a")], ["WaitTimeout", 0])
   })
 
-  it("are told how the lock is, when one waits already and another does not want to", () => {
+  it("fail with LockHeld if non-blocking, without removing a waiting one from the queue", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
@@ -287,7 +287,7 @@ describe("The handles of one owner", () => {
     assert.strictEqual(waiting.lock?.state, "held")
   })
 
-  it("do not affect an acquire without an owner, whatever their names are", () => {
+  it("never share a grant with an acquire that has no owner, whatever the owner is called", () => {
     const client = makeByHand()
     const first = client.acquire("a")
     client.settle()

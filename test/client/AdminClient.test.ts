@@ -1,6 +1,6 @@
 /**
- * Finds a node that answers among others that fail in different ways. If the answer to a change is lost, the outcome
- * is unknown.
+ * The admin client finds a working node among nodes that fail in different ways. If the response to a change is lost,
+ * the outcome is unknown.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
@@ -16,7 +16,7 @@ const at = (port: number) => ({ host: "127.0.0.1", port })
 const connect = (...ports: ReadonlyArray<number>) =>
   Effect.map(Layer.build(AdminClient.layer(ports.map(at))), (built) => Context.get(built, AdminClient))
 
-/** A port whose server behaves as the test says. */
+/** Starts a server with the given connection handler. */
 const listen = (onConnection: (socket: Socket) => void) =>
   Effect.acquireRelease(
     Effect.callback<{ readonly port: number; readonly close: () => void }>((resume) => {
@@ -39,8 +39,8 @@ const listen = (onConnection: (socket: Socket) => void) =>
 
 const refusing = Effect.map(Effect.scoped(listen(() => {})), ({ port }) => port)
 
-describe("A client", { concurrent: true }, () => {
-  it.live("takes the first node that answers", () =>
+describe("AdminClient", { concurrent: true }, () => {
+  it.live("uses the first node that responds", () =>
     Effect.gen(function*() {
       const dead = yield* refusing
       const port = yield* RpcTestServer.port
@@ -50,7 +50,7 @@ describe("A client", { concurrent: true }, () => {
       assert.strictEqual((yield* statusOf(at(port))).nodeId, "node1")
     }).pipe(Effect.provide(RpcTestServer.layer())))
 
-  it.live("says of each node why it does not answer", () =>
+  it.live("reports the reason for each unreachable node", () =>
     Effect.gen(function*() {
       const dead = yield* refusing
       const http = yield* HttpTestServer.port
@@ -60,23 +60,23 @@ describe("A client", { concurrent: true }, () => {
       assert.strictEqual(error._tag, "NoNodeAnswers")
       assert.strictEqual(
         error.message,
-        `no node answers at 127.0.0.1:${dead} (connection refused), ` +
+        `no node is reachable at 127.0.0.1:${dead} (connection refused), ` +
           `127.0.0.1:${http} (is not a Holdfast RPC port; the default RPC port is 7081), ` +
           `127.0.0.1:${closing} (ended the connection), ` +
           `127.0.0.1:${newer} (speaks version 2 of the client RPC, and this is version 1)`
       )
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("goes on to the next when one accepts and says nothing", () =>
+  it.live("tries the next node if one accepts the connection but never responds", () =>
     Effect.gen(function*() {
       const { port: mute } = yield* listen(() => {})
       const port = yield* RpcTestServer.port
       assert.strictEqual((yield* connect(mute, port)).address, `127.0.0.1:${port}`)
       const error = yield* Effect.flip(connect(mute))
-      assert.include(error.message, "(no answer within 3 s)")
+      assert.include(error.message, "(no response within 3 s)")
     }).pipe(Effect.provide(RpcTestServer.layer())))
 
-  it.live("knows a host that is none", () =>
+  it.live("reports an unknown host", () =>
     Effect.gen(function*() {
       const error = yield* Effect.flip(statusOf({ host: "no-such-host.invalid", port: 7081 }))
       assert.strictEqual(error.address, "no-such-host.invalid:7081")
@@ -84,8 +84,8 @@ describe("A client", { concurrent: true }, () => {
     }))
 })
 
-describe("A client whose node is lost", { concurrent: true }, () => {
-  /** A relay to a server, which hangs up when told. */
+describe("AdminClient, when its connection is lost,", { concurrent: true }, () => {
+  /** A relay to a server, which disconnects on demand. */
   const relayed = Effect.gen(function*() {
     const { createConnection } = yield* Effect.promise(() => import("node:net"))
     const port = yield* RpcTestServer.port
@@ -95,7 +95,7 @@ describe("A client whose node is lost", { concurrent: true }, () => {
     return { hangUp: Effect.sync(relay.close), admin: yield* connect(relay.port) }
   })
 
-  it.live("does not know what became of a change", () =>
+  it.live("fails a change with OutcomeUnknown", () =>
     Effect.gen(function*() {
       const { admin, hangUp } = yield* relayed
       const nodeId = NodeId.make("node4")
@@ -105,7 +105,7 @@ describe("A client whose node is lost", { concurrent: true }, () => {
       assert.include(error.message, "list the members before you ask again")
     }).pipe(Effect.provide(RpcTestServer.layer({ admin: { addMember: () => Effect.never } }))))
 
-  it.live("knows that a question has no answer, and that a snapshot is not whole", () =>
+  it.live("fails a read or a snapshot download with NodeLost", () =>
     Effect.gen(function*() {
       const { admin, hangUp } = yield* relayed
       const download = Effect.flip(Stream.runDrain(admin.downloadSnapshot))

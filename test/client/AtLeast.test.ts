@@ -1,5 +1,6 @@
 /**
- * `atLeast`: work that several hosts start runs once, because its lock stays taken after the work and the program.
+ * The minimum hold (`atLeast`): a job that several hosts start runs once, because its lock outlasts the work and the
+ * program.
  */
 import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
@@ -21,7 +22,7 @@ const errorOf = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then((value) => ({ value }), (error: unknown) => error)
 const holders = async () => (await cluster.look("report")).holders
 
-describe("A lock that is taken for at least an hour", () => {
+describe("A lock with a minimum hold of one hour", () => {
   beforeEach(async () => {
     vi.useFakeTimers()
     cluster = createTestCluster()
@@ -33,7 +34,7 @@ describe("A lock that is taken for at least an hour", () => {
     await cluster.close()
   })
 
-  it("stays taken for exactly that from its grant, when the work and its client have ended", async () => {
+  it("stays taken for exactly an hour from its grant, after the work and its client have ended", async () => {
     const work = host.withLock("report", nightly, () => new Promise((resolve) => setTimeout(resolve, 60_000, "done")))
     await cluster.until("report", ({ holders }) => holders.length === 1)
     assert.instanceOf(await errorOf(late.withLock("report", nightly, () => "again")), LockHeld)
@@ -48,7 +49,7 @@ describe("A lock that is taken for at least an hour", () => {
     assert.strictEqual(await late.withLock("report", nightly, () => "the next night"), "the next night")
   })
 
-  it("stays taken if the work fails, unless the work has released it", async () => {
+  it("stays taken if the work fails, unless the work released it", async () => {
     const failing = () => Promise.reject(new Error("no paper"))
     assert.match(String(await errorOf(host.withLock("report", nightly, failing))), /no paper/)
     assert.strictEqual((await holders()).length, 1)
@@ -56,7 +57,7 @@ describe("A lock that is taken for at least an hour", () => {
     assert.strictEqual(await late.withLock("other", nightly, () => "tries again"), "tries again")
   })
 
-  it("is free when the work ends, if that takes longer", async () => {
+  it("is released when the work ends, if the work takes longer", async () => {
     const minute = { ...nightly, atLeast: "1 minute" } as const
     const work = host.withLock("report", minute, () => new Promise((resolve) => setTimeout(resolve, 60_001)))
     await cluster.until("report", ({ holders }) => holders.length === 1)
@@ -67,7 +68,7 @@ describe("A lock that is taken for at least an hour", () => {
     assert.deepStrictEqual(await holders(), [])
   })
 
-  it("is free after the TTL if the program dies during the work", async () => {
+  it("expires after the TTL if the program crashes during the work", async () => {
     const work = errorOf(
       host.withLock(
         "report",
@@ -82,12 +83,12 @@ describe("A lock that is taken for at least an hour", () => {
     assert.strictEqual(await late.withLock("report", nightly, () => "instead"), "instead")
   })
 
-  it("is free at once if the client is closed during the work", async () => {
+  it("is released immediately if the client is closed during the work", async () => {
     await errorOf(host.withLock("report", nightly, () => host.close()))
     assert.strictEqual(await late.withLock("report", nightly, () => "instead"), "instead")
   })
 
-  it("is free after the TTL if the cluster cannot be told to keep it, and the work was done all the same", async () => {
+  it("expires after the TTL, without failing the work, if the cluster is unreachable when the work ends", async () => {
     const work = host.withLock("report", nightly, () => {
       host.disconnect()
       return "done"
@@ -97,7 +98,7 @@ describe("A lock that is taken for at least an hour", () => {
     assert.strictEqual(await late.withLock("report", nightly, () => "once more"), "once more")
   })
 
-  it("is free if it was taken before the others were, and they were not granted", async () => {
+  it("is released if withLocks acquired it but not the remaining locks", async () => {
     await late.acquire("b")
     const options = { ...nightly, wait: "1 second" } as const
     const work = errorOf(host.withLocks(["a", "b"], options, () => "never"))
@@ -107,7 +108,7 @@ describe("A lock that is taken for at least an hour", () => {
   })
 
   it.each([["a permit of a semaphore", { permits: 2 }], ["a place among readers", { mode: "shared" }]] as const)(
-    "takes %s, and lets others beside it",
+    "keeps %s and admits other holders",
     async (_, how) => {
       const options = { ...nightly, ...how }
       await host.withLock("report", options, () => {})
@@ -117,14 +118,14 @@ describe("A lock that is taken for at least an hour", () => {
     }
   )
 
-  it("can be taken back, during the work and after it", async () => {
+  it("can be force-released during and after the work", async () => {
     await host.withLock("report", nightly, () => late.free("report", { within: "1 minute" }))
     await host.withLock("report", nightly, () => {})
     await late.free("report", { within: 0 })
     assert.strictEqual(await late.withLock("report", nightly, () => "now"), "now")
   })
 
-  it("is refused where it cannot be kept", async () => {
+  it("is rejected where a minimum hold cannot apply", async () => {
     const fieldOf = async (promise: Promise<unknown>) => {
       const error = await errorOf(promise)
       assert.instanceOf(error, InvalidRequest)
@@ -141,7 +142,7 @@ describe("A lock that is taken for at least an hour", () => {
 })
 
 describe("A node of release 0.1", () => {
-  it("is asked for no lock that it could not keep", () => {
+  it("is sent no acquire with a minimum hold", () => {
     const { acquire, dispatcher, hear, perform, take } = makeByHand()
     const asked = acquire("report", { atLeastMillis: hour })
     take().forEach(perform)
@@ -154,8 +155,8 @@ describe("A node of release 0.1", () => {
   })
 })
 
-describe("A lock that stays taken", () => {
-  it("does so though a late copy of an earlier renewal, with the TTL of the work, comes after its end", () => {
+describe("A minimum hold", () => {
+  it("is not shortened by a delayed duplicate of an earlier renewal", () => {
     const { acquire, hear, holders, pass, perform, settle, take } = makeByHand()
     const asked = acquire("report", { atLeastMillis: hour })
     const renewals = []
@@ -175,14 +176,14 @@ describe("A lock that stays taken", () => {
     assert.lengthOf(holders("report"), 0)
   })
 
-  it("has a session with the TTL of its work until then, however soon its client dies", () => {
+  it("leaves the session's TTL unchanged until the work ends, however early the client crashes", () => {
     const { acquire, hear, holders, pass, perform, take } = makeByHand()
     const asked = acquire("report", { atLeastMillis: hour })
     while (asked.lock === null) {
       const sent = take()
       for (const { group, operation } of sent) {
         if (operation._tag === "OpenSession") assert.strictEqual(operation.ttlMs, 15_000)
-        // It only asks whether the cluster could: a request that is done changes nothing.
+        // This is only the probe: a request whose sequence number is done changes nothing.
         if (operation._tag === "RenewSession") assert.isAtMost(operation.seq!, group.seqDone!)
       }
       sent.forEach(perform)
@@ -192,7 +193,7 @@ describe("A lock that stays taken", () => {
     assert.lengthOf(holders("report"), 0)
   })
 
-  it("is not ended by its client if that does not hear whether the cluster keeps it", () => {
+  it("is not ended by the client if the cluster's confirmation is lost", () => {
     const { acquire, dispatcher, holders, live, lose, pass, perform, settle, take } = makeByHand()
     const asked = acquire("report", { atLeastMillis: hour })
     settle()
@@ -210,8 +211,8 @@ describe("A lock that stays taken", () => {
   })
 })
 
-describe("With Effect", () => {
-  inCluster("it stays taken too", function*() {
+describe("The Effect client", () => {
+  inCluster("honors the minimum hold", function*() {
     const locks = yield* LockClient
     yield* locks.withLock("report", { atLeast: "1 hour" })(Effect.void)
     const { holders } = yield* (yield* OfEffect).look("report")

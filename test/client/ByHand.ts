@@ -1,6 +1,6 @@
 /**
- * The engine of a client, driven by hand, with the real lock table instead of a cluster. A test sees what is sent,
- * and decides whether and when it is carried out, refused, answered or lost.
+ * A client engine that a test drives step by step, with the real lock table in place of a cluster. The test sees each
+ * request, and decides whether and when it is applied, rejected, delivered or lost.
  */
 import { Clock, Effect, Queue, Redacted } from "effect"
 import { SessionId } from "../../src/api/Fields.ts"
@@ -20,7 +20,7 @@ import { makePerform } from "../../src/server/cluster/Performing.ts"
 import { hashOf } from "../../src/server/cluster/SessionIds.ts"
 import { outcomeOf } from "../../src/server/rpc/ClientStream.ts"
 
-/** One operation that has left the client. */
+/** An operation that the client has sent. */
 export interface Sent {
   readonly group: Group
   readonly operation: Operation
@@ -28,7 +28,7 @@ export interface Sent {
 
 type Propose = RaftNode["Service"]["propose"]
 
-/** Decides at once, by the time that a test lets pass. */
+/** A lock table that applies commands immediately, on the test's clock. */
 const makeTable = (now: () => number) => {
   const table = makeLockTable()
   const waiting = new Map<string, Parameters<Propose>[2]>()
@@ -51,8 +51,8 @@ const makeTable = (now: () => number) => {
 
 const free = { mode: null, permits: 1, holders: [], lockDelayLeftMs: 0, lastToken: null }
 
-/** Carries out the operations of a client as a node does. */
-const makeNode = (now: () => number, tell: (outcome: Outcome) => void) => {
+/** Applies a client's operations as a node would. */
+const makeNode = (now: () => number, respond: (outcome: Outcome) => void) => {
   const { propose, table, tick } = makeTable(now)
   const perform = makePerform({ propose } as unknown as RaftNode["Service"], new Draining(), () => {})
   let sessions = 0
@@ -61,7 +61,7 @@ const makeNode = (now: () => number, tell: (outcome: Outcome) => void) => {
     propose(
       (request) => ({ _tag: "OpenSession", request, session: hashOf(session, null), ttlMs: ttlMillis, label: "" }),
       0,
-      () => tell({ _tag: "SessionOpened", id, session })
+      () => respond({ _tag: "SessionOpened", id, session })
     )
   }
   return {
@@ -70,21 +70,21 @@ const makeNode = (now: () => number, tell: (outcome: Outcome) => void) => {
     perform: ({ group: { seqDone, session }, operation }: Sent): void => {
       switch (operation._tag) {
         case "Ping":
-          return tell({ _tag: "Pong", id: operation.id })
+          return respond({ _tag: "Pong", id: operation.id })
         case "OpenSession":
           return open(operation.id, operation.ttlMs)
         case "Look": {
           const { queueLength } = table.lock(LockName.make(operation.lock), now())
-          return tell({ _tag: "Seen", id: operation.id, lock: { ...free, name: operation.lock, queueLength } })
+          return respond({ _tag: "Seen", id: operation.id, lock: { ...free, name: operation.lock, queueLength } })
         }
         case "Check":
         case "Free":
-          throw new Error("nobody asks here")
+          throw new Error("this engine does not support Check or Free")
         default:
           perform(
             operation,
             { session: hashOf(session!, null), seqDone },
-            (answer) => tell(outcomeOf(operation, answer))
+            (answer) => respond(outcomeOf(operation, answer))
           )
           return undefined
       }
@@ -92,7 +92,7 @@ const makeNode = (now: () => number, tell: (outcome: Outcome) => void) => {
   }
 }
 
-/** What became of an acquire so far. */
+/** The state of an acquire so far. */
 export interface Asked {
   readonly acquisition: Acquisition
   lock: HeldLock | null
@@ -108,7 +108,7 @@ const requestOf = (name: string, options: Partial<AcquireRequest>): AcquireReque
   ...options
 })
 
-const ask = (dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest): Asked => {
+const startAcquire = (dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest): Asked => {
   const asked: { -readonly [Key in keyof Asked]: Asked[Key] } = {
     acquisition: undefined as never,
     lock: null,
@@ -121,7 +121,7 @@ const ask = (dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequ
   return asked
 }
 
-/** What sleeps in the client sleeps until the test wakes it, be it early or late by the clock. */
+/** A clock whose sleeps end only when the test wakes them, early or late. */
 const makeSleepers = () => {
   const wakers: Array<() => void> = []
   const sleep = Effect.callback<void>((resume) => void wakers.push(() => resume(Effect.void)))
@@ -135,27 +135,27 @@ const makeSleepers = () => {
   }
 }
 
-/** Ignores all requests to look for a leader or to send. */
-const deaf = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRejected() {} }
+/** Ignores the dispatcher's notifications. */
+const noCallbacks = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRejected() {} }
 
 export const makeByHand = () => {
   let now = 0
   const outbox = Effect.runSync(Queue.unbounded<Call>())
   const clock = { now: () => now, atLeast: () => now }
   const sleepers = makeSleepers()
-  const dispatcher = new Dispatcher({ ...deaf, clock, random: () => 0.5, outbox })
+  const dispatcher = new Dispatcher({ ...noCallbacks, clock, random: () => 0.5, outbox })
   const sessions = new SessionPool({ dispatcher, label: "", fork: sleepers.fork })
-  const told: Array<Outcome> = []
-  const node = makeNode(() => now, (outcome) => told.push(outcome))
+  const responses: Array<Outcome> = []
+  const node = makeNode(() => now, (outcome) => responses.push(outcome))
   const take = (): ReadonlyArray<Sent> => {
     if (Queue.sizeUnsafe(outbox) === 0) return []
     const batches = dispatcher.toBatches(Effect.runSync(Queue.takeAll(outbox)))
     return batches.flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
   }
-  const hear = () => dispatcher.receive(told.splice(0))
-  /** Everything is done and heard, and all that follows from it. */
+  const hear = () => dispatcher.receive(responses.splice(0))
+  /** Applies all requests and delivers all responses, until none are left. */
   const settle = () => {
-    for (let sent = take(); sent.length > 0 || told.length > 0; sent = take()) {
+    for (let sent = take(); sent.length > 0 || responses.length > 0; sent = take()) {
       sent.forEach(node.perform)
       hear()
     }
@@ -163,29 +163,29 @@ export const makeByHand = () => {
   dispatcher.connected()
   return {
     dispatcher,
-    /** Begins an acquire, which waits for ever unless it is said otherwise. */
+    /** Starts an acquire, which by default waits forever. */
     acquire: (name: string, options: Partial<AcquireRequest> = {}) =>
-      ask(dispatcher, sessions, requestOf(name, options)),
+      startAcquire(dispatcher, sessions, requestOf(name, options)),
     close: (done = () => {}) => {
       sessions.close()
       if (!sessions.cleanup.wait(done)) done()
     },
-    /** What the client sends now, in its order. */
+    /** Removes and returns the requests that the client is ready to send, in order. */
     take,
-    /** The cluster carries out what was sent. The client has no answer yet. */
+    /** Applies a request in the cluster without delivering its response. */
     perform: node.perform,
     hear,
-    /** What was done and not heard is never heard. */
-    lose: () => void (told.length = 0),
-    /** The node answers that it was not done. */
+    /** Drops all undelivered responses. */
+    lose: () => void (responses.length = 0),
+    /** Rejects a request without applying it. */
     refuse: ({ operation: { id } }: Sent, problem: Problem) => dispatcher.receive([{ _tag: "Failed", id, problem }]),
     settle,
-    /** Time passes, and nothing is sent or heard meanwhile. */
+    /** Advances time without exchanging any messages. */
     pass: (millis: number) => {
       now += millis
       node.tick()
     },
-    /** Time passes while the client and the cluster work. */
+    /** Advances time while the client and the cluster run normally. */
     live: (millis: number) => {
       for (const end = now + millis; now < end;) {
         now += 50
@@ -194,9 +194,9 @@ export const makeByHand = () => {
         settle()
       }
     },
-    /** Timers fire. */
+    /** Fires all pending timers. */
     wake: sleepers.wake,
-    /** Who holds a lock, by token. */
+    /** The tokens of a lock's holders. */
     holders: (name: string) => node.table.lock(LockName.make(name), now).holders.map(({ token }) => Number(token)),
     queueLength: (name: string) => node.table.lock(LockName.make(name), now).queueLength
   }

@@ -1,6 +1,6 @@
 /**
- * The client library against a cluster in one process: the real client and the real conversations of the nodes, with
- * links in memory that a test cuts, silences or makes refuse, and the test's clock.
+ * The client against an in-process cluster on the test clock: the real client and the nodes' real client streams, with
+ * in-memory links that a test can cut, silence or refuse.
  */
 import { type Cause, Clock, Context, Deferred, Effect, Layer, Queue, Stream } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
@@ -30,17 +30,17 @@ interface LinkState {
 
 export interface Faults {
   readonly links: Set<LinkState>
-  /** Nodes that take connections and batches, and say nothing. */
+  /** Nodes that accept connections and batches but never respond. */
   readonly silent: Set<NodeId>
-  /** Nodes whose answers are lost, although they do what they are asked. */
+  /** Nodes that apply requests but whose responses are lost. */
   readonly unheard: Set<NodeId>
   /** Addresses of nodes that cannot be reached. */
   readonly refusing: Set<NodeId>
-  /** Sessions that clients have spoken in, in the order of their first words. */
+  /** The sessions that clients have used, in order of first use. */
   readonly sessions: Set<SessionId>
   connections: number
   batches: number
-  /** How long the machine of the clients has slept, in milliseconds. */
+  /** How many milliseconds the clients' machine has been suspended. */
   asleepMillis: number
 }
 
@@ -96,7 +96,7 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
 const machineUptime = (faults: Faults) =>
   Effect.map(Clock.Clock, (clock) => () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + faults.asleepMillis)
 
-/** A cluster of three with a leader, and as many clients as a test makes. */
+/** A three-node cluster with a leader, and any number of clients. */
 export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings = {}) {
   const cluster = yield* makeCluster(3, undefined, settings)
   yield* cluster.elect
@@ -117,10 +117,10 @@ export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings 
     cluster,
     faults,
     endLinks,
-    /** Where the clients are connected to now. */
+    /** The nodes that clients are currently connected to. */
     linkedTo: () => [...faults.links].map(({ id }) => id),
     crash: (id: NodeId) => Effect.andThen(cluster.crash(id), endLinks(id)),
-    /** A client of its own, which lives as long as the scope. */
+    /** Creates a client that closes with the scope. */
     client: Effect.fnUntraced(function*(options: Omit<ClientOptions, "nodes"> = {}) {
       const layer = LockClient.layer(options).pipe(
         Layer.provide([Layer.succeed(ClientTransport, transport), LeaseClock.layer]),

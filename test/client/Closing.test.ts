@@ -1,6 +1,6 @@
 /**
  * A client that is closed while its program still uses it: requests fail with that reason, elected leaders stop, and
- * nothing is left in the cluster.
+ * nothing remains in the cluster.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope } from "effect"
@@ -10,13 +10,13 @@ import { inCluster } from "../testing/inCluster.ts"
 
 const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effect, { startImmediately: true })
 
-/** What it says of itself, at once: nothing more happens in time. */
+/** Returns the effect's error, which must arrive without the clock advancing. */
 const refusalOf = <A>(fiber: Fiber.Fiber<A, { readonly _tag: string; readonly message: string }>) =>
   Effect.map(Effect.flip(Fiber.join(fiber)), ({ _tag, message }) => [_tag, message])
 
-const closedWords = ["Unavailable", "the client has been closed"]
+const closedError = ["Unavailable", "the client has been closed"]
 
-/** A client whose scope a test closes, in a cluster that lives on. */
+/** A client that the test can close while the cluster keeps running. */
 const makeClient = Effect.gen(function*() {
   const { client, look } = yield* TestCluster
   const scope = yield* Scope.make()
@@ -29,8 +29,8 @@ const makeClient = Effect.gen(function*() {
   return { ...one, close, look }
 })
 
-describe("A client that is closed", () => {
-  inCluster("refuses whoever leads a further term", function*() {
+describe("A closed client", () => {
+  inCluster("fails `lead` instead of campaigning again", function*() {
     const { close, locks, look } = yield* makeClient
     let terms = 0
     const work = Effect.andThen(Effect.sync(() => void (terms += 1)), Effect.never)
@@ -38,12 +38,12 @@ describe("A client that is closed", () => {
     yield* TestClock.adjust(100)
     assert.strictEqual(terms, 1)
     yield* close
-    assert.deepStrictEqual(yield* refusalOf(leading), closedWords)
+    assert.deepStrictEqual(yield* refusalOf(leading), closedError)
     assert.strictEqual(terms, 1)
     assert.deepStrictEqual((yield* look("a")).holders, [])
   })
 
-  inCluster("refuses what it is asked from then on", function*() {
+  inCluster("rejects all further calls", function*() {
     const { close, locks, look } = yield* makeClient
     yield* close
     const asked = [
@@ -53,11 +53,11 @@ describe("A client that is closed", () => {
       yield* fork(locks.check("a", 1))
     ]
     const refusals = yield* Effect.forEach(asked, (fiber) => refusalOf(fiber as Fiber.Fiber<unknown, never>))
-    assert.deepStrictEqual(refusals, asked.map(() => closedWords))
+    assert.deepStrictEqual(refusals, asked.map(() => closedError))
     assert.deepStrictEqual((yield* look("a")).holders, [])
   })
 
-  inCluster("leaves nobody waiting whom no node has answered", function*() {
+  inCluster("fails the pending calls that no node has responded to", function*() {
     const { close, disconnect, locks } = yield* makeClient
     yield* disconnect
     const asked = [
@@ -68,10 +68,10 @@ describe("A client that is closed", () => {
     ]
     yield* close
     const refusals = yield* Effect.forEach(asked, (fiber) => refusalOf(fiber as Fiber.Fiber<unknown, never>))
-    assert.deepStrictEqual(refusals, asked.map(() => closedWords))
+    assert.deepStrictEqual(refusals, asked.map(() => closedError))
   })
 
-  inCluster("lets go of what was lost before, be it still in hand or about to be released", function*() {
+  inCluster("frees locks that were lost earlier, whether unreleased or being released", function*() {
     const { close, disconnect, locks } = yield* makeClient
     const [late, later] = [yield* Scope.make(), yield* Scope.make()]
     const over = yield* locks.acquire("a", { maxHold: "2 seconds" }).pipe(Scope.provide(late))

@@ -78,7 +78,10 @@ describe("a link to an incompatible server", () => {
       const later = Uint8Array.of(...preamble.subarray(0, 7), 9)
       assert.match(yield* failureWith((socket) => socket.write(later)), /speaks version 9 of the client RPC/)
       const garbage = Buffer.concat([preamble, framed(Buffer.from("garbage"))])
-      assert.strictEqual(yield* failureWith((socket) => socket.write(garbage)), "speaks no client RPC of this release")
+      assert.strictEqual(
+        yield* failureWith((socket) => socket.write(garbage)),
+        "does not support this release's RPC protocol"
+      )
       assert.strictEqual(yield* failureWith((socket) => socket.end(preamble)), "ended the connection")
     }))
 
@@ -120,6 +123,6 @@ describe("an idle link", () => {
       yield* TestClock.adjust("9999 millis")
       assert.isUndefined(ended.pollUnsafe())
       yield* TestClock.adjust("1 millis")
-      assert.deepStrictEqual(yield* Fiber.await(ended), Exit.succeed("went silent"))
+      assert.deepStrictEqual(yield* Fiber.await(ended), Exit.succeed("stopped responding"))
     }))
 })

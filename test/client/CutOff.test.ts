@@ -1,5 +1,5 @@
 /**
- * Replies that are cut off at any byte: the client asks again over another connection, and holds one grant.
+ * Responses that are truncated at any byte: the client retries over another connection and holds exactly one grant.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -7,7 +7,7 @@ import { type AddressInfo, connect, createServer } from "node:net"
 import { createClient } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 
-/** Stands before a node, and ends each connection when the node has said so many bytes on it. */
+/** A proxy that closes each connection after the node has sent a given number of bytes. */
 const proxyTo = (port: number, bytesOf: (connection: number) => number) =>
   Effect.acquireRelease(
     Effect.callback<{ readonly port: number; readonly connections: () => number; readonly end: () => void }>(
@@ -36,22 +36,25 @@ const proxyTo = (port: number, bytesOf: (connection: number) => number) =>
     ({ end }) => Effect.sync(end)
   )
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A reply that is cut off", (it) => {
-  for (const transport of ["rpc", "http"] as const) {
-    it.effect(`is asked for again over ${transport}, wherever it was cut`, () =>
-      Effect.gen(function*() {
-        const node = yield* RealNode.RealNode
-        const limits = transport === "rpc" ? [6, 16, 28, 40] : [20, 200, 400, 600]
-        const port = Number(node[transport].split(":")[1])
-        const proxy = yield* proxyTo(port, (connection) => limits[connection] ?? Infinity)
-        const address = `127.0.0.1:${proxy.port}`
-        yield* Effect.promise(async () => {
-          await using client = await createClient({ nodes: [transport === "rpc" ? address : `http://${address}`] })
-          const lock = await client.acquire(`cut/${transport}`)
-          const { holders, lastToken } = await client.get(`cut/${transport}`)
-          assert.deepStrictEqual([holders.length, lastToken], [1, lock.token])
-        })
-        assert.isAbove(proxy.connections(), 3)
-      }))
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(
+  "An acquire whose response is truncated",
+  (it) => {
+    for (const transport of ["rpc", "http"] as const) {
+      it.effect(`is retried over ${transport}, wherever the truncation occurs`, () =>
+        Effect.gen(function*() {
+          const node = yield* RealNode.RealNode
+          const limits = transport === "rpc" ? [6, 16, 28, 40] : [20, 200, 400, 600]
+          const port = Number(node[transport].split(":")[1])
+          const proxy = yield* proxyTo(port, (connection) => limits[connection] ?? Infinity)
+          const address = `127.0.0.1:${proxy.port}`
+          yield* Effect.promise(async () => {
+            await using client = await createClient({ nodes: [transport === "rpc" ? address : `http://${address}`] })
+            const lock = await client.acquire(`cut/${transport}`)
+            const { holders, lastToken } = await client.get(`cut/${transport}`)
+            assert.deepStrictEqual([holders.length, lastToken], [1, lock.token])
+          })
+          assert.isAbove(proxy.connections(), 3)
+        }))
+    }
   }
-})
+)

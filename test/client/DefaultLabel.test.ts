@@ -1,11 +1,11 @@
 /**
- * The default label of a holder is never too long, with any names of user and host.
+ * The default label fits within the size limit for any user and host names.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { labelOf } from "../../src/client/DefaultLabel.ts"
 
-describe("The label of a holder without a name", () => {
-  it("is short enough for a node, and well-formed", () => {
+describe("The default label", () => {
+  it("is well-formed and within a node's size limit", () => {
     assert.strictEqual(labelOf("ann", "web1"), "ann@web1")
     for (const character of ["a", "é", "語", "\u{1f512}"]) {
       const label = labelOf("ann", character.repeat(200))

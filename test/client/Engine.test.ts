@@ -1,5 +1,5 @@
 /**
- * A client and its node: when it is left, and how often another one is tried.
+ * When a client leaves an unresponsive node, and how often it reconnects.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
@@ -9,31 +9,31 @@ import { NoAnswer } from "../../src/client/ClientErrors.ts"
 import { Connector } from "../../src/client/engine/Connector.ts"
 import { makeByHand } from "./ByHand.ts"
 
-/** How long a client bears the silence of a node that owes it an answer, and how often it asks meanwhile. */
-const patience = (ttlMillis: number) => {
+/** Measures how long a client waits for a silent node, and how many pings it sends meanwhile. */
+const measureTimeout = (ttlMillis: number) => {
   const client = makeByHand()
   client.acquire("a", { ttlMillis })
   client.settle()
   client.acquire("a", { ttlMillis })
   client.take()
   let millis = 0
-  let questions = 0
+  let pings = 0
   for (let isLeft = false; !isLeft && millis < 10_000; millis += 50) {
     client.pass(50)
     isLeft = client.dispatcher.tick()
-    questions += client.take().filter(({ operation }) => operation._tag === "Ping").length
+    pings += client.take().filter(({ operation }) => operation._tag === "Ping").length
   }
-  return { millis, questions }
+  return { millis, pings }
 }
 
-describe("A node that is silent", () => {
-  it("is asked whether it is there, and left in time for a renewal with another", () => {
-    assert.deepStrictEqual(patience(15_000), { millis: 3050, questions: 2 })
-    assert.deepStrictEqual(patience(2000), { millis: 550, questions: 3 })
-    assert.deepStrictEqual(patience(1000), { millis: 300, questions: 2 })
+describe("A silent node", () => {
+  it("is pinged, and abandoned in time to renew through another node", () => {
+    assert.deepStrictEqual(measureTimeout(15_000), { millis: 3050, pings: 2 })
+    assert.deepStrictEqual(measureTimeout(2000), { millis: 550, pings: 3 })
+    assert.deepStrictEqual(measureTimeout(1000), { millis: 300, pings: 2 })
   })
 
-  it("because nothing was asked is not left when something is", () => {
+  it("is not abandoned for silence that preceded a call with a shorter TTL", () => {
     const client = makeByHand()
     client.acquire("a")
     client.acquire("b", { ttlMillis: 1000 })
@@ -50,8 +50,8 @@ describe("A node that is silent", () => {
   })
 })
 
-describe("A session that no node opens", () => {
-  it("is why an acquire in it is refused", () => {
+describe("A session that cannot be opened", () => {
+  it("fails its acquires with the problem that the node reported", () => {
     const unknown = new OutcomeUnknown({})
     for (const problem of [new NoLeader({}), new Overloaded({ detail: "Too many sessions." }), unknown]) {
       const client = makeByHand()
@@ -65,8 +65,8 @@ describe("A session that no node opens", () => {
   })
 })
 
-describe("A client without a node", () => {
-  it("keeps nothing to send, however long that lasts and however much is started and cancelled meanwhile", () => {
+describe("A disconnected client", () => {
+  it("keeps its outbox empty, however many acquires are started and canceled", () => {
     const client = makeByHand()
     const ttlMillis = 3_600_000
     const held = client.acquire("a", { ttlMillis })
@@ -86,15 +86,15 @@ describe("A client without a node", () => {
   })
 })
 
-describe("A node that ends each connection at once", () => {
-  it.effect("is tried again after ever longer pauses", () =>
+describe("A node that closes every connection immediately", () => {
+  it.effect("is retried with increasing backoff", () =>
     Effect.gen(function*() {
       let connections = 0
       const { dispatcher } = makeByHand()
       const transport = {
         nodes: ["n"],
         followsLeader: false,
-        watch: () => Effect.die("nobody watches here") as never,
+        watch: () => Effect.die("this transport does not support watch") as never,
         connect: (address: string) =>
           Effect.sync(() => {
             connections += 1

@@ -1,6 +1,6 @@
 /**
- * The client library while nodes die, fall silent or lose answers, while clocks jump, and while callers give up: what
- * it holds, it holds alone, and what it gives up leaves nothing behind.
+ * The client under node crashes, unresponsive nodes, lost responses, clock jumps and cancellations. Mutual exclusion
+ * holds, and canceled acquires leave nothing behind.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber, Logger, Scope } from "effect"
@@ -12,7 +12,7 @@ import { makeClientCluster } from "./ClientCluster.ts"
 
 type Client = LockClient["Service"]
 
-/** Time passes in steps that are short against every lease here. */
+/** Advances time in steps that are short compared with every lease here. */
 const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(10), millis / 10, { discard: true })
 
 const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effect, { startImmediately: true })
@@ -20,11 +20,11 @@ const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effec
 const tag = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.map(Effect.flip(effect), (error) => error._tag)
 
-/** Acquires and releases, and the fencing token that was had. */
+/** Acquires and releases a lock, and returns its fencing token. */
 const once = (client: Client, name: string) => Effect.scoped(Effect.flatMap(client.acquire(name), ({ token }) => token))
 
-describe("A client whose node", () => {
-  clusterTest("dies keeps its locks, and goes on with the next leader", function*() {
+describe("A client", () => {
+  clusterTest("keeps its locks and continues with the next leader when its node crashes", function*() {
     const { client, cluster, crash, linkedTo } = yield* makeClientCluster()
     const one = yield* client({ ttl: "5 seconds" })
     const lock = yield* during(one.acquire("a"))
@@ -42,7 +42,7 @@ describe("A client whose node", () => {
     assert.isAbove(yield* during(Fiber.join(waiting)), token)
   })
 
-  clusterTest("takes connections and says nothing is left for another", function*() {
+  clusterTest("switches nodes when its node accepts connections but never responds", function*() {
     const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
     const leader = yield* cluster.leader
     faults.silent.add(leader!)
@@ -61,7 +61,7 @@ describe("A client whose node", () => {
     yield* lock.assertHeld
   })
 
-  clusterTest("falls silent keeps its locks, also those of a short TTL", function*() {
+  clusterTest("keeps its locks, even those with a short TTL, when its node stops responding", function*() {
     const { client, faults, linkedTo } = yield* makeClientCluster()
     const one = yield* client({ ttl: "2 seconds" })
     const lock = yield* during(one.acquire("a"))
@@ -71,7 +71,7 @@ describe("A client whose node", () => {
     yield* lock.assertHeld
   })
 
-  clusterTest("does what it is asked and is not heard is asked again, and grants once", function*() {
+  clusterTest("retries and gets a single grant when its node's responses are lost", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client()
     const before = yield* during(once(one, "a"))
@@ -88,8 +88,8 @@ describe("A client whose node", () => {
   })
 })
 
-describe("A client without any node", () => {
-  clusterTest("says so once after a few seconds, and goes on trying", function*() {
+describe("A client that can reach no node", () => {
+  clusterTest("logs one warning after a few seconds and keeps retrying", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const told: Array<string> = []
     const logger = Logger.make(({ message }) => void told.push(String(message)))
@@ -108,7 +108,7 @@ describe("A client without any node", () => {
     yield* during(Fiber.join(waiting))
   })
 
-  clusterTest("is told so at its deadline, and not before", function*() {
+  clusterTest("fails at its deadline, and not before", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     for (const id of cluster.ids) faults.refusing.add(id)
     const one = yield* client()
@@ -128,7 +128,7 @@ describe("A client without any node", () => {
     yield* during(once(one, "a"))
   })
 
-  clusterTest("gives up what it had asked for when a node answers again", function*() {
+  clusterTest("withdraws its timed-out request when a node responds again", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const [one, two] = [yield* client(), yield* client()]
     const lock = yield* during(one.acquire("a"))
@@ -145,8 +145,8 @@ describe("A client without any node", () => {
   })
 })
 
-describe("A lock that is lost", () => {
-  clusterTest("is lost at its first use after the machine slept, whatever timers say", function*() {
+describe("A lock", () => {
+  clusterTest("is lost on first access after a system suspend, before any timer fires", function*() {
     const { client, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "5 seconds" })
     const lock = yield* during(one.acquire("a"))
@@ -163,7 +163,7 @@ describe("A lock that is lost", () => {
     yield* during(once(one, "b"))
   })
 
-  clusterTest("interrupts its work soon after the machine slept, however far off timers are", function*() {
+  clusterTest("interrupts its work soon after a system suspend, however distant its timers are", function*() {
     const { client, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "1 minute" })
     const two = yield* client({ ttl: "1 hour" })
@@ -185,7 +185,7 @@ describe("A lock that is lost", () => {
     assert.deepStrictEqual(ended, ["ttl", "hold"])
   })
 
-  clusterTest("is in jeopardy before, and held again if a node answers in time", function*() {
+  clusterTest("enters jeopardy, and is held again if a node responds in time", function*() {
     const { client, cluster, endLinks, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "9 seconds" })
     const lock = yield* during(one.acquire("a"))
@@ -202,7 +202,7 @@ describe("A lock that is lost", () => {
     assert.strictEqual(yield* lock.state, "held")
   })
 
-  clusterTest("because its session has ended interrupts the work and is told to it", function*() {
+  clusterTest("interrupts its work and reports the reason when its session is ended", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "6 seconds" })
     const working = yield* fork(Effect.flip(one.withLock("a")(Effect.never)))
@@ -216,7 +216,7 @@ describe("A lock that is lost", () => {
     yield* during(once(one, "a"))
   })
 
-  clusterTest("because of its maxHold is lost at nine tenths of that, counted from the grant", function*() {
+  clusterTest("is lost after 90% of its maxHold, measured from the grant", function*() {
     const { client } = yield* makeClientCluster()
     const [one, two] = [yield* client(), yield* client()]
     const first = yield* during(one.acquire("a"))
@@ -232,8 +232,8 @@ describe("A lock that is lost", () => {
   })
 })
 
-describe("A caller that gives up", () => {
-  clusterTest("leaves the queue, and takes no place with it", function*() {
+describe("A canceled caller", () => {
+  clusterTest("leaves the queue without affecting other waiters", function*() {
     const { client } = yield* makeClientCluster()
     const one = yield* client()
     const lock = yield* during(one.acquire("a"))
@@ -247,7 +247,7 @@ describe("A caller that gives up", () => {
     yield* during(Fiber.join(second))
   })
 
-  clusterTest("holds nothing when the grant was on its way", function*() {
+  clusterTest("holds nothing if its grant was in transit", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client()
     yield* during(once(one, "a"))
@@ -262,7 +262,7 @@ describe("A caller that gives up", () => {
     assert.lengthOf((yield* during(one.get("a"))).holders, 0)
   })
 
-  clusterTest("closes its scope and gives its sessions back", function*() {
+  clusterTest("ends its sessions when the client's scope closes", function*() {
     const { client, cluster } = yield* makeClientCluster()
     const scope = yield* Scope.make()
     const one = yield* client().pipe(Scope.provide(scope))

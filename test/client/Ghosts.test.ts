@@ -1,13 +1,13 @@
 /**
- * Acquires that are cancelled in one turn, or while the engine works on all of them: no waiter and no grant is left
- * for a caller that is gone.
+ * Acquires that are canceled in the same turn, or while the dispatcher iterates over its calls. No waiter or grant may
+ * remain for a caller that has left.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NoLeader } from "../../src/api/Problems.ts"
 import { makeByHand } from "./ByHand.ts"
 
-describe("The place of an owner in the queue", () => {
-  it("is left when its acquires give up in one turn, whichever comes first", () => {
+describe("An owner's claim", () => {
+  it("leaves the queue when all its acquires are canceled in one turn, in either order", () => {
     for (const order of ["first", "last"]) {
       const client = makeByHand()
       const held = client.acquire("a")
@@ -25,7 +25,7 @@ describe("The place of an owner in the queue", () => {
     }
   })
 
-  it("is released when the acquire that should take it over is given up while no node answers", () => {
+  it("is removed when its last acquire times out while the client is disconnected", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
@@ -48,7 +48,7 @@ describe("The place of an owner in the queue", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("is released when the acquire that should take it over is given up during a release of its owner", () => {
+  it("is released when its acquires are canceled while a release by the same owner is in flight", () => {
     for (const followers of [1, 2]) {
       const client = makeByHand()
       const held = client.acquire("a", { owner: "me" })
@@ -68,7 +68,7 @@ describe("The place of an owner in the queue", () => {
     }
   })
 
-  it("is left for good, though the first request for it comes to the cluster last", () => {
+  it("stays removed if its first request reaches the cluster after the withdrawal", () => {
     const client = makeByHand()
     const older = client.acquire("b")
     client.settle()
@@ -84,7 +84,7 @@ describe("The place of an owner in the queue", () => {
     assert.deepStrictEqual([client.holders("a"), client.queueLength("a")], [[], 0])
   })
 
-  it("is not looked for if it was never asked for", () => {
+  it("is not withdrawn if it was never sent", () => {
     const client = makeByHand()
     client.acquire("a")
     client.settle()
@@ -96,25 +96,25 @@ describe("The place of an owner in the queue", () => {
   })
 })
 
-describe("An acquire that does not wait, of an owner that holds the lock already", () => {
-  it("asks nothing over and over while another one of that owner is under way, and gets the same grant", () => {
+describe("A non-blocking acquire by an owner that holds the lock", () => {
+  it("sends nothing while another acquire of that owner is in flight, and then gets the same grant", () => {
     const client = makeByHand()
     const first = client.acquire("a", { owner: "me" })
     client.settle()
     client.acquire("a", { owner: "me" })
-    const [underWay] = client.take()
+    const [inFlight] = client.take()
     const trying = client.acquire("a", { owner: "me", waitMillis: null })
     assert.deepStrictEqual(client.take(), [])
-    client.perform(underWay!)
+    client.perform(inFlight!)
     client.hear()
     client.settle()
     assert.strictEqual(trying.lock?.token, first.lock!.token)
   })
 })
 
-describe("A handle whose maxHold is over, and which is released late", () => {
-  it("also releases the grant of a later acquire of its owner, known or not", () => {
-    for (const isHeard of [true, false]) {
+describe("A late release of a handle whose maxHold has elapsed", () => {
+  it("also ends the grant of a later acquire by the same owner, delivered or not", () => {
+    for (const isDelivered of [true, false]) {
       const client = makeByHand()
       const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 4000 } })
       client.settle()
@@ -123,18 +123,18 @@ describe("A handle whose maxHold is over, and which is released late", () => {
       const second = client.acquire("a", { owner: "me" })
       const sent = client.take()
       sent.forEach(client.perform)
-      if (isHeard) client.hear()
+      if (isDelivered) client.hear()
       first.lock!.release(() => {})
       assert.isTrue(second.lock === null || second.lock.state === "lost")
       client.settle()
-      if (isHeard) assert.deepStrictEqual([second.lock!.loss?.reason, client.holders("a")], ["released", []])
+      if (isDelivered) assert.deepStrictEqual([second.lock!.loss?.reason, client.holders("a")], ["released", []])
       else assert.deepStrictEqual([second.lock?.state, client.holders("a")], ["held", [second.lock!.token]])
     }
   })
 })
 
-describe("An acquire that is given up because of what became of another call", () => {
-  it("does not begin anew when the session of both is over", () => {
+describe("An acquire that is canceled from another call's callback", () => {
+  it("is not retried when the session of both calls expires", () => {
     const client = makeByHand()
     const [held, other] = [client.acquire("a"), client.acquire("b")]
     client.settle()
@@ -149,7 +149,7 @@ describe("An acquire that is given up because of what became of another call", (
     assert.deepStrictEqual([client.holders("b"), client.queueLength("b")], [[], 0])
   })
 
-  it("is withdrawn once when both are past their time", () => {
+  it("is withdrawn only once when both calls time out", () => {
     const client = makeByHand()
     const [held] = [client.acquire("a"), client.acquire("b")]
     client.settle()

@@ -1,20 +1,20 @@
 /**
- * Sessions that a client has given up by its own clock while the cluster still has them. When the program has
- * released all their locks, no other client has to wait for the rest of the TTL, and none gets a lock before that.
+ * Sessions that have expired by the client's clock but still exist in the cluster. Once the program has released all
+ * their locks, other clients need not wait for the rest of the TTL; until then they cannot acquire those locks.
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { HeldLock } from "../../src/client/engine/HeldLock.ts"
 import { makeByHand } from "./ByHand.ts"
 
-/** Nothing is renewed until the client takes its locks for lost, and no longer: the cluster has a while to go. */
+/** Blocks renewals just long enough for the client to consider its locks lost. The cluster still keeps the session. */
 const lost = (client: ReturnType<typeof makeByHand>) => {
   client.dispatcher.disconnected()
   client.pass(13_600)
   client.dispatcher.connected()
 }
 
-describe("A session that the client gave up", () => {
-  it("is ended when all that it held is let go of, and not before", () => {
+describe("An abandoned session", () => {
+  it("is ended when all its locks are released, and not before", () => {
     const client = makeByHand()
     const [one, two] = [client.acquire("a"), client.acquire("b")]
     client.settle()
@@ -29,7 +29,7 @@ describe("A session that the client gave up", () => {
     assert.deepStrictEqual([client.holders("a"), client.holders("b")], [[], []])
   })
 
-  it("is ended also if its holder releases it in the same moment", () => {
+  it("is ended if its holder releases the lock from the loss notification", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
@@ -41,7 +41,7 @@ describe("A session that the client gave up", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("does not refuse its own client an acquire that does not wait", () => {
+  it("does not make a non-blocking acquire of the same client fail while it is being ended", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
@@ -61,7 +61,7 @@ describe("A session that the client gave up", () => {
     assert.strictEqual(again.lock?.state, "held")
   })
 
-  it("keeps an acquire that does not wait no longer than it is tried, even if its end is not confirmed", () => {
+  it("delays a non-blocking acquire only briefly if its EndSession gets no response", () => {
     const client = makeByHand()
     const ttlMillis = 600_000
     const held = client.acquire("a", { ttlMillis })
@@ -80,7 +80,7 @@ describe("A session that the client gave up", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("is ended at once if what was granted in it was never heard of", () => {
+  it("is ended immediately if its only grant never reached the client", () => {
     const client = makeByHand()
     const kept = client.acquire("b")
     client.settle()
@@ -97,25 +97,25 @@ describe("A session that the client gave up", () => {
   })
 
   it.each([
-    { when: "with the answer", look: () => {} },
-    { when: "before it", look: (lock: HeldLock) => assert.strictEqual(lock.state, "lost") }
-  ])("gives back what nobody has had while another lock is in hand, if the loss is noticed $when", ({ look }) => {
+    { when: "with the response", check: () => {} },
+    { when: "before it", check: (lock: HeldLock) => assert.strictEqual(lock.state, "lost") }
+  ])("releases an undelivered grant while another lock is unreleased, if the loss is noticed $when", ({ check }) => {
     const client = makeByHand()
-    const inHand = client.acquire("b")
+    const unreleased = client.acquire("b")
     client.settle()
     const asked = client.acquire("a")
     client.take().forEach(client.perform)
     client.lose()
     lost(client)
-    look(inHand.lock!)
+    check(unreleased.lock!)
     client.settle()
     client.live(100)
-    assert.deepStrictEqual([inHand.lock?.state, asked.lock?.state], ["lost", "held"])
+    assert.deepStrictEqual([unreleased.lock?.state, asked.lock?.state], ["lost", "held"])
     assert.deepStrictEqual(client.holders("a"), [asked.lock!.token])
     assert.lengthOf(client.holders("b"), 1)
   })
 
-  it("refuses its own client until its TTL ends what the program has not let go of", () => {
+  it("blocks its own client until the TTL expires if the program does not release the lock", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
@@ -130,7 +130,7 @@ describe("A session that the client gave up", () => {
     assert.strictEqual(last.lock?.state, "held")
   })
 
-  it("is ended when the client is closed, even if the program still holds locks", () => {
+  it("is ended when the client closes, even if the program has not released its locks", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()

@@ -1,14 +1,14 @@
 /**
- * What a caller reads that does not get a lock.
+ * The messages for a lock that was not granted.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { heldMessage } from "../../src/client/LockMessages.ts"
 
-describe("A lock that is held back", () => {
-  it("says for how long in whole seconds, and never for none", () => {
-    const words = (lockDelayLeftMs: number) => heldMessage("db", { holders: [], queueLength: 0, lockDelayLeftMs })
-    const why = "after a holder that was lost or a restore from a backup"
-    assert.strictEqual(words(597_888), `"db" is held back for 9m 58s, ${why}`)
-    assert.strictEqual(words(1), `"db" is held back for 1s, ${why}`)
+describe("The message for a lock in lock-delay", () => {
+  it("rounds the remaining time up to whole seconds", () => {
+    const message = (lockDelayLeftMs: number) => heldMessage("db", { holders: [], queueLength: 0, lockDelayLeftMs })
+    const why = "after an expired holder or a restore from a backup"
+    assert.strictEqual(message(597_888), `"db" is in lock-delay for 9m 58s, ${why}`)
+    assert.strictEqual(message(1), `"db" is in lock-delay for 1s, ${why}`)
   })
 })

@@ -1,6 +1,6 @@
 /**
- * A cluster in one process as a client over HTTP sees it: the client's own transport, with a `fetch` that asks the
- * nodes themselves, hangs up as a connection does, and refuses as a test has it.
+ * An in-process cluster as an HTTP client sees it: the real HTTP transport, with a `fetch` that calls the nodes
+ * directly, aborts like a real connection, and injects the test's faults.
  */
 import { Context, Effect, Layer, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
@@ -18,13 +18,13 @@ type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 type Locks = ReturnType<Cluster["at"]>["locks"]
 
 export interface HttpFaults {
-  /** Nodes that say of everything but a wait that they have no leader. */
+  /** Nodes that respond with NoLeader to everything but blocking acquires. */
   readonly leaderless: Set<NodeId>
-  /** Nodes whose connections break, except those of a wait. */
+  /** Nodes whose connections fail, except for those of blocking acquires. */
   readonly broken: Set<NodeId>
-  /** Which node each wait went to, in order. */
+  /** The node that each blocking acquire was sent to, in order. */
   readonly waits: Array<NodeId>
-  /** How many waits the client has hung up on. */
+  /** How many blocking acquires the client has aborted. */
   hungUp: number
 }
 
@@ -32,7 +32,7 @@ type Answer = Effect.Effect<unknown, unknown>
 
 const sessionOf = (id: string) => Redacted.make(id) as SessionId
 
-/** What one node makes of a request. */
+/** Handles a request on one node. */
 const route = (locks: Locks, method: string, path: ReadonlyArray<string>, body: Record<string, unknown>): Answer => {
   const [, area, name = "", verb] = path
   switch (`${method} ${area} ${verb ?? ""}`) {
@@ -61,7 +61,7 @@ const route = (locks: Locks, method: string, path: ReadonlyArray<string>, body: 
   }
 }
 
-/** Of a node that knows of no leader. */
+/** The status of a node that knows of no leader. */
 export const statusOfNobody = {
   nodeId: "node1",
   state: "FOLLOWER",
@@ -81,7 +81,7 @@ const responseOf = (status: number, body: unknown): Response =>
     headers: { "content-type": status < 400 ? "application/json" : "application/problem+json" }
   })
 
-/** An aborted request is interrupted at its node, as by a server whose client hangs up. */
+/** An aborted request is interrupted on its node, as when a client disconnects from a server. */
 const makeFetch =
   (cluster: Cluster, faults: HttpFaults, context: Context.Context<never>): typeof fetch => (input, init) => {
     const { hostname, pathname } = new URL(String(input))
@@ -111,7 +111,7 @@ const makeFetch =
     return Effect.runPromiseWith(context)(response, init?.signal ? { signal: init.signal } : {})
   }
 
-/** Clients over HTTP of a cluster that is there. */
+/** Creates HTTP clients for an existing cluster. */
 export const makeHttpClients = Effect.fnUntraced(function*(cluster: Cluster) {
   const faults: HttpFaults = { leaderless: new Set(), broken: new Set(), waits: [], hungUp: 0 }
   const context = yield* Effect.context<never>()

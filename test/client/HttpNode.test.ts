@@ -1,5 +1,5 @@
 /**
- * Nodes over HTTP as people write them, and a proxy that asks for credentials.
+ * Node URLs as users write them, and a proxy that requires credentials.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Option } from "effect"
@@ -12,14 +12,14 @@ import * as RealNode from "../cli/support/RealNode.ts"
 const urlOf = (text: string) => Option.getOrNull(Option.map(parseNode(text), ({ url }) => url))
 
 describe("The URL of a node", () => {
-  it("may have a path, a slash at its end, capitals and a user", () => {
+  it("may have a path, a trailing slash, uppercase letters and a user", () => {
     const written = ["http://a:8081/", "HTTP://A:8081", "https://u:p@a/holdfast/", "http://[::1]:8081/a/b"]
     const urls = ["http://a:8081", "http://a:8081", "https://a/holdfast", "http://[::1]:8081/a/b"]
     assert.deepStrictEqual(written.map(urlOf), urls)
     assert.deepStrictEqual(["http://", "ftp://a", "http://a?b", "http://a#b"].map(urlOf), [null, null, null, null])
   })
 
-  it("shows its password in no message", async () => {
+  it("never reveals its password in a message", async () => {
     const wrong = ["http://user:secret@a:99999", "user:secret@127.0.0.1:7081", "https://user:secret@"]
     const errors = await Promise.all(wrong.map((node) => createClient({ nodes: [node] }).catch((error) => error)))
     for (const error of errors) {
@@ -28,7 +28,7 @@ describe("The URL of a node", () => {
     }
   })
 
-  it("goes with headers, and an address of client RPC does not", async () => {
+  it("can be combined with `headers`, unlike an RPC address", async () => {
     const fieldOf = (options: Parameters<typeof createClient>[0]) =>
       createClient(options).then((client) => client.close(), (error: InvalidRequest) => error.field)
     const headers = { "a header": "b" }
@@ -37,7 +37,7 @@ describe("The URL of a node", () => {
   })
 })
 
-/** Lets in who has the right words, under a path of its own. */
+/** A proxy that requires credentials and serves the node under a path prefix. */
 const proxyTo = (node: string, authorization: string) =>
   Effect.acquireRelease(
     Effect.callback<{ readonly port: number; readonly end: () => void }>((resume) => {
@@ -60,7 +60,7 @@ const proxyTo = (node: string, authorization: string) =>
     ({ end }) => Effect.sync(end)
   )
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A proxy that asks for credentials", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A proxy that requires credentials", (it) => {
   type Headers = Parameters<typeof createClient>[0]["headers"]
   const tokenOver = (nodes: ReadonlyArray<string>, headers?: Headers, wait = 20_000) =>
     Effect.promise(async () => {
@@ -68,17 +68,17 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A proxy t
       return await client.acquire("a", { wait }).then(({ token }) => token, (error: Error) => error.message)
     })
 
-  it.effect("is given those of the URL", () =>
+  it.effect("receives the credentials from the URL", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const { port } = yield* proxyTo(http, `Basic ${Buffer.from("ann:p@ss").toString("base64")}`)
       assert.isNumber(yield* tokenOver([`http://ann:p%40ss@127.0.0.1:${port}/holdfast/`]))
       const refused = yield* tokenOver([`http://ann:secret@127.0.0.1:${port}/holdfast`], undefined, 1000)
-      assert.include(refused, "answers 401: give the credentials that it wants in the URL or in `headers`")
+      assert.include(refused, "returned 401: put the credentials that it requires in the URL or in `headers`")
       assert.notInclude(refused, "secret")
     }))
 
-  it.effect("is given the program's own headers, asked for anew each time", () =>
+  it.effect("receives the program's `headers`, evaluated for each request", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const { port } = yield* proxyTo(http, "Bearer 7")

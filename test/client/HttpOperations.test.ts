@@ -1,5 +1,5 @@
 /**
- * Operations as HTTP requests: what is sent, and what does not appear in the traces of the program.
+ * Operations as HTTP requests: what is sent, and what is kept out of the program's traces.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Redacted } from "effect"
@@ -11,7 +11,7 @@ import { NodeVersion } from "../../src/older/client/NodeVersion.ts"
 import { makeRecording } from "../tracing/Recording.ts"
 
 describe("An operation over HTTP", () => {
-  it.effect("puts the id of its session into no span", () =>
+  it.effect("does not record its session ID in any span", () =>
     Effect.gen(function*() {
       const sent: Array<string> = []
       const answer: typeof fetch = (url) => {
@@ -36,7 +36,7 @@ describe("An operation over HTTP", () => {
     }))
 })
 
-describe("The id of a session", () => {
+describe("A session ID", () => {
   for (
     const [version, urls] of [[1, ["/v1/sessions/a-session/renew", "/v1/sessions/a-session"]], [
       2,
@@ -67,7 +67,7 @@ describe("The id of a session", () => {
   }
 })
 
-describe("A renewal with another TTL over HTTP", () => {
+describe("A renewal that changes the TTL over HTTP", () => {
   const renewWith = Effect.fnUntraced(function*(version: string) {
     const bodies: Array<unknown> = []
     const answer: typeof fetch = (url, init) => {
@@ -84,21 +84,21 @@ describe("A renewal with another TTL over HTTP", () => {
     return { bodies, outcome }
   })
 
-  it.effect("says which TTL counts, and which requests are late", () =>
+  it.effect("sends its sequence numbers and returns the TTL in effect", () =>
     Effect.gen(function*() {
       const { bodies, outcome } = yield* renewWith("3")
       assert.deepStrictEqual(bodies, [{ session: "a-session", ttlMs: 3000, seq: 3, seqDone: 2 }])
       assert.deepStrictEqual(outcome, Exit.succeed({ _tag: "SessionRenewed", id: 1, ttlMs: 9000 }))
     }))
 
-  it.effect("is not sent to a node that does not know it", () =>
+  it.effect("is not sent to a node that does not support it", () =>
     Effect.gen(function*() {
       const { bodies, outcome } = yield* renewWith("2")
       assert.deepStrictEqual([bodies, JSON.stringify(outcome).includes("does not know `ttlMs`")], [[], true])
     }))
 })
 
-/** Nodes behind one address: each answer is the next of these, and what was asked is written down. */
+/** Nodes behind one address that return these responses in order and record the requests. */
 const makeBalancer = (answers: ReadonlyArray<readonly [version: 1 | 2, status: number, body: object]>) => {
   const asked: Array<string> = []
   const answer: typeof fetch = (url, init) => {
@@ -137,8 +137,8 @@ const acquireOver = (answers: Parameters<typeof makeBalancer>[0], waitMs: number
 
 const inPiece = `/v1/locks/acquire a/b ${Number.MAX_SAFE_INTEGER} 45000`
 
-describe("A wait over HTTP", () => {
-  it.effect("is made of requests that no proxy finds too long, and ends with a short one", () =>
+describe("A blocking acquire over HTTP", () => {
+  it.effect("long-polls with requests short enough for proxies, and ends with a bounded wait", () =>
     Effect.gen(function*() {
       const long = yield* acquireOver([[2, 202, waiting], [2, 202, waiting], [2, 200, grant]], 3_600_000)
       assert.deepStrictEqual(long.asked, [inPiece, inPiece, inPiece])
@@ -147,14 +147,14 @@ describe("A wait over HTTP", () => {
       assert.deepStrictEqual(short.asked, ["/v1/locks/acquire a/b 45000 undefined"])
     }))
 
-  it.effect("is left to a later request for the same", () =>
+  it.effect("stops polling when a newer attempt replaces it", () =>
     Effect.gen(function*() {
       let pieces = 0
       const { asked, outcome } = yield* acquireOver([[2, 202, waiting]], 3_600_000, () => pieces++ < 1)
       assert.deepStrictEqual([asked, outcome], [[inPiece], null])
     }))
 
-  it.effect("goes on in the old way where a balancer has an older node answer", () =>
+  it.effect("falls back to the older form when a load balancer routes it to an older node", () =>
     Effect.gen(function*() {
       const { asked, outcome } = yield* acquireOver(
         [[2, 202, waiting], [1, 404, unknownPath], [1, 200, grant]],
@@ -165,8 +165,8 @@ describe("A wait over HTTP", () => {
     }))
 })
 
-describe("An answer that is none of Holdfast's", () => {
-  it.effect("says no to the request only where it says that it always will", () =>
+describe("An HTTP error that does not come from Holdfast", () => {
+  it.effect("fails the request only if its status is permanent", () =>
     Effect.gen(function*() {
       const session = Redacted.make("a-session") as SessionId
       const release = { _tag: "Release", id: 1, seq: 1, lock: "a", owner: "me", token: 1 } as const
@@ -186,18 +186,18 @@ describe("An answer that is none of Holdfast's", () => {
           Effect.provideService(FetchHttpClient.Fetch, answer as typeof fetch)
         )
         const problem = problemOf(error)
-        problems.push(`${status} ${problem?._tag ?? "may be asked again"}`)
+        problems.push(`${status} ${problem?._tag ?? "retryable"}`)
       }
       assert.deepStrictEqual(problems, [
         "400 InvalidRequest",
         "403 InvalidRequest",
         "404 InvalidRequest",
-        "408 may be asked again",
-        "425 may be asked again",
-        "429 may be asked again",
-        "500 may be asked again",
-        "502 may be asked again",
-        "503 may be asked again"
+        "408 retryable",
+        "425 retryable",
+        "429 retryable",
+        "500 retryable",
+        "502 retryable",
+        "503 retryable"
       ])
     }))
 })

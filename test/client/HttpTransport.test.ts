@@ -1,5 +1,5 @@
 /**
- * A link over HTTP: when it has ended, and when only a request on it has.
+ * Which failed requests end an HTTP link.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Redacted } from "effect"
@@ -14,7 +14,7 @@ const status = JSON.stringify({ ...statusOfNobody, state: "LEADER" })
 const turns = Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 5)))
 
 describe("A link over HTTP", () => {
-  it.live("lives on when a wait breaks that was asked for again since, and ends with the latest", () =>
+  it.effect("survives the failure of a superseded acquire, and ends when the latest attempt fails", () =>
     Effect.gen(function*() {
       const breakWait: Array<() => void> = []
       const fetch = (input: unknown) =>

@@ -1,6 +1,6 @@
 /**
- * A watch over HTTP continues at another node when its own stops sending without closing the stream. It fails only if
- * no node has answered yet.
+ * An HTTP watch resumes on another node when its own goes silent without closing the stream. It fails only if no node
+ * has responded yet.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Stream } from "effect"
@@ -24,8 +24,8 @@ interface Streamed {
 }
 
 /**
- * Nodes that stream what a test says on each of their connections; those that are down refuse all. One of release 0.1.0
- * says no version.
+ * Nodes that stream what the test sends on each connection. Nodes that are down refuse connections, and a node of
+ * release 0.1.0 sends no version header.
  */
 const makeNodes = (hosts: ReadonlyArray<string>, version?: string) => {
   const down = new Set<string>()
@@ -51,14 +51,14 @@ const makeNodes = (hosts: ReadonlyArray<string>, version?: string) => {
   return { down, streams, watch }
 }
 
-/** Promises settle. */
+/** Lets pending promises settle. */
 const turns = Effect.promise(() => new Promise((resolve) => setImmediate(() => setImmediate(resolve))))
 
 const pass = (millis: number) =>
   Effect.replicateEffect(Effect.andThen(TestClock.adjust(500), turns), millis / 500, { discard: true })
 
 describe("A watch over HTTP", () => {
-  it.effect("leaves a node that says nothing any more, and goes on behind what it has heard", () =>
+  it.effect("leaves a silent node and resumes after the last event", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one", "two"])
       const heard: Array<string> = []
@@ -78,7 +78,7 @@ describe("A watch over HTTP", () => {
       yield* Fiber.interrupt(watching)
     }))
 
-  it.effect("asks for the events of this release where the node has them", () =>
+  it.effect("requests this release's event types from a node that supports them", () =>
     Effect.gen(function*() {
       for (const [version, words] of [["2", "2"], [undefined, null]] as const) {
         const { streams, watch } = makeNodes(["one"], version)
@@ -89,7 +89,7 @@ describe("A watch over HTTP", () => {
       }
     }))
 
-  it.effect("says a gap when a stream was lost before its first word", () =>
+  it.effect("reports a gap if a stream ends before its first event", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one"])
       const heard: Array<unknown> = []
@@ -111,7 +111,7 @@ describe("A watch over HTTP", () => {
       yield* Fiber.interrupt(watching)
     }))
 
-  it.effect("passes over what no program can read, and says so", () =>
+  it.effect("skips an undecodable event and reports a gap", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one"])
       const heard: Array<unknown> = []
@@ -135,16 +135,16 @@ describe("A watch over HTTP", () => {
       yield* Fiber.interrupt(watching)
     }))
 
-  it.effect("gives up when no node answers at the start, and never after that", () =>
+  it.effect("fails if no node responds at the start, but never later", () =>
     Effect.gen(function*() {
       const { down, streams, watch } = makeNodes(["one", "two"])
       down.add("one").add("two")
       const error = yield* Effect.flip(Stream.runDrain(watch))
-      assert.match(error.message, /^no node answers at http:\/\/one \(.*\), http:\/\/two \(/)
+      assert.match(error.message, /^no node is reachable at http:\/\/one \(.*\), http:\/\/two \(/)
       down.clear()
       const watching = yield* Effect.forkChild(Stream.runDrain(watch), { startImmediately: true })
       yield* pass(500)
-      // It has answered, and said no word in its stream.
+      // The node has responded, but its stream has sent no event.
       streams[0]!.say.close()
       down.add("one").add("two")
       yield* pass(5000)

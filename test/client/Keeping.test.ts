@@ -1,14 +1,14 @@
 /**
- * A program may have the client library several times: its parts that `import` it, those that `require` it, and those
- * that use it with an `effect` of their own. Work in one copy still counts the locks that were taken with another.
+ * A program may load the client several times: by `import`, by `require`, and with its own `effect`. Work in one copy
+ * must still see the locks acquired through another.
  */
 import { assert, it } from "@effect/vitest"
 import type * as Keeping from "../../src/client/EnclosingLocks.ts"
 
-it("counts the locks of the surrounding work also when another copy of the library holds them", async () => {
+it("sees the enclosing locks that another copy of the library holds", async () => {
   const [one, other]: ReadonlyArray<typeof Keeping> = await Promise.all([
     import("../../src/client/EnclosingLocks.ts"),
-    // @ts-expect-error: another URL is another module
+    // @ts-expect-error: a different URL loads a separate module instance
     import("../../src/client/EnclosingLocks.ts?again")
   ])
   assert.notStrictEqual(one!.enclosingLocks, other!.enclosingLocks)

@@ -1,5 +1,5 @@
 /**
- * A client that was given no key: it uses the one of its process when a node asks for one, and not before.
+ * A client without a `key` option uses the key from its environment, but only once a node requires authentication.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Layer, Stream } from "effect"
@@ -15,36 +15,36 @@ import { withEnvironmentKey } from "../../src/client/transport/EnvironmentKey.ts
 
 const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
 
-const refusal = new Unauthenticated({ detail: "the cluster asks for a key" })
+const rejection = new Unauthenticated({ detail: "the cluster asks for a key" })
 
 const seen = { mode: null, permits: 1, holders: [], queueLength: 0, lockDelayLeftMs: 0, lastToken: null }
 
 type Hear = Parameters<ClientTransport["Service"]["connect"]>[1]
 
-const strange = {
+const untrusted = {
   address: "https://127.0.0.1:8081",
   why: "its certificate is not trusted: DEPTH_ZERO_SELF_SIGNED_CERT"
 }
 
-/** A cluster that asks for a key, or an open one, and the keys with which clients came to it. */
+/** A cluster with authentication enabled or disabled, which records the keys that clients present. */
 const cluster = (address: string, isOpen: boolean) => {
-  const came: Array<string | null> = []
-  const coming = Effect.map(Effect.flatten(CurrentCredentials), ([proof]) => {
-    came.push(proof?.key ?? null)
+  const presented: Array<string | null> = []
+  const authenticate = Effect.map(Effect.flatten(CurrentCredentials), ([proof]) => {
+    presented.push(proof?.key ?? null)
     return isOpen || proof !== undefined
   })
   const answer = (isKnown: boolean, operation: Operation): Outcome =>
     !isKnown || operation._tag !== "Look"
-      ? { _tag: "Failed", id: operation.id, problem: refusal }
+      ? { _tag: "Failed", id: operation.id, problem: rejection }
       : { _tag: "Seen", id: operation.id, lock: { ...seen, name: operation.lock } }
-  /** Over HTTPS a client without a key does not get as far as to be refused. */
-  const isStrange = (isKnown: boolean) => !isKnown && address === strange.address
+  /** Over HTTPS, a client without a key fails certificate verification before the node can reject it. */
+  const isUntrusted = (isKnown: boolean) => !isKnown && address === untrusted.address
   const transport = Layer.succeed(ClientTransport, {
     nodes: [address],
     followsLeader: false,
     connect: Effect.fnUntraced(function*(_: string, hear: Hear): Effect.fn.Return<Link, NoAnswer> {
-      const isKnown = yield* Effect.orDie(coming)
-      if (isStrange(isKnown)) return yield* new NoAnswer(strange)
+      const isKnown = yield* Effect.orDie(authenticate)
+      if (isUntrusted(isKnown)) return yield* new NoAnswer(untrusted)
       return {
         address,
         send: (groups) =>
@@ -53,12 +53,15 @@ const cluster = (address: string, isOpen: boolean) => {
       }
     }),
     watch: () =>
-      Stream.unwrap(Effect.map(Effect.orDie(coming), (isKnown) => {
-        const silence = isStrange(isKnown) ? new NoNodeAnswers({ message: strange.why }) : refusal
+      Stream.unwrap(Effect.map(Effect.orDie(authenticate), (isKnown) => {
+        const silence = isUntrusted(isKnown) ? new NoNodeAnswers({ message: untrusted.why }) : rejection
         return isKnown ? Stream.empty : Stream.fail(silence)
       }))
   })
-  return { came, client: LockClient.layer({}).pipe(Layer.provide([withEnvironmentKey(transport), LeaseClock.layer])) }
+  return {
+    presented,
+    client: LockClient.layer({}).pipe(Layer.provide([withEnvironmentKey(transport), LeaseClock.layer]))
+  }
 }
 
 const look: Effect.Effect<void, unknown, LockClient> = Effect.flatMap(
@@ -73,33 +76,36 @@ const watch: Effect.Effect<void, unknown, LockClient> = Effect.flatMap(
 const withKey = ConfigProvider.layer(ConfigProvider.fromEnv({ env: { HOLDFAST_KEY: key } }))
 const withNone = ConfigProvider.layer(ConfigProvider.fromEnv({ env: {} }))
 
-describe("A client without a key of its own", () => {
-  it.live("takes that of its process when the cluster asks for one, for all that it asks from then on", () =>
+describe("A client without a `key` option", () => {
+  it.effect("uses the environment's key for all requests once the cluster requires authentication", () =>
     Effect.gen(function*() {
       for (
-        const [address, asked] of [["127.0.0.1:7081", look], [strange.address, look], [strange.address, watch]] as const
+        const [address, asked] of [["127.0.0.1:7081", look], [untrusted.address, look], [
+          untrusted.address,
+          watch
+        ]] as const
       ) {
-        const { came, client } = cluster(address, false)
+        const { presented, client } = cluster(address, false)
         yield* Effect.andThen(asked, watch).pipe(Effect.provide(client), Effect.provide(withKey))
-        assert.deepStrictEqual([came[0], new Set(came.slice(1))], [null, new Set([key])])
+        assert.deepStrictEqual([presented[0], new Set(presented.slice(1))], [null, new Set([key])])
       }
     }))
 
-  it.live("never shows it to an open cluster", () =>
+  it.effect("never sends the key to a cluster that has authentication disabled", () =>
     Effect.gen(function*() {
-      const { came, client } = cluster("127.0.0.1:7081", true)
+      const { presented, client } = cluster("127.0.0.1:7081", true)
       yield* Effect.andThen(look, watch).pipe(Effect.provide(client), Effect.provide(withKey))
-      assert.deepStrictEqual(new Set(came), new Set([null]))
+      assert.deepStrictEqual(new Set(presented), new Set([null]))
     }))
 
-  it.live("is refused where its process has none, and where others could read it on its way", () =>
+  it.effect("is rejected if the environment has no key or the connection is not encrypted", () =>
     Effect.gen(function*() {
       for (const [address, variables] of [["127.0.0.1:7081", withNone], ["http://127.0.0.1:8081", withKey]] as const) {
         for (const asked of [look, watch]) {
-          const { came, client } = cluster(address, false)
+          const { presented, client } = cluster(address, false)
           const error = yield* Effect.flip(asked.pipe(Effect.provide(client), Effect.provide(variables)))
-          assert.strictEqual(error, refusal)
-          assert.deepStrictEqual(new Set(came), new Set([null]))
+          assert.strictEqual(error, rejection)
+          assert.deepStrictEqual(new Set(presented), new Set([null]))
         }
       }
     }))

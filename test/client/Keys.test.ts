@@ -1,6 +1,5 @@
 /**
- * Clients with a key, at real ports: they speak encrypted, and say the key only to a node that has proved to be of its
- * cluster.
+ * Clients with an access key, on real ports: they use TLS, and send the key only to a verified node of their cluster.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -36,7 +35,7 @@ const get = (node: string, key: KeySource) =>
     Layer.fresh(LockClient.layerRpc({ nodes: [node], key }))
   )
 
-/** What an operator's command says when the node there is none that it can trust. */
+/** The error of an operator's command when it cannot verify the node. */
 const whyNot = Effect.fnUntraced(function*(port: number, key: ClusterKey) {
   const proof = Effect.mapError(Effect.fromResult(credentialsFromKey(keyFor(key))), (why) => new CredentialsError(why))
   const asked = Layer.build(AdminClient.layer([{ host: "127.0.0.1", port }]))
@@ -46,7 +45,7 @@ const whyNot = Effect.fnUntraced(function*(port: number, key: ClusterKey) {
   return message.replace(String(port), "…")
 })
 
-/** Looks like a node without a cluster key, and records all that it receives. */
+/** Imitates a node without a cluster key, and records everything that it receives. */
 const listening = Effect.gen(function*() {
   let heard = ""
   const server = yield* Effect.acquireRelease(
@@ -65,13 +64,13 @@ const listening = Effect.gen(function*() {
 })
 
 layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (it) => {
-  it.effect("is served by a node that has the cluster key which the key names, also an older one", () =>
+  it.effect("connects to a node that has the cluster key pinned in the access key, current or previous", () =>
     Effect.gen(function*() {
       const node = `127.0.0.1:${yield* RpcTestServer.port}`
       for (const key of [present, older]) assert.strictEqual((yield* get(node, keyFor(key))).name, "a")
     }))
 
-  it.effect("asks its program for the key at each connection", () =>
+  it.effect("calls the `key` function for each connection", () =>
     Effect.gen(function*() {
       const node = `127.0.0.1:${yield* RpcTestServer.port}`
       const asked: Array<string> = []
@@ -81,7 +80,7 @@ layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (
       assert.isAtLeast(asked.length, 2)
     }))
 
-  it.effect("fails with a separate type if it lacks a right, and does not try again", () =>
+  it.effect("fails with Forbidden, without retrying, if it lacks a permission", () =>
     Effect.gen(function*() {
       const nodes = [`127.0.0.1:${yield* RpcTestServer.port}`]
       const acquired = Effect.flatMap(LockClient, (client) => client.tryAcquire("forbidden")).pipe(
@@ -91,23 +90,23 @@ layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (
       assert.instanceOf(yield* Effect.flip(acquired), Forbidden)
     }))
 
-  it.effect("says in words that a node is of another cluster", () =>
+  it.effect("reports that a node belongs to another cluster", () =>
     Effect.gen(function*() {
-      const pins = `the key expects ${foreign.pin.slice(0, 4)}…, it shows ${older.pin.slice(0, 4)}…`
+      const pins = `the key expects ${foreign.pin.slice(0, 4)}…, but it presented ${older.pin.slice(0, 4)}…`
       assert.strictEqual(
         yield* whyNot(yield* RpcTestServer.port, foreign),
-        `no node answers at 127.0.0.1:… (is not the cluster of this key: ${pins})`
+        `no node is reachable at 127.0.0.1:… (does not belong to this key's cluster: ${pins})`
       )
     }))
 })
 
 describe("A client with a key", () => {
-  it.live("never says it to a node that does not speak encrypted", () =>
+  it.live("never sends the key to a node that does not use TLS", () =>
     Effect.gen(function*() {
       const { heard, port } = yield* listening
       assert.strictEqual(
         yield* whyNot(port, present),
-        "no node answers at 127.0.0.1:… (does not encrypt, so no key was sent to it: " +
+        "no node is reachable at 127.0.0.1:… (does not use TLS, so the key was not sent: " +
           "start it with --cluster-key-file)"
       )
       assert.isFalse(heard().includes("hfk_") || heard().includes("hold-"))
@@ -118,11 +117,11 @@ describe("A client with a key", () => {
     [
       keyFor(present),
       ["http://127.0.0.1:1"],
-      "A key goes over encrypted connections only: begin `nodes` with https://."
+      "An access key requires TLS: use https:// URLs in `nodes`."
     ]
   ]
 
-  it.live.each(refusals)("refuses %s for %j at once", ([key, nodes, detail]) =>
+  it.live.each(refusals)("rejects %s for %j immediately", ([key, nodes, detail]) =>
     Effect.gen(function*() {
       const refused = yield* Effect.flip(Layer.build(LockClient.layerRpc({ key, nodes })))
       assert.deepInclude(refused, { field: "key", detail })
@@ -130,7 +129,7 @@ describe("A client with a key", () => {
 })
 
 layer(Layer.provide(HttpTestServer.layer(), keys), live)("A client with a key, over HTTP", (it) => {
-  it.effect("uses the first of several cluster keys that the node has, and says of a wrong one what is wrong", () =>
+  it.effect("uses the first cluster key that the node matches, and explains a mismatch", () =>
     Effect.gen(function*() {
       const baseUrl = `https://127.0.0.1:${yield* HttpTestServer.port}`
       const proofOf = ({ certificate, pin, privateKey }: ClusterKey): Credentials => ({
@@ -143,10 +142,10 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("A client with a key, o
           Effect.provideService(CurrentCredentials, Effect.succeed(shown.map(proofOf)))
         )
       assert.strictEqual((yield* status(foreign, older)).nodeId, "node1")
-      assert.include(describeHttpError(yield* Effect.flip(status(foreign))), "is not the cluster of this key")
+      assert.include(describeHttpError(yield* Effect.flip(status(foreign))), "does not belong to this key's cluster")
     }))
 
-  it.effect("is served by a node that has the cluster key which the key names", () =>
+  it.effect("connects to a node that has the cluster key pinned in the access key", () =>
     Effect.gen(function*() {
       const node = `https://127.0.0.1:${yield* HttpTestServer.port}`
       for (const key of [present, older]) assert.strictEqual((yield* get(node, keyFor(key))).name, "a")

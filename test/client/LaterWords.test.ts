@@ -1,6 +1,6 @@
 /**
- * Nodes of a later release say words that this one does not know: an event, a reason, a state, a refusal. A reader
- * takes them for what they are, and a watch neither stops nor hangs.
+ * Nodes of a later release send values that this release does not know: events, reasons, states and errors. The client
+ * passes them through, and a watch neither stops nor hangs.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schema, Stream } from "effect"
@@ -27,7 +27,7 @@ const later = [
 
 const watched = Effect.flatMap(ClientTransport, ({ watch }) => Stream.runCollect(Stream.take(watch(""), later.length)))
 
-/** A node that is in a state of its own and answers a watch so. */
+/** A node that reports an unknown state and gives this response to a watch. */
 const overHttp = (answer: () => Response) => {
   const status = JSON.stringify({ ...statusOfNobody, state: "WITNESS" })
   const fetch = (url: unknown) =>
@@ -41,7 +41,7 @@ const overHttp = (answer: () => Response) => {
   )
 }
 
-/** Its events have a kind that this release has no bytes for. */
+/** A node with an event type that this release cannot decode. */
 class LaterRpcs extends RpcGroup.make(
   Rpc.make("status", { success: Status }),
   Rpc.make("watch", {
@@ -72,22 +72,22 @@ const laterNode = RpcServer.layer(LaterRpcs).pipe(
   ])
 )
 
-describe("A watch of a later node", () => {
-  it.live("tells its words on over HTTP", () =>
+describe("A watch on a node of a later release", () => {
+  it.live("passes unknown values through over HTTP", () =>
     Effect.gen(function*() {
       const text = later.map(({ data, event, id }) => `id: ${id}\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`)
       const stream = () => new Response(text.join(""), { headers: { "content-type": "text/event-stream" } })
       assert.deepStrictEqual(yield* overHttp(stream), later)
     }))
 
-  it.live("fails over HTTP when it is refused for a reason that is not known here", () =>
+  it.live("fails over HTTP if it is rejected for an unknown reason", () =>
     Effect.gen(function*() {
       const refusal = () => new Response("{\"type\":\"/problems/no-key\"}", { status: 401 })
       const error = yield* Effect.flip(overHttp(refusal))
-      assert.match(error.message, /^no node answers at http:\/\/node \(answers 401/)
+      assert.match(error.message, /^no node is reachable at http:\/\/node \(returned 401/)
     }))
 
-  it.live("goes on behind a gap over client RPC where an event cannot be read at all", () =>
+  it.live("continues after a gap over RPC if an event cannot be decoded", () =>
     Effect.gen(function*() {
       const { port } = yield* RpcTcp.RpcPort
       const transport = RpcTransport.layer([{ host: "127.0.0.1", port }])
@@ -95,7 +95,7 @@ describe("A watch of a later node", () => {
       assert.deepStrictEqual(events.map(({ event, id }) => [event, id]), [["at", "1.0"], ["gap", "1.0"]])
     }).pipe(Effect.provide(laterNode)))
 
-  it("has bytes over client RPC that this release can read, and those of today stay the same", () => {
+  it("can decode its unknown values over RPC, and current values keep their encoding", () => {
     const codec = SchemaBinary.toCodec(Schema.Array(WatchEvent))
     assert.deepStrictEqual(Schema.decodeSync(codec)(Schema.encodeSync(codec)(later)), later)
   })

@@ -1,11 +1,11 @@
 /**
- * How often the machine is asked how long it has been up, and that no sleep of it is missed.
+ * How often the system uptime is read, and that no suspend is missed.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock } from "effect"
 import { uptimeOn } from "../../src/client/LeaseClock.ts"
 
-/** A machine whose clocks a test moves: both go on, or it sleeps and only the monotonic one stands still. */
+/** A machine whose clocks the test advances: both together, or during a suspend all but the monotonic clock. */
 const makeMachine = (platform: NodeJS.Platform = "linux") => {
   const at = { monotonic: 1000, day: 1_700_000_000_000, up: 5000, reads: 0 }
   const clock = {
@@ -24,8 +24,8 @@ const makeMachine = (platform: NodeJS.Platform = "linux") => {
   return { at, up: () => uptime(clock), runs: pass, sleeps: (millis: number) => pass(millis, 0) }
 }
 
-describe("the uptime of the machine", () => {
-  it("goes on with the monotonic clock, and is asked for once in 20 ms", () => {
+describe("The system uptime", () => {
+  it("follows the monotonic clock, and is read at most once every 20 ms", () => {
     const { at, runs, up } = makeMachine()
     for (let turn = 0; turn < 200; turn++) {
       assert.approximately(up(), at.up, 1e-6)
@@ -34,7 +34,7 @@ describe("the uptime of the machine", () => {
     assert.strictEqual(at.reads, 5)
   })
 
-  it("shows a sleep at once", () => {
+  it("reflects a suspend immediately", () => {
     const { at, sleeps, up } = makeMachine()
     up()
     sleeps(60_000)
@@ -42,7 +42,7 @@ describe("the uptime of the machine", () => {
     assert.strictEqual(at.reads, 2)
   })
 
-  it("shows within 20 ms a sleep that the time of day hides", () => {
+  it("reflects a suspend within 20 ms even if the wall clock hides it", () => {
     const { at, runs, sleeps, up } = makeMachine()
     up()
     sleeps(60_000)
@@ -53,7 +53,7 @@ describe("the uptime of the machine", () => {
     assert.strictEqual(up(), at.up)
   })
 
-  it("is not asked for where it comes in whole seconds", () => {
+  it("is not read on platforms that report whole seconds", () => {
     const { at, runs, up } = makeMachine("darwin")
     const before = up()
     runs(60_000)
@@ -61,7 +61,7 @@ describe("the uptime of the machine", () => {
     assert.strictEqual(at.reads, 0)
   })
 
-  it("is not shortened when the time of day is set", () => {
+  it("does not decrease when the wall clock is set", () => {
     const { at, up } = makeMachine()
     up()
     at.day -= 3_600_000

@@ -1,6 +1,6 @@
 /**
- * What a client that has closed leaves in the cluster: no session, whichever node it has met first and however soon it
- * was closed. An empty session would otherwise stay for its whole TTL.
+ * A closed client leaves no session in the cluster, whichever node it reached first and however early it was closed. An
+ * empty session would otherwise remain for its whole TTL.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Redacted, Stream } from "effect"
@@ -12,7 +12,7 @@ import { LockClient } from "../../src/client/LockClient.ts"
 import { ClientTransport, type Link } from "../../src/client/transport/ClientTransport.ts"
 import { makeByHand } from "./ByHand.ts"
 
-/** A follower that knows the leader, and a leader, which is met 5 ms later. Each takes 20 ms to open a session. */
+/** A follower that knows the leader, and a leader that is reached 5 ms later. Each takes 20 ms to open a session. */
 const makeTwoNodes = () => {
   const opened: Array<string> = []
   const transport = ClientTransport.of({
@@ -40,8 +40,8 @@ const makeTwoNodes = () => {
   return { opened, transport }
 }
 
-describe("A client that has closed", () => {
-  it.effect("had one session, also if it moved to the leader while a follower was opening it", () =>
+describe("A closing client", () => {
+  it.effect("has only one session to end, even if it moved to the leader while a follower was opening it", () =>
     Effect.gen(function*() {
       const { opened, transport } = makeTwoNodes()
       const client = LockClient.layer({}).pipe(
@@ -57,7 +57,7 @@ describe("A client that has closed", () => {
       assert.deepStrictEqual(first, ["follower"])
     }))
 
-  it("ends a session that a node was about to open", () => {
+  it("ends a session whose OpenSession was in flight", () => {
     const client = makeByHand()
     const asked = client.acquire("a")
     const [opening] = client.take()
@@ -73,7 +73,7 @@ describe("A client that has closed", () => {
     assert.deepStrictEqual([isClosed, asked.refusal], [true, "Unavailable"])
   })
 
-  it("waits for nothing when no node was asked to open one", () => {
+  it("does not wait if no OpenSession was sent", () => {
     const client = makeByHand()
     client.dispatcher.disconnected()
     client.acquire("a")

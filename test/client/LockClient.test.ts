@@ -1,6 +1,5 @@
 /**
- * The client library with a cluster in one process: a lock is held, waited for, released and lost, on the clock of
- * the test.
+ * The client with an in-process cluster on the test clock: holding, waiting for, releasing and losing a lock.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope } from "effect"
@@ -9,14 +8,14 @@ import { CurrentLock } from "../../src/client/Lock.ts"
 import { clusterTest, during } from "../cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 
-/** Time passes in steps that are short against every lease here. */
+/** Advances time in steps that are short compared with every lease here. */
 const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(10), millis / 10, { discard: true })
 
 const tagOf = (exit: Exit.Exit<unknown, { readonly _tag: string }>): string =>
   Exit.isFailure(exit) ? Effect.runSync(Effect.flip(Effect.catchDefect(exit, Effect.die)))._tag : "Success"
 
-describe("A lock of the client library", () => {
-  clusterTest("is held by one, and goes to who waits when its scope closes", function*() {
+describe("A lock from LockClient", () => {
+  clusterTest("has one holder, and passes to the next waiter when its scope closes", function*() {
     const { client } = yield* makeClientCluster()
     const [one, two] = [yield* client({ label: "one" }), yield* client({ label: "two" })]
     const scope = yield* Scope.make()
@@ -42,7 +41,7 @@ describe("A lock of the client library", () => {
     assert.strictEqual(yield* lock.state, "held")
   })
 
-  clusterTest("waits no longer than it was asked to", function*() {
+  clusterTest("is waited for no longer than `wait`", function*() {
     const { client } = yield* makeClientCluster()
     const [one, two] = [yield* client(), yield* client()]
     yield* during(one.acquire("a"))
@@ -53,7 +52,7 @@ describe("A lock of the client library", () => {
     assert.strictEqual((yield* Fiber.join(waiting))._tag, "WaitTimeout")
   })
 
-  clusterTest("is lost at nine tenths of its TTL when no node answers, and the work in it is interrupted", function*() {
+  clusterTest("is lost at 90% of its TTL if no node responds, which interrupts its work", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "10 seconds" })
     let interrupted = false

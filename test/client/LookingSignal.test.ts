@@ -1,22 +1,22 @@
 /**
- * A signal that looks first: however it is asked whether it has aborted, no timer need have run.
+ * A signal that runs a check whenever its state is read, so that it does not depend on a timer.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { checkOnRead } from "../../src/client/engine/HeldLock.ts"
 
-describe("A signal that looks first", () => {
+describe("A signal from checkOnRead", () => {
   const late = () => {
     const controller = new AbortController()
     return checkOnRead(controller.signal, () => controller.abort(new Error("late")))
   }
 
-  it("has aborted by the time that it is asked", () => {
+  it("reflects an abort by the check in `aborted`, `reason` and `throwIfAborted`", () => {
     assert.isTrue(late().aborted)
     assert.strictEqual(late().reason.message, "late")
     assert.throws(() => late().throwIfAborted(), "late")
   })
 
-  it("says no while there is nothing to see", () => {
+  it("is not aborted if the check does nothing", () => {
     const signal = checkOnRead(new AbortController().signal, () => {})
     assert.isFalse(signal.aborted)
     assert.isUndefined(signal.reason)

@@ -1,6 +1,6 @@
 /**
- * Very many acquires of one client at once, and one that waits while thousands begin and end. The cluster keeps a
- * bounded number of outcomes for a session, and no caller notices that limit.
+ * One client with very many concurrent acquires, and with one long wait among thousands of short ones. The cluster
+ * retains a bounded number of outcomes per session, and no caller may notice that limit.
  */
 import { assert, describe } from "@effect/vitest"
 import { Array, Effect, Exit, Fiber, Scope } from "effect"
@@ -9,7 +9,7 @@ import { makeClientCluster } from "./ClientCluster.ts"
 
 describe("One client", () => {
   clusterTest(
-    "has ten thousand waiters on one lock, in the order in which they came, and takes them back",
+    "queues 10,000 waiters on one lock in order, and withdraws them",
     function*() {
       const { client, faults } = yield* makeClientCluster()
       const one = yield* client()
@@ -37,7 +37,7 @@ describe("One client", () => {
     120_000
   )
 
-  clusterTest("waits with one acquire while thousands of others come and go", function*() {
+  clusterTest("keeps one acquire waiting while thousands of others complete", function*() {
     const { client, faults } = yield* makeClientCluster()
     const one = yield* client()
     const scope = yield* Scope.make()

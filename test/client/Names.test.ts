@@ -1,5 +1,5 @@
 /**
- * Names behind which several nodes are: with a resolver of the test, and a client that looks a name up again.
+ * Host names that resolve to several nodes, with a fake resolver and a client that resolves a name repeatedly.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -31,26 +31,26 @@ const nodes = (...hosts: ReadonlyArray<string>) =>
 const behind = (...hosts: ReadonlyArray<string>) =>
   Effect.map(nodes(...hosts), (found) => found.map(({ host }) => host))
 
-describe("A name", () => {
-  it.effect("with several addresses of one family stands for as many nodes", () =>
+describe("A host name", () => {
+  it.effect("with several addresses of one family expands to one node for each", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* behind("holdfast.internal"), ["10.0.0.1", "10.0.0.2", "10.0.0.3"])
       assert.deepStrictEqual(yield* behind("six.internal"), ["fd00::1", "fd00::2"])
     }))
 
-  it.effect("stays beside each of its addresses, because a certificate names it", () =>
+  it.effect("is kept with each of its addresses, for certificate validation", () =>
     Effect.gen(function*() {
       const named = (yield* nodes("six.internal", "one.internal")).map(({ name }) => name)
       assert.deepStrictEqual(named, ["six.internal", "six.internal", undefined])
     }))
 
-  it.effect("of one node stays a name, and so does an unknown one", () =>
+  it.effect("is not expanded if it has one node or is unknown", () =>
     Effect.gen(function*() {
       const hosts = ["one.internal", "both.internal", "nobody.internal", "10.0.0.9", "::1"]
       assert.deepStrictEqual(yield* behind(...hosts), hosts)
     }))
 
-  it.effect("gives no node twice", () =>
+  it.effect("never yields the same node twice", () =>
     Effect.gen(function*() {
       const nodes = yield* behind("10.0.0.2", "holdfast.internal", "holdfast.internal")
       assert.deepStrictEqual(nodes, ["10.0.0.2", "10.0.0.1", "10.0.0.3"])
@@ -66,8 +66,8 @@ describe("A name", () => {
     }))
 })
 
-layer(Node.layer, { excludeTestServices: true, timeout: 60_000 })("A client of a name", (it) => {
-  it.effect("looks it up until a node is there, and asks all that are behind it", () =>
+layer(Node.layer, { excludeTestServices: true, timeout: 60_000 })("A client that is given a host name", (it) => {
+  it.effect("resolves it again until it finds a node, and tries all of its addresses", () =>
     Effect.gen(function*() {
       const port = (yield* RealNode).rpc.split(":")[1]
       let lookups = 0

@@ -1,6 +1,6 @@
 /**
- * A program that changes its key while it runs: its old connections are still open when the old key ends. Whatever is
- * refused then is asked for again with the present key. A key that is simply wrong is refused at once.
+ * Key rotation in a running program: old connections are still open when the old key expires. Rejected requests are
+ * retried with the current key, and a key that is simply invalid fails immediately.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Redacted, Stream } from "effect"
@@ -22,7 +22,7 @@ const [older, newer] = [1, 2].map((byte) =>
   AccessKey.format(AccessKey.make(new Uint8Array(16).fill(byte), "0".repeat(64)))
 )
 
-/** Does all that it is asked for over a connection with the valid key, and nothing over any other. */
+/** A node that serves every request on a connection with the valid key, and rejects all others. */
 const makeNode = () => {
   const node = { valid: older, connections: 0, done: [] as Array<Operation["_tag"]> }
   const answer = ({ _tag, id }: Operation, key: string | null | undefined): Outcome => {
@@ -73,7 +73,7 @@ const connected = Effect.fnUntraced(function*(key: () => string) {
 })
 
 describe("A client whose key is a function", () => {
-  it.effect("loses neither a release nor an acquire when its old key ends", () =>
+  it.effect("loses neither a release nor an acquire when its old key expires", () =>
     Effect.gen(function*() {
       let key = older!
       const { locks, node } = yield* connected(() => key)
@@ -85,7 +85,7 @@ describe("A client whose key is a function", () => {
       assert.strictEqual(node.connections, 2)
     }).pipe(Effect.scoped))
 
-  it.effect("fails at once if the key is wrong, and does not connect again", () =>
+  it.effect("fails immediately if the key is invalid, and does not reconnect", () =>
     Effect.gen(function*() {
       const { locks, node } = yield* connected(() => newer!)
       for (const _ of [1, 2]) {
@@ -95,7 +95,7 @@ describe("A client whose key is a function", () => {
     }).pipe(Effect.scoped))
 })
 
-describe("A refusal", () => {
+describe("A rejection", () => {
   inCluster("of the key lets a release return, and the release is retried until the key is valid", function*() {
     const { allow, locks } = yield* TestClient
     const { look } = yield* TestCluster
@@ -110,13 +110,13 @@ describe("A refusal", () => {
     assert.lengthOf((yield* look("a")).holders, 0)
   })
 
-  it("by something before the node ends neither a lock nor a session", () => {
+  it("by a proxy ends neither a lock nor a session", () => {
     const client = makeByHand()
     const held = client.acquire("a")
     client.settle()
     const refuseAll = () => {
       for (const sent of client.take()) {
-        client.refuse(sent, new InvalidRequest({ field: "request", detail: "a proxy does not like it" }))
+        client.refuse(sent, new InvalidRequest({ field: "request", detail: "rejected by a proxy" }))
       }
     }
     client.pass(5_100)

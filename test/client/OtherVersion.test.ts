@@ -1,5 +1,6 @@
 /**
- * The client library with a node of another version, as in the middle of an upgrade: it reports that, or goes on.
+ * The client with a node of another protocol version, as during an upgrade: it reports the mismatch or uses another
+ * node.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -9,7 +10,7 @@ import { preamble } from "../../src/api/rpc/Wire.ts"
 import { createClient, Unavailable } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 
-/** Introduces itself as a node with version 2 of client RPC, and ignores what it receives. */
+/** Announces version 2 of the client protocol and ignores all input. */
 const nodeOfVersion2 = Effect.acquireRelease(
   Effect.promise(async () => {
     const sockets = new Set<Socket>()
@@ -29,21 +30,21 @@ const nodeOfVersion2 = Effect.acquireRelease(
 )
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(
-  "A client beside a node of another version",
+  "A client with a node of another protocol version",
   (it) => {
-    it.effect("says so, where there is no other", () =>
+    it.effect("reports the mismatch if there is no other node", () =>
       Effect.gen(function*() {
         const { port } = yield* nodeOfVersion2
         const error = yield* Effect.promise(async () => {
           await using client = await createClient({ nodes: [`127.0.0.1:${port}`] })
-          // It is closed only after that.
+          // The client is closed only afterward.
           return await client.acquire("report", { wait: 500 }).then(() => "granted", (error: unknown) => error)
         })
         assert.instanceOf(error, Unavailable)
         assert.include(error.message, "speaks version 2 of the client RPC, and this is version 1")
       }))
 
-    it.effect("goes on with one of its own", () =>
+    it.effect("uses a node of its own version if there is one", () =>
       Effect.gen(function*() {
         const { port } = yield* nodeOfVersion2
         const { rpc } = yield* RealNode.RealNode

@@ -1,6 +1,6 @@
 /**
- * Waits over HTTP, each of which lives on a connection of its own: a node that is left, and lives, takes no place in a
- * queue along.
+ * Each blocking acquire over HTTP has its own connection. When the client leaves a live node, its waiters must keep
+ * their queue positions.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -12,7 +12,7 @@ const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(10), mi
 
 const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effect, { startImmediately: true })
 
-/** Two wait for a lock, and the first of them has to leave its node, whose process lives. */
+/** Two clients wait for a lock, and the first has to leave a node that is still running. */
 const leaving = Effect.fnUntraced(function*(disturb: (faults: HttpFaults) => void) {
   const cluster = yield* makeCluster(3)
   yield* cluster.elect
@@ -31,8 +31,8 @@ const leaving = Effect.fnUntraced(function*(disturb: (faults: HttpFaults) => voi
   return { lock, waiting, behind }
 })
 
-describe("A wait over HTTP keeps its place", () => {
-  clusterTest("when its node says that it has no leader, and is left", function*() {
+describe("A waiter over HTTP keeps its queue position", () => {
+  clusterTest("when it leaves a node that reports no leader", function*() {
     const { behind, lock, waiting } = yield* leaving(({ leaderless, waits }) => leaderless.add(waits[0]!))
     yield* during(lock.release)
     yield* pass(100)
@@ -41,7 +41,7 @@ describe("A wait over HTTP keeps its place", () => {
     yield* during(Effect.flatMap(Fiber.join(waiting), ({ assertHeld }) => assertHeld))
   })
 
-  clusterTest("when another connection to its node breaks, and the node is left", function*() {
+  clusterTest("when it leaves a node because another connection to it failed", function*() {
     const { behind, lock, waiting } = yield* leaving(({ broken, waits }) => broken.add(waits[0]!))
     yield* during(lock.release)
     yield* pass(100)

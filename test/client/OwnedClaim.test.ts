@@ -1,14 +1,14 @@
 /**
- * Several acquires of one named owner: they share a question and a grant. The grants of one owner follow each other, so
- * when one was released, all earlier ones are over too.
+ * Acquires with the same explicit owner share one attempt and one grant. An owner's grants are sequential, so releasing
+ * one implies that all earlier ones have ended.
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { Wish } from "../../src/api/rpc/Conversation.ts"
 import { OwnedClaim } from "../../src/client/engine/OwnedClaim.ts"
 import { makeByHand } from "./ByHand.ts"
 
-describe("The claim of an owner", () => {
-  it("has no grant from before a released one, in any order of the outcomes", () => {
+describe("OwnedClaim", () => {
+  it("treats all tokens up to the highest released one as released, in any order of releases", () => {
     const claim = new OwnedClaim(() => {})
     assert.isFalse(claim.hasReleased(1))
     for (const token of [7, 5]) {
@@ -19,7 +19,7 @@ describe("The claim of an owner", () => {
   })
 })
 
-describe("The acquires of an owner that want the same", () => {
+describe("Acquires with the same owner and parameters", () => {
   const makeClient = (params: Wish = {}) => {
     const client = makeByHand()
     const other = client.acquire("a")
@@ -27,7 +27,7 @@ describe("The acquires of an owner that want the same", () => {
     return { client, other, acquire: () => client.acquire("a", { owner: "me", params }) }
   }
 
-  it("have one answer to all of them, be they made before or after the question has left", () => {
+  it("get the same grant, whether they start before or after the request is sent", () => {
     const { acquire, client, other } = makeClient()
     const all = [acquire(), acquire()]
     client.take().forEach(client.perform)
@@ -40,7 +40,7 @@ describe("The acquires of an owner that want the same", () => {
     assert.deepStrictEqual(all.map(({ lock }) => lock?.token), [token, token, token])
   })
 
-  it("ask for themselves if the refusal of the first one is older than they are", () => {
+  it("make their own attempt if the first one's rejection predates them", () => {
     const { acquire, client, other } = makeClient({ permits: 2 })
     const first = acquire()
     client.take().forEach(client.perform)

@@ -1,6 +1,5 @@
 /**
- * A process with very many clients begins only some handshakes with a node at a time, and none with another node has to
- * wait for them.
+ * A process with very many clients limits its concurrent handshakes per node, so a hung node does not delay the others.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -13,7 +12,7 @@ import { until } from "../e2e/harness/Until.ts"
 const { certificate, pin, privateKey } = newKey([])
 const proof = { pin, key: null, own: { key: privateKey, cert: certificate } }
 
-/** Accepts connections, and says nothing on them. */
+/** Accepts connections and never responds. */
 const silentNode = Effect.gen(function*() {
   let connections = 0
   const server = yield* Effect.acquireRelease(
@@ -30,8 +29,8 @@ const silentNode = Effect.gen(function*() {
   return { host: "127.0.0.1", port, connections: () => connections }
 })
 
-describe("A process that dials a node that hangs", () => {
-  it.live("has sixteen handshakes with it under way, and begins others elsewhere", () =>
+describe("A process that dials a hung node", () => {
+  it.live("has at most 16 handshakes in flight to it, and still dials other nodes", () =>
     Effect.gen(function*() {
       const [one, other] = [yield* silentNode, yield* silentNode]
       for (const { host, port } of [one, other]) {
@@ -39,7 +38,7 @@ describe("A process that dials a node that hangs", () => {
         for (let client = 0; client < 40; client++) yield* Effect.forkScoped(Effect.ignore(dialing))
       }
       for (const { connections } of [one, other]) {
-        yield* Effect.orDie(until("all have begun that may", Effect.sync(() => connections() >= 16 ? true : null)))
+        yield* Effect.orDie(until("16 handshakes have started", Effect.sync(() => connections() >= 16 ? true : null)))
       }
       yield* Effect.sleep("50 millis")
       assert.deepStrictEqual([one.connections(), other.connections()], [16, 16])

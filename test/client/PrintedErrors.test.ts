@@ -1,13 +1,12 @@
 /**
- * What a program sees when it prints an error of the client: what kind it is, what happened, and which of its own
- * lines asked.
+ * A printed client error shows its class, its message, and the program's own call site.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { inspect } from "node:util"
 import { createClient, LockLost } from "../../src/promise.ts"
 
-describe("An error of the client", () => {
-  it("is printed with its class, its message, and the function that waited for the lock", async () => {
+describe("A client error", () => {
+  it("is printed with its class, its message, and the function that awaited the lock", async () => {
     await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
     const printReport = async (): Promise<void> => {
       await client.withLock("report", { ttl: "soon" as never }, () => {})
@@ -18,7 +17,7 @@ describe("An error of the client", () => {
     assert.include(shown, "field: 'ttl'")
   })
 
-  it("is printed so also when no promise was waited for", () => {
+  it("is printed with its class and message even if no promise was awaited", () => {
     assert.match(inspect(LockLost.of("report", 7, "expired")), /^LockLost: "report" is no longer held.*\n +at /)
   })
 })

@@ -1,6 +1,6 @@
 /**
- * Locks whose work has to show that it goes on: renewed while it does, and lost like those of a dead process once it
- * has been silent for too long.
+ * Locks with a progress timeout are renewed while their work sends heartbeats, and expire like those of a crashed
+ * process when it stops.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -11,8 +11,8 @@ import { inCluster } from "../testing/inCluster.ts"
 
 const options = { progress: "1 minute", ttl: "10 seconds", lockDelay: "5 seconds" } as const
 
-describe("Work that has to show progress", () => {
-  inCluster("keeps its lock while it does, and loses it alone when it hangs", function*() {
+describe("Work with a progress timeout", () => {
+  inCluster("keeps its lock while it sends heartbeats, and loses only that lock when it hangs", function*() {
     const cluster = yield* TestCluster
     const locks = yield* LockClient
     const other = yield* locks.acquire("other", { ttl: options.ttl })
@@ -36,7 +36,7 @@ describe("Work that has to show progress", () => {
     assert.strictEqual(yield* other.state, "held")
   })
 
-  inCluster("is in jeopardy first, and held again when it goes on in time", function*() {
+  inCluster("enters jeopardy first, and holds the lock again if it resumes in time", function*() {
     const lock = yield* (yield* LockClient).acquire("report", options)
     yield* TestClock.adjust("1 minute")
     while ((yield* lock.state) === "held") yield* TestClock.adjust("250 millis")
@@ -46,7 +46,7 @@ describe("Work that has to show progress", () => {
     assert.strictEqual(yield* lock.state, "held")
   })
 
-  inCluster("owes no sign of life while it waits", function*() {
+  inCluster("needs no heartbeats while it waits for the lock", function*() {
     const cluster = yield* TestCluster
     const locks = yield* LockClient
     const { locks: others } = yield* cluster.client()
@@ -58,7 +58,7 @@ describe("Work that has to show progress", () => {
     assert.strictEqual(yield* Fiber.join(waiting), "done")
   })
 
-  inCluster("is said of one lock: of several nobody could tell which goes on", function*() {
+  inCluster("is rejected by withLocks, where a heartbeat would be ambiguous", function*() {
     const refused = yield* Effect.flip((yield* LockClient).withLocks(["a", "b"], options)(Effect.void))
     assert.strictEqual(refused._tag === "InvalidRequest" ? refused.field : refused._tag, "progress")
   })

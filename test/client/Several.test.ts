@@ -1,6 +1,5 @@
 /**
- * Several locks around one piece of work. If one lock is lost while the client waits for the others, the work never
- * begins, and the client stops waiting.
+ * `withLocks`. If one lock is lost while the client waits for the others, the work never starts and the wait ends.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -11,8 +10,8 @@ import { TestClient, TestCluster } from "../../src/testing.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { inCluster } from "../testing/inCluster.ts"
 
-describe("Work in several locks", () => {
-  inCluster("is given up at once when one of them is lost while another is waited for", function*() {
+describe("withLocks", () => {
+  inCluster("fails immediately if one lock is lost while it waits for another", function*() {
     const { client, look } = yield* TestCluster
     const { lose } = yield* TestClient
     const locks = yield* LockClient

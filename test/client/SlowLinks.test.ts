@@ -1,12 +1,12 @@
 /**
- * A client whose answers take long, measured by what it asks for. It still gets its lock, and relies on no more of it
- * than is certain.
+ * A client whose responses are slow relative to its `maxHold`. It still gets the lock, and relies only on the time that
+ * is certain to remain.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { makeByHand } from "./ByHand.ts"
 
-describe("A lock with a maxHold, over a link on which every answer takes 80 ms", () => {
-  it("is given to its caller, who counts on less than the rest of the hold", () => {
+describe("A lock with a maxHold, on a link where every response takes 80 ms,", () => {
+  it("is granted with less time left than the cluster reported", () => {
     const client = makeByHand()
     const asked = client.acquire("a", { params: { maxHoldMs: 1000 } })
     for (let trips = 0; trips < 5 && asked.lock === null; trips++) {

@@ -1,6 +1,6 @@
 /**
- * What a client does with the names of nodes when it connects: a slow look-up says nothing about the node, and a
- * certificate has to name what the user wrote.
+ * Host names during connection setup: a slow DNS lookup does not count against the node, and the certificate must be
+ * valid for the name that the user specified.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, type Layer, Option } from "effect"
@@ -17,7 +17,7 @@ import { CurrentHostNames, HostNames, type Resolve } from "../../src/net/HostNam
 import { a, authority, b, type Pair } from "../node/keys/Pki.ts"
 import { listening } from "../node/transport/Relay.ts"
 
-/** A server that accepts, and never says anything. */
+/** A server that accepts connections and never responds. */
 const silent = Effect.gen(function*() {
   let connections = 0
   const server = yield* listening((socket) => {
@@ -45,7 +45,7 @@ const ways: Readonly<Record<string, (port: number) => Effect.Effect<string, unkn
 }
 
 describe.each(Object.entries(ways))("Over %s", (_, whyNotAt) => {
-  it.effect("a node has its three seconds from the moment when its name is found", () =>
+  it.effect("the 3-second timeout starts when the node's name is resolved", () =>
     Effect.gen(function*() {
       const { connections, port } = yield* silent
       const asked: Array<Parameters<Resolve>[1]> = []
@@ -58,23 +58,23 @@ describe.each(Object.entries(ways))("Over %s", (_, whyNotAt) => {
       yield* TestClock.adjust("14 seconds")
       assert.isUndefined(trying.pollUnsafe())
       yield* until(() => {
-        // It may look the name up once more when it connects.
+        // The client may resolve the name again when it connects.
         while (asked.length > 0) asked.shift()!(null, ["127.0.0.1"])
         return connections() > 0
       })
       yield* TestClock.adjust("2900 millis")
       assert.isUndefined(trying.pollUnsafe())
       yield* TestClock.adjust("100 millis")
-      assert.strictEqual(yield* Fiber.join(trying), "no answer within 3 s")
+      assert.strictEqual(yield* Fiber.join(trying), "no response within 3 s")
     }))
 })
 
-/** What comes over real sockets comes in real time. */
+/** Real sockets need the real clock. */
 const until = Effect.fnUntraced(function*(isSo: () => boolean) {
   while (!isSo()) yield* Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 1)))
 })
 
-/** A server with this certificate, which hangs up on the first bytes. */
+/** A server with this certificate that closes the connection on the first bytes. */
 const shows = ({ certificate, privateKey }: Pair) =>
   Effect.acquireRelease(
     Effect.callback<Server>((resume) => {
@@ -87,7 +87,7 @@ const shows = ({ certificate, privateKey }: Pair) =>
     (server) => Effect.sync(() => server.close())
   )
 
-it.live("A certificate has to name what the user wrote, also where that has several addresses", () =>
+it.live("A certificate must be valid for the specified name, even if the name has several addresses", () =>
   Effect.gen(function*() {
     const proof: Credentials = { pin: null, key: null, own: null, ca: authority }
     const whyNotBy = Effect.fnUntraced(function*(host: string, shown: Pair) {
@@ -105,10 +105,10 @@ it.live("A certificate has to name what the user wrote, also where that has seve
       )
     })
     assert.strictEqual(yield* whyNotBy("b.nodes.test", b), "ended the connection")
-    // Released clients ask for the address, and certificates may have nothing else.
+    // Released clients validate the address, and a certificate may contain nothing else.
     assert.strictEqual(yield* whyNotBy("c.nodes.test", a), "ended the connection")
     assert.strictEqual(
       yield* whyNotBy("c.nodes.test", b),
-      "shows a certificate that does not name c.nodes.test, but DNS:b.nodes.test"
+      "presented a certificate that is not valid for c.nodes.test; it names DNS:b.nodes.test"
     )
   }))

@@ -1,18 +1,18 @@
 /**
- * Lengths of time as options take them.
+ * Duration strings in options.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Option } from "effect"
 import { parseMillis } from "../../src/client/Durations.ts"
 
-describe("A length of time", () => {
-  it("is written as in the command line, or as Effect has it", () => {
+describe("parseMillis", () => {
+  it("accepts the command-line notation and Effect's notation", () => {
     const written = ["15s", "15 seconds", "500ms", "1h30m", "1.5s", "1d", "2 minutes", "Infinity"]
     const millis = written.map((text) => Option.getOrNull(parseMillis(text)))
     assert.deepStrictEqual(millis, [15_000, 15_000, 500, 5_400_000, 1500, 86_400_000, 120_000, Infinity])
   })
 
-  it("is nothing else", () => {
+  it("rejects everything else", () => {
     const wrong = ["", "15", "s", "15x", "15S", "soon", "15s later"]
     assert.deepStrictEqual(wrong.filter((text) => Option.isSome(parseMillis(text))), [])
   })

@@ -1,5 +1,5 @@
 /**
- * A client of promises in a program without Effect: fake timers do not stop it, and its warnings are the process's.
+ * The promise client in a program without Effect: fake timers do not stop it, and it emits process warnings.
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
@@ -8,10 +8,10 @@ import { defaultEnvironment } from "../../src/client/promise/Environment.ts"
 import { createClient } from "../../src/promise.ts"
 import { freePorts } from "../e2e/harness/FreePorts.ts"
 
-describe("A client of promises", () => {
+describe("The promise client", () => {
   afterEach(() => void vi.useRealTimers())
 
-  it("goes on by the real timers while a test has fake ones", async () => {
+  it("keeps using the real timers when a test installs fake ones", async () => {
     const [port] = await Effect.runPromise(freePorts(1))
     vi.useFakeTimers()
     await using client = await createClient({ nodes: [`127.0.0.1:${port}`] })
@@ -19,7 +19,7 @@ describe("A client of promises", () => {
     assert.match(String(error), /no node responded in time at .* \(connection refused\)/)
   })
 
-  it("warns by a warning of the process", async () => {
+  it("logs warnings as process warnings", async () => {
     const warned = once(process, "warning")
     await Effect.runPromiseWith(defaultEnvironment)(Effect.logWarning("no node answers"))
     const [{ message, name }] = await warned as [Error]

@@ -1,5 +1,5 @@
 /**
- * A lock that another client wants back, and programs that wait for each other, in the client library.
+ * Force-release and deadlock detection in the client.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Fiber, Logger } from "effect"
@@ -10,32 +10,35 @@ import { TestCluster } from "../../src/testing.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { inCluster } from "../testing/inCluster.ts"
 
-describe("A lock that is taken back", () => {
-  inCluster("tells its holder at once, who has nine tenths of the time, and then goes to the next", function*() {
-    const { client } = yield* TestCluster
-    const { locks: others } = yield* client({ label: "deployment" })
-    const lock = yield* (yield* LockClient).acquire("report")
-    const next = yield* Effect.forkChild(Effect.scoped(others.acquire("report")))
-    yield* TestClock.adjust("1 second")
-    const freed = yield* others.free("report", { within: "30 seconds", reason: "a new version" })
-    assert.deepStrictEqual(freed, { endsInMs: 30_000, alsoEnds: [] })
-    yield* TestClock.adjust("100 millis")
-    const notice: Notice = lock.notice.reason
-    assert.deepInclude(notice, { by: "deployment", reason: "a new version" })
-    yield* TestClock.adjust("26 seconds")
-    assert.notStrictEqual(yield* lock.state, "lost")
-    yield* TestClock.adjust("1 second")
-    assert.strictEqual((yield* Effect.flip(lock.assertHeld)).reason, "freed")
-    assert.isUndefined(next.pollUnsafe())
-    yield* TestClock.adjust("3 seconds")
-    yield* Fiber.join(next)
-  })
+describe("A force-release", () => {
+  inCluster(
+    "notifies the holder immediately, gives it 90% of the time, and then grants the lock to the next waiter",
+    function*() {
+      const { client } = yield* TestCluster
+      const { locks: others } = yield* client({ label: "deployment" })
+      const lock = yield* (yield* LockClient).acquire("report")
+      const next = yield* Effect.forkChild(Effect.scoped(others.acquire("report")))
+      yield* TestClock.adjust("1 second")
+      const freed = yield* others.free("report", { within: "30 seconds", reason: "a new version" })
+      assert.deepStrictEqual(freed, { endsInMs: 30_000, alsoEnds: [] })
+      yield* TestClock.adjust("100 millis")
+      const notice: Notice = lock.notice.reason
+      assert.deepInclude(notice, { by: "deployment", reason: "a new version" })
+      yield* TestClock.adjust("26 seconds")
+      assert.notStrictEqual(yield* lock.state, "lost")
+      yield* TestClock.adjust("1 second")
+      assert.strictEqual((yield* Effect.flip(lock.assertHeld)).reason, "freed")
+      assert.isUndefined(next.pollUnsafe())
+      yield* TestClock.adjust("3 seconds")
+      yield* Fiber.join(next)
+    }
+  )
 })
 
-describe("A lock that nobody holds", () => {
-  inCluster("is not taken back, and the error names it", function*() {
+describe("A force-release of a free lock", () => {
+  inCluster("fails with an error that names the lock", function*() {
     const locks = yield* LockClient
-    const unheld = "nobody holds \"report\"; nothing was taken back"
+    const unheld = "nobody holds \"report\"; nothing was released"
     assert.strictEqual((yield* Effect.flip(locks.free("report"))).message, unheld)
     yield* locks.acquire("report")
     const refusal = yield* Effect.flip(locks.free("report", { token: 4711 }))
@@ -43,8 +46,8 @@ describe("A lock that nobody holds", () => {
   })
 })
 
-describe("A lock that is taken at once", () => {
-  inCluster("is lost for its holder with the next renewal, which is asked for, and its work is stopped", function*() {
+describe("An immediate force-release", () => {
+  inCluster("triggers an early renewal, which reports the loss and stops the work", function*() {
     const { client } = yield* TestCluster
     const { locks: others } = yield* client({ label: "operator" })
     const locks = yield* LockClient
@@ -60,8 +63,8 @@ describe("A lock that is taken at once", () => {
   })
 })
 
-describe("A program that releases none of the locks that it has lost", () => {
-  inCluster("keeps its other locks, however many those are", function*() {
+describe("A program that never releases its force-released locks", () => {
+  inCluster("keeps its other locks, however many are force-released", function*() {
     const { client } = yield* TestCluster
     const { locks: others } = yield* client({ label: "operator" })
     const locks = yield* LockClient
@@ -102,8 +105,8 @@ describe("An acquire with takeBack 0", () => {
   })
 })
 
-describe("Two programs that wait for each other", () => {
-  inCluster("are told within two seconds, one of them", function*() {
+describe("A deadlock between two programs", () => {
+  inCluster("is reported to one of them within two seconds", function*() {
     const { client } = yield* TestCluster
     const { locks: others } = yield* client({ label: "other" })
     const locks = yield* LockClient
@@ -127,7 +130,7 @@ const pause = (millis: number): Promise<void> => new Promise((resolve) => setTim
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A watcher of a real node", (it) => {
   it.effect.each(["rpc", "http"] as const)(
-    "hears over %s that a client wants the lock back",
+    "receives the revocation notice over %s",
     (transport) =>
       Effect.flatMap(RealNode.RealNode, ({ http, rpc }) =>
         Effect.promise(async () => {
@@ -135,7 +138,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A watcher
           let isTold = false
           const watch = async (): Promise<void> => {
             for await (const { event } of client.watch(transport)) {
-              // The lock may be released meanwhile. Then there is another grant.
+              // The lock may have been released meanwhile, in which case another grant follows.
               if (event === "granted") await client.free(transport, { within: "10 seconds" }).catch(() => {})
               isTold = event === "notice"
               if (isTold) return

@@ -1,6 +1,6 @@
 /**
- * Whom a client trusts with its key: the cluster that the key names, and whoever an authority vouches for that the
- * program or its surroundings name. Nobody else.
+ * A client sends its key only to the cluster that the key pins, or to a server certified by a CA that the program or
+ * its environment specifies.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect } from "effect"
@@ -23,7 +23,7 @@ const withFile = (proof: Credentials, file: string, ca?: string) =>
   )
 
 describe("A client with a key", () => {
-  it.effect("trusts the pin alone, and authorities if they are named", () =>
+  it.effect("trusts only the pin, and additionally the configured CAs", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "ca.pem")
       writeFileSync(file, authority)
@@ -33,13 +33,13 @@ describe("A client with a key", () => {
       assert.deepStrictEqual(yield* withFile(unpinned, file, "other"), [{ ...unpinned, ca: "other" }])
     }))
 
-  it.effect("does not trust everybody because a file is empty or missing", () =>
+  it.effect("trusts no additional CA if the CA file is empty or missing", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "empty.pem")
       writeFileSync(file, "")
-      const why = "HOLDFAST_CA_FILE names a file without a certificate in PEM"
+      const why = "HOLDFAST_CA_FILE names a file that contains no PEM certificate"
       assert.strictEqual((yield* Effect.flip(withFile(unpinned, file))).message, why)
-      assert.deepStrictEqual(yield* withFile(pinned, file), [{ ...pinned, besides: why }])
+      assert.deepStrictEqual(yield* withFile(pinned, file), [{ ...pinned, hint: why }])
       assert.match((yield* Effect.flip(withFile(unpinned, `${file}x`))).message, /^HOLDFAST_CA_FILE cannot be read: /)
     }))
 })

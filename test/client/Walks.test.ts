@@ -1,7 +1,6 @@
 /**
- * Random walks of one client through acquires, cancellations, releases, lost links, late answers and passing time,
- * each from a seed. The client holds in the cluster all that it believes to hold, and nothing is left of what it gave
- * up.
+ * Seeded random walks of one client through acquires, cancellations, releases, lost links, late responses and elapsed
+ * time. Every lock that the client reports as held is held in the cluster, and canceled acquires leave nothing behind.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
@@ -21,7 +20,7 @@ class Walk {
   readonly #rng: Rng
   readonly #client = makeByHand()
   readonly #wanted: Array<Wanted> = []
-  /** Sent, and done when the walk says, in whichever order: each on a connection of its own, as over HTTP. */
+  /** Requests in flight. The walk applies them in any order, as if each had its own HTTP connection. */
   #underWay: Array<Sent> = []
   #isLinked = true
 
@@ -48,14 +47,14 @@ class Walk {
     }
   }
 
-  /** Locks that the client believes to hold but does not hold. */
+  /** The locks that the client reports as held but that the cluster does not. */
   get lies(): ReadonlyArray<string> {
     return this.#held.filter(({ asked: { lock }, name }) =>
       lock!.state !== "lost" && !this.#client.holders(name).includes(lock!.grant.token)
     ).map(({ asked, name }) => `${name} ${asked.lock!.grant.token}`)
   }
 
-  /** All callers give up, and the cluster can be reached again. */
+  /** Cancels all callers and restores the connection. */
   end(): void {
     this.#unlink()
     this.#link()
@@ -67,7 +66,7 @@ class Walk {
     }
   }
 
-  /** Locks that are held or waited for in the cluster. */
+  /** The locks that have holders or waiters in the cluster. */
   get left(): ReadonlyArray<string> {
     return names.filter((name) => this.#client.holders(name).length + this.#client.queueLength(name) > 0)
   }
@@ -109,7 +108,7 @@ class Walk {
     else one.asked.lock!.release(then)
   }
 
-  /** What becomes of one may be why another one is given up. */
+  /** The result of one call may cause another to be canceled. */
   #release(): void {
     if (this.#held.length === 0) return
     this.#letGo(this.#rng.pick(this.#held), () => this.#rng.chance(0.3) ? this.#cancel() : undefined)
@@ -127,7 +126,7 @@ class Walk {
     else if (this.#rng.chance(0.8)) this.#client.hear()
   }
 
-  /** What has not been heard by then is lost, and what was under way may be, or comes late. */
+  /** Undelivered responses are lost. Requests in flight are either lost or applied late. */
   #unlink(): void {
     if (this.#isLinked) this.#client.dispatcher.disconnected()
     this.#isLinked = false
@@ -158,8 +157,8 @@ const walk = (seed: number): void => {
   assert.deepStrictEqual(one.left, [], `seed ${seed}`)
 }
 
-describe("A client on any walk", () => {
-  it("holds what it believes to hold, and leaves nothing behind", () => {
+describe("A client on a random walk", () => {
+  it("holds every lock that it reports as held, and leaves nothing behind", () => {
     for (let seed = 1; seed <= 1000; seed++) walk(seed)
   })
 })

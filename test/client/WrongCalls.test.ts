@@ -1,13 +1,13 @@
 /**
- * What a program in JavaScript may get wrong, and a compiler would tell one in TypeScript: it hears of it too, by a
- * rejection or by a warning, and no call throws.
+ * Mistakes that TypeScript would catch are reported to JavaScript programs by a rejection or a warning. No call throws
+ * synchronously.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Client, createClient, InvalidRequest } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 
-/** As a program without types sees the client. */
+/** The client as an untyped program sees it. */
 type Untyped = Record<Exclude<keyof Client, symbol>, Call<Promise<unknown> & Record<"campaign" | "lead", Call>>>
 type Call<Answer = Promise<unknown>> = (...given: ReadonlyArray<unknown>) => Answer
 
@@ -40,13 +40,13 @@ const wrongCalls: ReadonlyArray<readonly [field: string, call: (client: Untyped,
   ["signal", (client, name) => client.acquire(name, { signal: new AbortController() })]
 ]
 
-/** What each option may be given by mistake. */
+/** Invalid values to try for every option. */
 const mistakes = [null, 5.5, -1, NaN, "", "soon", true, {}, [], [null], () => 1, Symbol("a"), 1n]
 
 const options = ["ttl", "wait", "owner", "mode", "permits", "lockDelay", "maxHold", "value", "take", "resize"]
   .concat(["takeBack", "holding", "progress"])
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A program without types", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An untyped program", (it) => {
   const test = (title: string, assertions: (client: Untyped, rpc: string) => Promise<void>) =>
     it.effect(title, () =>
       Effect.flatMap(RealNode.RealNode, ({ rpc }) =>
@@ -55,7 +55,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A program
           await assertions(client as unknown as Untyped, rpc)
         })))
 
-  test("is told what is wrong with a call, before anything is locked", async (client) => {
+  test("gets an error that names the invalid argument, before anything is locked", async (client) => {
     const fields = wrongCalls.map(([, call]) =>
       call(client, "wrong").then(() => "done", (error) => error instanceof InvalidRequest ? error.field : error)
     )
@@ -63,7 +63,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A program
     assert.deepInclude(await client.get("wrong"), { holders: [] })
   })
 
-  test("gets a word about each option that it fills with nonsense, or a lock", async (client) => {
+  test("gets either a lock or a descriptive error for every nonsensical option value", async (client) => {
     const asked = options.flatMap((option) => mistakes.map((mistake) => ({ option, mistake })))
     const answers = asked.map(async ({ mistake, option }, at) => {
       const error = await client.tryAcquire(`nonsense/${at}`, { [option]: mistake }).then(
@@ -75,20 +75,20 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A program
     assert.deepStrictEqual((await Promise.all(answers)).flat(), [])
   })
 
-  test("is told how a lock is used that it wants in another way", async (client) => {
+  test("gets an error that describes a conflicting mode or number of permits", async (client) => {
     const messageOf = (call: Promise<unknown>) => call.then(() => "done", ({ message }: Error) => message)
     await client.semaphore("pool", 3)
     await client.readLock("book", { owner: "ann" })
     assert.deepStrictEqual(
       await Promise.all([client.semaphore("pool", 4), client.writeLock("book", { owner: "ann" })].map(messageOf)),
       [
-        `"pool" has 3 permits, and this acquire gives it 4`,
-        `this owner uses "book" as shared, and this acquire wants it exclusive`
+        `"pool" has 3 permits, but this acquire specifies 4`,
+        `this owner uses "book" as shared, but this acquire requests exclusive`
       ]
     )
   })
 
-  test("is told what a client needs", async () => {
+  test("gets an error that names the missing client option", async () => {
     const made = [undefined, null, "127.0.0.1:7081", ["127.0.0.1:7081"], {}]
       .map((given) =>
         (createClient as (given: unknown) => Promise<Client>)(given).then(() => "made", ({ field }) => field)
@@ -96,7 +96,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A program
     assert.deepStrictEqual(await Promise.all(made), ["nodes", "options", "options", "options", "nodes"])
   })
 
-  test("is warned of each option that does not exist, once, and told which one does", async (client, rpc) => {
+  test("gets one warning with a suggestion for each unknown option", async (client, rpc) => {
     const warnings: Array<string> = []
     const hear = ({ message, name }: Error) => void (name === "HoldfastWarning" && warnings.push(message))
     process.on("warning", hear)
@@ -110,11 +110,11 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A program
     await new Promise(setImmediate)
     process.off("warning", hear)
     assert.deepStrictEqual(warnings, [
-      "there is no option `wiat`, so it does nothing: did you mean `wait`?",
-      "there is no option `retryCount`, so it does nothing: did you mean `wait`?",
-      "there is no option `colour`, so it does nothing",
-      "there is no option `withn`, so it does nothing: did you mean `within`?",
-      "there is no option `TTL`, so it does nothing: did you mean `ttl`?"
+      "unknown option `wiat` is ignored: did you mean `wait`?",
+      "unknown option `retryCount` is ignored: did you mean `wait`?",
+      "unknown option `colour` is ignored",
+      "unknown option `withn` is ignored: did you mean `within`?",
+      "unknown option `TTL` is ignored: did you mean `ttl`?"
     ])
   })
 })

@@ -1,13 +1,13 @@
 /**
- * Options that no node accepts, over client RPC and over HTTP: the client refuses them by name, and its other
- * requests go on.
+ * Options that no node accepts, over RPC and HTTP: the client rejects them by name, and its other requests are
+ * unaffected.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Client, createClient, InvalidRequest } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 
-/** Until the session of the holder has been renewed once more. */
+/** Waits for the next renewal of the holder's session. */
 const untilRenewed = async (client: Client, name: string, leftBefore = Infinity): Promise<void> => {
   const [holder] = (await client.get(name)).holders
   if (holder!.expiresInMs > leftBefore) return undefined
@@ -19,7 +19,7 @@ const long = "x".repeat(2_000_000)
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client", (it) => {
   for (const transport of ["rpc", "http"] as const) {
-    it.effect(`refuses over ${transport} what it cannot ask, and keeps its locks`, () =>
+    it.effect(`rejects invalid options over ${transport}, and keeps its locks`, () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
           const nodes = [transport === "rpc" ? node.rpc : `http://${node.http}`]
@@ -54,7 +54,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client"
         })))
   }
 
-  it.effect("takes lengths of time as the command line does", () =>
+  it.effect("accepts durations in the command-line notation", () =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) =>
       Effect.promise(async () => {
         await using client = await createClient({ nodes: [rpc], ttl: "5s" })
@@ -65,7 +65,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client"
         })
       })))
 
-  it.effect("is not made with a label that is none, or with a TTL without an end", () =>
+  it.effect("cannot be created with an invalid label or an infinite TTL", () =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) =>
       Effect.promise(async () => {
         const wrong: ReadonlyArray<object> = [{ label: 5 }, { label: "\ud800" }, { label: long }, { ttl: 1e300 }]

@@ -1,6 +1,5 @@
 /**
- * The promise face of the client library against a real node in this process, over client RPC and over HTTP: what
- * resolves and rejects, with what, and what signals do.
+ * The promise client against a real in-process node, over RPC and HTTP: results, rejections and abort signals.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -44,7 +43,7 @@ const aborted = (signal: AbortSignal): Promise<void> =>
 
 for (const transport of ["rpc", "http"] as const) {
   layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(`A client over ${transport}`, (it) => {
-    /** A test with two clients of its own, and a name that no other test uses. */
+    /** Defines a test with two clients and a unique lock name. */
     const test = (title: string, assertions: (one: Client, two: Client, name: string) => Promise<void>) =>
       it.effect(title, () =>
         Effect.flatMap(RealNode.RealNode, (node) =>
@@ -55,7 +54,7 @@ for (const transport of ["rpc", "http"] as const) {
             await assertions(one, two, `${title}/${transport}`)
           })))
 
-    it.effect("finds the node among addresses with no program, or with another one", () =>
+    it.effect("finds the node among addresses that are closed or serve another protocol", () =>
       Effect.gen(function*() {
         const { http, raft, rpc } = yield* RealNode.RealNode
         const [dead] = yield* freePorts(1)
@@ -68,7 +67,7 @@ for (const transport of ["rpc", "http"] as const) {
         })
       }))
 
-    it.effect("says whose process it is, where it is given no label", () =>
+    it.effect("uses the user, host and process as its default label", () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
           const nodes = [transport === "rpc" ? node.rpc : `http://${node.http}`]
@@ -83,7 +82,7 @@ for (const transport of ["rpc", "http"] as const) {
           })
         })))
 
-    it.effect("says which addresses have not answered, and why", () =>
+    it.effect("reports each unreachable address with its reason", () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
           const nodes = [transport === "rpc" ? node.http : `http://${node.rpc}`]
@@ -92,7 +91,7 @@ for (const transport of ["rpc", "http"] as const) {
           assert.instanceOf(error, Unavailable)
           const why = transport === "rpc"
             ? "is not a Holdfast RPC port; the default RPC port is 7081"
-            : "speaks no HTTP: the HTTP port is another, 8081 unless it is set"
+            : "is not an HTTP port; the default HTTP port is 8081"
           assert.strictEqual(
             error.message,
             `"report": no node responded in time at ${nodes[0]} (${why}); the request was canceled and ` +
@@ -100,7 +99,7 @@ for (const transport of ["rpc", "http"] as const) {
           )
         })))
 
-    test("does work in a lock, and gives the lock back", async (one, two, name) => {
+    test("runs work under a lock and then releases it", async (one, two, name) => {
       const seen = await one.withLock(name, { value: "a note" }, async ({ lock, signal, token }) => {
         assert.isFalse(signal.aborted)
         assert.strictEqual(lock.token, token)
@@ -117,7 +116,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isTrue(await isFree(two, name))
     })
 
-    test("tells who holds what it cannot have at once", async (one, two, name) => {
+    test("names the holder when tryAcquire fails", async (one, two, name) => {
       await using lock = await one.acquire(name)
       const error = await rejection(two.tryAcquire(name))
       assert.instanceOf(error, LockHeld)
@@ -132,7 +131,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.strictEqual(tagOf(await rejection(two.acquire(name, { permits: 2 }))), "ModeConflict")
     })
 
-    test("releases as often as it is asked to, and holds no more then", async (one, _, name) => {
+    test("allows repeated releases, and no longer holds the lock afterward", async (one, _, name) => {
       const lock = await one.acquire(name)
       const { token } = lock
       await Promise.all([lock.release(), lock.release()])
@@ -141,7 +140,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.deepStrictEqual([lock.token, lock.signal.aborted, lock.state], [token, false, "lost"])
     })
 
-    test("gives everything back when it is closed, be it in the middle of that", async (one, two, name) => {
+    test("releases all locks when it is closed during a release", async (one, two, name) => {
       const names = Array.from({ length: 5 }, (_, at) => `${name}/${at}`)
       const locks = await Promise.all(names.map((lock) => one.acquire(lock)))
       const worked = one.withLock(name, () => Promise.resolve("done"))
@@ -171,7 +170,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isFalse(held.signal.aborted)
     })
 
-    test("gives back what is granted in the moment that its signal aborts", async (one, two, name) => {
+    test("releases a grant that races with the abort of its signal", async (one, two, name) => {
       const names = Array.from({ length: 15 }, (_, at) => `${name}/${at}`)
       const rounds = names.map(async (lock, at) => {
         await pause(at)
@@ -179,14 +178,14 @@ for (const transport of ["rpc", "http"] as const) {
         const acquiring = one.acquire(lock, { signal: controller.signal, ttl: "2 minutes" })
         setTimeout(() => controller.abort(), at % 5)
         await acquiring.then((lock) => lock.release(), () => {})
-        // The session goes on, so the lock is free in time only if the caller that gave up has released it.
+        // The session continues, so the lock becomes free in time only if the canceled caller released it.
         await two.withLock(lock, { wait: "20 seconds" }, () => {})
       })
       await Promise.all(rounds)
       assert.deepStrictEqual(await Promise.all(names.map((lock) => isFree(two, lock))), names.map(() => true))
     })
 
-    test("tells its work that the caller has had enough", async (one, _, name) => {
+    test("aborts the work's signal when the caller's signal aborts", async (one, _, name) => {
       const controller = new AbortController()
       const work = one.withLock(name, { signal: controller.signal }, ({ signal }) => {
         setTimeout(() => controller.abort(new Error("enough")), 5)
@@ -196,7 +195,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isTrue(await isFree(one, name))
     })
 
-    test("shares by permits and by mode", async (one, two, name) => {
+    test("supports semaphores and shared locks", async (one, two, name) => {
       const seats = await Promise.all([one.semaphore(name, 2), two.semaphore(name, 2)])
       assert.strictEqual(tagOf(await rejection(one.semaphore(name, 2, { wait: 20 }))), "WaitTimeout")
       await Promise.all(seats.map((seat) => seat.release()))
@@ -207,7 +206,7 @@ for (const transport of ["rpc", "http"] as const) {
       writer.assertHeld()
     })
 
-    test("takes several locks in one order, whoever asks", async (one, two, name) => {
+    test("acquires several locks in the same order for all callers", async (one, two, name) => {
       const [a, b] = [`${name}/a`, `${name}/b`]
       const both = (client: Client, names: ReadonlyArray<string>) =>
         client.withLocks(names, {}, ({ locks }) => Promise.resolve(locks.map((lock) => lock.name)))
@@ -220,7 +219,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isTrue(await isFree(one, a))
     })
 
-    test("leads, is seen to lead, and resigns", async (one, two, name) => {
+    test("is elected, observed as the leader, and resigns", async (one, two, name) => {
       const enough = new AbortController()
       const seen: Array<string | null> = []
       const election = one.elect(name, { value: "host 1" })
@@ -255,7 +254,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.includeMembers(events, ["granted", "released"])
     })
 
-    test("refuses what no node would take, by its name", async (one, _, name) => {
+    test("rejects an invalid option by name", async (one, _, name) => {
       const wrong = async (promise: Promise<unknown>) => {
         const error = await rejection(promise)
         assert.instanceOf(error, InvalidRequest)
@@ -274,7 +273,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.strictEqual(await wrong(one.acquire(name, { value: "é".repeat(2049) })), "value")
     })
 
-    test("gives everything back when it is closed", async (one, two, name) => {
+    test("releases all locks when it is closed", async (one, two, name) => {
       const lock = await one.acquire(name)
       const waiting = rejection(one.acquire(name))
       await one.close()
@@ -287,8 +286,8 @@ for (const transport of ["rpc", "http"] as const) {
   })
 }
 
-describe("A client", () => {
-  it("is not made with nodes that are none", async () => {
+describe("createClient", () => {
+  it("rejects invalid `nodes`", async () => {
     const wrong = [[], ["127.0.0.1"], ["127.0.0.1:7081", "http://127.0.0.1:8081"], ["http://"], undefined]
     const errors = await Promise.all(wrong.map((nodes) => rejection(createClient({ nodes: nodes as never }))))
     assert.deepStrictEqual(

@@ -66,7 +66,10 @@ describe.skipIf(Nginx.isMissing)(`a client with a key behind nginx with TLS${Ngi
           )
         // A busy machine may need more than one try to come so far.
         const isTold = (ca: string | undefined) =>
-          Effect.map(refusal(ca), (error) => String(error).includes("HOLDFAST_CA_FILE names whom to trust") || null)
+          Effect.map(
+            refusal(ca),
+            (error) => String(error).includes("specify the CA in `ca` or HOLDFAST_CA_FILE") || null
+          )
         for (const ca of [undefined, ofNode.certificate]) yield* until("it says whom it does not trust", isTold(ca))
       }).pipe(Effect.provide(node)),
     240_000

@@ -1,6 +1,6 @@
 /**
- * The examples against a real node, each as several hosts would run it: the cron job runs once, one worker leads at a
- * time, and no two of the others overlap.
+ * The examples against a real node, each run as if on several hosts: the cron job runs once, one worker leads at a
+ * time, and the other examples never overlap.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -12,14 +12,14 @@ import { runToEnd } from "../e2e/harness/Holdfast.ts"
 import { until } from "../e2e/harness/Until.ts"
 import { runExample, startExample } from "./running.ts"
 
-/** For processes that share a busy machine. */
+/** Allows for a busy machine. */
 const slow = 90_000
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The example of", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Examples:", (it) => {
   const env = Effect.map(RealNode.RealNode, ({ rpc }) => ({ HOLDFAST_NODES: rpc }))
 
   it.effect(
-    "a cron job on three hosts runs once, though it is quick and their clocks differ",
+    "a short cron job on three hosts runs once, even if their clocks differ",
     () =>
       Effect.gen(function*() {
         const log = join(yield* directory, "log")
@@ -38,27 +38,31 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
     slow
   )
 
-  it.effect("a shell script and of an Effect service are never done by two at a time", () =>
-    Effect.gen(function*() {
-      const ends = yield* Effect.all(
-        ["a", "b"].map((each) =>
-          Effect.flatMap(env, (nodes) => runExample("deploy.sh", { ...nodes, TAKES: "0.3" }, [each]))
-        ),
-        { concurrency: 2 }
-      )
-      const tokens = ends.map((said) => {
-        assert.strictEqual(said.code, 0, said.stderr)
-        return /^deploying (a|b), with token (\d+)\ndeployed \1\n$/.exec(said.stdout)?.[2]
-      })
-      assert.isDefined(tokens[0])
-      assert.notStrictEqual(tokens[0], tokens[1])
-      const { code, stderr, stdout } = yield* runExample("effect-service.ts", yield* env, ["ann"])
-      assert.strictEqual(code, 0, stderr)
-      assert.match(stdout, /^ann begins 2026-01-31 with token \d+\nann has published 2026-01-31\n$/)
-    }), slow)
+  it.effect(
+    "the shell script and the Effect service never run concurrently with themselves",
+    () =>
+      Effect.gen(function*() {
+        const ends = yield* Effect.all(
+          ["a", "b"].map((each) =>
+            Effect.flatMap(env, (nodes) => runExample("deploy.sh", { ...nodes, TAKES: "0.3" }, [each]))
+          ),
+          { concurrency: 2 }
+        )
+        const tokens = ends.map((said) => {
+          assert.strictEqual(said.code, 0, said.stderr)
+          return /^deploying (a|b), with token (\d+)\ndeployed \1\n$/.exec(said.stdout)?.[2]
+        })
+        assert.isDefined(tokens[0])
+        assert.notStrictEqual(tokens[0], tokens[1])
+        const { code, stderr, stdout } = yield* runExample("effect-service.ts", yield* env, ["ann"])
+        assert.strictEqual(code, 0, stderr)
+        assert.match(stdout, /^ann is publishing 2026-01-31 with token \d+\nann has published 2026-01-31\n$/)
+      }),
+    slow
+  )
 
   it.effect(
-    "Terraform lets one change a state, tells the next who does, and frees it as `force-unlock` does",
+    "Terraform admits one user, names the holder to the next, and can be force-released",
     () =>
       Effect.gen(function*() {
         const place = yield* directory
@@ -78,7 +82,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
   )
 
   it.effect(
-    "workers has one leader, another when that one resigns, and another when it dies",
+    "the workers have one leader, and elect another when it resigns or crashes",
     () =>
       Effect.gen(function*() {
         const workers = yield* Effect.forEach(
@@ -87,8 +91,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
         )
         const another = (but: ReadonlyArray<unknown>) =>
           until(
-            "another of them leads",
-            Effect.sync(() => workers.find((each) => !but.includes(each) && / leads, /.test(each.stdout())) ?? null)
+            "another worker is the leader",
+            Effect.sync(() =>
+              workers.find((each) => !but.includes(each) && / is the leader, /.test(each.stdout())) ?? null
+            )
           )
         const first = yield* another([])
         const standby = workers.find((each) => each !== first)!

@@ -1,25 +1,25 @@
 /**
- * The example of an Express service: what the former holder of the lock has begun does not come last.
+ * The Express example: a previous holder's write cannot overwrite the current holder's.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { runExample } from "./running.ts"
 
-describe("The example of an Express service", () => {
-  it.live("keeps the text of the latest holder, although the former one's handler was at work", () =>
+describe("The Express example", () => {
+  it.live("keeps the latest holder's report although the previous holder's handler was still running", () =>
     Effect.gen(function*() {
       const { code, stderr, stdout } = yield* runExample("express-reports.ts", {})
       assert.strictEqual(code, 0, stderr)
-      const lines = stdout.trim().split("\n").filter((line) => !line.includes("hangs up"))
+      const lines = stdout.trim().split("\n").filter((line) => !line.includes("disconnects"))
       assert.deepStrictEqual(lines, [
-        "begins to save Ann's text",
-        "has saved Ann's text",
-        "begins to save Ben's text",
-        "has saved Ben's text",
+        "saving Ann's text",
+        "saved Ann's text",
+        "saving Ben's text",
+        "saved Ben's text",
         "Ben gets 200",
         "Ann gets 412",
         "the report is Ben's text"
       ])
-      assert.include(stdout, "Ann has lost the lock, and hangs up")
+      assert.include(stdout, "Ann loses the lock and disconnects")
     }))
 })

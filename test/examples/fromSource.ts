@@ -1,6 +1,6 @@
 /**
- * Lets an example import this package by its name, as a program does that has installed it: to be loaded before it with
- * `--import`. It takes the source, since nothing is built in a clone.
+ * Lets an example import this package by name, as an installed program would. Load it with `--import`. It resolves to
+ * the source, because a clone has no build.
  */
 import { registerHooks } from "node:module"
 

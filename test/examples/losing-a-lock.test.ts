@@ -1,16 +1,16 @@
 /**
- * The example of a program that is tested against the loss of its lock: the careless one is found out.
+ * The example that tests a program against losing its lock, which exposes the careless version.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { runExample } from "./running.ts"
 
-describe("The example of a lock that is lost", () => {
-  it.live("shows what is written without the lock, and that one who looks writes nothing", () =>
+describe("The losing-a-lock example", () => {
+  it.live("shows that only the version that does not check its lock writes without it", () =>
     Effect.gen(function*() {
       const { code, stderr, stdout } = yield* runExample("losing-a-lock.ts", {})
       assert.strictEqual(code, 0, stderr)
-      assert.match(stdout, /careless: \d+ runs, \d+ of them to the end\n {2}parts written without the lock: [1-9]/)
-      assert.match(stdout, /careful: \d+ runs, \d+ of them to the end\n {2}parts written without the lock: 0\n/)
+      assert.match(stdout, /careless: \d+ runs, \d+ completed\n {2}parts written without the lock: [1-9]/)
+      assert.match(stdout, /careful: \d+ runs, \d+ completed\n {2}parts written without the lock: 0\n/)
     }))
 })

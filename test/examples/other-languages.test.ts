@@ -1,6 +1,6 @@
 /**
- * The clients in other languages on an open cluster, as somebody tries them who has just copied them. The tests of
- * whole clusters (`test/e2e/`) take their nodes away.
+ * The sample clients in other languages, run as a new user would, on a cluster with authentication disabled. The tests
+ * in `test/e2e/` cover node failures.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -10,10 +10,10 @@ import { find, runProgram } from "../fencing/support/Server.ts"
 
 const examples = join(import.meta.dirname, "../../examples/other-languages")
 const [python, curl] = [find("python3"), find("curl")]
-/** For processes that share a busy machine. */
+/** Allows for a busy machine. */
 const slow = 60_000
 
-describe.skipIf(python === null || curl === null)("Of the clients in other languages", () => {
+describe.skipIf(python === null || curl === null)("Sample clients:", () => {
   layer(RealNode.layer, { excludeTestServices: true, timeout: slow })((it) => {
     const run = Effect.fnUntraced(function*(program: string, ...args: ReadonlyArray<string>) {
       const { http } = yield* RealNode.RealNode
@@ -21,27 +21,31 @@ describe.skipIf(python === null || curl === null)("Of the clients in other langu
       return yield* runProgram(program, args, "", { env: { ...surroundings, HOLDFAST_HTTP: `http://${http}` } })
     })
 
-    it.effect("that for a shell takes a lock without a key", () =>
+    it.effect("the shell client acquires a lock without a key", () =>
       Effect.gen(function*() {
         const { code, stderr, stdout } = yield* run("/bin/sh", join(examples, "holdfast.sh"), "report")
         assert.match(stdout, /^has the lock, with token \d+\n.*"ttlMs":60000.*"released":true/s, stderr)
         assert.strictEqual(code, 0)
       }), slow)
 
-    it.effect("that in Python does so too, and no child of a fork gives the lock back", () =>
-      Effect.gen(function*() {
-        const once = yield* run(python!, join(examples, "holdfast.py"), "report", "15", "1")
-        assert.match(once.stdout, /^has the lock, with token \d+\nis done\n$/, once.stderr)
-        const { stderr, stdout } = yield* run(python!, join(import.meta.dirname, "forked.py"), examples)
-        assert.deepStrictEqual(stdout.split("\n"), [
-          "process PARENT has the lock \"batch\", and only it can check it: this one was forked from it",
-          "the parent holds it",
-          "free",
-          ""
-        ], stderr)
-      }), slow)
+    it.effect(
+      "the Python client acquires a lock without a key, and a forked child cannot release it",
+      () =>
+        Effect.gen(function*() {
+          const once = yield* run(python!, join(examples, "holdfast.py"), "report", "15", "1")
+          assert.match(once.stdout, /^has the lock, with token \d+\nis done\n$/, once.stderr)
+          const { stderr, stdout } = yield* run(python!, join(import.meta.dirname, "forked.py"), examples)
+          assert.deepStrictEqual(stdout.split("\n"), [
+            "process PARENT has the lock \"batch\", and only it can check it: this one was forked from it",
+            "the parent holds it",
+            "free",
+            ""
+          ], stderr)
+        }),
+      slow
+    )
 
-    it.effect("each says how it is used", () =>
+    it.effect("each prints its usage", () =>
       Effect.gen(function*() {
         for (const [program, file] of [["/bin/sh", "holdfast.sh"], [python!, "holdfast.py"]] as const) {
           const { code, stderr, stdout } = yield* run(program, join(examples, file))

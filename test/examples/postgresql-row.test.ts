@@ -1,6 +1,5 @@
 /**
- * The example of a row in PostgreSQL, against a real server and a real node: the lost update that happens without the
- * fence does not happen with it.
+ * The PostgreSQL example, against a real server and a real node: the fence prevents the lost update.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -8,12 +7,12 @@ import * as RealNode from "../cli/support/RealNode.ts"
 import { isInstalled, PostgreSqlServer } from "../fencing/support/PostgreSqlServer.ts"
 import { runExample } from "./running.ts"
 
-/** For processes that share a busy machine. */
+/** Allows for a busy machine. */
 const slow = 90_000
 
 const all = Layer.mergeAll(PostgreSqlServer.layer, RealNode.layer)
 
-describe.runIf(isInstalled)("The example of a row in PostgreSQL (needs postgresql)", () => {
+describe.runIf(isInstalled)("The PostgreSQL example (needs postgresql)", () => {
   layer(all, { excludeTestServices: true, timeout: 60_000 })((it) => {
     it.effect("shows the lost update, and how the fence prevents it", () =>
       Effect.gen(function*() {
@@ -34,7 +33,7 @@ with the fence
   Ann has the lock, with token N, and reads 100
   Ben has the lock, with token N, and reads 100
   Ben writes 110
-  Ann is refused, because its token is out of date, and begins anew
+  Ann is rejected because the token is stale, and retries
   Ann has the lock, with token N, and reads 110
   Ann writes 120
   two payments of 10 into 100 make 120

@@ -1,5 +1,5 @@
 /**
- * Runs an example as a user would: a program with Node, a script with the shell, and `holdfast` on the path.
+ * Runs an example as a user would: programs with Node, scripts with the shell, and `holdfast` on the PATH.
  */
 import { Effect } from "effect"
 import { spawn } from "node:child_process"
@@ -29,7 +29,7 @@ const prepare = Effect.fnUntraced(function*(file: string, env: Variables, args: 
   }
 })
 
-/** To its end. */
+/** Runs an example to completion. */
 export const runExample = (file: string, env: Variables, args: ReadonlyArray<string> = []) =>
   Effect.scoped(
     Effect.flatMap(
@@ -38,7 +38,7 @@ export const runExample = (file: string, env: Variables, args: ReadonlyArray<str
     )
   )
 
-/** Until it is killed, or the scope closes. */
+/** Runs an example until it is killed or the scope closes. */
 export const startExample = Effect.fnUntraced(function*(file: string, env: Variables, args: ReadonlyArray<string>) {
   const { args: all, program, surroundings } = yield* prepare(file, env, args)
   let said = ""

@@ -1,5 +1,5 @@
 /**
- * The fence inside a process: which tokens pass, which requests wait, and that forgotten resources stay safe.
+ * The in-process fence: which tokens are admitted, which requests wait, and that evicted resources stay protected.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Latch, Scope } from "effect"
@@ -10,7 +10,7 @@ const use = (fence: Fence, resource: string, token: number) => Effect.exit(Effec
 const staleness = (resource: string, token: number, highest: number) =>
   Exit.fail(new StaleToken({ resource, token, highest }))
 
-/** A request that is inside the fence until the test ends it. */
+/** A request that stays inside the fence until the test ends it. */
 const inside = Effect.fnUntraced(function*(fence: Fence, token: number) {
   const scope = yield* Scope.make()
   const entered = yield* Effect.forkChild(Scope.provide(fence.enter("a", token), scope))
@@ -19,7 +19,7 @@ const inside = Effect.fnUntraced(function*(fence: Fence, token: number) {
 })
 
 describe("A fence", () => {
-  it.effect("refuses a token below the highest of its resource", () =>
+  it.effect("rejects a token below the highest for its resource", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       for (const token of [33, 33, 34, 34]) assert.deepStrictEqual(yield* use(fence, "a", token), Exit.void)
@@ -27,14 +27,14 @@ describe("A fence", () => {
       assert.deepStrictEqual(yield* use(fence, "b", 33), Exit.void)
     }))
 
-  it.effect("lets one holder in as often as it likes at a time", () =>
+  it.effect("admits concurrent requests with the same token", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       const [first, second] = [yield* inside(fence, 1), yield* inside(fence, 1)]
       assert.deepStrictEqual([first.hasEntered(), second.hasEntered()], [true, true])
     }))
 
-  it.effect("lets a new holder in when the last of the old one is out, and none of the old one after it has come", () =>
+  it.effect("admits a new holder after the old one's last request, and rejects the old holder meanwhile", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       const [first, second] = [yield* inside(fence, 1), yield* inside(fence, 1)]
@@ -48,7 +48,7 @@ describe("A fence", () => {
       yield* Fiber.join(later.entered)
     }))
 
-  it.effect("refuses who waited while a later one came", () =>
+  it.effect("rejects a waiter if a higher token arrives while it waits", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       const first = yield* inside(fence, 1)
@@ -59,7 +59,7 @@ describe("A fence", () => {
       yield* Fiber.join(third.entered)
     }))
 
-  it.effect("does not delay others after a waiter has given up", () =>
+  it.effect("does not delay other requests after a waiter is canceled", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       const first = yield* inside(fence, 1)
@@ -70,7 +70,7 @@ describe("A fence", () => {
       assert.deepStrictEqual(yield* use(fence, "a", 3), Exit.void)
     }))
 
-  it.effect("refuses old tokens although it forgets resources, and forgets none that is in use", () =>
+  it.effect("rejects old tokens for evicted resources, and never evicts a resource in use", () =>
     Effect.gen(function*() {
       const fence = makeFence({ resourcesMax: 2 })
       yield* use(fence, "a", 7)
@@ -78,7 +78,7 @@ describe("A fence", () => {
       const busy = yield* Effect.forkChild(Effect.scoped(Effect.andThen(fence.enter("b", 9), latch.await)))
       yield* Effect.yieldNow
       yield* use(fence, "c", 5)
-      // "a" is forgotten by now. For all forgotten resources the fence requires at least the token 7.
+      // "a" has been evicted, so the fence requires at least token 7 for every unknown resource.
       assert.deepStrictEqual(yield* use(fence, "a", 6), staleness("a", 6, 7))
       assert.deepStrictEqual(yield* use(fence, "b", 8), staleness("b", 8, 9))
       assert.deepStrictEqual(yield* use(fence, "d", 7), Exit.void)

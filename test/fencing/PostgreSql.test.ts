@@ -1,5 +1,5 @@
 /**
- * The SQL for PostgreSQL, in a real server.
+ * The PostgreSQL fence, on a real server.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -11,7 +11,7 @@ import { isInstalled, PostgreSqlServer } from "./support/PostgreSqlServer.ts"
 
 const manual = readFileSync(join(import.meta.dirname, "../../docs/fencing.md"), "utf8")
 
-/** The statement of the manual that begins so. */
+/** Finds the statement in the manual that starts with this prefix. */
 const documented = (start: string): string => {
   const statement = manual.split("\n").map((line) => line.trim()).find((line) => line.startsWith(start))
   if (statement === undefined) throw new Error(`docs/fencing.md has no "${start} …"`)
@@ -33,7 +33,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
       until(`${count} in ${rows}`, Effect.map(done(`SELECT count(*) FROM ${rows}`), (it) => it === `${count}` || null))
     const wait = (count: number) => counts("pg_stat_activity WHERE wait_event_type = 'Lock'", count)
 
-    /** A transaction that is inside the fence, and ends when the effect that it gives is run. */
+    /** Starts a transaction inside the fence, and returns an effect that ends it. */
     const inside = Effect.fnUntraced(function*(resource: string, token: number, last = "") {
       yield* done("CREATE TABLE IF NOT EXISTS may_end (resource text);")
       const mayEnd = `EXISTS (SELECT FROM may_end WHERE resource = '${resource}')`
@@ -45,7 +45,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
       return Effect.andThen(done(`INSERT INTO may_end VALUES ('${resource}')`), Fiber.join(transaction))
     })
 
-    it.effect("is installed, again as well", () =>
+    it.effect("can be installed repeatedly", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done(fence("kept", 3))
@@ -53,7 +53,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         assert.strictEqual(yield* done("SELECT token FROM holdfast_fences WHERE resource = 'kept'"), "3")
       }))
 
-    it.effect("is installed by eight instances that start at once", () =>
+    it.effect("can be installed by eight instances concurrently", () =>
       Effect.gen(function*() {
         yield* done("CREATE SCHEMA eight;")
         const install = sql(`SET search_path = eight;\n${postgresqlFence}`)
@@ -64,7 +64,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         }
       }))
 
-    it.effect("refuses a token below the highest, and the transaction with it", () =>
+    it.effect("rejects a token below the highest, and aborts the transaction", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done("CREATE TABLE account (id int PRIMARY KEY, balance int); INSERT INTO account VALUES (1, 100);")
@@ -76,7 +76,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         assert.strictEqual(yield* done("SELECT balance FROM account"), "115")
       }))
 
-    it.effect("makes a new holder wait for the transaction of the old one that it admitted", () =>
+    it.effect("makes a new holder wait for the old holder's admitted transaction", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done("CREATE TABLE story (line text);")
@@ -91,7 +91,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
       }))
 
     it.effect.each(["REPEATABLE READ", "SERIALIZABLE"])(
-      "has who waited at %s begin anew, and refuses an old token then",
+      "makes a transaction that waited at %s retry, and then rejects an old token",
       (level) =>
         Effect.gen(function*() {
           yield* installed
@@ -109,7 +109,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         })
     )
 
-    it.effect("works for another role with the grants of the documents", () =>
+    it.effect("works for another role with the documented grants", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done("CREATE ROLE app;")
@@ -119,7 +119,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         yield* done(call)
       }))
 
-    it.effect("has a column as its substitute, for rows of before too", () =>
+    it.effect("can be replaced by a token column, even for existing rows", () =>
       Effect.gen(function*() {
         yield* done("CREATE TABLE report (id int PRIMARY KEY, text text); INSERT INTO report VALUES (1, 'old');")
         yield* done(documented("ALTER TABLE report"))
@@ -129,14 +129,14 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         assert.strictEqual(yield* done("SELECT text, token FROM report"), "newer|34")
       }))
 
-    it.effect("forgets a token of a transaction that was rolled back", () =>
+    it.effect("does not record the token of a rolled-back transaction", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done(`BEGIN; ${fence("rolled", 9)} ROLLBACK;`)
         assert.strictEqual((yield* sql(fence("rolled", 8))).code, 0)
       }))
 
-    it.effect("needs a token, and knows the greatest", () =>
+    it.effect("requires a token, and accepts the largest one", () =>
       Effect.gen(function*() {
         yield* installed
         const refusals = ["'a', NULL", "NULL, 1", "'a', 0", "'a', -1"]
@@ -145,7 +145,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         assert.include((yield* sql(fence("great", Number.MAX_SAFE_INTEGER - 1))).stderr, "HF001")
       }))
 
-    it.effect("works from another schema than it was installed in", () =>
+    it.effect("works when called from another schema", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done(fence("elsewhere", 2))

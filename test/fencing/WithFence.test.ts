@@ -1,5 +1,5 @@
 /**
- * The fence for programs without Effect.
+ * The promise interface to the fence.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { makeFence, StaleToken, withFence } from "../../src/fencing.ts"
@@ -8,7 +8,7 @@ const rejection = (promise: Promise<unknown>) =>
   promise.then(() => assert.fail("it resolved"), (error: unknown) => error)
 
 describe("withFence", () => {
-  it("runs what a later holder does after what the former one has begun, and refuses the former one then", async () => {
+  it("runs a new holder's work after the old holder's running work, and then rejects the old holder", async () => {
     const fence = makeFence()
     const finish = Promise.withResolvers<void>()
     const order: Array<string> = []
@@ -23,14 +23,14 @@ describe("withFence", () => {
     assert.deepStrictEqual([await old, await later, order], [1, 2, ["old", "new"]])
   })
 
-  it("lets the next one in when the work has failed, and passes on why", async () => {
+  it("propagates a failure of the work, and admits the next holder", async () => {
     const fence = makeFence()
     const full = new Error("full")
     assert.strictEqual(await rejection(withFence(fence, "a", 1, () => Promise.reject(full))), full)
     assert.strictEqual(await withFence(fence, "a", 2, () => "done"), "done")
   })
 
-  it("waits no longer than its signal says, and does nothing then", async () => {
+  it("stops waiting when its signal aborts, without running the work", async () => {
     const fence = makeFence()
     const finish = Promise.withResolvers<void>()
     const old = withFence(fence, "a", 1, () => finish.promise)

@@ -1,6 +1,6 @@
 /**
- * When a handler is done: the requests of a new holder begin after the handlers of the old one, even if their clients
- * have disconnected. This is tested in each framework and for each way to use the fence.
+ * When a handler counts as done: a new holder's requests start after the old holder's handlers, even if their clients
+ * have disconnected. This is tested in each framework and for each way of using the fence.
  */
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, type Scope, Stream } from "effect"
@@ -13,11 +13,11 @@ import { setImmediate, setTimeout } from "node:timers/promises"
 import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
 import { headersOf, listen, replyOf, type Send } from "./support/Listening.ts"
 
-// Its own types are those of Express 5.
+// The package ships the types of Express 5.
 const require = createRequire(import.meta.url)
 const express4: typeof express5 = require("express4")
 
-/** What a handler does before it answers; `gone` settles when its client has hung up. */
+/** What a handler does before it responds. `gone` settles when its client disconnects. */
 type Work = (path: string, gone: Promise<unknown>) => Promise<void>
 type Serve = (work: Work) => Effect.Effect<Send, never, Scope.Scope>
 
@@ -42,7 +42,7 @@ const effectHttp: Serve = (work) =>
     const routes = HttpRouter.add(
       "PUT",
       "/:name",
-      // As careless as it gets: the promise goes on when the fiber that waits for it is interrupted.
+      // The worst case: the promise keeps running when the fiber that awaits it is interrupted.
       ({ url }) => Effect.as(Effect.promise(() => work(url, aborted.get(url)!)), answer)
     )
     const { dispose, handler } = HttpRouter.toWebHandler(Layer.provide(routes, needsToken), { disableLogger: true })
@@ -74,7 +74,7 @@ const all: ReadonlyArray<readonly [string, Serve]> = [
 ]
 
 describe.each(all)("The fence of %s", (_, serve) => {
-  it.live("lets a new holder in when the old one's handler is done, and not when its client has gone", () =>
+  it.live("admits a new holder when the old handler is done, not when its client disconnects", () =>
     Effect.gen(function*() {
       const [begun, gone, finish] = [
         Promise.withResolvers<void>(),
@@ -96,7 +96,7 @@ describe.each(all)("The fence of %s", (_, serve) => {
       old.interruptUnsafe()
       yield* Effect.promise(() => gone.promise)
       const later = yield* Effect.forkChild(send("PUT", "/new", "2"))
-      // Refused from the moment that the new one is known.
+      // The old holder is rejected as soon as the new token has been seen.
       while ((yield* send("PUT", "/again", "1")).status !== 412) yield* Effect.sleep("5 millis")
       finish.resolve()
       assert.deepInclude(yield* Fiber.join(later), { status: 200, body: "done" })
@@ -104,8 +104,8 @@ describe.each(all)("The fence of %s", (_, serve) => {
     }))
 })
 
-describe("A handler that the fence is around", () => {
-  /** What the second of two holders gets, and whether the first one's handler was done before. */
+describe("With a handler wrapped in the fence", () => {
+  /** Returns the second holder's response, and whether the first holder's handler finished before it. */
   const next = (handler: express5.RequestHandler, express = express5) =>
     Effect.gen(function*() {
       const app = express()
@@ -116,7 +116,7 @@ describe("A handler that the fence is around", () => {
       return [first.status, (yield* send("PUT", "/second", "2")).status]
     })
 
-  it.live("answers early, and works on: the next holder waits", () =>
+  it.live("the next holder waits if the handler keeps working after it has responded", () =>
     Effect.gen(function*() {
       const order: Array<string> = []
       const statuses = yield* next(async ({ path }, response) => {
@@ -129,14 +129,14 @@ describe("A handler that the fence is around", () => {
       assert.deepStrictEqual(order.slice(0, 3), ["/first begins", "/first is done", "/second begins"])
     }))
 
-  it.live("never ends: no later holder gets in, and each hears why", () =>
+  it.live("later holders are rejected with the reason if the handler never ends", () =>
     Effect.gen(function*() {
       const forever = new Promise(() => {})
       assert.deepStrictEqual(yield* next((_, response) => (response.end(), forever)), [200, 503])
     }))
 
   it.live.each([["Express 4", express4], ["Express 5", express5]] as const)(
-    "fails: %s answers it",
+    "%s sends the error response if the handler fails",
     ([, express]) =>
       Effect.gen(function*() {
         const thrown = () => {
@@ -148,7 +148,7 @@ describe("A handler that the fence is around", () => {
       })
   )
 
-  it.live("leaves the answer to something else: it counts until that has ended it", () =>
+  it.live("the request stays active until the response ends if the handler delegates it", () =>
     Effect.gen(function*() {
       const order: Array<string> = []
       const statuses = yield* next(async ({ path }, response) => {
@@ -165,7 +165,7 @@ describe("A handler that the fence is around", () => {
       assert.deepStrictEqual(order.slice(0, 3), ["/first begins", "/first is done", "/second begins"])
     }))
 
-  it.live("gives up without an answer when its client has gone", () =>
+  it.live("the fence is released if the handler returns without responding to a disconnected client", () =>
     Effect.gen(function*() {
       const begun = Promise.withResolvers<void>()
       const send = yield* listen(
@@ -182,12 +182,12 @@ describe("A handler that the fence is around", () => {
     }))
 })
 
-describe("A handler that the fence is in front of", () => {
+describe("With the fence as a middleware before the handler", () => {
   const serve = (express: typeof express5, handler: express5.RequestHandler) =>
     listen(express().put("/:name", requireLockToken<express5.Request>({ lock, waitMillisMax: 300 }), handler))
 
   it.live.each([["Express 4", express4], ["Express 5", express5]] as const)(
-    "fails in the middle of its answer: %s closes the connection, and the next holder gets in",
+    "%s closes the connection and admits the next holder if the handler fails mid-response",
     ([, express]) =>
       Effect.gen(function*() {
         const send = yield* serve(express, ({ path }, response) => {
@@ -200,7 +200,7 @@ describe("A handler that the fence is in front of", () => {
       })
   )
 
-  it.live("never ends its answer, because its client has gone: later holders wait for five minutes", () =>
+  it.live("later holders wait five minutes if the client disconnects and the response never ends", () =>
     Effect.gen(function*() {
       const [begun, gone] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
       const send = yield* serve(express5, ({ path }, response) => {
@@ -225,7 +225,7 @@ describe("A handler that the fence is in front of", () => {
     }))
 })
 
-describe("A handler of Effect", () => {
+describe("An Effect handler", () => {
   const serve = (handler: Effect.Effect<HttpServerResponse.HttpServerResponse>) =>
     Effect.gen(function*() {
       const needsToken = HttpRouter.middleware(requireLockTokenEffect({ lock, waitMillisMax: 300 })).layer
@@ -236,14 +236,14 @@ describe("A handler of Effect", () => {
         Effect.promise(() => answer(new Request("http://localhost/", { method: "PUT", headers: headersOf(token) })))
     })
 
-  it.live("has time limits of its own", () =>
+  it.live("can be interrupted by its own timeout", () =>
     Effect.gen(function*() {
       const late = HttpServerResponse.text("late", { status: 504 })
       const limited = Effect.timeoutOrElse(Effect.never, { duration: 10, orElse: () => Effect.succeed(late) })
       assert.strictEqual((yield* (yield* serve(limited))("1")).status, 504)
     }))
 
-  it.live("counts until what it streams has ended", () =>
+  it.live("stays inside the fence until its response stream ends", () =>
     Effect.gen(function*() {
       const finish = yield* Deferred.make<void>()
       const parts = Stream.concat(Stream.make("a"), Stream.fromEffectDrain(Deferred.await(finish)))

@@ -1,6 +1,6 @@
 /**
- * The middlewares for the `Lock-Token` header: what they let through and what they answer is the same for node:http and
- * for Effect's router.
+ * The `Lock-Token` middlewares for node:http and for Effect's router admit the same requests and send the same
+ * responses.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, type Scope } from "effect"
@@ -12,7 +12,7 @@ import { headersOf, listen, replyOf, type Send } from "./support/Listening.ts"
 interface Behaviour {
   readonly check?: CheckEffect
   readonly mode?: "shared"
-  /** What the handler behind the middleware does before it answers. */
+  /** What the handler behind the middleware does before it responds. */
   readonly work?: (path: string) => Effect.Effect<void>
   readonly lock?: (path: string) => string
 }
@@ -62,7 +62,7 @@ const done = { status: 200, body: "done" }
 const both = [["node:http", nodeHttp], ["effect/http", effectHttp]] as const
 
 describe.each(both)("The middleware for %s", (_, serve) => {
-  it.live("lets a token pass that is as high as any, and refuses an older one", () =>
+  it.live("admits the highest token and rejects an older one", () =>
     Effect.gen(function*() {
       const send = yield* serve()
       for (const token of ["33", "33", "34"]) assert.deepInclude(yield* send("PUT", "/a", token), done)
@@ -72,7 +72,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       assert.deepInclude(yield* send("PUT", "/b", "1"), done)
     }))
 
-  it.live("answers a change without a token, and one that is none", () =>
+  it.live("rejects a mutating request whose token is missing or malformed", () =>
     Effect.gen(function*() {
       const send = yield* serve()
       for (const method of ["POST", "PUT", "PATCH", "DELETE"]) {
@@ -88,7 +88,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
 })
 
 describe.each(both)("The middleware for %s", (_, serve) => {
-  it.live("begins nothing of a new holder before the old one's is answered", () =>
+  it.live("starts no request of a new holder until the old holder's request has completed", () =>
     Effect.gen(function*() {
       const begun = yield* Deferred.make<void>()
       const finish = yield* Deferred.make<void>()
@@ -106,7 +106,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       const old = yield* Effect.forkChild(send("PUT", "/old", "1"))
       yield* Deferred.await(begun)
       const later = yield* Effect.forkChild(send("PUT", "/new", "2"))
-      // The old holder is refused from the moment that the new one is known.
+      // The old holder is rejected as soon as the new token has been seen.
       while ((yield* send("PUT", "/again", "1")).status !== 412) yield* Effect.sleep("5 millis")
       yield* Deferred.succeed(finish, undefined)
       assert.deepInclude(yield* Fiber.join(old), done)
@@ -125,7 +125,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       assert.deepInclude(yield* send("POST", "/pool", "99"), { status: 503 })
     }))
 
-  it.live("asks as well where a holder of before must not pass", () =>
+  it.live("also calls `check` in exclusive mode, to reject a previous holder", () =>
     Effect.gen(function*() {
       const send = yield* serve({ check: (_, token) => Effect.succeed(token === 8) })
       assert.deepInclude(yield* send("POST", "/a", "7"), { status: 412 })
@@ -133,14 +133,14 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       assert.deepInclude(yield* send("POST", "/a", "7"), { status: 412 })
     }))
 
-  it.live("remembers no invented token if it has a check", () =>
+  it.live("does not record a made-up token if `check` is set", () =>
     Effect.gen(function*() {
       const send = yield* serve({ check: (_, token) => Effect.succeed(token === 8) })
       assert.deepInclude(yield* send("POST", "/a", "9007199254740991"), { status: 412 })
       assert.deepInclude(yield* send("POST", "/a", "8"), done)
     }))
 
-  it.live("asks again about a token that had to wait for an earlier holder", () =>
+  it.live("checks a token again after it has waited for a previous holder", () =>
     Effect.gen(function*() {
       const begun = yield* Deferred.make<void>()
       const asked = yield* Deferred.make<void>()
@@ -165,7 +165,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
 })
 
 describe("The middleware for node:http", () => {
-  it.live("lets no request pass after an error of its own", () =>
+  it.live("admits no request after an internal error", () =>
     Effect.gen(function*() {
       const lock = () => {
         throw new Error("no name for this")
@@ -174,7 +174,7 @@ describe("The middleware for node:http", () => {
       assert.deepInclude(yield* send("POST", "/a", "7"), { status: 500 })
     }))
 
-  it.live("refuses no request because of a client that had already disconnected", () =>
+  it.live("is not affected by a client that has already disconnected", () =>
     Effect.gen(function*() {
       const asked = yield* Deferred.make<void>()
       const gone = yield* Deferred.make<void>()
@@ -195,8 +195,8 @@ describe("The middleware for node:http", () => {
       assert.deepInclude(yield* send("PUT", "/a", "6"), done)
     }))
 
-  it("needs a check where holders share", () => {
-    // @ts-expect-error a program without types can forget it
+  it("requires `check` in shared mode", () => {
+    // @ts-expect-error an untyped program can omit it
     assert.throws(() => requireLockToken({ lock: () => "a", mode: "shared" }), TypeError)
   })
 })

@@ -1,5 +1,5 @@
 /**
- * Names of locks that come from the route: one thing has one fence, however its URL is written.
+ * Lock names derived from the route: a resource has one fence, however its URL is spelled.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -13,8 +13,8 @@ const statuses = (send: Send, paths: ReadonlyArray<string>, token: string) =>
 
 const spellings = ["/reports/a", "/reports/a?retry=1", "/reports/a?", "/reports/%61"]
 
-describe("A lock that is named by the route", () => {
-  it.live("is one for all spellings of a URL in Express, and not that of another router", () =>
+describe("A lock named by route parameters", () => {
+  it.live("is the same for all spellings of a URL in Express, and differs between routers", () =>
     Effect.gen(function*() {
       const routerOf = (kind: string) =>
         express.Router().put(
@@ -28,7 +28,7 @@ describe("A lock that is named by the route", () => {
       assert.deepStrictEqual(yield* statuses(send, ["/invoices/a", "/reports/b"], "33"), [200, 200])
     }))
 
-  it.live("is one for all spellings of a URL in Effect", () =>
+  it.live("is the same for all spellings of a URL in Effect", () =>
     Effect.gen(function*() {
       const needsToken = HttpRouter.middleware(requireLockTokenEffect({ lock: (_, { id }) => `report/${id}` })).layer
       const routes = Layer.provide(HttpRouter.add("PUT", "/reports/:id", HttpServerResponse.empty()), needsToken)
@@ -46,9 +46,9 @@ describe("A lock that is named by the route", () => {
       assert.deepStrictEqual(yield* statuses(send, ["/reports/b"], "33"), [204])
     }))
 
-  it.live("is missed where the route has no such parameter", () =>
+  it.live("causes a server error if the route lacks the parameter", () =>
     Effect.gen(function*() {
-      // @ts-expect-error a program without types does not see that there may be none
+      // @ts-expect-error an untyped program cannot see that the parameter may be missing
       const needsToken = requireLockToken<Request>({ lock: ({ params }) => params["id"] })
       const send = yield* listen(express().use(needsToken))
       const { body, status } = yield* send("PUT", "/reports/a", "1")

@@ -1,4 +1,6 @@
-/** A test in a cluster in memory of its own, with one client of it. */
+/**
+ * Defines a test with its own in-memory cluster and one client.
+ */
 import { it } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
 import type { LockClient } from "../../src/index.ts"

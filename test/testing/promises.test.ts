@@ -1,5 +1,5 @@
 /**
- * `holdfast/promise/testing` as the tests of a program use it: with the real clock, and with the fake one of the test.
+ * `holdfast/promise/testing` as a program's tests use it, with real and with fake timers.
  */
 import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { LockHeld, LockLost, WaitTimeout } from "../../src/promise.ts"
@@ -12,11 +12,11 @@ const reasonOf = (error: unknown): unknown => error instanceof LockLost ? error.
 const untilAborted = (signal: AbortSignal): Promise<void> =>
   new Promise((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }))
 
-describe("A cluster for tests with promises", () => {
+describe("The promise test cluster", () => {
   beforeEach(() => void (cluster = createTestCluster()))
   afterEach(() => cluster.close())
 
-  it("loses a lock when the test says so, and the next one has it then", async () => {
+  it("makes a client lose a lock on demand, and grants it to the next waiter", async () => {
     const client = await cluster.createClient()
     const other = await cluster.createClient({ label: "other" })
     const running = client.withLock("a", ({ signal }) => untilAborted(signal)).catch(reasonOf)
@@ -31,7 +31,7 @@ describe("A cluster for tests with promises", () => {
     assert.throws(() => client.lose("a"), /holds no lock "a"/)
   })
 
-  it("refuses with the errors of `holdfast/promise`", async () => {
+  it("rejects with the error classes of `holdfast/promise`", async () => {
     const client = await cluster.createClient()
     await (await cluster.createClient()).acquire("a")
     assert.instanceOf(await client.tryAcquire("a").catch((error: unknown) => error), LockHeld)
@@ -41,7 +41,7 @@ describe("A cluster for tests with promises", () => {
     assert.throws(() => client.allow("nonsense"), /nonsense/)
   })
 
-  it("rejects with what a condition throws, and a wrong option", async () => {
+  it("rejects if a condition throws or an option is invalid", async () => {
     const condition = () => {
       throw new Error("a wrong condition")
     }
@@ -61,7 +61,7 @@ describe("With fake timers", () => {
     await cluster.close()
   })
 
-  it("time passes for locks as for the program, and a lock is held through it", async () => {
+  it("a lock stays held while the test advances time", async () => {
     const client = await cluster.createClient({ ttl: "10 seconds" })
     const work = client.withLock("a", () => new Promise((resolve) => setTimeout(() => resolve("done"), 600_000)))
     await cluster.until("a", ({ holders }) => holders.length === 1)
@@ -72,7 +72,7 @@ describe("With fake timers", () => {
     assert.strictEqual(await work, "done")
   })
 
-  it("who is cut off loses the lock at nine tenths of its TTL, and not before", async () => {
+  it("a disconnected client loses its lock at 90% of the TTL, and not before", async () => {
     const client = await cluster.createClient({ ttl: "10 seconds" })
     const lock = await client.acquire("a")
     client.disconnect()
@@ -86,7 +86,7 @@ describe("With fake timers", () => {
     assert.strictEqual((await again).state, "held")
   })
 
-  it("a wait ends at its time, and not before", async () => {
+  it("a wait times out at its deadline, and not before", async () => {
     const client = await cluster.createClient()
     await (await cluster.createClient()).acquire("a")
     let ended: unknown = null
@@ -98,7 +98,7 @@ describe("With fake timers", () => {
     assert.instanceOf(ended, WaitTimeout)
   })
 
-  it("a client that is cut off closes without any time", async () => {
+  it("a disconnected client closes without time advancing", async () => {
     const client = await cluster.createClient()
     await client.acquire("a")
     client.disconnect()
@@ -106,7 +106,7 @@ describe("With fake timers", () => {
     assert.match(String(await client.acquire("b").catch(String)), /closed/)
   })
 
-  it("a process that stands still finds its lock lost, as time goes by without it", async () => {
+  it("a paused process finds its lock lost after the clock jumps", async () => {
     const client = await cluster.createClient({ ttl: "10 seconds" })
     const lock = await client.acquire("a")
     vi.advanceTimersByTime(20_000)

@@ -1,5 +1,5 @@
 /**
- * `holdfast/testing` as a program's tests use it: the real client over a cluster in memory, and each way to disturb it.
+ * `holdfast/testing` as a program's tests use it: the real client with an in-memory cluster, and each kind of fault.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Stream } from "effect"
@@ -14,8 +14,8 @@ const reasonOf = (exit: Exit.Exit<unknown, unknown>): string => {
   return typeof error === "object" && error !== null && "reason" in error ? String(error.reason) : String(error)
 }
 
-describe("A cluster for tests", () => {
-  inCluster("grants, queues and takes back as any other, with no time passing", function*() {
+describe("TestCluster", () => {
+  inCluster("grants, queues and releases like a real cluster, without time advancing", function*() {
     const cluster = yield* TestCluster
     const locks = yield* LockClient
     const { locks: others } = yield* cluster.client({ label: "other" })
@@ -31,7 +31,7 @@ describe("A cluster for tests", () => {
     assert.deepStrictEqual(holders, [])
   })
 
-  inCluster("refuses a client whose key lacks a right, or has ended", function*() {
+  inCluster("rejects a client whose key lacks a permission or is revoked", function*() {
     const { allow, locks } = yield* TestClient
     const tagOf = (name: string) => Effect.map(Effect.flip(Effect.scoped(locks.acquire(name))), ({ _tag }) => _tag)
     const early = yield* locks.acquire("early", { ttl: "10 seconds" })
@@ -48,7 +48,7 @@ describe("A cluster for tests", () => {
     yield* Effect.scoped(locks.acquire("deploy"))
   })
 
-  it("loses a lock that is cut off, where a program brings the clock itself, as the examples do", async () => {
+  it("expires a disconnected client's lock when the program provides TestClock itself", async () => {
     const program = Effect.gen(function*() {
       const { disconnect, locks } = yield* TestClient
       const lock = yield* locks.acquire("a", { ttl: "10 seconds" })
@@ -70,7 +70,7 @@ describe("A cluster for tests", () => {
     assert.deepStrictEqual((yield* cluster.look("a")).holders.map(({ label }) => label), ["program"])
   })
 
-  inCluster("ends a wait at its time, and not before", function*() {
+  inCluster("times out a wait at its deadline, and not before", function*() {
     const { client } = yield* TestCluster
     yield* (yield* LockClient).acquire("a")
     const { locks: others } = yield* client()
@@ -81,7 +81,7 @@ describe("A cluster for tests", () => {
     assert.strictEqual((yield* Fiber.join(waiting))._tag, "WaitTimeout")
   })
 
-  inCluster("tells watchers what becomes of locks", function*() {
+  inCluster("delivers lock events to watchers", function*() {
     const locks = yield* LockClient
     const told = yield* Effect.forkChild(
       Stream.runCollect(Stream.take(locks.watch("a"), 2)),
@@ -93,8 +93,8 @@ describe("A cluster for tests", () => {
   })
 })
 
-describe("A client for tests", () => {
-  inCluster("loses a lock when its test says so, and others can have it", function*() {
+describe("TestClient", () => {
+  inCluster("loses a lock on demand, after which other clients can acquire it", function*() {
     const { lose } = yield* TestClient
     const { client } = yield* TestCluster
     const locks = yield* LockClient
@@ -110,7 +110,7 @@ describe("A client for tests", () => {
     assert.match(String(yield* Effect.exit(lose("a"))), /holds no lock \\?"a\\?"/)
   })
 
-  inCluster("that is cut off holds on until nine tenths of its TTL, and is lost then", function*() {
+  inCluster("keeps its lock until 90% of the TTL when disconnected, and then loses it", function*() {
     const { disconnect, reconnect } = yield* TestClient
     const lock = yield* (yield* LockClient).acquire("a")
     yield* disconnect
@@ -123,7 +123,7 @@ describe("A client for tests", () => {
     assert.strictEqual(yield* again.state, "held")
   })
 
-  inCluster("that stands still goes on before it notices, and finds its lock lost by then", function*() {
+  inCluster("resumes after a long pause before its timers fire, and finds its lock lost", function*() {
     const { pause } = yield* TestClient
     const { client } = yield* TestCluster
     const locks = yield* LockClient
@@ -148,7 +148,7 @@ describe("A client for tests", () => {
     assert.strictEqual(reasonOf(yield* Fiber.await(working)), "expired")
   })
 
-  inCluster("that stands still for less than its lease keeps its lock", function*() {
+  inCluster("keeps its lock through a pause shorter than its lease", function*() {
     const { pause } = yield* TestClient
     const lock = yield* (yield* LockClient).acquire("a")
     yield* play(pause("5 seconds"))
@@ -156,7 +156,7 @@ describe("A client for tests", () => {
     yield* lock.assertHeld
   })
 
-  inCluster("asks again when an answer is lost, and holds one grant", function*() {
+  inCluster("retries after a lost response, and holds one grant", function*() {
     const { loseAnswers } = yield* TestClient
     const cluster = yield* TestCluster
     const locks = yield* LockClient
@@ -170,7 +170,7 @@ describe("A client for tests", () => {
   })
 
   for (const first of ["grant", "cancel"] as const) {
-    inCluster(`gives back what was granted as it gave up, the ${first} first`, function*() {
+    inCluster(`releases a grant that races with cancellation, with the ${first} first`, function*() {
       const { raceGrantWithCancel } = yield* TestClient
       const cluster = yield* TestCluster
       const locks = yield* LockClient
@@ -183,7 +183,7 @@ describe("A client for tests", () => {
     })
   }
 
-  inCluster("says that a lock is not free that was to be granted in a race", function*() {
+  inCluster("dies in raceGrantWithCancel if the lock is not free", function*() {
     const { raceGrantWithCancel } = yield* TestClient
     const locks = yield* LockClient
     yield* locks.acquire("a")
@@ -192,8 +192,8 @@ describe("A client for tests", () => {
   })
 })
 
-describe("A program that loses its lock at every await", () => {
-  /** Writes in steps, and checks before each that it may. */
+describe("loseAtEveryAwait", () => {
+  /** Writes in steps, and checks the lock before each. */
   const write = (written: Array<number>, isCareful: boolean) =>
     Effect.gen(function*() {
       const locks = yield* LockClient
@@ -210,7 +210,7 @@ describe("A program that loses its lock at every await", () => {
       }))
     })
 
-  it.effect("is run once for each, and undisturbed at last", () =>
+  it.effect("runs the program once for each await, and finally undisturbed", () =>
     Effect.gen(function*() {
       const written: Array<number> = []
       const exits = yield* loseAtEveryAwait("a", write(written, true))
@@ -218,13 +218,13 @@ describe("A program that loses its lock at every await", () => {
       const undisturbed = ends.indexOf("success")
       assert.isAtLeast(undisturbed, 4)
       assert.deepStrictEqual([...new Set(ends.slice(0, undisturbed))], ["session-ended"])
-      // Lost only when the work under it was done.
+      // In this run the lock was lost only after the work had finished.
       assert.deepStrictEqual([...new Set(ends.slice(undisturbed))], ["success"])
       assert.isAbove(written.length, 0)
       assert.deepStrictEqual(written.filter((holders) => holders === 0), [])
     }))
 
-  it.effect("is found out if it does not look", () =>
+  it.effect("exposes a program that does not check its lock", () =>
     Effect.gen(function*() {
       const written: Array<number> = []
       yield* loseAtEveryAwait("a", write(written, false))

@@ -1,9 +1,8 @@
 /**
- * What a program in JavaScript may get wrong in a call, and a compiler would tell one in TypeScript: something that is
- * no options, an option that does not exist, or no work.
+ * Runtime checks for mistakes that TypeScript would catch but JavaScript does not: options that are not an object,
+ * unknown options, and missing work.
  *
- * A wrong call rejects with `InvalidRequest`. An unknown option does nothing, so there is only a warning, once for
- * each.
+ * An invalid call rejects with `InvalidRequest`. An unknown option is ignored, with one warning per name.
  */
 import { InvalidRequest } from "../../api/Problems.ts"
 import { nearestOf } from "../../node/config/Nearest.ts"
@@ -11,7 +10,7 @@ import { warn } from "./Environment.ts"
 import type { ClientOptions } from "./PromiseClientOptions.ts"
 import type { FreeOptions, WorkOptions } from "./Types.ts"
 
-/** The compiler sees to it that each lists all options of its type. */
+/** Makes the compiler check that each list has all options of its type. */
 type Known<Options> = Readonly<Record<keyof Options, true>>
 
 export const clientOptionNames: Known<ClientOptions> = {
@@ -23,7 +22,7 @@ export const clientOptionNames: Known<ClientOptions> = {
   label: true
 }
 
-/** `atLeast` is refused where it cannot be kept. */
+/** Includes `atLeast`, which is rejected later where it does not apply. */
 export const lockOptionNames: Known<WorkOptions> = {
   ttl: true,
   wait: true,
@@ -44,8 +43,8 @@ export const lockOptionNames: Known<WorkOptions> = {
 
 export const freeOptionNames: Known<FreeOptions> = { token: true, within: true, reason: true, scope: true }
 
-/** What other libraries call them, as in docs/migrate.md. */
-const elsewhere: Readonly<Record<string, string>> = {
+/** Option names from other libraries and their equivalents, as in docs/migrate.md. */
+const equivalents: Readonly<Record<string, string>> = {
   retryCount: "wait",
   retryDelay: "wait",
   retryJitter: "wait",
@@ -57,43 +56,43 @@ const elsewhere: Readonly<Record<string, string>> = {
   externallyAcquiredIdentifier: "owner"
 }
 
-/** The promise of the call, unless something is wrong with it. */
-export const ifValid = <A>(wrong: InvalidRequest | null, call: () => Promise<A>): Promise<A> =>
-  wrong === null ? call() : Promise.reject(wrong)
+/** Makes the call, or rejects if its arguments are invalid. */
+export const ifValid = <A>(error: InvalidRequest | null, call: () => Promise<A>): Promise<A> =>
+  error === null ? call() : Promise.reject(error)
 
-/** What is wrong with these options; null if nothing is. */
+/** Returns null if the options are valid. */
 export const checkOptions = (given: unknown, known: Readonly<Record<string, true>>): InvalidRequest | null => {
   if (given === undefined) return null
   if (typeof given !== "object" || given === null || Array.isArray(given)) {
     const example = typeof given === "number" ? `{ ttl: ${given} }` : `{ ttl: "10 seconds" }`
     return wrong("options", `must be an object, such as ${example}`)
   }
-  for (const name of Object.keys(given)) if (!Object.hasOwn(known, name)) tellUnknown(name, Object.keys(known))
+  for (const name of Object.keys(given)) if (!Object.hasOwn(known, name)) warnUnknown(name, Object.keys(known))
   return "signal" in given && !isSignal(given.signal) ? wrong("signal", "must be an AbortSignal") : null
 }
 
-/** Other packages have such signals too. */
+/** Also accepts signals from other packages. */
 const isSignal = (signal: unknown): boolean =>
   signal === undefined || signal === null || typeof (signal as Partial<AbortSignal>).addEventListener === "function"
 
 export const checkWork = (work: unknown): InvalidRequest | null =>
   typeof work === "function"
     ? null
-    : wrong("work", "must be a function, and comes last: it runs while the lock is held")
+    : wrong("work", "must be a function and the last argument: it runs while the lock is held")
 
 export const checkNames = (names: unknown): InvalidRequest | null =>
-  Array.isArray(names) ? null : wrong("names", "must be a list of names of locks")
+  Array.isArray(names) ? null : wrong("names", "must be an array of lock names")
 
 const wrong = (field: string, must: string) => new InvalidRequest({ field, detail: `\`${field}\` ${must}.` })
 
-const told = new Set<string>()
+const warned = new Set<string>()
 
-/** A program that makes up names would else fill the memory. */
-const toldMax = 100
+/** Bounds memory use if a program generates option names. */
+const warnedMax = 100
 
-const tellUnknown = (name: string, known: ReadonlyArray<string>): void => {
-  if (told.has(name) || told.size === toldMax) return
-  told.add(name)
-  const meant = elsewhere[name] ?? nearestOf(name, known)
-  warn(`there is no option \`${name}\`, so it does nothing${meant === undefined ? "" : `: did you mean \`${meant}\`?`}`)
+const warnUnknown = (name: string, known: ReadonlyArray<string>): void => {
+  if (warned.has(name) || warned.size === warnedMax) return
+  warned.add(name)
+  const meant = equivalents[name] ?? nearestOf(name, known)
+  warn(`unknown option \`${name}\` is ignored${meant === undefined ? "" : `: did you mean \`${meant}\`?`}`)
 }

@@ -1,8 +1,8 @@
 /**
- * What the promise client takes from Node, independently of the program around it: timers and warnings.
+ * The services that the promise client takes from Node: timers and warnings.
  *
- * It uses the timers that were there when this file was loaded. Tests often replace them by fake ones later, and a
- * client of a real cluster has to renew its locks all the same.
+ * The timers are captured when this module loads. Tests often install fake timers later, and a client of a real cluster
+ * must still renew its locks.
  */
 import { Clock, Context, Duration, Effect, Logger, Scheduler } from "effect"
 import { emitWarning } from "node:process"
@@ -15,12 +15,12 @@ const scheduler = new Scheduler.MixedScheduler("async", (task) => {
   return () => clearImmediate(immediate)
 })
 
-/** A timer with a longer delay would fire at once. */
+/** Node fires a timer with a longer delay immediately. */
 const timerMillisMax = 2 ** 31 - 1
 
 type Timers = Pick<typeof globalThis, "clearTimeout" | "setTimeout">
 
-/** No time needs no timer, which would wait where a test has fake ones. */
+/** A zero duration uses no timer, because a fake timer would not fire by itself. */
 export const sleepWith =
   ({ clearTimeout, setTimeout }: Timers) => (duration: Duration.Duration): Effect.Effect<void> => {
     const millis = Math.min(Duration.toMillis(duration), timerMillisMax)
@@ -35,7 +35,7 @@ const clock: Clock.Clock = Object.assign(Object.create(Effect.runSync(Clock.Cloc
   sleep: sleepWith({ clearTimeout, setTimeout })
 })
 
-/** A warning of the process, which goes to stderr unless the program listens to `process.on("warning")`. */
+/** Emits a process warning, which goes to stderr unless the program handles `process.on("warning")`. */
 export const warn = (text: string): void => emitWarning(text, { type: "HoldfastWarning" })
 
 const logger = Logger.make<unknown, void>(({ message }) => warn([message].flat().join(" ")))

@@ -1,5 +1,5 @@
 /**
- * The options of a lock for programs that use promises.
+ * The lock options of the promise client.
  */
 import type { AcquireOptions, BaseWorkOptions } from "../AcquireOptions.ts"
 import type { ShortDuration } from "../Durations.ts"
@@ -7,7 +7,7 @@ import type { ShortDuration } from "../Durations.ts"
 type Unit = "milli" | "second" | "minute" | "hour" | "day"
 
 /**
- * Milliseconds, or text such as `"15 seconds"` or `"15s"`.
+ * Milliseconds, or a string such as `"15 seconds"` or `"15s"`.
  *
  * @example
  * ```ts
@@ -21,7 +21,7 @@ type Unit = "milli" | "second" | "minute" | "hour" | "day"
 export type DurationInput = number | `${number} ${Unit | `${Unit}s`}` | ShortDuration
 
 /**
- * `"exclusive"`: one holder, or as many as there are permits. `"shared"`: any number of holders that share it.
+ * `"exclusive"` allows one holder, or as many as there are permits. `"shared"` allows any number of shared holders.
  *
  * @example
  * ```ts
@@ -29,13 +29,13 @@ export type DurationInput = number | `${number} ${Unit | `${Unit}s`}` | ShortDur
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * const mode: LockMode = "shared"
- * await client.withLock("book", { mode }, () => console.log("reads with others"))
+ * await client.withLock("book", { mode }, () => console.log("reading alongside other readers"))
  * ```
  */
 export type LockMode = "exclusive" | "shared"
 
 /**
- * The options of one acquire. If one is wrong, the acquire rejects with an `InvalidRequest` that names it.
+ * The options of an acquire. If one is invalid, the acquire rejects with an `InvalidRequest` that names it.
  *
  * @example
  * ```ts
@@ -43,13 +43,13 @@ export type LockMode = "exclusive" | "shared"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * const options: LockOptions = { ttl: "10 seconds", wait: "1 minute", maxHold: "5 minutes", value: "job 4711" }
- * await client.withLock("printer", options, () => console.log("prints"))
+ * await client.withLock("printer", options, () => console.log("printing"))
  * ```
  */
 export interface LockOptions extends AcquireOptions<DurationInput> {
   /**
-   * Ends the wait for the lock. In `withLock` it also aborts the signal of the work. It does not release a lock that
-   * is held already.
+   * Cancels the wait for the lock. In `withLock` it also aborts the work's signal. It does not release a lock that is
+   * already held.
    */
   readonly signal?: AbortSignal | undefined
 }
@@ -61,20 +61,20 @@ export interface LockOptions extends AcquireOptions<DurationInput> {
  * ```ts
  * import { createClient, LockHeld, type WorkOptions } from "holdfast/promise"
  *
- * // Three hosts run this at three in the morning. One of them sends the invoices.
+ * // Three hosts run this at 3 a.m. Only one of them sends the invoices.
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * const options: WorkOptions = { wait: 0, atLeast: "1 hour" }
- * const sending = client.withLock("nightly-invoices", options, () => console.log("sends the invoices"))
+ * const sending = client.withLock("nightly-invoices", options, () => console.log("sending the invoices"))
  * await sending.catch((error: unknown) => {
  *   if (!(error instanceof LockHeld)) throw error
- *   console.log("another host has sent them, or does so")
+ *   console.log("another host is sending them or has sent them")
  * })
  * ```
  */
 export interface WorkOptions extends LockOptions, BaseWorkOptions<DurationInput> {}
 
 /**
- * The options of `semaphore`, `readLock` and `writeLock`, which set the mode and the permits themselves.
+ * The options of `semaphore`, `readLock` and `writeLock`, which set `mode` and `permits` themselves.
  *
  * @example
  * ```ts
@@ -89,27 +89,27 @@ export interface WorkOptions extends LockOptions, BaseWorkOptions<DurationInput>
 export type ModeOptions = Omit<LockOptions, "mode" | "permits">
 
 /**
- * How a lock is taken back.
+ * The options of a force-release.
  *
  * @example
  * ```ts
  * import { createClient, type FreeOptions } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const options: FreeOptions = { within: "1 minute", reason: "a new version is deployed" }
- * await client.free("report", options).catch(() => console.log("nobody holds it"))
+ * const options: FreeOptions = { within: "1 minute", reason: "deploying a new version" }
+ * await client.free("report", options).catch(() => console.log("the lock is not held"))
  * ```
  */
 export interface FreeOptions {
-  /** The fencing token of the holder that is meant, if several clients hold the lock. */
+  /** Selects a holder by its fencing token, if the lock has several. */
   readonly token?: number | undefined
   /**
-   * How long the holder has to release the lock, up to 1 day. 0 ends the grant at once: then only the fencing token
-   * protects the resource. Default: 30 seconds.
+   * How long the holder has to release the lock, up to 1 day. With 0 the grant ends immediately, and only the fencing
+   * token protects the resource. Default: 30 seconds.
    */
   readonly within?: DurationInput | undefined
-  /** Text for the holder. */
+  /** A message for the holder. */
   readonly reason?: string | undefined
-  /** `"session"` takes back all locks of the holder's session. Default: `"lock"`. */
+  /** `"session"` force-releases all locks of the holder's session. Default: `"lock"`. */
   readonly scope?: "lock" | "session" | undefined
 }

@@ -1,6 +1,5 @@
 /**
- * The client for programs that use promises. It has the same engine as `LockClient`, and takes and gives
- * `AbortSignal`s.
+ * The promise client. It uses the same engine as `LockClient`, with `AbortSignal`s for cancellation and loss.
  */
 import { Context, Deferred, Effect, Layer, ManagedRuntime, Stream } from "effect"
 import type { InvalidRequest } from "../../api/Problems.ts"
@@ -30,8 +29,7 @@ import { run, until } from "./RunPromise.ts"
 import type * as Types from "./Types.ts"
 
 /**
- * Makes a client of a cluster. It connects at the first call. It rejects at once only if an option is wrong, with
- * `InvalidRequest`.
+ * Creates a client, which connects on first use. Rejects only if an option is invalid, with `InvalidRequest`.
  *
  * @example
  * ```ts
@@ -39,21 +37,24 @@ import type * as Types from "./Types.ts"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081", "127.0.0.1:7082", "127.0.0.1:7083"] })
  * await client.withLock("nightly-report", async ({ token, signal }) => {
- *   console.log(`no other client is doing this; ${token} proves it`, signal.aborted)
+ *   console.log(`running exclusively with fencing token ${token}`, signal.aborted)
  * })
  * ```
  */
 export const createClient = (options: ClientOptions): Promise<Types.Client> =>
-  // Without any options there are no `nodes`, and the error says so.
+  // If the options are missing altogether, the error reports the missing `nodes`.
   ifValid(checkOptions(options, clientOptionNames), () => clientOver(() => engineOf({ ...options })))
 
-/** The client of promises over any engine. `around` is what stands there for the Effect program that there is not. */
+/**
+ * Creates a promise client over any engine. `environment` supplies the services that an Effect program would provide.
+ */
 export const clientOver = (
   engineOf: () => Layer.Layer<Engine, InvalidRequest>,
-  around: Environment = defaultEnvironment
+  environment: Environment = defaultEnvironment
 ): Promise<Types.Client> => {
-  const runWithin = Effect.runPromiseWith(around)
-  const makeRuntime = (): Runtime => ManagedRuntime.make(Layer.provideMerge(engineOf(), Layer.succeedContext(around)))
+  const runWithin = Effect.runPromiseWith(environment)
+  const makeRuntime = (): Runtime =>
+    ManagedRuntime.make(Layer.provideMerge(engineOf(), Layer.succeedContext(environment)))
   return new Promise<Runtime>((resolve) => resolve(makeRuntime())).then((runtime) =>
     runWithin(runtime.contextEffect).then((context) =>
       new PromiseClient(runtime, Context.get(context, Engine), runWithin)
@@ -89,7 +90,7 @@ class PromiseClient implements Types.Client {
   }
 
   semaphore(name: string, permits: number, options: Types.ModeOptions = {}): Promise<Types.Lock> {
-    // Without a number it would be a mutex.
+    // A missing number must be rejected; the default would make the lock a mutex.
     const all = { ...options, permits: permits ?? 0 }
     return ifValid(checkOptions(options, lockOptionNames), () => this.#lock(name, all, true))
   }
@@ -111,7 +112,7 @@ class PromiseClient implements Types.Client {
     const work = (isWorkAlone ? given : last) as Types.Work<A>
     return ifValid(
       checkOptions(options, lockOptionNames) ?? checkWork(work),
-      () => this.#hold(name, options, true, true).then((held) => this.#do(held, options.signal, work))
+      () => this.#hold(name, options, true, true).then((held) => this.#runWork(held, options.signal, work))
     )
   }
 
@@ -180,7 +181,7 @@ class PromiseClient implements Types.Client {
     return this.#hold(name, options, waits).then((held) => lockOf(held, this.#release))
   }
 
-  /** If the signal aborts, even in the turn of the grant, the waiter leaves the queue or the grant is released. */
+  /** If the signal aborts, even in the same turn as the grant, the waiter leaves the queue or the grant is released. */
   #hold(
     name: string,
     options: Types.WorkOptions,
@@ -207,12 +208,12 @@ class PromiseClient implements Types.Client {
     const all = new Map<string, HeldLock>()
     const outer = enclosingLocks()
     const releaseAll = () => Promise.all([...all.values()].map(this.#release))
-    return this.#run(remainingWait(options), undefined).then((left) => {
+    return this.#run(remainingWait(options), undefined).then((remaining) => {
       const holdNext = (held: Promise<unknown>, name: string) =>
         held
-          .then(() => this.#run(left, undefined))
+          .then(() => this.#run(remaining, undefined))
           .then((wait) => {
-            // If one of these locks is lost, the caller needs no further ones.
+            // If one of these locks is lost, the caller needs no more.
             const signal = all.size === 0 ? options.signal : signalOf([...all.values()], options.signal)
             return this.#hold(
               name,
@@ -235,10 +236,10 @@ class PromiseClient implements Types.Client {
 
   readonly #release = (held: HeldLock): Promise<void> => this.#runDetached(this.#engine.release(held))
 
-  /** The work is done that the lock was for. */
+  /** Ends the work under a lock. */
   readonly #finish = (held: HeldLock): Promise<void> => this.#runDetached(this.#engine.finish(held))
 
-  #do<A>(held: HeldLock, signal: AbortSignal | undefined, work: Types.Work<A>): Promise<A> {
+  #runWork<A>(held: HeldLock, signal: AbortSignal | undefined, work: Types.Work<A>): Promise<A> {
     const lock = lockOf(held, this.#release)
     return doWhileHeld(
       [held],
@@ -250,8 +251,8 @@ class PromiseClient implements Types.Client {
 
   #lead<A>(name: string, options: Types.ModeOptions, work: Types.Work<A>): Promise<A> {
     return this.#hold(name, options, true).then((held) =>
-      this.#do(held, options.signal, work).catch((error: unknown) => {
-        // The work may fail with the loss of a lock of its own.
+      this.#runWork(held, options.signal, work).catch((error: unknown) => {
+        // The work may fail with the `LockLost` of another lock.
         if (error !== held.unexpectedLoss) throw error
         return this.#lead(name, options, work)
       })

@@ -1,7 +1,7 @@
 /**
- * A lock that a program with promises holds, and work that runs while it is held.
+ * The lock handle of the promise client, and the execution of work while locks are held.
  *
- * Work cannot be interrupted. Its signal aborts, and the caller gets the result when the work has ended.
+ * Promise work cannot be interrupted. Its signal aborts, and the caller gets the result once the work has ended.
  */
 import { runWhileHolding } from "../EnclosingLocks.ts"
 import { checkOnRead, type HeldLock } from "../engine/HeldLock.ts"
@@ -29,7 +29,7 @@ export const lockOf = (held: HeldLock, release: Release): Lock => ({
   [Symbol.asyncDispose]: () => release(held)
 })
 
-/** Aborts when one of the locks is lost, or the caller's signal aborts. */
+/** Returns a signal that aborts when any of the locks is lost or the caller's signal aborts. */
 export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | undefined): AbortSignal => {
   const signals = all.map((held) => held.signal)
   const [first] = signals
@@ -39,7 +39,7 @@ export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | und
   })
 }
 
-/** Runs the work unless a lock is lost already, and finishes the locks. Rejects with `LockLost` if one was lost. */
+/** Runs the work unless a lock is already lost, then finishes the locks. Rejects with `LockLost` if any was lost. */
 export const doWhileHeld = <A>(
   all: ReadonlyArray<HeldLock>,
   signal: AbortSignal | undefined,

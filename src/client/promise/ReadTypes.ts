@@ -1,17 +1,17 @@
 /**
- * The types of what a program with promises can read about locks: holders, leaders and events.
+ * The results of reads in the promise client: holders, leaders, lock states and events.
  */
 import type { LockMode } from "./Types.ts"
 
 /**
- * The present leader, as all clients can see it.
+ * The current leader of an election.
  *
  * @example
  * ```ts
  * import { createClient, type Leader } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const show = (leader: Leader | null) => leader === null ? "nobody leads" : `${leader.label} leads: ${leader.value}`
+ * const show = (leader: Leader | null) => leader === null ? "no leader" : `${leader.label} at ${leader.value}`
  * for await (const leader of client.elect("scheduler").observe()) {
  *   console.log(show(leader))
  *   break
@@ -21,42 +21,42 @@ import type { LockMode } from "./Types.ts"
 export interface Leader {
   /** The label of the leader's client. */
   readonly label: string
-  /** Its fencing token. Later leaders have greater tokens. */
+  /** The leader's fencing token. Later leaders have higher tokens. */
   readonly token: number
   /** The `value` with which the leader campaigned. */
   readonly value: string | null
 }
 
 /**
- * A present holder of a lock. Times are in milliseconds.
+ * A current holder of a lock. Times are in milliseconds.
  *
  * @example
  * ```ts
  * import { createClient, type Holder } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const show = ({ expiresInMs, label }: Holder) => `${label}, for ${expiresInMs} ms if it does not renew`
+ * const show = ({ expiresInMs, label }: Holder) => `${label}: expires in ${expiresInMs} ms unless renewed`
  * console.log((await client.get("report")).holders.map(show))
  * ```
  */
 export interface Holder {
-  /** The label of its client. */
+  /** The label of the holder's client. */
   readonly label: string
-  /** Tells the holders of one client apart. */
+  /** Distinguishes holders within one client. */
   readonly owner: string
-  /** Whether it holds the lock alone or shares it. */
+  /** Whether the lock is held exclusively or shared. */
   readonly mode: LockMode
-  /** Its fencing token. */
+  /** The holder's fencing token. */
   readonly token: number
-  /** Milliseconds since it was granted. */
+  /** Milliseconds since the grant. */
   readonly heldMs: number
-  /** Milliseconds until its lease ends, unless it is renewed. */
+  /** Milliseconds until the lease expires unless it is renewed. */
   readonly expiresInMs: number
-  /** `never` if the lease has no end. Then `expiresInMs` is 2,147,483,647, the longest time for a timer. */
+  /** `"never"` if the lease does not expire. `expiresInMs` is then 2,147,483,647, the longest timer delay. */
   readonly expires?: "never"
-  /** Its work has ended, and the lock stays taken until `expiresInMs` has passed: see `atLeast`. Absent otherwise. */
+  /** Set if the work has ended and the lock is kept for its minimum hold (`atLeast`) until `expiresInMs` has passed. */
   readonly kept?: true
-  /** Milliseconds until its `maxHold` is over, even if it is renewed. */
+  /** Milliseconds until the holder's `maxHold` elapses, regardless of renewals. */
   readonly holdEndsInMs?: number
   /** The `value` of the holder's acquire. */
   readonly value?: string
@@ -71,38 +71,38 @@ export interface Holder {
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * const { holders, queueLength }: LockInfo = await client.get("report")
- * console.log(holders.length === 0 ? "free" : `held, and ${queueLength} wait`)
+ * console.log(holders.length === 0 ? "free" : `held, ${queueLength} waiting`)
  * ```
  */
 export interface LockInfo {
   /** The name of the lock. */
   readonly name: string
-  /** Null while nobody holds it or waits for it. */
+  /** Null while the lock has no holders and no waiters. */
   readonly mode: LockMode | null
-  /** How many may hold it at once. */
+  /** How many holders the lock allows at once. */
   readonly permits: number
-  /** The present holders. */
+  /** The current holders. */
   readonly holders: ReadonlyArray<Holder>
-  /** How many acquires wait for it. */
+  /** The number of waiters. */
   readonly queueLength: number
-  /** Milliseconds until the lock can be granted again after its holder has died. */
+  /** Milliseconds of lock-delay that remain after a holder's lease expired. */
   readonly lockDelayLeftMs: number
-  /** The token of the latest grant; null if the lock was never used, or was idle for long and is forgotten. */
+  /** The token of the latest grant; null if the lock was never used, or was discarded after a long idle period. */
   readonly lastToken: number | null
 }
 
-interface About {
+interface EventData {
   readonly name: string
   readonly mode: LockMode
   readonly label: string
   readonly owner: string
-  /** When it happened, in UTC by the clock of the leader at that time; absent if it was not recorded. */
+  /** The time of the event in UTC, by the clock of the leader at that time; absent if it was not recorded. */
   readonly at?: string
   readonly queueLength: number
 }
 
 /**
- * An event of a lock. Its `id` is its place in the log. A `gap` says that events before it are missing.
+ * A lock event. Its `id` is its position in the log. A `gap` means that earlier events were missed.
  *
  * @example
  * ```ts
@@ -112,7 +112,7 @@ interface About {
  * const show = ({ event, id }: LockEvent) => console.log(id, event)
  * const watching = (async () => {
  *   for await (const event of client.watch("report", { signal: AbortSignal.timeout(200) })) show(event)
- * })().catch(() => console.log("watched for long enough"))
+ * })().catch(() => console.log("watch ended"))
  * await client.withLock("report", () => {})
  * await watching
  * ```
@@ -121,19 +121,19 @@ export type LockEvent =
   | {
     readonly id: string
     readonly event: "granted"
-    readonly data: About & { readonly token: number; readonly waitedMs: number }
+    readonly data: EventData & { readonly token: number; readonly waitedMs: number }
   }
-  | { readonly id: string; readonly event: "released" | "expired"; readonly data: Ended }
-  | { readonly id: string; readonly event: "queued"; readonly data: About }
+  | { readonly id: string; readonly event: "released" | "expired"; readonly data: GrantEndData }
+  | { readonly id: string; readonly event: "queued"; readonly data: EventData }
   | {
     readonly id: string
     readonly event: "left"
-    readonly data: About & { readonly waitedMs: number; readonly reason: string }
+    readonly data: EventData & { readonly waitedMs: number; readonly reason: string }
   }
   | {
     readonly id: string
     readonly event: "notice"
-    readonly data: About & {
+    readonly data: EventData & {
       readonly token: number
       readonly endsInMs: number
       readonly by: string
@@ -147,4 +147,4 @@ export type LockEvent =
   }
   | { readonly id: string; readonly event: "gap"; readonly data: { readonly after: string; readonly reason: string } }
 
-type Ended = About & { readonly token: number; readonly heldMs: number; readonly reason: string }
+type GrantEndData = EventData & { readonly token: number; readonly heldMs: number; readonly reason: string }

@@ -1,6 +1,6 @@
 /**
- * Runs effects as promises. A signal interrupts the effect. The promise rejects with the error itself, or with the
- * reason of the signal.
+ * Runs effects as promises. An abort signal interrupts the effect. The promise rejects with the unwrapped error or with
+ * the signal's reason.
  */
 import { Cause, Effect, type ManagedRuntime, Option, Stream } from "effect"
 import { closedError } from "../engine/CallErrors.ts"
@@ -15,24 +15,24 @@ export const run = <A, E, R, ER>(
   if (signal?.aborted === true) return Promise.reject(signal.reason)
   return runtime.runPromiseExit(effect, signal && { signal }).then((exit) => {
     if (exit._tag === "Success") return exit.value
-    throw whyOf(exit.cause, signal)
+    throw rejectionOf(exit.cause, signal)
   })
 }
 
-const whyOf = (cause: Cause.Cause<unknown>, signal: AbortSignal | undefined): unknown => {
+const rejectionOf = (cause: Cause.Cause<unknown>, signal: AbortSignal | undefined): unknown => {
   const error = Option.getOrUndefined(Cause.findErrorOption(cause))
-  if (error !== undefined) return fromCaller(error)
+  if (error !== undefined) return withCallerStack(error)
   if (!Cause.hasInterruptsOnly(cause)) return Cause.squash(cause)
   return signal?.aborted === true ? signal.reason : closedError()
 }
 
-/** With the lines of the program that wait for the promise in its stack, in place of those of the client. */
-const fromCaller = (error: unknown): unknown => {
-  if (error instanceof Error) Error.captureStackTrace(error, fromCaller)
+/** Replaces the client's internal stack frames with those of the code that awaits the promise. */
+const withCallerStack = (error: unknown): unknown => {
+  if (error instanceof Error) Error.captureStackTrace(error, withCallerStack)
   return error
 }
 
-/** A stream that fails with the reason of the signal when that aborts. */
+/** Makes a stream fail with the signal's reason when the signal aborts. */
 export const until = <A, E, R>(stream: Stream.Stream<A, E, R>, signal: AbortSignal | undefined) =>
   signal === undefined ? stream : Stream.interruptWhen(stream, aborted(signal))
 

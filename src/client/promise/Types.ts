@@ -1,5 +1,5 @@
 /**
- * The types of the client for promises: plain interfaces, without any type of Effect.
+ * The types of the promise client: plain interfaces that use no Effect types.
  */
 /// <reference lib="esnext.disposable" />
 import type { Freed } from "../ForceRelease.ts"
@@ -9,7 +9,8 @@ import type { Leader, LockEvent, LockInfo } from "./ReadTypes.ts"
 export type * from "./Options.ts"
 
 /**
- * `"held"`; `"jeopardy"` while a renewal is overdue, from two thirds of the TTL on; `"lost"` from nine tenths on.
+ * The state of a lock. Without a successful renewal, it changes from `"held"` to `"jeopardy"` after two thirds of the
+ * TTL, and to `"lost"` after 90%.
  *
  * @example
  * ```ts
@@ -17,8 +18,8 @@ export type * from "./Options.ts"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * await using lock = await client.acquire("report")
- * const mayBeginSomethingLong = (state: LockState): boolean => state === "held"
- * console.log(mayBeginSomethingLong(lock.state))
+ * const canStartLongTask = (state: LockState): boolean => state === "held"
+ * console.log(canStartLongTask(lock.state))
  * ```
  */
 export type LockState = "held" | "jeopardy" | "lost"
@@ -31,7 +32,7 @@ export type LockState = "held" | "jeopardy" | "lost"
  * import { createClient, type Lock } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const write = (lock: Lock, text: string) => console.log(`writes ${text} with token ${lock.token}`)
+ * const write = (lock: Lock, text: string) => console.log(`writing ${text} with token ${lock.token}`)
  *
  * await using lock = await client.acquire("report", { wait: "10 seconds" })
  * write(lock, "the first half")
@@ -39,35 +40,37 @@ export type LockState = "held" | "jeopardy" | "lost"
  * ```
  */
 export interface Lock extends AsyncDisposable {
-  /** The name with which it was acquired. */
+  /** The name of the lock. */
   readonly name: string
   /**
-   * The fencing token: send it with each request to the resource that the lock protects. Later grants have greater
-   * tokens. Throws `LockLost` once the lock is lost; after `release()` it still returns the token.
+   * The fencing token. Send it with every request to the protected resource. Later grants have higher tokens. Throws
+   * `LockLost` once the lock is lost, but remains readable after `release()`.
    */
   readonly token: number
-  /** `"jeopardy"` while a renewal is overdue: the lock is still held, and will be lost unless a node answers soon. */
+  /**
+   * `"jeopardy"` means that a renewal is overdue: the lock is still held, but will be lost unless a node responds soon.
+   */
   readonly state: LockState
-  /** Aborts when the lock is lost, with the `LockLost` as its reason. A release does not abort it. */
+  /** Aborts with a `LockLost` when the lock is lost. A release does not abort it. */
   readonly signal: AbortSignal
   /**
-   * Aborts when an operator or another client takes the lock back, with a `Notice` as its reason: release the lock
-   * soon. It is held until `signal` aborts.
+   * Aborts with a `Notice` when an operator or another client force-releases the lock. Release the lock soon; it
+   * remains held until `signal` aborts.
    */
   readonly notice: AbortSignal
   /**
-   * Call this at least as often as `progress` says, while the work makes progress. Without `progress` it does
-   * nothing.
+   * The heartbeat for the `progress` option. Call it at least that often while the work makes progress. Without
+   * `progress` it has no effect.
    */
   readonly beat: () => void
-  /** Throws `LockLost` once the lock is lost. */
+  /** Throws `LockLost` if the lock has been lost or released. */
   assertHeld(): void
-  /** Releases the lock. It may be called again, and does not reject if the lock has expired. */
+  /** Releases the lock. It is idempotent, and does not reject if the lock has expired. */
   release(): Promise<void>
 }
 
 /**
- * The argument of the work in `withLock`.
+ * The argument that `withLock` passes to its work.
  *
  * @example
  * ```ts
@@ -76,7 +79,7 @@ export interface Lock extends AsyncDisposable {
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * const work = async ({ signal, token }: Held) => {
  *   signal.throwIfAborted()
- *   console.log(`works with token ${token}`)
+ *   console.log(`working with token ${token}`)
  * }
  * await client.withLock("report", work)
  * ```
@@ -86,14 +89,14 @@ export interface Held {
   readonly token: number
   /** Aborts when the lock is lost, or when the caller's own signal aborts. */
   readonly signal: AbortSignal
-  /** The lock itself. The work may release it before it ends. */
+  /** The lock itself, which the work may release early. */
   readonly lock: Lock
   /** The same as `lock.beat`. */
   readonly beat: () => void
 }
 
 /**
- * Work that runs while a lock is held. If it rejects, the lock is released all the same.
+ * A function that runs while a lock is held. The lock is released even if the function rejects.
  *
  * @example
  * ```ts
@@ -107,7 +110,7 @@ export interface Held {
 export type Work<A> = (held: Held) => PromiseLike<A> | A
 
 /**
- * Leadership under one name. `campaign` and `lead` reject with the same errors as `acquire`.
+ * A leader election, identified by a lock name. `campaign` and `lead` reject with the same errors as `acquire`.
  *
  * @example
  * ```ts
@@ -116,24 +119,24 @@ export type Work<A> = (held: Held) => PromiseLike<A> | A
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * const election: Election = client.elect("scheduler", { value: "10.0.0.1:3000" })
  * await election.lead(async ({ signal, token }) => {
- *   console.log(`leads with token ${token}`, signal.aborted)
+ *   console.log(`leading with token ${token}`, signal.aborted)
  * })
  * ```
  */
 export interface Election {
-  /** Waits to be elected. Leads until the lock is released, which resigns, or until it is lost. */
+  /** Waits to be elected. Leadership lasts until the lock is lost, or until you resign by releasing it. */
   campaign(): Promise<Lock>
   /**
-   * Runs work while leading. If the leadership is lost, the signal of the work aborts. When the work has settled, it
-   * starts anew with the next term. Settles with the result of the first term that was not lost.
+   * Runs work as the leader. If leadership is lost, the work's signal aborts; once the work has settled, it is
+   * restarted when this client is elected again. Settles with the result of the first term that was not lost.
    */
   lead<A>(work: Work<A>): Promise<A>
-  /** The present leader, and each later one; null while there is none. */
+  /** Yields the current leader and every change of leader; null while there is none. */
   observe(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<Leader | null>
 }
 
 /**
- * The locks of a cluster. Every rejection is an error with a `_tag`, or the reason of the signal that aborted.
+ * A client of a Holdfast cluster. Every rejection is either an error with a `_tag` or the reason of an aborted signal.
  *
  * @example
  * ```ts
@@ -143,7 +146,7 @@ export interface Election {
  * const printOnce = async (locks: Client) => {
  *   const { holders } = await locks.get("printer")
  *   console.log(holders.map(({ label }) => label))
- *   await locks.withLock("printer", { wait: "1 minute" }, ({ token }) => console.log(`prints with token ${token}`))
+ *   await locks.withLock("printer", { wait: "1 minute" }, ({ token }) => console.log(`printing with token ${token}`))
  * }
  * await printOnce(client)
  * ```
@@ -151,45 +154,45 @@ export interface Election {
 export interface Client extends AsyncDisposable {
   /** Waits for the lock. */
   acquire(name: string, options?: LockOptions): Promise<Lock>
-  /** As `acquire`, but rejects with `LockHeld` at once instead of waiting. */
+  /** Like `acquire`, but rejects with `LockHeld` instead of waiting. */
   tryAcquire(name: string, options?: LockOptions): Promise<Lock>
   /**
-   * Runs work while holding the lock, and then releases it. If the lock is lost, the signal of the work aborts. When
-   * the work has settled, this rejects with `LockLost`.
+   * Runs work while holding the lock, and then releases it. If the lock is lost, the work's signal aborts, and the call
+   * rejects with `LockLost` once the work has settled.
    */
   withLock<A>(name: string, work: Work<A>): Promise<A>
-  /** The same with options. */
+  /** Runs work while holding the lock, with options. */
   withLock<A>(name: string, options: WorkOptions, work: Work<A>): Promise<A>
   /**
-   * As `withLock`, with several locks. All callers take them in the same order, so that no two of them wait for each
-   * other. `wait` is the limit for all locks together. The work gets the locks in the order of `names`.
+   * Like `withLock`, for several locks. All callers acquire them in the same order, which prevents deadlocks between
+   * them. `wait` limits the total wait for all locks. The work receives the locks in the order of `names`.
    */
   withLocks<A>(
     names: ReadonlyArray<string>,
     options: WorkOptions,
     work: (held: { readonly locks: ReadonlyArray<Lock>; readonly signal: AbortSignal }) => PromiseLike<A> | A
   ): Promise<A>
-  /** One of `permits` that may be held at once. All programs that use the semaphore must give the same number. */
+  /** Acquires one of `permits` permits. All users of the semaphore must specify the same number. */
   semaphore(name: string, permits: number, options?: ModeOptions): Promise<Lock>
-  /** A lock that is held together with other readers, and never beside a writer. */
+  /** Acquires a shared lock: other readers may hold it at the same time, but no writer. */
   readLock(name: string, options?: ModeOptions): Promise<Lock>
-  /** A lock that one writer holds alone. */
+  /** Acquires an exclusive lock, which excludes readers and other writers. */
   writeLock(name: string, options?: ModeOptions): Promise<Lock>
-  /** Leader election. All others see the leader's `value`. */
+  /** Creates a leader election. Observers can read the leader's `value`. */
   elect(name: string, options?: ModeOptions): Election
   /**
-   * Events of all locks whose names begin with the prefix, from now on. If a node is lost, the watch continues at
-   * another one. If events are missing, it reports a gap.
+   * Yields future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another.
+   * Missed events are reported as a `gap`.
    */
   watch(prefix?: string, options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<LockEvent>
-  /** The present state of the lock. */
+  /** Reads the current state of a lock. */
   get(name: string): Promise<LockInfo>
   /**
-   * Takes a lock back from its holder, who gets a notice and has time to release it. The queue stays as it is. To
-   * take a lock back and to wait for it, use `takeBack` in an acquire.
+   * Force-releases a lock. The holder gets a revocation notice and time to release the lock, and the queue is
+   * unaffected. To force-release a lock and also wait for it, use the `takeBack` option of an acquire.
    */
   free(name: string, options?: FreeOptions): Promise<Freed>
-  /** Whether the token belongs to a present holder, for resources that verify tokens instead of comparing them. */
+  /** Whether the token belongs to a current holder. For resources that validate tokens instead of comparing them. */
   check(name: string, token: number): Promise<boolean>
   /**
    * Closes the client: aborts the signals of all locks and stops renewing them. A lock from `acquire` is released at

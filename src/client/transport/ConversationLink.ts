@@ -130,7 +130,7 @@ const reasonFor = ({ phase }: State, error: ReceiveError): string => {
 
 const disconnected = "ended the connection"
 
-const incompatible = "speaks no client RPC of this release"
+const incompatible = "does not support this release's RPC protocol"
 
 /** Only the first reason is kept. */
 const end = ({ ended, net, ready }: State, reason: string): void => {
@@ -158,7 +158,7 @@ const keepAlive = (state: State): Effect.Effect<void> =>
   Effect.sleep(keepAliveMillis).pipe(
     Effect.andThen(Effect.sync(() => {
       if (state.phase === "connect") return end(state, connectTimeoutMessage)
-      if (!state.isActive) return end(state, "went silent")
+      if (!state.isActive) return end(state, "stopped responding")
       state.isActive = false
       state.net.write(Wire.keepAliveFrame)
     })),

@@ -1,6 +1,6 @@
 /**
- * How a client and a node prove their identities to each other. The proofs are looked up for each connection, so a
- * program can change its key while it runs.
+ * The credentials with which a client and a node authenticate each other. They are looked up for each connection, so a
+ * running program can rotate its key.
  */
 import { Context, Effect, Layer, Result, Stream } from "effect"
 import * as AccessKey from "../../access/AccessKey.ts"
@@ -11,29 +11,29 @@ import { withTrustRoots } from "./TrustRoots.ts"
 
 export interface Credentials {
   /**
-   * The pin that the node's certificate must have, or the beginning of it, in hex. Null: the certificate must be
-   * valid for its host.
+   * The pin that the node's certificate must match, or a prefix of it, in hex. If null, the certificate must be valid
+   * for the host name.
    */
   readonly pin: string | null
-  /** The access key, which is sent only to a node that has proved its identity. */
+  /** The access key, which is sent only to a verified node. */
   readonly key: string | null
-  /** The cluster's own key as PEM. It gives the client the rights of an operator. */
+  /** The cluster key as a PEM client certificate. It grants operator permissions. */
   readonly own: { readonly key: string; readonly cert: string } | null
-  /** The authorities that a certificate may come from, in PEM; those that Node trusts if they are not given. */
+  /** The trusted CAs in PEM. Default: Node's trust store. */
   readonly ca?: string
-  /** What else the user should hear if the node cannot show the pin. */
-  readonly besides?: string
+  /** Appended to the error message if the node does not match the pin. */
+  readonly hint?: string
 }
 
 /** An access key, or a function that returns one for each connection. */
 export type KeySource = string | (() => string | PromiseLike<string>)
 
 /**
- * The proofs of clients without a key of their own: usually none. There are several while the cluster changes its
- * key: then the first one counts whose pin the node can show.
+ * The credentials of clients that have no `key` option; usually none. During a rotation of the cluster key there are
+ * several, and the first whose pin the node matches is used.
  */
 export const CurrentCredentials = Context.Reference<Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>>(
-  "client/transport/Proofs",
+  "client/transport/Credentials",
   {
     defaultValue: () => Effect.succeed([])
   }
@@ -42,50 +42,54 @@ export const CurrentCredentials = Context.Reference<Effect.Effect<ReadonlyArray<
 export const credentialsFromKey = (text: string): Result.Result<Credentials, string> =>
   Result.map(AccessKey.parse(text), ({ pin }) => ({ pin, key: text.trim(), own: null }))
 
-/** Fails at once if the key is malformed. No message repeats the key. `ca` is the option of the client. */
+/** Fails immediately if the key is malformed. No message includes the key. `ca` is the client option. */
 export const credentialsOf = (
   source: KeySource,
   ca?: string
 ): Effect.Effect<Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>, InvalidRequest> => {
-  if (typeof source === "function") return Effect.succeed(asked(source, ca))
+  if (typeof source === "function") return Effect.succeed(fromFunction(source, ca))
   return Effect.mapBoth(Effect.fromResult(credentialsFromKey(String(source))), {
-    onSuccess: (proof) => withTrustRoots(proof, ca),
+    onSuccess: (credentials) => withTrustRoots(credentials, ca),
     onFailure: (why) => new InvalidRequest({ field: "key", detail: `\`key\` ${why}.` })
   })
 }
 
-type Nodes = ClientTransport["Service"]
+type Transport = ClientTransport["Service"]
 
-/** The same transport, with these proofs. */
+/** Wraps a transport so that it uses these credentials. */
 export const withCredentials = (
   transport: Layer.Layer<ClientTransport>,
-  proofs: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
+  lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
 ): Layer.Layer<ClientTransport> =>
-  Layer.effect(ClientTransport, Effect.map(ClientTransport, (nodes) => authenticated(nodes, proofs))).pipe(
+  Layer.effect(ClientTransport, Effect.map(ClientTransport, (inner) => authenticated(inner, lookup))).pipe(
     Layer.provide(transport)
   )
 
 export const authenticated = (
-  nodes: Nodes,
-  proofs: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
-): Nodes => ({
-  ...nodes,
-  connect: (address, hear) =>
+  inner: Transport,
+  lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
+): Transport => ({
+  ...inner,
+  connect: (address, onOutcomes) =>
     Effect.gen(function*() {
-      const shown = yield* Effect.mapError(proofs, ({ message: why }) => new NoAnswer({ address, why }))
-      const link = yield* Effect.provideService(nodes.connect(address, hear), CurrentCredentials, Effect.succeed(shown))
-      return { ...link, hasOtherKey: hasOther(proofs, shown) }
+      const used = yield* Effect.mapError(lookup, ({ message: why }) => new NoAnswer({ address, why }))
+      const link = yield* Effect.provideService(
+        inner.connect(address, onOutcomes),
+        CurrentCredentials,
+        Effect.succeed(used)
+      )
+      return { ...link, hasOtherKey: hasChanged(lookup, used) }
     }),
-  watch: (prefix) => Stream.provideService(nodes.watch(prefix), CurrentCredentials, proofs)
+  watch: (prefix) => Stream.provideService(inner.watch(prefix), CurrentCredentials, lookup)
 })
 
-/** A program that has none at the moment may have one soon, and is asked again for the next link. */
-const hasOther = (
-  proofs: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
-  [shown]: ReadonlyArray<Credentials>
-) => Effect.match(proofs, { onFailure: () => true, onSuccess: ([present]) => present?.key !== shown?.key })
+/** A failed lookup counts as a new key: the program may have one again by the next connection attempt. */
+const hasChanged = (
+  lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
+  [used]: ReadonlyArray<Credentials>
+) => Effect.match(lookup, { onFailure: () => true, onSuccess: ([current]) => current?.key !== used?.key })
 
-const asked = (
+const fromFunction = (
   source: () => string | PromiseLike<string>,
   ca: string | undefined
 ): Effect.Effect<ReadonlyArray<Credentials>, CredentialsError> =>
@@ -94,6 +98,8 @@ const asked = (
     catch: (error) => new CredentialsError(`\`key\` failed: ${error instanceof Error ? error.message : String(error)}`)
   }).pipe(
     Effect.flatMap((text) => Effect.fromResult(credentialsFromKey(String(text)))),
-    Effect.mapError((why) => typeof why === "string" ? new CredentialsError(`what \`key\` gave ${why}`) : why),
-    Effect.flatMap((proof) => withTrustRoots(proof, ca))
+    Effect.mapError((why) =>
+      typeof why === "string" ? new CredentialsError(`the value returned by \`key\` ${why}`) : why
+    ),
+    Effect.flatMap((credentials) => withTrustRoots(credentials, ca))
   )

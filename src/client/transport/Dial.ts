@@ -17,14 +17,14 @@ export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Re
   if (first === undefined) return yield* dialPlaintext(found)
   const dialed = Effect.timeoutOrElse(dialVerified(found, [first, ...others]), {
     duration: handshakeMillisMax,
-    orElse: () => Effect.fail(new CredentialsError(`no answer within ${handshakeMillisMax / 1000} s`))
+    orElse: () => Effect.fail(new CredentialsError(`no response within ${handshakeMillisMax / 1000} s`))
   })
-  const { proof, tls } = yield* Effect.acquireRelease(
+  const { credentials, tls } = yield* Effect.acquireRelease(
     throttleOf(node).withPermits(1)(dialed),
     ({ tls }) => Effect.sync(() => tls.destroy()),
     { interruptible: true }
   )
-  if (proof.key !== null) tls.write(encodeKey(proof.key))
+  if (credentials.key !== null) tls.write(encodeKey(credentials.key))
   return tls
 })
 

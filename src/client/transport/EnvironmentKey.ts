@@ -1,7 +1,6 @@
 /**
- * The access key that a process is given by its surroundings: in `HOLDFAST_KEY`, or in the file that
- * `HOLDFAST_KEY_FILE` names. Commands use it at once. A client that was given no key uses it as soon as a node asks for
- * one; in an open cluster that never happens.
+ * The access key from the environment: `HOLDFAST_KEY`, or the file named by `HOLDFAST_KEY_FILE`. CLI commands always
+ * use it. A client without a `key` option uses it only once a node requires authentication.
  */
 import { Config, Effect, Layer, Option, Result, Stream } from "effect"
 import type { Buffer } from "node:buffer"
@@ -17,23 +16,23 @@ import { withTrustRoots } from "./TrustRoots.ts"
 
 export type CredentialsLookup = Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
 
-/** Null if neither variable has a value. The file is read anew each time. */
+/** Returns null if neither variable is set. The file is read again on every lookup. */
 export const keyFromEnv = (
   variables: Readonly<Record<string, string | undefined>>,
   ca?: string
 ): CredentialsLookup | null => {
   const { HOLDFAST_KEY: key = "", HOLDFAST_KEY_FILE: file = "" } = variables
-  if (key !== "") return ofKey(key, "HOLDFAST_KEY", ca)
-  return file === "" ? null : Effect.flatMap(savedText(file), (text) => ofKey(text, file, ca))
+  if (key !== "") return parseKey(key, "HOLDFAST_KEY", ca)
+  return file === "" ? null : Effect.flatMap(readKeyText(file), (text) => parseKey(text, file, ca))
 }
 
-const ofKey = (text: string, place: string, ca: string | undefined): CredentialsLookup =>
-  Effect.fromResult(Result.mapError(credentialsFromKey(text), (why) => credentialsError(place, why))).pipe(
-    Effect.flatMap((proof) => withTrustRoots(proof, ca))
+const parseKey = (text: string, source: string, ca: string | undefined): CredentialsLookup =>
+  Effect.fromResult(Result.mapError(credentialsFromKey(text), (why) => credentialsError(source, why))).pipe(
+    Effect.flatMap((credentials) => withTrustRoots(credentials, ca))
   )
 
 /** `holdfast key new … > worker.key` writes UTF-16 in some versions of PowerShell. */
-const savedText = (path: string): Effect.Effect<string, CredentialsError> =>
+const readKeyText = (path: string): Effect.Effect<string, CredentialsError> =>
   Effect.flatMap(
     readKeyFile(path),
     (content) => Effect.fromResult(Result.mapError(ConfigFile.textOf(content), (why) => credentialsError(path, why)))
@@ -45,8 +44,8 @@ export const readKeyFile = (path: string): Effect.Effect<Buffer, CredentialsErro
     catch: (thrown) => credentialsError(path, `cannot be read: ${readFault(path, thrown)}`)
   })
 
-export const credentialsError = (place: string, why: string): CredentialsError =>
-  new CredentialsError(`${place} ${why}`)
+export const credentialsError = (source: string, why: string): CredentialsError =>
+  new CredentialsError(`${source} ${why}`)
 
 const variable = (name: string) =>
   Effect.map(Effect.orElseSucceed(Config.option(Config.String(name)), Option.none), Option.getOrUndefined)
@@ -57,59 +56,59 @@ const variables = Effect.all({
 })
 
 /**
- * The same transport. When a node asks for a key, the client connects anew with that of the process. `ca` is the option
- * of the client, and counts without a key too.
+ * Wraps a transport so that it reconnects with the environment's key when a node requires authentication. `ca` is the
+ * client option, which also applies without a key.
  */
 export const withEnvironmentKey = (
   transport: Layer.Layer<ClientTransport>,
   ca?: string
 ): Layer.Layer<ClientTransport> =>
-  Layer.effect(ClientTransport, Effect.map(ClientTransport, (nodes) => whenAsked(nodes, ca))).pipe(
+  Layer.effect(ClientTransport, Effect.map(ClientTransport, (transport) => authenticateOnDemand(transport, ca))).pipe(
     Layer.provide(transport)
   )
 
-type Nodes = ClientTransport["Service"]
+type Transport = ClientTransport["Service"]
 
-const nobody: Credentials = { pin: null, key: null, own: null }
+const anonymous: Credentials = { pin: null, key: null, own: null }
 
-const whenAsked = (nodes: Nodes, ca: string | undefined): Nodes => {
-  const bareNodes = ca === undefined ? nodes : authenticated(nodes, withTrustRoots(nobody, ca))
-  let isAsked = false
-  /** With the key; null if there is none, if another proof is used already, or if others could read it on its way. */
-  const keyedFor = Effect.fnUntraced(function*(address: string): Effect.fn.Return<Nodes | null> {
-    const shown = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
-    const key = shown?.length === 0 && !/^http:/i.test(address) ? keyFromEnv(yield* variables, ca) : null
-    return key === null ? null : authenticated(nodes, key)
+const authenticateOnDemand = (transport: Transport, ca: string | undefined): Transport => {
+  const unauthenticated = ca === undefined ? transport : authenticated(transport, withTrustRoots(anonymous, ca))
+  let isKeyRequired = false
+  /** Returns null if there is no key, if other credentials are in use, or if the key would be sent in plaintext. */
+  const keyedFor = Effect.fnUntraced(function*(address: string): Effect.fn.Return<Transport | null> {
+    const current = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
+    const key = current?.length === 0 && !/^http:/i.test(address) ? keyFromEnv(yield* variables, ca) : null
+    return key === null ? null : authenticated(transport, key)
   })
   return {
-    ...nodes,
-    connect: Effect.fnUntraced(function*(address, hear) {
+    ...transport,
+    connect: Effect.fnUntraced(function*(address, onOutcomes) {
       const keyed = yield* keyedFor(address)
-      if (keyed === null) return yield* bareNodes.connect(address, hear)
-      const again = Effect.suspend(() => {
-        isAsked = true
-        return keyed.connect(address, hear)
+      if (keyed === null) return yield* unauthenticated.connect(address, onOutcomes)
+      const withKey = Effect.suspend(() => {
+        isKeyRequired = true
+        return keyed.connect(address, onOutcomes)
       })
-      if (isAsked) return yield* again
-      const bare = Effect.map(bareNodes.connect(address, hear), (link) => ({
+      if (isKeyRequired) return yield* withKey
+      const withoutKey = Effect.map(unauthenticated.connect(address, onOutcomes), (link) => ({
         ...link,
-        hasOtherKey: Effect.sync(() => (isAsked = true))
+        hasOtherKey: Effect.sync(() => (isKeyRequired = true))
       }))
-      return yield* Effect.catchIf(bare, asksForKey, () => again)
+      return yield* Effect.catchIf(withoutKey, requiresKey, () => withKey)
     }),
     watch: (prefix) =>
-      Stream.unwrap(Effect.map(keyedFor(nodes.nodes[0] ?? ""), (keyed) => {
-        if (keyed === null) return bareNodes.watch(prefix)
-        const again = Stream.suspend(() => {
-          isAsked = true
+      Stream.unwrap(Effect.map(keyedFor(transport.nodes[0] ?? ""), (keyed) => {
+        if (keyed === null) return unauthenticated.watch(prefix)
+        const withKey = Stream.suspend(() => {
+          isKeyRequired = true
           return keyed.watch(prefix)
         })
-        return isAsked ? again : Stream.catchIf(bareNodes.watch(prefix), asksForKey, () => again)
+        return isKeyRequired ? withKey : Stream.catchIf(unauthenticated.watch(prefix), requiresKey, () => withKey)
       }))
   }
 }
 
-/** A node refuses, or it shows a certificate for which only the access key vouches. */
-const asksForKey = (error: NoAnswer | NoNodeAnswers | NotAllowed): boolean =>
+/** The node rejected the client, or presented a certificate that only the access key's pin can verify. */
+const requiresKey = (error: NoAnswer | NoNodeAnswers | NotAllowed): boolean =>
   error._tag === "Unauthenticated" ||
   (error._tag === "NoAnswer" ? error.why : error.message).includes(untrustedCertificate)

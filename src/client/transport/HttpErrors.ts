@@ -1,11 +1,11 @@
 /**
- * Why no node answers at a URL: what is there instead, and what to do about it. The text follows the URL.
+ * Describes why an HTTP request did not reach a node, and what to do about it. Each phrase follows the URL.
  */
 import { HttpClientError } from "effect/http"
 import { codeOf, CredentialsError, describeConnectError } from "../ClientErrors.ts"
-import { NoHeaders } from "./HttpNode.ts"
+import { HeadersError } from "./HttpNode.ts"
 
-/** Why the node and the client could not prove themselves to each other, or null. Then nothing was sent. */
+/** Returns the message of a `CredentialsError`, in which case nothing was sent, or null for any other error. */
 export const describeCredentialsError = (error: unknown): string | null => {
   const cause = HttpClientError.isHttpClientError(error) ? error.cause : null
   const why = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause
@@ -13,34 +13,34 @@ export const describeCredentialsError = (error: unknown): string | null => {
 }
 
 export const describeHttpError = (error: unknown): string => {
-  if (!HttpClientError.isHttpClientError(error)) return noNode
+  if (!HttpClientError.isHttpClientError(error)) return notANode
   const { cause, response } = error
-  if (cause instanceof NoHeaders) return cause.why
-  if (response !== undefined) return whyRefused(response.status)
+  if (cause instanceof HeadersError) return cause.why
+  if (response !== undefined) return describeStatus(response.status)
   const why = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause
   if (why instanceof CredentialsError) return why.message
   const code = codeOf(why)
   if (code === "UND_ERR_SOCKET") return "ended the connection"
   if (why instanceof Error && why.name === "HTTPParserError") {
-    return "speaks no HTTP: the HTTP port is another, 8081 unless it is set"
+    return "is not an HTTP port; the default HTTP port is 8081"
   }
-  if (/^ERR_SSL_.*ALERT/.test(code)) return `refuses the TLS of this client (${code})`
-  if (code.startsWith("ERR_SSL_")) return `speaks no TLS (${code}): its URL may have to begin with http://`
+  if (/^ERR_SSL_.*ALERT/.test(code)) return `rejected the TLS handshake (${code})`
+  if (code.startsWith("ERR_SSL_")) return `does not support TLS (${code}): try a URL that starts with http://`
   if (/CERT|SIGNATURE/.test(code)) return `${untrustedCertificate}: ${code}`
-  if (why instanceof Error && why.message === "bad port") return "fetch refuses this port, as browsers do"
+  if (why instanceof Error && why.message === "bad port") return "fetch blocks this port, as browsers do"
   return describeConnectError(why)
 }
 
-/** As of a node that has a cluster key, and shows it to a client that has no access key. */
+/** Reported when a client without an access key connects to a node that has a cluster key. */
 export const untrustedCertificate = "its certificate is not trusted"
 
-const noNode = "is no node of this release"
+const notANode = "is not a Holdfast node of this release"
 
-const whyRefused = (status: number): string => {
-  if (status < 300) return noNode
+const describeStatus = (status: number): string => {
+  if (status < 300) return notANode
   if (status === 401 || status === 403) {
-    return `answers ${status}: give the credentials that it wants in the URL or in \`headers\``
+    return `returned ${status}: put the credentials that it requires in the URL or in \`headers\``
   }
-  if (status === 404) return "answers 404: the path of the URL may be wrong"
-  return status >= 500 ? `answers ${status}: no node may be there behind a proxy` : `answers ${status}`
+  if (status === 404) return "returned 404: check the path of the URL"
+  return status >= 500 ? `returned ${status}: a proxy may be unable to reach a node` : `returned ${status}`
 }

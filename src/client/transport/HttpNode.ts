@@ -1,26 +1,26 @@
 /**
- * A node over HTTP, as people write it: a base URL, which may have a path, a user and a password. The password is
- * sent in a header, and no message shows it.
+ * Parses the base URL of a node, which may include a path, a user and a password. The password is sent in a header and
+ * never appears in a message.
  */
 import { Effect, Option } from "effect"
 import { keyHeader } from "../../api/Authentication.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 
-/** Names and values of HTTP headers, or a function that gives them anew for each request. */
+/** HTTP headers by name, or a function that returns them for each request. */
 export type HttpHeaders = HeaderValues | (() => HeaderValues | PromiseLike<HeaderValues>)
 
 type HeaderValues = Readonly<Record<string, string>>
 
 export interface HttpNode {
-  /** Without the user, the password and a final slash. */
+  /** The URL without credentials or a trailing slash. */
   readonly url: string
-  /** The headers of each request to this node. */
-  readonly headers: Effect.Effect<HeaderValues, NoHeaders>
+  /** The headers for each request to this node. */
+  readonly headers: Effect.Effect<HeaderValues, HeadersError>
 }
 
-/** The program's own `headers` function has failed. */
-export class NoHeaders {
-  readonly _tag = "NoHeaders"
+/** The program's `headers` function failed. */
+export class HeadersError {
+  readonly _tag = "HeadersError"
   readonly why: string
 
   constructor(error: unknown) {
@@ -40,15 +40,15 @@ export const parseNode = (text: string, headers: HttpHeaders = {}): Option.Optio
 }
 
 /**
- * A proxy may want credentials of its own in `Authorization`: then the key goes beside them. If only the pin is
- * trusted, no proxy can read this header.
+ * If a proxy needs `Authorization` for its own credentials, the key is sent in a separate header. When only the pin is
+ * trusted, no proxy can read that header, so the key replaces it.
  */
 export const withKey = (headers: HeaderValues, key: string, isProxied: boolean) =>
   isProxied && headers["authorization"] !== undefined
     ? { ...headers, [keyHeader]: key }
     : { ...headers, authorization: `Bearer ${key}` }
 
-/** As in RFC 7617. */
+/** Basic authentication, as in RFC 7617. */
 const basic = (username: string, password: string): string =>
   `Basic ${Buffer.from(`${unescaped(username)}:${unescaped(password)}`).toString("base64")}`
 
@@ -60,23 +60,23 @@ const unescaped = (text: string): string => {
   }
 }
 
-const valuesOf = (headers: HttpHeaders): Effect.Effect<HeaderValues, NoHeaders> =>
+const valuesOf = (headers: HttpHeaders): Effect.Effect<HeaderValues, HeadersError> =>
   typeof headers === "function"
     ? Effect.tryPromise({
       try: () => new Promise<HeaderValues>((resolve) => resolve(headers())),
-      catch: (error) => new NoHeaders(error)
-    }).pipe(Effect.filterOrFail(isSendable, () => new NoHeaders("no request can carry what it gave")))
+      catch: (error) => new HeadersError(error)
+    }).pipe(Effect.filterOrFail(isSendable, () => new HeadersError("it returned invalid HTTP headers")))
     : Effect.succeed(headers)
 
 const lowerCased = (values: HeaderValues): HeaderValues =>
   Object.fromEntries(Object.entries(values).map(([name, value]) => [name.toLowerCase(), value]))
 
-/** Fails if no request could carry the headers. The message shows no value, because it may be a secret. */
+/** Fails if the headers are invalid. The message omits their values, which may be secrets. */
 export const checkHeaders = (headers: HttpHeaders | undefined): Effect.Effect<void, InvalidRequest> =>
   Effect.suspend(() => {
-    const isRight = headers === undefined || typeof headers === "function" || isSendable(headers)
-    const detail = "`headers` must be an object of names and values of HTTP headers, or a function that gives one."
-    return isRight ? Effect.void : Effect.fail(new InvalidRequest({ field: "headers", detail }))
+    const isValid = headers === undefined || typeof headers === "function" || isSendable(headers)
+    const detail = "`headers` must be an object of HTTP header names and values, or a function that returns one."
+    return isValid ? Effect.void : Effect.fail(new InvalidRequest({ field: "headers", detail }))
   })
 
 const isSendable = (values: unknown): boolean => {

@@ -1,5 +1,5 @@
 /**
- * Turns each operation of a conversation into an HTTP request, and the answer into an outcome.
+ * Translates each operation of the client protocol into an HTTP request, and its response into an outcome.
  */
 import { Clock, Context, Effect, type Layer } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientError, HttpClientRequest } from "effect/http"
@@ -10,53 +10,62 @@ import { defaults } from "../../api/Limits.ts"
 import { type Grant, Waiting } from "../../api/Locks.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import type { Acquire, Free, Group, Operation, Outcome, Problem, Release } from "../../api/rpc/Conversation.ts"
+import { make as makeVerifiedClient } from "../../net/ProvenHttp.ts"
 import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
 import { type NodeVersion, withVersionListener } from "../../older/client/NodeVersion.ts"
 import { tooOld } from "../../older/client/OlderNode.ts"
-import { CurrentCredentials } from "./Credentials.ts"
+import { type Credentials, CurrentCredentials } from "./Credentials.ts"
 import { withKey } from "./HttpNode.ts"
-import * as ProvenHttp from "./ProvenHttp.ts"
+import { dialVerified, resolveHost } from "./TlsDial.ts"
 
-// The node checks its own limits, so the client checks none.
+// Nodes enforce their own limits, so the client enforces none.
 const unlimited = Object.fromEntries(
   Object.keys(defaults).map((limit) => [limit, limit.endsWith("Min") ? 0 : Number.MAX_SAFE_INTEGER])
 ) as unknown as typeof defaults
 
 const { setHeader, setHeaders } = HttpClientRequest
 
-// A request that the client refused to write would look like one that was lost, and would be sent again.
+// A request that failed local validation would look like a lost request, and would be retried.
 const api = makeApi({ ...unlimited, pageLengthDefault: defaults.pageLengthDefault })
   .annotate(HttpApi.PayloadParseOptions, { disableChecks: true })
 
 type HeadersOf = Effect.Effect<Readonly<Record<string, string>>, unknown>
 
 /**
- * A client for one node, at its base URL, with headers for each request. It makes no spans: they would contain the
- * URL, and a URL may contain the id of a session.
+ * Creates an API client for one node's base URL, with headers for each request. It records no spans: they would contain
+ * the URL, which may contain a session ID.
  */
 export const makeApiClient = Effect.fnUntraced(function*(
   baseUrl: string,
   headers: HeadersOf = Effect.succeed({}),
-  /** What sends the requests where there is nothing to prove. */
+  /** The HTTP client for connections without credentials. */
   plainHttp: Layer.Layer<HttpClient.HttpClient> = FetchHttpClient.layer
 ) {
-  const [proof, ...others] = yield* yield* CurrentCredentials
-  const isProven = proof !== undefined && baseUrl.startsWith("https:")
-  const key = isProven ? proof.key : null
-  const isProxied = [proof, ...others].at(-1)?.pin === null
+  const [credentials, ...others] = yield* yield* CurrentCredentials
+  const isVerified = credentials !== undefined && baseUrl.startsWith("https:")
+  const key = isVerified ? credentials.key : null
+  const isProxied = [credentials, ...others].at(-1)?.pin === null
   const all = key === null ? headers : Effect.map(headers, (own) => withKey(own, key, isProxied))
   const transformClient = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
     HttpClient.mapRequestEffect(withVersionListener(untraced(client)), (request) => withHeaders(request, all))
   return yield* HttpApiClient.make(api, { baseUrl, transformClient }).pipe(
-    Effect.provide(isProven ? ProvenHttp.layer([proof, ...others]) : plainHttp)
+    Effect.provide(isVerified ? verifiedHttp([credentials, ...others]) : plainHttp)
   )
 })
 
+/** An HTTP client that verifies each node before it sends a request. Idle connections close by themselves. */
+const verifiedHttp = (all: readonly [Credentials, ...ReadonlyArray<Credentials>]): Layer.Layer<HttpClient.HttpClient> =>
+  HttpClient.layerMergedContext(
+    makeVerifiedClient((to) =>
+      Effect.flatMap(resolveHost(to), (node) => Effect.map(dialVerified(node, all, "1.2"), ({ tls }) => tls))
+    )
+  )
+
 const withHeaders = (request: HttpClientRequest.HttpClientRequest, headers: HeadersOf) =>
   Effect.gen(function*() {
-    const asked = setHeaders(request, yield* headers)
+    const prepared = setHeaders(request, yield* headers)
     const traceparent = yield* Traceparent
-    return traceparent === null ? asked : setHeader(asked, "traceparent", traceparent)
+    return traceparent === null ? prepared : setHeader(prepared, "traceparent", traceparent)
   }).pipe(Effect.mapError((cause) =>
     new HttpClientError.HttpClientError({ reason: new HttpClientError.TransportError({ request, cause }) })
   ))
@@ -67,7 +76,7 @@ const untraced = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
 /** The parent of the node's spans. */
 const Traceparent = Context.Reference<string | null>("client/transport/Traceparent", { defaultValue: () => null })
 
-const under = <A, E>(traceparent: string | undefined, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+const withTraceparent = <A, E>(traceparent: string | undefined, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   traceparent === undefined ? effect : Effect.provideService(effect, Traceparent, traceparent)
 
 export type ApiClient = Effect.Success<ReturnType<typeof makeApiClient>>
@@ -78,8 +87,8 @@ export interface NodeClient {
 }
 
 /**
- * Fails with the problem that the node reports, or with any other error. Returns null if a wait is not over and the
- * same acquire was sent again meanwhile.
+ * Fails with the node's problem or with any other error. Returns null for a pending wait that a newer attempt has
+ * replaced.
  */
 export const outcomeOf = (
   node: NodeClient,
@@ -103,7 +112,7 @@ export const outcomeOf = (
       )
     }
     case "Look":
-      return Effect.map(look(node, operation.lock), (lock) => ({ _tag: "Seen", id, lock }))
+      return Effect.map(getLock(node, operation.lock), (lock) => ({ _tag: "Seen", id, lock }))
     case "Check": {
       const { lock: name, token } = operation
       const checked = version.either(
@@ -122,12 +131,12 @@ export const outcomeOf = (
 }
 
 const free = ({ client, version }: NodeClient, operation: Free): Effect.Effect<Outcome, unknown> => {
-  const { _tag, id, lock: name, ...asked } = operation
-  const freed = version.either(client.locks.freeNamed({ payload: { name, ...asked } }), Effect.fail(tooOld(operation)))
+  const { _tag, id, lock: name, ...fields } = operation
+  const freed = version.either(client.locks.freeNamed({ payload: { name, ...fields } }), Effect.fail(tooOld(operation)))
   return Effect.map(freed, ({ alsoEnds, endsInMs }) => ({ _tag: "Freed", id, endsInMs, alsoEnds }))
 }
 
-const look = ({ client, version }: NodeClient, name: string) => {
+const getLock = ({ client, version }: NodeClient, name: string) => {
   const query = { consistency: "linearizable" } as const
   return version.either(
     client.locks.getNamed({ query: { name, ...query } }),
@@ -165,24 +174,24 @@ const acquire = (node: NodeClient, inSession: InSession, operation: Acquire, isW
   const { _tag, holding, id, lock: name, lockDelayMs = 0, mode = "exclusive", permits = 1, traceparent, ...rest } =
     operation
   const { client, version } = node
-  const asked = { ...inSession, lockDelayMs, mode, permits, ...rest }
-  const granted = inPieces(operation.waitMs, isWanted, (wait, waitMs) =>
+  const fields = { ...inSession, lockDelayMs, mode, permits, ...rest }
+  const granted = longPoll(operation.waitMs, isWanted, (wait, waitMs) =>
     version.either(
-      waitingWithin({ ...asked, ...wait, ...(holding && { holding }) }, (payload) =>
+      waitingWithin({ ...fields, ...wait, ...(holding && { holding }) }, (payload) =>
         client.locks.acquireNamed({ payload: { name, ...payload } })),
-      refusing(operation, acquireWithin(client, name, { ...asked, waitMs }))
+      ifSupported(operation, acquireWithin(client, name, { ...fields, waitMs }))
     ))
-  return Effect.map(under(traceparent, granted), (grant): Outcome | null => {
+  return Effect.map(withTraceparent(traceparent, granted), (grant): Outcome | null => {
     if (grant === null) return null
     const { expiresInMs, holdEndsInMs, token } = grant
     return { _tag: "Granted", id, token, expiresInMs, ...(holdEndsInMs === undefined ? undefined : { holdEndsInMs }) }
   })
 }
 
-/** An older node does not get a request that it does not know. */
-const refusing = <A>(operation: Acquire, older: Effect.Effect<A, unknown>): Effect.Effect<A, unknown> => {
-  const refusal = tooOld(operation)
-  return refusal === null ? older : Effect.fail(refusal)
+/** Fails locally instead of sending an older node a request that it does not support. */
+const ifSupported = <A>(operation: Acquire, older: Effect.Effect<A, unknown>): Effect.Effect<A, unknown> => {
+  const error = tooOld(operation)
+  return error === null ? older : Effect.fail(error)
 }
 
 interface Wait {
@@ -191,14 +200,14 @@ interface Wait {
 }
 
 /**
- * Waits with one request after the other. Each is answered within a minute, because some proxies end requests that
- * are silent for longer. Only the last one gives the wait an end: until then the cluster keeps the place in the
+ * Waits by long polling. Each request completes within a minute, because some proxies close requests that are idle for
+ * longer. Only the last request gives the wait a deadline; until then the cluster keeps the waiter's place in the
  * queue.
  */
-const inPieces = (
+const longPoll = (
   waitMs: number,
   isWanted: () => boolean,
-  ask: (wait: Wait, leftMs: number) => Effect.Effect<Grant, unknown>
+  send: (wait: Wait, leftMs: number) => Effect.Effect<Grant, unknown>
 ): Effect.Effect<Grant | null, unknown> =>
   Effect.gen(function*() {
     const clock = yield* Clock.Clock
@@ -207,7 +216,7 @@ const inPieces = (
     while (isWanted()) {
       const leftMs = Math.min(waitMs, Math.max(1, Math.ceil(until - now())))
       const wait = leftMs > pollMs ? { waitMs: Number.MAX_SAFE_INTEGER, pollMs } : { waitMs: leftMs }
-      const granted = yield* Effect.catchIf(ask(wait, leftMs), isWaiting, () => Effect.succeed(null))
+      const granted = yield* Effect.catchIf(send(wait, leftMs), isWaiting, () => Effect.succeed(null))
       if (granted !== null) return granted
     }
     return null
@@ -226,21 +235,18 @@ export const acquireWithin = (
 ): Effect.Effect<Grant, unknown> =>
   waitingWithin(payload, (payload) => client.locks.acquire({ params: { name }, payload }))
 
-/**
- * A node may allow only a shorter wait. Then the client asks for the longest that it allows, and asks again when that
- * is over.
- */
+/** If the node rejects the wait as too long, retries with half the wait until the node accepts it. */
 const waitingWithin = <P extends AcquirePayload>(
   payload: P,
-  ask: (payload: P) => Effect.Effect<unknown, unknown>
+  send: (payload: P) => Effect.Effect<unknown, unknown>
 ): Effect.Effect<Grant, unknown> =>
   Effect.catchIf(
-    ask(payload) as Effect.Effect<Grant, unknown>,
-    (error) => isOfWait(error) && Number(payload.waitMs) > 1,
-    () => waitingWithin({ ...payload, waitMs: Math.floor(Number(payload.waitMs) / 2) }, ask)
+    send(payload) as Effect.Effect<Grant, unknown>,
+    (error) => isWaitTooLong(error) && Number(payload.waitMs) > 1,
+    () => waitingWithin({ ...payload, waitMs: Math.floor(Number(payload.waitMs) / 2) }, send)
   )
 
-const isOfWait = (error: unknown): boolean => {
+const isWaitTooLong = (error: unknown): boolean => {
   const problem = problemOf(error)
   return problem?._tag === "InvalidRequest" && problem.field === "waitMs"
 }
@@ -272,27 +278,27 @@ const problems = new Set([
   "WaitTimeout"
 ])
 
-/** The problem that the node reports; null if this release does not understand the answer. */
+/** Returns the problem that the node reported, or null if this release does not understand the response. */
 export const problemOf = (error: unknown): Problem | null => {
   if (!(error instanceof Error) || !("_tag" in error)) return null
   if (problems.has(String(error._tag))) return error as Problem
-  // The answer comes from a node of another release, or from something between the client and the node.
+  // The response came from a node of another release or from a proxy.
   if (isPermanentRejection(error)) {
-    return new InvalidRequest({ field: "request", detail: "The server refuses it as a request." })
+    return new InvalidRequest({ field: "request", detail: "The server rejected the request." })
   }
-  // The request was refused before its content was read: it is too large, or comes from a forbidden origin.
+  // The request was rejected before its body was read: it is too large, or its origin is forbidden.
   if ("type" in error && "status" in error && "detail" in error && Number(error.status) < 500) {
     return new InvalidRequest({ field: "body", detail: String(error.detail) })
   }
   return null
 }
 
-/** Whether a server refuses for good, with an answer that this release does not know. */
+/** Whether a server rejected the request permanently, with a response that this release does not recognize. */
 export const isPermanentRejection = (error: unknown): boolean => {
   if (!HttpClientError.isHttpClientError(error)) return false
   const status = error.response?.status ?? 500
-  return status >= 400 && status < 500 && !notNow.has(status)
+  return status >= 400 && status < 500 && !retryableStatuses.has(status)
 }
 
-/** The request took too long, came too early, or was one of too many. It may be sent again. */
-const notNow = new Set([408, 425, 429])
+/** Request Timeout, Too Early and Too Many Requests. */
+const retryableStatuses = new Set([408, 425, 429])

@@ -1,9 +1,9 @@
 /**
- * Reaches the nodes over HTTP, for networks in which nothing else gets through. Each operation is a request of its
- * own, and a wait keeps its request open. Any node will do, because it forwards to the leader.
+ * The HTTP transport, for networks that allow nothing else. Each operation is a separate request, and a blocking
+ * acquire keeps its request open. Any node can be used, because it forwards to the leader.
  *
- * If a link is closed, its requests are aborted, and the node withdraws these attempts, but no later ones. So a link
- * that the client leaves is closed only when it is drained.
+ * Closing a link aborts its requests, and the node withdraws those attempts but not later ones. So a link that the
+ * client leaves is closed only once it is drained.
  */
 import { Deferred, Effect, FiberSet, Layer, Queue, Redacted, Schema, Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
@@ -18,43 +18,43 @@ import { describeHttpError } from "./HttpErrors.ts"
 import type { HttpNode } from "./HttpNode.ts"
 import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 
-/** If a node has not answered within this time, the client gives it up. The look-up of its name does not count. */
-const answerMillisMax = 3_000
+/** How long a node has to respond to the first request, excluding the DNS lookup. */
+const timeoutMillis = 3_000
 
 export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTransport> => {
   const byUrl = new Map(nodes.map((node) => [node.url, node]))
   return Layer.succeed(ClientTransport, {
     nodes: [...byUrl.keys()],
     followsLeader: false,
-    connect: (url, hear) => connect(byUrl.get(url)!, hear),
+    connect: (url, onOutcomes) => connect(byUrl.get(url)!, onOutcomes),
     watch: (prefix) => watch(nodes, prefix)
   })
 }
 
-type Hear = Parameters<ClientTransport["Service"]["connect"]>[1]
+type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 
-const connect = Effect.fnUntraced(function*(node: HttpNode, hear: Hear) {
+const connect = Effect.fnUntraced(function*(node: HttpNode, onOutcomes: OnOutcomes) {
   const address = node.url
-  const client = yield* answering(node)
-  let isLeft = false
+  const client = yield* probe(node)
+  let isDraining = false
   const ended = Deferred.makeUnsafe<never, NoAnswer>()
   const requests = yield* FiberSet.make()
   const fork = yield* FiberSet.runtime(requests)()
   const latest = new Map<string, number>()
-  const ask = (group: Group, operation: Operation) => {
+  const request = (group: Group, operation: Operation) => {
     const { id } = operation
     const claim = claimOf(group, operation)
     if (claim !== null) latest.set(claim, id)
-    // The same acquire was sent again since. This request fails only because Node's fetch has run out of time.
+    // If the acquire has since been resent, this request can fail only by running into the timeout of Node's `fetch`.
     const isReplaced = () => claim !== null && latest.get(claim) !== id
-    return outcomeOf(client, group, operation, () => !isLeft && !isReplaced()).pipe(
+    return outcomeOf(client, group, operation, () => !isDraining && !isReplaced()).pipe(
       Effect.match({
         onSuccess: (outcome) => {
-          if (outcome !== null) hear([outcome])
+          if (outcome !== null) onOutcomes([outcome])
         },
         onFailure: (error) => {
           const problem = problemOf(error)
-          if (problem !== null) hear([{ _tag: "Failed", id, problem }])
+          if (problem !== null) onOutcomes([{ _tag: "Failed", id, problem }])
           else if (!isReplaced()) Deferred.doneUnsafe(ended, Effect.fail(lost(address)))
         }
       }),
@@ -67,91 +67,91 @@ const connect = Effect.fnUntraced(function*(node: HttpNode, hear: Hear) {
     address,
     send: (groups) =>
       Effect.sync(() => {
-        for (const group of groups) for (const operation of group.operations) fork(ask(group, operation))
+        for (const group of groups) for (const operation of group.operations) fork(request(group, operation))
       }),
     ended: Deferred.await(ended),
-    // Another link repeats the waits that are still pending.
+    // The next link resends the waits that are still pending.
     drained: Effect.suspend(() => {
-      isLeft = true
+      isDraining = true
       return FiberSet.awaitEmpty(requests)
     })
   } satisfies Link
 })
 
-/** The claim that an acquire belongs to. For each claim only the latest attempt counts. */
+/** Identifies the claim of an acquire. Only the latest attempt for each claim matters. */
 const claimOf = ({ session }: Group, operation: Operation): string | null =>
   session === undefined || operation._tag !== "Acquire"
     ? null
     : JSON.stringify([Redacted.value(session), operation.owner, operation.lock])
 
-const silenceOf = (address: string, error: unknown) =>
+const noAnswerOf = (address: string, error: unknown) =>
   new NoAnswer({ address, why: describeHttpError(error), ...(isNotAllowed(error) ? { refusal: error } : {}) })
 
 const lost = (address: string) => new NoAnswer({ address, why: "ended the connection" })
 
-/** The node at this URL, if it answers in time as one. */
-const answering = Effect.fnUntraced(function*(node: HttpNode): Effect.fn.Return<NodeClient, NoAnswer> {
+/** Succeeds if a node responds at this URL in time. */
+const probe = Effect.fnUntraced(function*(node: HttpNode): Effect.fn.Return<NodeClient, NoAnswer> {
   const { headers, url: address } = node
   const client = yield* Effect.mapError(
     makeApiClient(address, headers),
     ({ message: why }) => new NoAnswer({ address, why })
   )
   const version = new NodeVersion()
-  const answered = version.note(client.cluster.status()).pipe(
-    // A node has refused this, and would refuse the next request for the same reason.
+  const response = version.note(client.cluster.status()).pipe(
+    // A denial proves that this is a node, and it will deny the next request for the same reason.
     Effect.catchIf(isNotAllowed, () => Effect.void),
-    Effect.mapError((error) => silenceOf(address, error))
+    Effect.mapError((error) => noAnswerOf(address, error))
   )
-  yield* Effect.raceFirst(answered, late(address))
+  yield* Effect.raceFirst(response, timeout(address))
   return { client, version }
 })
 
-/** `fetch` looks the name up by itself, and does not say when it has it. So another look-up beside it tells. */
-const late = Effect.fnUntraced(function*(address: string): Effect.fn.Return<never, NoAnswer> {
+/** `fetch` does not report when its DNS lookup has finished, so a parallel lookup starts the timeout. */
+const timeout = Effect.fnUntraced(function*(address: string): Effect.fn.Return<never, NoAnswer> {
   yield* (yield* CurrentHostNames).answered(new URL(address).hostname.replace(/^\[|\]$/g, ""))
-  yield* Effect.sleep(answerMillisMax)
-  return yield* new NoAnswer({ address, why: `no answer within ${answerMillisMax / 1000} s` })
+  yield* Effect.sleep(timeoutMillis)
+  return yield* new NoAnswer({ address, why: `no response within ${timeoutMillis / 1000} s` })
 })
 
 const watch = (nodes: ReadonlyArray<HttpNode>, prefix: string) =>
-  Stream.callback<WatchEvent, NoNodeAnswers | NotAllowed>((queue) => tellEvents(nodes, prefix, queue), {
+  Stream.callback<WatchEvent, NoNodeAnswers | NotAllowed>((queue) => followEvents(nodes, prefix, queue), {
     bufferSize: 256
   })
 
-/** Reads events from one node after the other, each time after the last event. Fails if none answers at the start. */
-const tellEvents = Effect.fnUntraced(function*(
+/** Reads events from each node in turn, resuming after the last event. Fails if no node responds at the start. */
+const followEvents = Effect.fnUntraced(function*(
   nodes: ReadonlyArray<HttpNode>,
   prefix: string,
   queue: Queue.Enqueue<WatchEvent>
 ): Effect.fn.Return<never, NoNodeAnswers | NotAllowed> {
-  const heard = new WatchCursor()
-  let hasBegun = false
+  const cursor = new WatchCursor()
+  let hasStarted = false
   while (true) {
-    const silent: Array<NoAnswer> = []
+    const failures: Array<NoAnswer> = []
     for (const node of nodes) {
-      const tell = (event: WatchEvent) => Effect.asVoid(Queue.offerAll(queue, heard.hear(event)))
+      const onEvent = (event: WatchEvent) => Effect.asVoid(Queue.offerAll(queue, cursor.advance(event)))
       const listen = Effect.gen(function*() {
-        const failure = yield* listenTo(yield* answering(node), prefix, heard.after, tell)
-        if (isPermanentRejection(failure)) return yield* silenceOf(node.url, failure)
-        heard.ended()
-        hasBegun = true
-        if (Schema.isSchemaError(failure) && heard.after !== undefined) {
-          yield* Queue.offer(queue, heard.passOver(heard.after))
+        const failure = yield* listenTo(yield* probe(node), prefix, cursor.after, onEvent)
+        if (isPermanentRejection(failure)) return yield* noAnswerOf(node.url, failure)
+        cursor.ended()
+        hasStarted = true
+        if (Schema.isSchemaError(failure) && cursor.after !== undefined) {
+          yield* Queue.offer(queue, cursor.skip(cursor.after))
         }
       })
-      yield* Effect.catchTag(listen, "NoAnswer", (error) => Effect.sync(() => silent.push(error)))
+      yield* Effect.catchTag(listen, "NoAnswer", (error) => Effect.sync(() => failures.push(error)))
     }
-    if (!hasBegun || silent.some(({ refusal }) => refusal !== undefined)) return yield* unreachableError(silent)
-    yield* Effect.sleep(pauseMillis)
+    if (!hasStarted || failures.some(({ refusal }) => refusal !== undefined)) return yield* unreachableError(failures)
+    yield* Effect.sleep(retryMillis)
   }
 })
 
-/** Reads until the stream ends, and returns why it did. A paused node may send neither an end nor anything else. */
+/** Reads until the stream ends, and returns the error, if any. A paused node may send nothing, not even the end. */
 const listenTo = (
   { client, version }: NodeClient,
   prefix: string,
   after: string | undefined,
-  tell: (event: WatchEvent) => Effect.Effect<void>
+  onEvent: (event: WatchEvent) => Effect.Effect<void>
 ): Effect.Effect<unknown> => {
   const headers = after === undefined ? {} : { "last-event-id": after }
   const events = version.either(
@@ -159,13 +159,13 @@ const listenTo = (
     client.events.watch({ query: { prefix }, headers })
   )
   return Stream.unwrap(events).pipe(
-    Stream.timeout(silenceMillisMax),
-    Stream.runForEach((event) => tell(event as WatchEvent)),
+    Stream.timeout(idleMillisMax),
+    Stream.runForEach((event) => onEvent(event as WatchEvent)),
     Effect.match({ onSuccess: () => null, onFailure: (error: unknown) => error })
   )
 }
 
-/** Twice the longest time for which a node sends its watchers nothing. */
-const silenceMillisMax = 30_000
+/** Twice the longest interval between a node's messages to a watcher. */
+const idleMillisMax = 30_000
 
-const pauseMillis = 500
+const retryMillis = 500

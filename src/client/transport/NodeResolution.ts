@@ -1,29 +1,28 @@
 /**
- * The nodes behind the names that a client is given. A name with several addresses stands for as many nodes, such as
- * that of a headless Service in Kubernetes. Names are resolved whenever a client looks for a node, so addresses may
- * change.
+ * Expands host names into nodes. A name with several addresses, such as that of a headless Kubernetes Service,
+ * represents one node per address. Names are resolved whenever a client looks for a node, so addresses may change.
  */
 import { Effect } from "effect"
 import { isIPv6 } from "node:net"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import * as HostNames from "../../net/HostNames.ts"
 
-/** Each node once, in the order of the names. */
+/** Returns each node once, in the order of the names. */
 export const expandNodes = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<ReadonlyArray<HostAndPort>> =>
-  Effect.map(Effect.forEach(nodes, behind, { concurrency: "unbounded" }), (found) => [
+  Effect.map(Effect.forEach(nodes, expandName, { concurrency: "unbounded" }), (found) => [
     ...new Map(found.flat().map((node) => [formatAddress(node), node])).values()
   ])
 
-const behind = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Return<ReadonlyArray<HostAndPort>> {
-  // If a look-up is slow, the client must still reach nodes with other names. It waits for this one when it connects.
+const expandName = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Return<ReadonlyArray<HostAndPort>> {
+  // A slow lookup must not delay nodes with other names. The client waits for this one when it connects.
   const hosts = yield* HostNames.find(node.host).pipe(
     Effect.timeout(lookupMillisMax),
     Effect.orElseSucceed((): ReadonlyArray<string> => [])
   )
-  const ofSix = hosts.filter(isIPv6).length
-  // One IPv4 and one IPv6 address belong to one node, as for `localhost`: a connection to the name tries both.
-  const isOne = ofSix < 2 && hosts.length - ofSix < 2
-  return isOne ? [node] : hosts.map((host) => ({ host, port: node.port, name: node.host }))
+  const ipv6Count = hosts.filter(isIPv6).length
+  // One IPv4 and one IPv6 address count as one node, as for `localhost`: a connection to the name tries both.
+  const isSingleNode = ipv6Count < 2 && hosts.length - ipv6Count < 2
+  return isSingleNode ? [node] : hosts.map((host) => ({ host, port: node.port, name: node.host }))
 })
 
 const lookupMillisMax = 1_000

@@ -49,7 +49,7 @@ type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: string, onOutcomes: OnOutcomes) {
   const noAnswer = (why: string) => new NoAnswer({ address, why })
   // The leader's address comes from a node and may be malformed.
-  if (to === null) return yield* noAnswer("no address")
+  if (to === null) return yield* noAnswer("invalid address")
   const latest = yield* Effect.mapError(ConversationLink.open(to, onOutcomes), noAnswer)
   const isOlder = yield* awaitReady(latest).pipe(
     Effect.as(false),
@@ -66,7 +66,7 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: str
 const awaitReady = (link: ConversationLink.ConversationLink): Effect.Effect<void, string> =>
   Effect.timeoutOrElse(link.ready, {
     duration: responseMillisMax,
-    orElse: () => Effect.fail(`no answer within ${responseMillisMax / 1000} s`)
+    orElse: () => Effect.fail(`no response within ${responseMillisMax / 1000} s`)
   })
 
 const toLink = (

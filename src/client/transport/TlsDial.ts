@@ -1,5 +1,5 @@
 /**
- * An encrypted connection to a node that has proved its identity. Nothing is sent before that.
+ * Opens a TLS connection and verifies the node's identity before anything is sent.
  */
 import { Effect } from "effect"
 import { isIP } from "node:net"
@@ -13,16 +13,16 @@ import { codeOf, CredentialsError } from "../ClientErrors.ts"
 import type { Credentials } from "./Credentials.ts"
 import { untrustedCertificate } from "./HttpErrors.ts"
 
-/** A node, and the addresses at which it may be. */
+/** A node and the IP addresses that its host name resolves to. */
 export interface ResolvedNode extends HostAndPort {
   readonly addresses: ReadonlyArray<string>
 }
 
-/** The time for a connection begins when the node is found. */
+/** Resolves the host name. Callers start their connection timeout only afterward. */
 export const resolveHost = (node: HostAndPort): Effect.Effect<ResolvedNode, Error> =>
   Effect.map(HostNames.find(node.host), (addresses) => ({ ...node, addresses }))
 
-/** Options for a socket. */
+/** The options for `net.connect`. */
 export const socketOptions = ({ addresses, host, port }: ResolvedNode) => ({
   host,
   port,
@@ -34,56 +34,56 @@ const attemptMillis = 250
 
 interface Dialed {
   readonly tls: Tls.TLSSocket
-  readonly proof: Credentials
+  readonly credentials: Credentials
 }
 
 /**
- * Connects with the first of these proofs whose pin the node can show. Nodes speak TLS 1.3; `ofOthers` is the oldest
- * TLS of those whom an authority vouches for, such as a proxy.
+ * Connects with the first credentials whose pin the node matches. Nodes use TLS 1.3. `proxyMinVersion` is the oldest
+ * version accepted from a server that is verified by a CA, such as a proxy.
  */
 export const dialVerified = (
   to: ResolvedNode,
-  [proof, next, ...others]: readonly [Credentials, ...ReadonlyArray<Credentials>],
-  ofOthers: MinVersion = "1.3"
+  [credentials, next, ...others]: readonly [Credentials, ...ReadonlyArray<Credentials>],
+  proxyMinVersion: MinVersion = "1.3"
 ): Effect.Effect<Dialed, Error> =>
-  Effect.matchEffect(dialWith(to, proof, ofOthers), {
-    onSuccess: (tls) => Effect.succeed({ tls, proof }),
+  Effect.matchEffect(dialWith(to, credentials, proxyMinVersion), {
+    onSuccess: (tls) => Effect.succeed({ tls, credentials }),
     onFailure: (error) =>
       next !== undefined && error instanceof CredentialsError
-        ? dialVerified(to, [next, ...others], ofOthers)
+        ? dialVerified(to, [next, ...others], proxyMinVersion)
         : Effect.fail(error)
   })
 
-const dialWith = (to: ResolvedNode, { besides, ca, own, pin }: Credentials, ofOthers: MinVersion) => {
+const dialWith = (to: ResolvedNode, { hint, ca, own, pin }: Credentials, proxyMinVersion: MinVersion) => {
   const { name = to.host } = to
-  const minVersion = pin === null && own === null ? ofOthers : "1.3"
+  const minVersion = pin === null && own === null ? proxyMinVersion : "1.3"
   const options: Tls.ConnectionOptions = {
     ...socketOptions(to),
     ...ca === undefined && own === null
       ? { secureContext: contextWithout(minVersion) }
       : { minVersion: `TLSv${minVersion}` },
-    // If there is a pin, it replaces the check of names, dates and chains.
+    // A pin replaces the validation of names, dates and chains.
     ...pin === null ? identity(name, to.host, own !== null) : { servername: nameOf(pin), rejectUnauthorized: false },
-    // An intermediate authority is enough, as for curl.
+    // As in curl, trusting an intermediate CA is enough.
     ...ca !== undefined && { ca, allowPartialTrustChain: true },
     ...pin === null && own !== null && { ALPNProtocols: protocolsOfOperator },
     ...own
   }
-  const judge = (tls: Tls.TLSSocket) => pin === null ? null : mismatch(tls, pin)
-  return Tls.dial(options, judge).pipe(
+  const verify = (tls: Tls.TLSSocket) => pin === null ? null : mismatch(tls, pin)
+  return Tls.dial(options, verify).pipe(
     Effect.map((tls) => tls.setNoDelay(true)),
     Effect.mapError((cause) => {
-      const error = whyNot(cause, name)
-      const isHint = error instanceof CredentialsError && besides !== undefined
-      return isHint ? new CredentialsError(`${error.message}; ${besides}`) : error
+      const error = describeFailure(cause, name)
+      const isHint = error instanceof CredentialsError && hint !== undefined
+      return isHint ? new CredentialsError(`${error.message}; ${hint}`) : error
     })
   )
 }
 
 /**
- * The certificate has to name what the user wrote, or, as clients of 0.1 ask, the address of one node of several behind
- * that name. TLS itself can ask only for a name, and a node judges the certificate of an operator by the context for
- * that: so an operator who connects to an address gives any name.
+ * The certificate must name the host that the user specified or, as release 0.1 requires, the address of one of the
+ * nodes behind that name. SNI can carry only a name, and a node validates an operator's certificate in the TLS context
+ * for that name, so an operator who connects to an IP address sends a placeholder.
  */
 const identity = (name: string, address: string, isOperator: boolean): Tls.ConnectionOptions => {
   const checkServerIdentity = Tls.namesOneOf(address, name)
@@ -93,25 +93,29 @@ const identity = (name: string, address: string, isOperator: boolean): Tls.Conne
 
 const mismatch = (tls: Tls.TLSSocket, expected: string): CredentialsError | null => {
   const certificate = tls.getPeerX509Certificate()
-  const shown = certificate === undefined ? "" : pinOf(certificate)
-  return shown.startsWith(expected) ? null : new CredentialsError(
-    `is not the cluster of this key: the key expects ${expected.slice(0, 4)}…, it shows ${shown.slice(0, 4)}…`
+  const actual = certificate === undefined ? "" : pinOf(certificate)
+  return actual.startsWith(expected) ? null : new CredentialsError(
+    `does not belong to this key's cluster: the key expects ${expected.slice(0, 4)}…, but it presented ${
+      actual.slice(0, 4)
+    }…`
   )
 }
 
-const whyNot = (cause: Error & { readonly cert?: Certificate }, name: string): Error => {
+const describeFailure = (cause: Error & { readonly cert?: Certificate }, name: string): Error => {
   const code = codeOf(cause)
   if (code === "") return new CredentialsError(cause.message)
-  // TLS reports these when the answer is not TLS.
+  // OpenSSL reports these when the response is not TLS.
   if (/^ERR_SSL_(WRONG_VERSION|PACKET_LENGTH)/.test(code)) return new CredentialsError(notEncrypted)
   if (/^ERR_SSL_.*PROTOCOL/.test(code)) return new CredentialsError(tooOld)
-  if (code.startsWith("ERR_SSL_")) return new CredentialsError(`refuses the handshake (${code})`)
+  if (code.startsWith("ERR_SSL_")) return new CredentialsError(`rejected the TLS handshake (${code})`)
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
-    return new CredentialsError(`shows a certificate that does not name ${name}, but ${namesOf(cause.cert)}`)
+    return new CredentialsError(
+      `presented a certificate that is not valid for ${name}; it names ${namesOf(cause.cert)}`
+    )
   }
   if (!/CERT|SIGNATURE/.test(code)) return cause
   return new CredentialsError(
-    `${untrustedCertificate} (${code}): \`ca\` or HOLDFAST_CA_FILE names whom to trust`
+    `${untrustedCertificate} (${code}): specify the CA in \`ca\` or HOLDFAST_CA_FILE`
   )
 }
 
@@ -124,7 +128,7 @@ const namesOf = (certificate: Certificate | undefined): string =>
 
 const namesLengthMax = 200
 
-const tooOld =
-  "speaks no TLS 1.3, so it is no node: if a proxy ends TLS there, `ca` or HOLDFAST_CA_FILE names whom to trust"
+const tooOld = "does not support TLS 1.3, so it is not a node: if a proxy terminates TLS there, " +
+  "specify the CA in `ca` or HOLDFAST_CA_FILE"
 
-const notEncrypted = "does not encrypt, so no key was sent to it: start it with --cluster-key-file"
+const notEncrypted = "does not use TLS, so the key was not sent: start it with --cluster-key-file"

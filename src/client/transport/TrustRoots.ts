@@ -1,7 +1,7 @@
 /**
- * Whom a client trusts besides a node whose pin its key names: the authorities that its program names, or those in the
- * file that `HOLDFAST_CA_FILE` names. Where no pin tells the client whom to trust and nobody names authorities, those
- * count that Node trusts. The file is read for each connection, so that a program need not start anew for a new one.
+ * The CAs that a client trusts in addition to its key's pin: those in the `ca` option, or in the file named by
+ * `HOLDFAST_CA_FILE`. With neither a pin nor configured CAs, Node's trust store applies. The file is read for each
+ * connection, so it can be replaced without a restart.
  */
 import { Config, Effect, Option } from "effect"
 import { readFile } from "node:fs/promises"
@@ -12,30 +12,30 @@ import type { Credentials } from "./Credentials.ts"
 
 const variable = "HOLDFAST_CA_FILE"
 
-/** What stands for the authorities that Node trusts. */
-const nodes = "default"
+/** The value of `ca` that selects Node's trust store. */
+const systemStore = "default"
 
-/** The same proof for each way in which the other side may be trusted. `ca` is the option of the client. */
+/** Returns a variant of the credentials for each way of verifying the server. `ca` is the client option. */
 export const withTrustRoots = (
-  proof: Credentials,
+  credentials: Credentials,
   ca?: string
 ): Effect.Effect<ReadonlyArray<Credentials>, CredentialsError> => {
-  if (ca !== undefined) return Effect.succeed(ways(proof, ca === nodes ? {} : { ca }))
+  if (ca !== undefined) return Effect.succeed(variants(credentials, ca === systemStore ? {} : { ca }))
   const path = Effect.orElseSucceed(Config.option(Config.String(variable)), Option.none)
   return Effect.flatMap(path, (found) => {
     const name = Option.getOrElse(found, () => "")
-    if (name === "") return Effect.succeed([proof])
-    const read = Effect.map(textOf(name), (text) => ways(proof, { ca: text }))
-    // With a pin the file is not needed, unless a proxy ends TLS.
-    return proof.pin === null
+    if (name === "") return Effect.succeed([credentials])
+    const read = Effect.map(textOf(name), (text) => variants(credentials, { ca: text }))
+    // With a pin, the file is needed only if a proxy terminates TLS.
+    return credentials.pin === null
       ? read
-      : read.pipe(Effect.catch(({ message }) => Effect.succeed([{ ...proof, besides: message }])))
+      : read.pipe(Effect.catch(({ message }) => Effect.succeed([{ ...credentials, hint: message }])))
   })
 }
 
-const ways = (proof: Credentials, authorities: { readonly ca?: string }): ReadonlyArray<Credentials> => {
-  const byAuthority = { ...proof, pin: null, ...authorities }
-  return proof.pin === null ? [byAuthority] : [proof, byAuthority]
+const variants = (credentials: Credentials, authorities: { readonly ca?: string }): ReadonlyArray<Credentials> => {
+  const byAuthority = { ...credentials, pin: null, ...authorities }
+  return credentials.pin === null ? [byAuthority] : [credentials, byAuthority]
 }
 
 const textOf = (path: string): Effect.Effect<string, CredentialsError> =>
@@ -44,19 +44,19 @@ const textOf = (path: string): Effect.Effect<string, CredentialsError> =>
     catch: (thrown) =>
       new CredentialsError(`${variable} cannot be read: ${thrown instanceof Error ? thrown.message : "no error"}`)
   }).pipe(
-    // Without one, TLS would trust all authorities that Node trusts.
+    // With an empty list, TLS would fall back to Node's trust store.
     Effect.filterOrFail(hasCertificate, () =>
-      new CredentialsError(`${variable} names a file without a certificate in PEM`))
+      new CredentialsError(`${variable} names a file that contains no PEM certificate`))
   )
 
 const hasCertificate = (text: unknown): boolean =>
   typeof text === "string" && /-----BEGIN (TRUSTED )?CERTIFICATE-----/.test(text)
 
-/** Fails at once if the option names no authority. */
+/** Fails if the option contains no certificate. */
 export const checkCa = (ca: string | undefined): Effect.Effect<void, InvalidRequest> =>
-  ca === undefined || ca === nodes || hasCertificate(ca) ? Effect.void : Effect.fail(
+  ca === undefined || ca === systemStore || hasCertificate(ca) ? Effect.void : Effect.fail(
     new InvalidRequest({
       field: "ca",
-      detail: `\`ca\` must be the text of certificates in PEM, or "${nodes}" for those that Node trusts.`
+      detail: `\`ca\` must be PEM certificates, or "${systemStore}" for Node's trust store.`
     })
   )

@@ -1,6 +1,6 @@
 /**
- * Renews and ends sessions over HTTP. The id of a session is a credential, and URLs stand in the logs of proxies. So
- * only nodes of the first release, which know no other way, get the id in the URL.
+ * Renews and ends sessions over HTTP. A session ID is a credential and proxies log URLs, so the ID is put in the URL
+ * only for nodes of the first release, which support nothing else.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
@@ -15,15 +15,15 @@ export const renewSession = ({ client, version }: NodeClient, session: SessionId
     client.sessions.renew({ params: { session } })
   )
 
-/** With `ttlMs` the session gets another TTL, and the answer says which one counts. */
+/** With `ttlMs`, the renewal changes the session's TTL, and the response reports the TTL in effect. */
 export const renewalOutcome = (
   node: NodeClient,
   inSession: InSession,
-  { _tag, id, ...asked }: Renewal
+  { _tag, id, ...fields }: Renewal
 ): Effect.Effect<Outcome, unknown> =>
   Effect.map(
-    asked.ttlMs === undefined ? renewSession(node, inSession.session) : node.version.either(
-      node.client.sessions.renewGiven({ payload: { ...inSession, ...asked } }),
+    fields.ttlMs === undefined ? renewSession(node, inSession.session) : node.version.either(
+      node.client.sessions.renewGiven({ payload: { ...inSession, ...fields } }),
       Effect.suspend(() => Effect.fail(unsupportedField("ttlMs"))),
       3
     ),
@@ -31,7 +31,7 @@ export const renewalOutcome = (
       _tag: "SessionRenewed",
       id,
       ...(notices === undefined ? undefined : { notices }),
-      ...(asked.ttlMs === undefined ? undefined : { ttlMs })
+      ...(fields.ttlMs === undefined ? undefined : { ttlMs })
     })
   )
 
@@ -43,7 +43,7 @@ export const endSession = ({ client, version }: NodeClient, session: SessionId) 
 
 type Renewal = Extract<Operation, { readonly _tag: "RenewSession" }>
 
-/** First asks the node something that each release knows, to find out what it understands. */
+/** Detects the node's API version with a request that every release supports. */
 export const probeVersion = (client: ApiClient): Effect.Effect<NodeClient, unknown> => {
   const version = new NodeVersion()
   return Effect.as(version.note(client.health.alive()), { client, version })

@@ -1,49 +1,48 @@
 /**
- * What the nodes behind a URL understand, by the header `Holdfast-Api` of their answers. Nodes of the first release
- * send no such header: they know locks only by their paths, and do not know waits in pieces.
+ * Tracks the API version of the nodes behind a URL, from the `Holdfast-Api` response header. Nodes of the first release
+ * omit the header. They address locks only by path and do not support long polling.
  *
- * Behind a load balancer the next node may be an older one. It refuses what it does not know, and then gets the older
- * form of the request.
+ * Behind a load balancer, the next node may be older. If it rejects a request as unknown, the older form is sent.
  */
 import { Context, Effect } from "effect"
 import { HttpClient } from "effect/http"
 
-interface Answered {
+interface ResponseInfo {
   readonly status: number
   readonly version: number
 }
 
-/** Called for each answer to a request inside. */
-const Listener = Context.Reference<(answer: Answered) => void>("client/transport/Listener", {
+/** Called for each response to a request that runs in its context. */
+const Listener = Context.Reference<(response: ResponseInfo) => void>("client/transport/Listener", {
   defaultValue: () => () => {}
 })
 
-/** The same client, which also reports each answer to the listener. */
+/** Wraps a client so that it reports each response to the listener. */
 export const withVersionListener = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
   HttpClient.transform(
     client,
-    (answered) =>
-      Effect.tap(answered, ({ headers, status }) =>
-        Effect.map(Listener, (tell) =>
-          tell({ status, version: Number(headers["holdfast-api"] ?? 1) })))
+    (response) =>
+      Effect.tap(response, ({ headers, status }) =>
+        Effect.map(Listener, (listener) =>
+          listener({ status, version: Number(headers["holdfast-api"] ?? 1) })))
   )
 
 export class NodeVersion {
   #latest = 1
 
-  /** Notes the version of each answer. */
-  note<A, E>(asked: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Effect.provideService(asked, Listener, ({ version }) => {
+  /** Records the version of each response. */
+  note<A, E>(request: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.provideService(request, Listener, ({ version }) => {
       this.#latest = version
     })
   }
 
-  /** Sends the newer form if the last node that answered knew it. It came with the version `since`. */
+  /** Sends the newer form, introduced in version `since`, if the last node that responded supports it. */
   either<A, E, F = E>(newer: Effect.Effect<A, E>, older: Effect.Effect<A, F>, since = 2): Effect.Effect<A, E | F> {
     return Effect.suspend(() => {
       if (this.#latest < since) return this.note(older)
       let isUnknown = false
-      const listener = ({ status, version }: Answered) => {
+      const listener = ({ status, version }: ResponseInfo) => {
         this.#latest = version
         isUnknown = version < since && unknownStatus.has(status)
       }
@@ -52,5 +51,5 @@ export class NodeVersion {
   }
 }
 
-/** The statuses for a path, a method or a field that a node does not know. */
+/** The statuses for an unknown path, method or field. */
 const unknownStatus = new Set([400, 404, 405])

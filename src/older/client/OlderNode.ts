@@ -1,6 +1,6 @@
 /**
- * Translates requests for a node of the first release. Fields that only help are left out. If a field changes the
- * meaning of the request, the request is refused here, with an error that names the node.
+ * Translates requests for a node of the first release. Fields that are only hints are dropped. A request with a field
+ * that changes its meaning is rejected locally, with an error that names the node.
  */
 import { NodeTooOld } from "../../api/Problems.ts"
 import { type Group, laterFields, type Operation, type Outcome } from "../../api/rpc/Conversation.ts"
@@ -8,26 +8,26 @@ import { type Group, laterFields, type Operation, type Outcome } from "../../api
 export const toLegacyBatch = (
   groups: ReadonlyArray<Group>,
   address: string,
-  hear: (outcomes: ReadonlyArray<Outcome>) => void
+  onOutcomes: (outcomes: ReadonlyArray<Outcome>) => void
 ): ReadonlyArray<Group> => {
-  const refused: Array<Outcome> = []
+  const rejected: Array<Outcome> = []
   const older = groups.map((group) => ({
     ...group,
     operations: group.operations.flatMap((operation) => {
       const problem = tooOld(operation, address)
       if (problem === null) return [withoutHints(operation)]
-      refused.push({ _tag: "Failed", id: operation.id, problem })
+      rejected.push({ _tag: "Failed", id: operation.id, problem })
       return []
     })
   }))
-  if (refused.length > 0) hear(refused)
+  if (rejected.length > 0) onOutcomes(rejected)
   return older.filter(({ operations }) => operations.length > 0)
 }
 
-/** Without this field an acquire does the same, and only finds fewer deadlocks. */
+/** Without this field an acquire behaves the same, but fewer deadlocks are detected. */
 const hint = "holding"
 
-/** Null if such a node can do it. */
+/** Returns null if a node of the first release supports the operation. */
 export const tooOld = (operation: Operation, node?: string): NodeTooOld | null => {
   const field = unknownTo(operation)
   return field === null ? null : unsupportedField(field, node)
@@ -36,7 +36,7 @@ export const tooOld = (operation: Operation, node?: string): NodeTooOld | null =
 export const unsupportedField = (field: string, node = "the URL"): NodeTooOld =>
   new NodeTooOld({
     node,
-    detail: `The node at ${node} runs release 0.1, which does not know \`${field}\`. Nothing was done.`
+    detail: `The node at ${node} runs release 0.1, which does not support \`${field}\`. Nothing was changed.`
   })
 
 const unknownTo = (operation: Operation): string | null => {

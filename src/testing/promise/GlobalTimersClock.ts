@@ -1,6 +1,6 @@
 /**
- * The clock of a test that is written with promises: the timers that the test has. If those are fake, then time passes
- * for the locks when the test lets it pass, and for the program in the same step.
+ * A clock based on the test's global timers. If they are fake, time advances for the locks and for the program
+ * together, when the test advances it.
  */
 import { Clock, Effect } from "effect"
 import * as timers from "node:timers"
@@ -8,11 +8,11 @@ import { sleepWith } from "../../client/promise/Environment.ts"
 
 const real = { setTimeout: timers.setTimeout, now: performance.now }
 
-/** Keeps the timers that are there now, whatever the test puts in their place later. */
+/** Captures the current global timers, so that later replacements have no effect. */
 export const globalTimersClock = (): Clock.Clock => {
   const { clearTimeout, Date, performance, setTimeout } = globalThis
   const { now } = performance
-  // Some replace the timers and `Date`, and nothing else.
+  // Some fake timers replace `setTimeout` and `Date` but not `performance.now`.
   const isHalfFake = setTimeout !== real.setTimeout && now === real.now
   const millis = isHalfFake ? () => Date.now() : () => now.call(performance)
   const monotonicTimeNanosUnsafe = () => BigInt(Math.round(millis() * 1e6))

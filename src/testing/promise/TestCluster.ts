@@ -1,8 +1,8 @@
 /**
- * A cluster in memory for tests that are written with promises. Its clients are those of `holdfast/promise`, with the
- * real lock table behind them, and without a network.
+ * An in-memory cluster for tests that use promises. Its clients are the real `holdfast/promise` clients, backed by the
+ * real lock table, without a network.
  *
- * It answers each request at once, whatever the clock of the test does.
+ * The cluster responds to every request immediately, regardless of the test's clock.
  */
 /// <reference lib="esnext.disposable" />
 import { Clock, Context, Effect, Layer, ManagedRuntime } from "effect"
@@ -13,11 +13,11 @@ import type { ClientOptions } from "../../client/promise/PromiseClientOptions.ts
 import type { LockInfo } from "../../client/promise/ReadTypes.ts"
 import { run } from "../../client/promise/RunPromise.ts"
 import type { Client, LockMode } from "../../client/promise/Types.ts"
-import { MemoryCluster, type Seat } from "../MemoryCluster.ts"
+import { type ClientControls, MemoryCluster } from "../MemoryCluster.ts"
 import { globalTimersClock } from "./GlobalTimersClock.ts"
 
 /**
- * A client of a cluster in memory. The program uses it as any other client, and the test disturbs it.
+ * A client of an in-memory cluster. The program uses it like any other client, and the test injects faults.
  *
  * @example
  * ```ts
@@ -38,23 +38,23 @@ import { globalTimersClock } from "./GlobalTimersClock.ts"
  */
 export interface TestClient extends Client {
   /**
-   * Takes a lock away that this client holds: the cluster ends its session, and the client learns of it at once. Throws
-   * if the client does not hold the lock.
+   * Makes this client lose a lock: the cluster ends its session, and the client is notified immediately. Throws if the
+   * client does not hold the lock.
    */
   lose(name: string): void
-  /** Cuts the client off from all nodes, until `reconnect`. Its locks are lost when their TTLs have run. */
+  /** Disconnects the client from all nodes until `reconnect`. Its locks are lost when their TTLs expire. */
   disconnect(): void
-  /** Lets the client reach the nodes again. */
+  /** Restores the client's connection. */
   reconnect(): void
   /**
-   * From now on this client has an access key with exactly these rights, such as `acquire:jobs/*`. Without any right
-   * the key is not valid, as if it had been revoked. Until the first call the client may do everything.
+   * Gives this client an access key with exactly these permissions, such as `acquire:jobs/*`. With no permissions, the
+   * key behaves as if it had been revoked. Until the first call, the client has all permissions.
    */
   allow(...rights: ReadonlyArray<string>): void
 }
 
 /**
- * The state of a lock, with those who wait for it.
+ * The state of a lock, including its waiters.
  *
  * @example
  * ```ts
@@ -68,21 +68,21 @@ export interface TestClient extends Client {
  * ```
  */
 export interface TestLockInfo extends LockInfo {
-  /** Those who wait, in the order in which they get the lock. */
+  /** The waiters, in the order in which they get the lock. */
   readonly queue: ReadonlyArray<{
-    /** The label of its client. */
+    /** The label of the waiter's client. */
     readonly label: string
-    /** Tells those who wait in one client apart. */
+    /** Distinguishes waiters within one client. */
     readonly owner: string
-    /** How it wants to hold the lock. */
+    /** The requested mode. */
     readonly mode: LockMode
-    /** Milliseconds that it has waited. */
+    /** Milliseconds spent waiting so far. */
     readonly waitedMs: number
   }>
 }
 
 /**
- * A cluster in memory.
+ * An in-memory cluster.
  *
  * @example
  * ```ts
@@ -96,21 +96,22 @@ export interface TestLockInfo extends LockInfo {
  */
 export interface TestCluster extends AsyncDisposable {
   /**
-   * A client as of another process. It takes the options of `createClient` of `holdfast/promise`, so it can stand in
-   * for that function; `nodes`, `headers` and `key` do nothing here. Without a `label` there is none.
+   * Creates a client that acts as a separate process. It takes the same options as `createClient` from
+   * `holdfast/promise`, so it can replace that function. `nodes`, `headers` and `key` are ignored, and `label` is empty
+   * by default.
    */
   createClient(options?: Partial<ClientOptions>): Promise<TestClient>
-  /** The present state of a lock. */
+  /** Reads the current state of a lock. */
   look(name: string): Promise<TestLockInfo>
-  /** Waits until the condition is true of a lock, and returns its state then. */
+  /** Waits until a lock's state satisfies the condition, and returns that state. */
   until(name: string, condition: (lock: TestLockInfo) => boolean): Promise<TestLockInfo>
-  /** Closes all clients, and forgets everything. */
+  /** Closes all clients and discards all state. */
   close(): Promise<void>
 }
 
 /**
- * Makes a cluster in memory. Its time is that of the timers that are there now: if the test has put fake ones in their
- * place, leases and waits end when the test lets time pass.
+ * Creates an in-memory cluster that uses the current global timers. If the test has installed fake timers, leases and
+ * waits expire when the test advances them.
  *
  * @example
  * ```ts
@@ -120,50 +121,50 @@ export interface TestCluster extends AsyncDisposable {
  * await using cluster = createTestCluster()
  * const [client, other] = [await cluster.createClient(), await cluster.createClient({ label: "other" })]
  * await other.acquire("report")
- * const refused: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
- * console.log(refused instanceof LockHeld)
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * console.log(failure instanceof LockHeld)
  * ```
  */
 export const createTestCluster = (): TestCluster => {
-  const around = Context.add(defaultEnvironment, Clock.Clock, globalTimersClock())
-  const runtime = ManagedRuntime.make(Layer.provideMerge(MemoryCluster.layer, Layer.succeedContext(around)))
-  // Within it from the start: fibers keep the scheduler that they begin with.
-  Effect.runSyncWith(around)(runtime.contextEffect)
-  const ask = <A>(question: (cluster: MemoryCluster["Service"]) => Effect.Effect<A>): Promise<A> =>
-    run(runtime, Effect.flatMap(MemoryCluster, question), undefined)
-  const clients = new Map<Client, Seat>()
-  const join = (seat: Seat): Promise<TestClient> =>
-    clientOver(() => seat.engine, around).then((client) => {
-      clients.set(client, seat)
-      return Object.assign(client, disturbing(seat))
+  const environment = Context.add(defaultEnvironment, Clock.Clock, globalTimersClock())
+  const runtime = ManagedRuntime.make(Layer.provideMerge(MemoryCluster.layer, Layer.succeedContext(environment)))
+  // Built synchronously in this environment, because fibers keep the scheduler that they start with.
+  Effect.runSyncWith(environment)(runtime.contextEffect)
+  const call = <A>(use: (cluster: MemoryCluster["Service"]) => Effect.Effect<A>): Promise<A> =>
+    run(runtime, Effect.flatMap(MemoryCluster, use), undefined)
+  const clients = new Map<Client, ClientControls>()
+  const join = (controls: ClientControls): Promise<TestClient> =>
+    clientOver(() => controls.engine, environment).then((client) => {
+      clients.set(client, controls)
+      return Object.assign(client, faultsOf(controls))
     })
   // The test is over, so no time passes any more: work that ignores its signal must not keep the cluster open.
-  const closeNow = ([client, { standstill }]: readonly [Client, Seat]): Promise<void> => {
-    standstill.end()
+  const closeNow = ([client, { processPause }]: readonly [Client, ClientControls]): Promise<void> => {
+    processPause.end()
     return client.close()
   }
   const close = (): Promise<void> =>
-    Promise.all([...clients].map(closeNow)).then(() => Effect.runPromiseWith(around)(runtime.disposeEffect))
+    Promise.all([...clients].map(closeNow)).then(() => Effect.runPromiseWith(environment)(runtime.disposeEffect))
   return {
     createClient: (options = {}) =>
       ifValid(
         checkOptions(options, clientOptionNames),
-        () => ask(({ seat }) => Effect.sync(() => seat(options))).then(join)
+        () => call(({ addClient }) => Effect.sync(() => addClient(options))).then(join)
       ),
-    look: (name) => ask(({ explain }) => explain(name)),
-    until: (name, condition) => ask(({ until }) => until(name, condition)),
+    look: (name) => call(({ explain }) => explain(name)),
+    until: (name, condition) => call(({ until }) => until(name, condition)),
     close,
     [Symbol.asyncDispose]: close
   }
 }
 
-const disturbing = ({ held, key, wire }: Seat): Omit<TestClient, keyof Client> => ({
+const faultsOf = ({ held, key, connection }: ClientControls): Omit<TestClient, keyof Client> => ({
   lose: (name) => {
     if (!held.lose(name)) throw new Error(`this client holds no lock ${JSON.stringify(name)}`)
   },
-  disconnect: () => wire.cut(),
+  disconnect: () => connection.cut(),
   reconnect: () => {
-    wire.isCut = false
+    connection.isCut = false
   },
   allow: (...rights) => Effect.runSync(key.allow(rights))
 })

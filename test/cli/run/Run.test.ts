@@ -143,7 +143,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         ended(["circle/b"], then("b", "a"))
       ], { concurrency: "unbounded" })
       assert.deepStrictEqual(both.map(({ code }) => code).toSorted(), [0, 75])
-      assert.include(both.map(({ stderr }) => stderr).join(""), "cannot be granted, because all wait for each other")
+      assert.include(both.map(({ stderr }) => stderr).join(""), "cannot be granted because of a deadlock")
     }), slow)
 
   it.effect("ends a command that hangs, and lets one be that touches its file", () =>
@@ -220,7 +220,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       yield* until("it says that it waits", Effect.sync(() => says.stderr().includes("\n") ? true : null))
       assert.strictEqual(
         says.stderr(),
-        `holdfast: waiting: "waited" is held by the test (token ${yield* token}), and 1 waits for it\n`
+        `holdfast: waiting: "waited" is held by the test (token ${yield* token}), with 1 waiter\n`
       )
       assert.strictEqual(quiet.stderr(), "")
     }), slow)

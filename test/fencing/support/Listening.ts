@@ -1,5 +1,5 @@
 /**
- * A server of node:http on a port of its own, and requests that bring a token to it.
+ * A node:http server on an ephemeral port, and requests that carry a token to it.
  */
 import { Effect, type Scope } from "effect"
 import { createServer, type RequestListener, type Server } from "node:http"
@@ -10,7 +10,7 @@ export interface Reply {
   readonly body: unknown
 }
 
-/** Interruption hangs up. */
+/** Interruption closes the connection. */
 export type Send = (method: string, path: string, token?: string) => Effect.Effect<Reply>
 
 export const headersOf = (token: string | undefined): Record<string, string> =>

@@ -1,6 +1,6 @@
 /**
- * A PostgreSQL server with an empty database, without the syncs that a test does not need. It refuses to run as root,
- * so if the test runs as root, the server runs as the user `nobody`.
+ * A PostgreSQL server with an empty database and fsync disabled. PostgreSQL refuses to run as root, so if the test runs
+ * as root, the server runs as `nobody`.
  */
 import { Context, Effect, Layer } from "effect"
 import { chmodSync, chownSync } from "node:fs"
@@ -20,9 +20,9 @@ const nobody = { uid: 65_534, gid: 65_534 }
 const as: As = process.getuid?.() === 0 ? nobody : {}
 
 export class PostgreSqlServer extends Context.Service<PostgreSqlServer, {
-  /** Where psql finds it. */
+  /** The host for psql. */
   readonly host: string
-  /** Runs statements, and stops at the first that fails. The errors have their SQLSTATE. */
+  /** Runs statements until the first one fails. Errors include their SQLSTATE. */
   readonly sql: (statements: string) => Effect.Effect<Said>
 }>()("test/fencing/PostgreSqlServer") {
   static readonly layer = Layer.effect(

@@ -1,5 +1,5 @@
 /**
- * A Redis server with nothing in it, which keeps nothing.
+ * An empty Redis server without persistence.
  */
 import { Context, Effect, Layer } from "effect"
 import { join } from "node:path"
@@ -11,7 +11,7 @@ const programs = { server: find("redis-server") ?? "", cli: find("redis-cli") ??
 export const isInstalled = Object.values(programs).every((path) => path !== "")
 
 export class RedisServer extends Context.Service<RedisServer, {
-  /** Runs one command, and says what it replied. */
+  /** Runs one command and returns its reply. */
   readonly command: (...args: ReadonlyArray<string>) => Effect.Effect<string>
 }>()("test/fencing/RedisServer") {
   static readonly layer = Layer.effect(

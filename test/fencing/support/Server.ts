@@ -1,6 +1,6 @@
 /**
- * Servers of other projects that a test starts for itself. They can be reached only by a socket in the test's own
- * directory. If such a server is not installed, its tests are skipped with a message.
+ * Third-party servers that a test starts for itself. They listen only on a socket in the test's own directory. If a
+ * server is not installed, its tests are skipped with a message.
  */
 import { Effect } from "effect"
 import { execFile, spawn } from "node:child_process"
@@ -14,13 +14,13 @@ export interface Said {
   readonly stderr: string
 }
 
-/** Where a program is: on the path, or where else it may be. */
+/** Finds a program on the PATH or in the given directories. */
 export const find = (program: string, elsewhere: ReadonlyArray<string> = []): string | null => {
   const places = [...(process.env["PATH"] ?? "").split(delimiter), ...elsewhere]
   return places.map((place) => join(place, program)).findLast(isProgram) ?? null
 }
 
-/** The directories of Debian's versions of PostgreSQL, which are not on the path. */
+/** The directories of Debian's PostgreSQL versions, which are not on the PATH. */
 export const postgresqlPlaces = globSync("/usr/lib/postgresql/*/bin")
 
 const isProgram = (path: string): boolean => {
@@ -32,7 +32,7 @@ const isProgram = (path: string): boolean => {
   }
 }
 
-/** The user that runs it. */
+/** The user to run as. */
 export interface As {
   readonly uid?: number
   readonly gid?: number
@@ -43,7 +43,7 @@ export interface Surroundings extends As {
   readonly env?: Readonly<Record<string, string>>
 }
 
-/** Runs a program to its end. */
+/** Runs a program to completion. */
 export const runProgram = (
   path: string,
   args: ReadonlyArray<string>,
@@ -59,7 +59,7 @@ export const runProgram = (
     return Effect.sync(() => child.kill("SIGKILL"))
   })
 
-/** Runs a server until the scope closes, and waits until it answers. */
+/** Runs a server until the scope closes, and waits until it responds. */
 export const serve = (path: string, args: ReadonlyArray<string>, isUp: Effect.Effect<boolean>, as: As = {}) =>
   Effect.gen(function*() {
     let said = ""
@@ -72,7 +72,7 @@ export const serve = (path: string, args: ReadonlyArray<string>, isUp: Effect.Ef
       (server) =>
         Effect.callback<void>((resume) => {
           server.once("close", () => resume(Effect.void))
-          // Quick and without ceremony: its data are not needed any more.
+          // No graceful shutdown is needed, because the data is discarded.
           server.kill("SIGQUIT")
         })
     )

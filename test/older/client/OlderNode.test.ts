@@ -1,6 +1,6 @@
 /**
- * The client library with a node of release 0.1.0, which knows only version 1. The client uses that version, sends
- * nothing that the node does not know, and reports what the program cannot use there.
+ * The client with a node of release 0.1.0, which supports only protocol version 1. The client uses that version, sends
+ * nothing that the node does not support, and reports unsupported features to the program.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
@@ -15,7 +15,7 @@ import { until } from "../../server/http/RawHttp.ts"
 
 const leader = framed(Packed.outcomes.encode([{ _tag: "Leader", address: null }]))
 
-/** Closes connections that do not begin like those of release 0.1.0. */
+/** Closes connections that do not start with the preamble of release 0.1.0. */
 const olderNode = Effect.gen(function*() {
   const heard: Array<Group> = []
   const server = yield* Effect.acquireRelease(
@@ -39,8 +39,8 @@ const olderNode = Effect.gen(function*() {
 
 const acquire: Acquire = { _tag: "Acquire", id: 2, seq: 1, lock: "a", owner: "", waitMs: 0 }
 
-describe("A client beside a node of release 0.1.0", () => {
-  it.live("speaks its version, and refuses for it what it does not know", () =>
+describe("A client with a node of release 0.1.0", () => {
+  it.live("uses version 1, and locally rejects what the node does not support", () =>
     Effect.gen(function*() {
       const { heard, port } = yield* olderNode
       const transport = yield* Layer.build(RpcTransport.layer([{ host: "127.0.0.1", port }]))
@@ -62,6 +62,6 @@ describe("A client beside a node of release 0.1.0", () => {
       assert.strictEqual(refused?._tag === "Failed" ? refused.id : refused, 3)
       const problem = refused?._tag === "Failed" ? refused.problem : null
       assert.strictEqual(problem?._tag, "NodeTooOld")
-      assert.include(problem?.detail, `${address} runs release 0.1, which does not know \`take\``)
+      assert.include(problem?.detail, `${address} runs release 0.1, which does not support \`take\``)
     }).pipe(Effect.scoped))
 })

@@ -84,7 +84,7 @@ describe("a client", () => {
       const delivered: Array<Outcome> = []
       const { port } = server.address() as { readonly port: number }
       const link = yield* ConversationLink.open({ host, port }, (outcomes) => delivered.push(...outcomes))
-      assert.strictEqual(yield* Effect.flip(link.ended), "speaks no client RPC of this release")
+      assert.strictEqual(yield* Effect.flip(link.ended), "does not support this release's RPC protocol")
       assert.deepStrictEqual(delivered, [{ _tag: "Released", id: 1 }])
     }))
 })
