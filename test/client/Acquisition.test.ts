@@ -6,15 +6,15 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { NoLeader } from "../../src/api/Problems.ts"
 import { callWithoutSession } from "../../src/client/engine/Client.ts"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 describe("An acquire", () => {
   it("fails with the node's WaitTimeout, not an earlier NoLeader, once it has joined the queue", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     client.acquire("a")
     client.settle()
     const waiting = client.acquire("a", { waitMillis: 5000 })
-    client.refuse(client.take()[0]!, new NoLeader({}))
+    client.reject(client.take()[0]!, new NoLeader({}))
     client.pass(200)
     client.dispatcher.tick()
     client.settle()
@@ -23,16 +23,16 @@ describe("An acquire", () => {
     client.pass(20)
     client.dispatcher.tick()
     client.settle()
-    assert.strictEqual(waiting.refusal, "WaitTimeout")
+    assert.strictEqual(waiting.error, "WaitTimeout")
   })
 
   it("is retried in the same session if its grant ended before the response arrived", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     const asked = client.acquire("b", { params: { maxHoldMs: 1000 }, waitMillis: 10_000 })
     client.take().forEach(client.perform)
-    client.lose()
+    client.dropResponses()
     client.dispatcher.disconnected()
     client.pass(1600)
     client.dispatcher.connected()
@@ -43,7 +43,7 @@ describe("An acquire", () => {
   })
 
   it("times out shortly after its wait and holds nothing if the maxHold confirmation gets no response", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const first = client.acquire("a")
     client.settle()
     const asked = client.acquire("a", { params: { maxHoldMs: 2000 }, waitMillis: 5000 })
@@ -51,20 +51,20 @@ describe("An acquire", () => {
     client.pass(4900)
     first.lock!.release(() => {})
     client.take().forEach(client.perform)
-    client.hear()
+    client.deliver()
     const [request] = client.take()
     assert.strictEqual(request?.operation._tag, "Acquire")
     for (let waited = 0; waited < 1500; waited += 50) {
       client.pass(50)
       client.dispatcher.tick()
     }
-    assert.strictEqual(asked.refusal, "Unavailable")
+    assert.strictEqual(asked.error, "Unavailable")
     client.settle()
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
   it("holds nothing if it is canceled while confirming its maxHold", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const first = client.acquire("a")
     client.settle()
     const asked = client.acquire("a", { params: { maxHoldMs: 2000 } })
@@ -72,7 +72,7 @@ describe("An acquire", () => {
     client.pass(5000)
     first.lock!.release(() => {})
     client.take().forEach(client.perform)
-    client.hear()
+    client.deliver()
     asked.acquisition.cancel()
     client.settle()
     assert.deepStrictEqual(client.holders("a"), [])
@@ -81,7 +81,7 @@ describe("An acquire", () => {
 
 describe("A client at the limit of pending calls", () => {
   it("rejects new calls with Overloaded, and recovers when the pending calls end", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     const request = { session: null, deadline: Infinity, isBlocking: true, settle: () => {} }
@@ -89,8 +89,8 @@ describe("A client at the limit of pending calls", () => {
       { length: 130_000 },
       () => client.dispatcher.submit({ ...request, operation: (id) => ({ _tag: "Ping", id }) })
     )
-    assert.strictEqual(client.acquire("b").refusal, "Overloaded")
-    assert.strictEqual(client.acquire("b", { waitMillis: null }).refusal, "Overloaded")
+    assert.strictEqual(client.acquire("b").error, "Overloaded")
+    assert.strictEqual(client.acquire("b", { waitMillis: null }).error, "Overloaded")
     const looking = callWithoutSession(client.dispatcher, "b", (id) => ({ _tag: "Look", id, lock: "b" }), "Seen")
     assert.strictEqual(Effect.runSync(Effect.flip(looking))._tag, "Overloaded")
     calls.forEach((call) => client.dispatcher.drop(call))
@@ -102,7 +102,7 @@ describe("A client at the limit of pending calls", () => {
 
 describe("A lock with a maxHold", () => {
   it("expires in time for a caller that shares the grant but did not set maxHold", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
     const again = client.acquire("a", { owner: "me" })
@@ -116,7 +116,7 @@ describe("A lock with a maxHold", () => {
 
 describe("The expiry of a lock", () => {
   const observeLoss = (options: { readonly params?: { readonly maxHoldMs: number } }, millis: number) => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const asked = client.acquire("a", options)
     client.settle()
     const reasons: Array<string> = []
@@ -141,7 +141,7 @@ describe("The expiry of a lock", () => {
 
 describe("A grant whose maxHold is almost over", () => {
   it("is released, and its owner gets a new grant", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
     client.pass(1850)
@@ -156,7 +156,7 @@ describe("A grant whose maxHold is almost over", () => {
 
 describe("Acquires with the same owner", () => {
   it("all lose the lock when one releases it, and the others are notified", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const [one, two] = [client.acquire("a", { owner: "me" }), client.acquire("a", { owner: "me" })]
     client.settle()
     assert.strictEqual(one.lock!.token, two.lock!.token)
@@ -177,14 +177,14 @@ describe("Acquires with the same owner", () => {
 
   it("keep the grant when one of them is canceled, whether its response is lost, late or delivered", () => {
     for (const answer of ["lost", "late", "delivered"]) {
-      const client = makeByHand()
+      const client = makeManualEngine()
       const first = client.acquire("a", { owner: "me" })
       client.settle()
       const second = client.acquire("a", { owner: "me" })
       client.take().forEach(client.perform)
-      if (answer === "lost") client.lose()
+      if (answer === "lost") client.dropResponses()
       if (answer === "delivered") {
-        client.hear()
+        client.deliver()
         second.lock!.discard()
       } else second.acquisition.cancel()
       client.settle()
@@ -194,13 +194,13 @@ describe("Acquires with the same owner", () => {
   })
 
   it("do not reuse the grant of an acquire that was withdrawn while the cluster had no leader", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const other = client.acquire("a")
     client.settle()
     const first = client.acquire("a", { owner: "me" })
     client.settle()
     first.acquisition.cancel()
-    client.refuse(client.take()[0]!, new NoLeader({}))
+    client.reject(client.take()[0]!, new NoLeader({}))
     const second = client.acquire("a", { owner: "me" })
     client.settle()
     other.lock!.release(() => {})
@@ -211,11 +211,11 @@ describe("Acquires with the same owner", () => {
   })
 
   it("do not reuse a grant whose release is waiting for a leader", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const first = client.acquire("a", { owner: "me" })
     client.settle()
     first.lock!.release(() => {})
-    client.refuse(client.take()[0]!, new NoLeader({}))
+    client.reject(client.take()[0]!, new NoLeader({}))
     const second = client.acquire("a", { owner: "me" })
     client.live(1000)
     assert.isAbove(second.lock!.token, first.lock!.grant.token)
@@ -223,7 +223,7 @@ describe("Acquires with the same owner", () => {
   })
 
   it("share one queue position, which remains when one of them is canceled", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     const [one, two] = [client.acquire("a", { owner: "me" }), client.acquire("a", { owner: "me" })]
@@ -233,7 +233,7 @@ describe("Acquires with the same owner", () => {
     assert.strictEqual(client.queueLength("a"), 2)
     one.acquisition.cancel()
     client.live(1000)
-    assert.deepStrictEqual([client.queueLength("a"), two.refusal], [2, null])
+    assert.deepStrictEqual([client.queueLength("a"), two.error], [2, null])
     held.lock!.release(() => {})
     client.settle()
     assert.deepStrictEqual([two.lock?.state, behind.lock], ["held", null])
@@ -241,7 +241,7 @@ describe("Acquires with the same owner", () => {
 
   it("keep their queue position until the longest wait ends, in either order", () => {
     for (const [first, second] of [[3000, 60_000], [60_000, 3000]] as const) {
-      const client = makeByHand()
+      const client = makeManualEngine()
       const held = client.acquire("a")
       client.settle()
       const one = client.acquire("a", { owner: "me", waitMillis: first })
@@ -251,9 +251,9 @@ describe("Acquires with the same owner", () => {
       const behind = client.acquire("a")
       client.live(1900)
       const [short, long] = first < second ? [one, two] : [two, one]
-      assert.deepStrictEqual([short.refusal, long.refusal], [null, null])
+      assert.deepStrictEqual([short.error, long.error], [null, null])
       client.live(2000)
-      assert.deepStrictEqual([short.refusal, long.refusal, client.queueLength("a")], ["WaitTimeout", null, 2])
+      assert.deepStrictEqual([short.error, long.error, client.queueLength("a")], ["WaitTimeout", null, 2])
       held.lock!.release(() => {})
       client.settle()
       assert.deepStrictEqual([long.lock?.state, behind.lock], ["held", null])
@@ -261,7 +261,7 @@ describe("Acquires with the same owner", () => {
   })
 
   it("leave the queue at the shorter deadline if the longer wait is canceled", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     client.acquire("a")
     client.settle()
     const short = client.acquire("a", { owner: "me", waitMillis: 3000 })
@@ -270,25 +270,25 @@ describe("Acquires with the same owner", () => {
     client.live(1000)
     long.acquisition.cancel()
     client.live(2200)
-    assert.deepStrictEqual([short.refusal, client.queueLength("a")], ["WaitTimeout", 0])
+    assert.deepStrictEqual([short.error, client.queueLength("a")], ["WaitTimeout", 0])
   })
 
   it("fail with LockHeld if non-blocking, without removing a waiting one from the queue", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     const waiting = client.acquire("a", { owner: "me" })
     client.settle()
     const trying = client.acquire("a", { owner: "me", waitMillis: null })
     client.settle()
-    assert.deepStrictEqual([trying.refusal, waiting.refusal, client.queueLength("a")], ["LockHeld", null, 1])
+    assert.deepStrictEqual([trying.error, waiting.error, client.queueLength("a")], ["LockHeld", null, 1])
     held.lock!.release(() => {})
     client.settle()
     assert.strictEqual(waiting.lock?.state, "held")
   })
 
   it("never share a grant with an acquire that has no owner, whatever the owner is called", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const first = client.acquire("a")
     client.settle()
     const owners = ["", "0", "1", "me"].map((owner) => client.acquire("a", { owner }))

@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Wish } from "../../src/api/rpc/Conversation.ts"
 import { OwnedClaim } from "../../src/client/engine/OwnedClaim.ts"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 describe("OwnedClaim", () => {
   it("treats all tokens up to the highest released one as released, in any order of releases", () => {
@@ -21,7 +21,7 @@ describe("OwnedClaim", () => {
 
 describe("Acquires with the same owner and parameters", () => {
   const makeClient = (params: Wish = {}) => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const other = client.acquire("a")
     client.settle()
     return { client, other, acquire: () => client.acquire("a", { owner: "me", params }) }
@@ -34,7 +34,7 @@ describe("Acquires with the same owner and parameters", () => {
     all.push(acquire())
     other.lock!.release(() => {})
     client.take().forEach(client.perform)
-    client.hear()
+    client.deliver()
     const [token] = client.holders("a")
     assert.isNumber(token)
     assert.deepStrictEqual(all.map(({ lock }) => lock?.token), [token, token, token])
@@ -47,6 +47,6 @@ describe("Acquires with the same owner and parameters", () => {
     const second = acquire()
     other.lock!.release(() => {})
     client.settle()
-    assert.deepStrictEqual([first.refusal, second.lock?.state], ["ModeConflict", "held"])
+    assert.deepStrictEqual([first.error, second.lock?.state], ["ModeConflict", "held"])
   })
 })

@@ -3,18 +3,18 @@
  * is certain to remain.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 describe("A lock with a maxHold, on a link where every response takes 80 ms,", () => {
   it("is granted with less time left than the cluster reported", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const asked = client.acquire("a", { params: { maxHoldMs: 1000 } })
     for (let trips = 0; trips < 5 && asked.lock === null; trips++) {
       const sent = client.take()
       client.pass(40)
       sent.forEach(client.perform)
       client.pass(40)
-      client.hear()
+      client.deliver()
     }
     assert.strictEqual(asked.lock?.state, "held")
     assert.isBelow(asked.lock?.leftMillis ?? Infinity, 900)

@@ -10,7 +10,7 @@ import { directory } from "../cli/support/Directory.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { runToEnd } from "../e2e/harness/Holdfast.ts"
 import { until } from "../e2e/harness/Until.ts"
-import { runExample, startExample } from "./running.ts"
+import { runExample, startExample } from "./runExample.ts"
 
 /** Allows for a busy machine. */
 const slow = 90_000

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { runExample } from "./running.ts"
+import { runExample } from "./runExample.ts"
 
 describe("The Express example", () => {
   it.live("keeps the latest holder's report although the previous holder's handler was still running", () =>

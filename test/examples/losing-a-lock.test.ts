@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { runExample } from "./running.ts"
+import { runExample } from "./runExample.ts"
 
 describe("The losing-a-lock example", () => {
   it.live("shows that only the version that does not check its lock writes without it", () =>

@@ -7,7 +7,7 @@ import { Deferred, Effect, Fiber, Layer, type Scope } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
 import type { CheckEffect } from "../../src/fencing/TokenAdmission.ts"
-import { headersOf, listen, replyOf, type Send } from "./support/Listening.ts"
+import { headersOf, listen, replyOf, type Send } from "./support/HttpServer.ts"
 
 interface Behaviour {
   readonly check?: CheckEffect

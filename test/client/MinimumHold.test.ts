@@ -9,7 +9,7 @@ import { InvalidRequest, LockHeld, LockLost, type WorkOptions } from "../../src/
 import { createTestCluster, type TestClient, type TestCluster } from "../../src/promise/testing.ts"
 import { TestCluster as OfEffect } from "../../src/testing.ts"
 import { inCluster } from "../testing/inCluster.ts"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 const hour = 3_600_000
 const nightly: WorkOptions = { wait: 0, atLeast: "1 hour", ttl: "10 seconds" }
@@ -143,21 +143,21 @@ describe("A lock with a minimum hold of one hour", () => {
 
 describe("A node of release 0.1", () => {
   it("is sent no acquire with a minimum hold", () => {
-    const { acquire, dispatcher, hear, perform, take } = makeByHand()
+    const { acquire, dispatcher, hear, perform, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     take().forEach(perform)
     hear()
     const renewal = take()
     assert.deepStrictEqual(renewal.map(({ operation }) => operation._tag), ["RenewSession"])
     dispatcher.receive(renewal.map(({ operation: { id } }) => ({ _tag: "SessionRenewed", id })))
-    assert.strictEqual(asked.refusal, "NodeTooOld")
+    assert.strictEqual(asked.error, "NodeTooOld")
     assert.deepStrictEqual(take().map(({ operation }) => operation._tag), ["EndSession"])
   })
 })
 
 describe("A minimum hold", () => {
   it("is not shortened by a delayed duplicate of an earlier renewal", () => {
-    const { acquire, hear, holders, pass, perform, settle, take } = makeByHand()
+    const { acquire, hear, holders, pass, perform, settle, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     const renewals = []
     while (asked.lock === null) {
@@ -177,7 +177,7 @@ describe("A minimum hold", () => {
   })
 
   it("leaves the session's TTL unchanged until the work ends, however early the client crashes", () => {
-    const { acquire, hear, holders, pass, perform, take } = makeByHand()
+    const { acquire, hear, holders, pass, perform, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     while (asked.lock === null) {
       const sent = take()
@@ -194,7 +194,7 @@ describe("A minimum hold", () => {
   })
 
   it("is not ended by the client if the cluster's confirmation is lost", () => {
-    const { acquire, dispatcher, holders, live, lose, pass, perform, settle, take } = makeByHand()
+    const { acquire, dispatcher, holders, live, lose, pass, perform, settle, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     settle()
     let isDone = false

@@ -7,11 +7,11 @@ import { TestClock } from "effect/testing"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
 import { NoAnswer } from "../../src/client/ClientErrors.ts"
 import { Connector } from "../../src/client/engine/Connector.ts"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 /** Measures how long a client waits for a silent node, and how many pings it sends meanwhile. */
 const measureTimeout = (ttlMillis: number) => {
-  const client = makeByHand()
+  const client = makeManualEngine()
   client.acquire("a", { ttlMillis })
   client.settle()
   client.acquire("a", { ttlMillis })
@@ -34,7 +34,7 @@ describe("A silent node", () => {
   })
 
   it("is not abandoned for silence that preceded a call with a shorter TTL", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     client.acquire("a")
     client.acquire("b", { ttlMillis: 1000 })
     client.settle()
@@ -54,20 +54,20 @@ describe("A session that cannot be opened", () => {
   it("fails its acquires with the problem that the node reported", () => {
     const unknown = new OutcomeUnknown({})
     for (const problem of [new NoLeader({}), new Overloaded({ detail: "Too many sessions." }), unknown]) {
-      const client = makeByHand()
+      const client = makeManualEngine()
       const asked = client.acquire("a", { waitMillis: 2000 })
-      client.refuse(client.take()[0]!, problem)
+      client.reject(client.take()[0]!, problem)
       assert.strictEqual(client.dispatcher.problem, problem)
       client.pass(2050)
       client.dispatcher.tick()
-      assert.strictEqual(asked.refusal, problem === unknown ? "Unavailable" : problem._tag)
+      assert.strictEqual(asked.error, problem === unknown ? "Unavailable" : problem._tag)
     }
   })
 })
 
 describe("A disconnected client", () => {
   it("keeps its outbox empty, however many acquires are started and canceled", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const ttlMillis = 3_600_000
     const held = client.acquire("a", { ttlMillis })
     client.acquire("a", { ttlMillis })
@@ -90,7 +90,7 @@ describe("A node that closes every connection immediately", () => {
   it.effect("is retried with increasing backoff", () =>
     Effect.gen(function*() {
       let connections = 0
-      const { dispatcher } = makeByHand()
+      const { dispatcher } = makeManualEngine()
       const transport = {
         nodes: ["n"],
         followsLeader: false,

@@ -4,12 +4,12 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NoLeader } from "../../src/api/Problems.ts"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 describe("An owner's claim", () => {
   it("leaves the queue when all its acquires are canceled in one turn, in either order", () => {
     for (const order of ["first", "last"]) {
-      const client = makeByHand()
+      const client = makeManualEngine()
       const held = client.acquire("a")
       client.settle()
       const all = [client.acquire("a", { owner: "me" }), client.acquire("a", { owner: "me" })]
@@ -26,7 +26,7 @@ describe("An owner's claim", () => {
   })
 
   it("is removed when its last acquire times out while the client is disconnected", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     const first = client.acquire("a", { owner: "me" })
@@ -39,7 +39,7 @@ describe("An owner's claim", () => {
     second.acquisition.cancel()
     client.pass(2100)
     client.dispatcher.tick()
-    assert.strictEqual(third.refusal, "Unavailable")
+    assert.strictEqual(third.error, "Unavailable")
     client.dispatcher.connected()
     client.live(1000)
     assert.strictEqual(client.queueLength("a"), 0)
@@ -50,14 +50,14 @@ describe("An owner's claim", () => {
 
   it("is released when its acquires are canceled while a release by the same owner is in flight", () => {
     for (const followers of [1, 2]) {
-      const client = makeByHand()
+      const client = makeManualEngine()
       const held = client.acquire("a", { owner: "me" })
       client.settle()
       const all = [client.acquire("a", { owner: "me" })]
       const [late] = client.take()
       held.lock!.release(() => {})
       const [release] = client.take()
-      client.refuse(release!, new NoLeader({}))
+      client.reject(release!, new NoLeader({}))
       for (let at = 0; at < followers; at++) all.push(client.acquire("a", { owner: "me" }))
       for (const { acquisition } of all) acquisition.cancel()
       client.perform(release!)
@@ -69,7 +69,7 @@ describe("An owner's claim", () => {
   })
 
   it("stays removed if its first request reaches the cluster after the withdrawal", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const older = client.acquire("b")
     client.settle()
     older.lock!.release(() => {})
@@ -79,13 +79,13 @@ describe("An owner's claim", () => {
     for (const { acquisition } of all) acquisition.cancel()
     client.settle()
     client.perform(late!)
-    client.lose()
+    client.dropResponses()
     client.live(1000)
     assert.deepStrictEqual([client.holders("a"), client.queueLength("a")], [[], 0])
   })
 
   it("is not withdrawn if it was never sent", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     client.acquire("a")
     client.settle()
     client.dispatcher.disconnected()
@@ -98,7 +98,7 @@ describe("An owner's claim", () => {
 
 describe("A non-blocking acquire by an owner that holds the lock", () => {
   it("sends nothing while another acquire of that owner is in flight, and then gets the same grant", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const first = client.acquire("a", { owner: "me" })
     client.settle()
     client.acquire("a", { owner: "me" })
@@ -106,7 +106,7 @@ describe("A non-blocking acquire by an owner that holds the lock", () => {
     const trying = client.acquire("a", { owner: "me", waitMillis: null })
     assert.deepStrictEqual(client.take(), [])
     client.perform(inFlight!)
-    client.hear()
+    client.deliver()
     client.settle()
     assert.strictEqual(trying.lock?.token, first.lock!.token)
   })
@@ -115,7 +115,7 @@ describe("A non-blocking acquire by an owner that holds the lock", () => {
 describe("A late release of a handle whose maxHold has elapsed", () => {
   it("also ends the grant of a later acquire by the same owner, delivered or not", () => {
     for (const isDelivered of [true, false]) {
-      const client = makeByHand()
+      const client = makeManualEngine()
       const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 4000 } })
       client.settle()
       client.pass(3700)
@@ -123,7 +123,7 @@ describe("A late release of a handle whose maxHold has elapsed", () => {
       const second = client.acquire("a", { owner: "me" })
       const sent = client.take()
       sent.forEach(client.perform)
-      if (isDelivered) client.hear()
+      if (isDelivered) client.deliver()
       first.lock!.release(() => {})
       assert.isTrue(second.lock === null || second.lock.state === "lost")
       client.settle()
@@ -135,7 +135,7 @@ describe("A late release of a handle whose maxHold has elapsed", () => {
 
 describe("An acquire that is canceled from another call's callback", () => {
   it("is not retried when the session of both calls expires", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const [held, other] = [client.acquire("a"), client.acquire("b")]
     client.settle()
     held.lock!.release(() => waiting.acquisition.cancel())
@@ -150,7 +150,7 @@ describe("An acquire that is canceled from another call's callback", () => {
   })
 
   it("is withdrawn only once when both calls time out", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const [held] = [client.acquire("a"), client.acquire("b")]
     client.settle()
     held.lock!.release(() => waiting.acquisition.cancel())

@@ -93,10 +93,10 @@ const makeNode = (now: () => number, respond: (outcome: Outcome) => void) => {
 }
 
 /** The state of an acquire so far. */
-export interface Asked {
+export interface AcquireState {
   readonly acquisition: Acquisition
   lock: HeldLock | null
-  refusal: AcquireError["_tag"] | null
+  error: AcquireError["_tag"] | null
 }
 
 const requestOf = (name: string, options: Partial<AcquireRequest>): AcquireRequest => ({
@@ -108,15 +108,15 @@ const requestOf = (name: string, options: Partial<AcquireRequest>): AcquireReque
   ...options
 })
 
-const startAcquire = (dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest): Asked => {
-  const asked: { -readonly [Key in keyof Asked]: Asked[Key] } = {
+const startAcquire = (dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest): AcquireState => {
+  const asked: { -readonly [Key in keyof AcquireState]: AcquireState[Key] } = {
     acquisition: undefined as never,
     lock: null,
-    refusal: null
+    error: null
   }
   asked.acquisition = new Acquisition(dispatcher, sessions, request, {
     granted: (lock) => void (asked.lock = lock),
-    rejected: ({ _tag }) => void (asked.refusal = _tag)
+    rejected: ({ _tag }) => void (asked.error = _tag)
   })
   return asked
 }
@@ -138,7 +138,7 @@ const makeSleepers = () => {
 /** Ignores the dispatcher's notifications. */
 const noCallbacks = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRejected() {} }
 
-export const makeByHand = () => {
+export const makeManualEngine = () => {
   let now = 0
   const outbox = Effect.runSync(Queue.unbounded<Call>())
   const clock = { now: () => now, atLeast: () => now }
@@ -152,12 +152,12 @@ export const makeByHand = () => {
     const batches = dispatcher.toBatches(Effect.runSync(Queue.takeAll(outbox)))
     return batches.flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
   }
-  const hear = () => dispatcher.receive(responses.splice(0))
+  const deliver = () => dispatcher.receive(responses.splice(0))
   /** Applies all requests and delivers all responses, until none are left. */
   const settle = () => {
     for (let sent = take(); sent.length > 0 || responses.length > 0; sent = take()) {
       sent.forEach(node.perform)
-      hear()
+      deliver()
     }
   }
   dispatcher.connected()
@@ -174,11 +174,11 @@ export const makeByHand = () => {
     take,
     /** Applies a request in the cluster without delivering its response. */
     perform: node.perform,
-    hear,
+    deliver,
     /** Drops all undelivered responses. */
-    lose: () => void (responses.length = 0),
+    dropResponses: () => void (responses.length = 0),
     /** Rejects a request without applying it. */
-    refuse: ({ operation: { id } }: Sent, problem: Problem) => dispatcher.receive([{ _tag: "Failed", id, problem }]),
+    reject: ({ operation: { id } }: Sent, problem: Problem) => dispatcher.receive([{ _tag: "Failed", id, problem }]),
     settle,
     /** Advances time without exchanging any messages. */
     pass: (millis: number) => {

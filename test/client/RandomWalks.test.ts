@@ -6,19 +6,19 @@ import { assert, describe, it } from "@effect/vitest"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
 import type { AcquireRequest } from "../../src/client/engine/AcquireRequest.ts"
 import { Rng } from "../../src/sim/Rng.ts"
-import { type Asked, makeByHand, type Sent } from "./ByHand.ts"
+import { type AcquireState, makeManualEngine, type Sent } from "./ManualEngine.ts"
 
 const names = ["a", "b"]
 
 interface Wanted {
   readonly name: string
-  readonly asked: Asked
+  readonly asked: AcquireState
   isOver: boolean
 }
 
 class Walk {
   readonly #rng: Rng
-  readonly #client = makeByHand()
+  readonly #client = makeManualEngine()
   readonly #wanted: Array<Wanted> = []
   /** Requests in flight. The walk applies them in any order, as if each had its own HTTP connection. */
   #underWay: Array<Sent> = []
@@ -72,7 +72,7 @@ class Walk {
   }
 
   get #undecided(): ReadonlyArray<Wanted> {
-    return this.#wanted.filter(({ asked, isOver }) => !isOver && asked.lock === null && asked.refusal === null)
+    return this.#wanted.filter(({ asked, isOver }) => !isOver && asked.lock === null && asked.error === null)
   }
 
   get #held(): ReadonlyArray<Wanted> {
@@ -119,19 +119,19 @@ class Walk {
     for (const sent of this.#underWay.splice(0, this.#rng.between(0, this.#underWay.length))) {
       const isRefused = this.#rng.chance(0.12)
       const problems = [new NoLeader({}), new OutcomeUnknown({}), new Overloaded({})]
-      if (isRefused) this.#client.refuse(sent, this.#rng.pick(problems))
+      if (isRefused) this.#client.reject(sent, this.#rng.pick(problems))
       if (!isRefused || this.#rng.chance(0.3)) this.#client.perform(sent)
     }
     if (this.#rng.chance(0.15) && this.#isLinked) this.#unlink()
-    else if (this.#rng.chance(0.8)) this.#client.hear()
+    else if (this.#rng.chance(0.8)) this.#client.deliver()
   }
 
   /** Undelivered responses are lost. Requests in flight are either lost or applied late. */
   #unlink(): void {
     if (this.#isLinked) this.#client.dispatcher.disconnected()
     this.#isLinked = false
-    if (this.#rng.chance(0.5)) this.#client.hear()
-    this.#client.lose()
+    if (this.#rng.chance(0.5)) this.#client.deliver()
+    this.#client.dropResponses()
     this.#underWay = this.#underWay.filter(() => this.#rng.chance(0.5))
   }
 

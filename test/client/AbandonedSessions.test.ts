@@ -4,10 +4,10 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { HeldLock } from "../../src/client/engine/HeldLock.ts"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 /** Blocks renewals just long enough for the client to consider its locks lost. The cluster still keeps the session. */
-const lost = (client: ReturnType<typeof makeByHand>) => {
+const lost = (client: ReturnType<typeof makeManualEngine>) => {
   client.dispatcher.disconnected()
   client.pass(13_600)
   client.dispatcher.connected()
@@ -15,7 +15,7 @@ const lost = (client: ReturnType<typeof makeByHand>) => {
 
 describe("An abandoned session", () => {
   it("is ended when all its locks are released, and not before", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const [one, two] = [client.acquire("a"), client.acquire("b")]
     client.settle()
     lost(client)
@@ -30,7 +30,7 @@ describe("An abandoned session", () => {
   })
 
   it("is ended if its holder releases the lock from the loss notification", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     const { lock } = held
@@ -42,7 +42,7 @@ describe("An abandoned session", () => {
   })
 
   it("does not make a non-blocking acquire of the same client fail while it is being ended", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     lost(client)
@@ -52,17 +52,17 @@ describe("An abandoned session", () => {
       Number(other.operation._tag === "EndSession") - Number(one.operation._tag === "EndSession")
     )
     others.forEach(client.perform)
-    client.hear()
+    client.deliver()
     client.take().forEach(client.perform)
-    client.hear()
-    assert.isNull(again.refusal)
+    client.deliver()
+    assert.isNull(again.error)
     client.perform(end!)
     client.settle()
     assert.strictEqual(again.lock?.state, "held")
   })
 
   it("delays a non-blocking acquire only briefly if its EndSession gets no response", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const ttlMillis = 600_000
     const held = client.acquire("a", { ttlMillis })
     client.settle()
@@ -73,22 +73,22 @@ describe("An abandoned session", () => {
     assert.strictEqual(end?.operation._tag, "EndSession")
     const again = client.acquire("a", { ttlMillis, waitMillis: null })
     client.live(4000)
-    assert.isNull(again.refusal)
+    assert.isNull(again.error)
     client.live(2000)
-    assert.strictEqual(again.refusal, "LockHeld")
+    assert.strictEqual(again.error, "LockHeld")
     client.live(15_000)
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
   it("is ended immediately if its only grant never reached the client", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const kept = client.acquire("b")
     client.settle()
     kept.lock!.release(() => {})
     client.settle()
     const asked = client.acquire("a")
     client.take().forEach(client.perform)
-    client.lose()
+    client.dropResponses()
     lost(client)
     client.settle()
     client.live(100)
@@ -100,12 +100,12 @@ describe("An abandoned session", () => {
     { when: "with the response", check: () => {} },
     { when: "before it", check: (lock: HeldLock) => assert.strictEqual(lock.state, "lost") }
   ])("releases an undelivered grant while another lock is unreleased, if the loss is noticed $when", ({ check }) => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const unreleased = client.acquire("b")
     client.settle()
     const asked = client.acquire("a")
     client.take().forEach(client.perform)
-    client.lose()
+    client.dropResponses()
     lost(client)
     check(unreleased.lock!)
     client.settle()
@@ -116,14 +116,14 @@ describe("An abandoned session", () => {
   })
 
   it("blocks its own client until the TTL expires if the program does not release the lock", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     lost(client)
     assert.strictEqual(held.lock!.state, "lost")
     const again = client.acquire("a", { waitMillis: null })
     client.settle()
-    assert.strictEqual(again.refusal, "LockHeld")
+    assert.strictEqual(again.error, "LockHeld")
     client.pass(1500)
     const last = client.acquire("a", { waitMillis: null })
     client.settle()
@@ -131,7 +131,7 @@ describe("An abandoned session", () => {
   })
 
   it("is ended when the client closes, even if the program has not released its locks", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     lost(client)

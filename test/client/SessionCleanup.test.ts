@@ -10,7 +10,7 @@ import type { Outcome } from "../../src/api/rpc/Conversation.ts"
 import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { ClientTransport, type Link } from "../../src/client/transport/ClientTransport.ts"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 /** A follower that knows the leader, and a leader that is reached 5 ms later. Each takes 20 ms to open a session. */
 const makeTwoNodes = () => {
@@ -58,23 +58,23 @@ describe("A closing client", () => {
     }))
 
   it("ends a session whose OpenSession was in flight", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const asked = client.acquire("a")
     const [opening] = client.take()
     assert.strictEqual(opening!.operation._tag, "OpenSession")
     let isClosed = false
     client.close(() => (isClosed = true))
     client.perform(opening!)
-    client.hear()
+    client.deliver()
     const [ending] = client.take()
     assert.deepStrictEqual([ending?.operation._tag, isClosed], ["EndSession", false])
     client.perform(ending!)
-    client.hear()
-    assert.deepStrictEqual([isClosed, asked.refusal], [true, "Unavailable"])
+    client.deliver()
+    assert.deepStrictEqual([isClosed, asked.error], [true, "Unavailable"])
   })
 
   it("does not wait if no OpenSession was sent", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     client.dispatcher.disconnected()
     client.acquire("a")
     let isClosed = false

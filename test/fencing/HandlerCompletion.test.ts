@@ -11,7 +11,7 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { createRequire } from "node:module"
 import { setImmediate, setTimeout } from "node:timers/promises"
 import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
-import { headersOf, listen, replyOf, type Send } from "./support/Listening.ts"
+import { headersOf, listen, replyOf, type Send } from "./support/HttpServer.ts"
 
 // The package ships the types of Express 5.
 const require = createRequire(import.meta.url)

@@ -16,7 +16,7 @@ import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import { credentialsOf, CurrentCredentials, withCredentials } from "../../src/client/transport/Credentials.ts"
 import { TestClient, TestCluster } from "../../src/testing.ts"
 import { inCluster } from "../testing/inCluster.ts"
-import { makeByHand } from "./ByHand.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 const [older, newer] = [1, 2].map((byte) =>
   AccessKey.format(AccessKey.make(new Uint8Array(16).fill(byte), "0".repeat(64)))
@@ -111,12 +111,12 @@ describe("A rejection", () => {
   })
 
   it("by a proxy ends neither a lock nor a session", () => {
-    const client = makeByHand()
+    const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
     const refuseAll = () => {
       for (const sent of client.take()) {
-        client.refuse(sent, new InvalidRequest({ field: "request", detail: "rejected by a proxy" }))
+        client.reject(sent, new InvalidRequest({ field: "request", detail: "rejected by a proxy" }))
       }
     }
     client.pass(5_100)

@@ -6,7 +6,7 @@ import { Effect, Layer } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import express, { type Request } from "express"
 import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
-import { headersOf, listen, type Send } from "./support/Listening.ts"
+import { headersOf, listen, type Send } from "./support/HttpServer.ts"
 
 const statuses = (send: Send, paths: ReadonlyArray<string>, token: string) =>
   Effect.forEach(paths, (path) => Effect.map(send("PUT", path, token), ({ status }) => status))
