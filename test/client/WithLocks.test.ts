@@ -1,13 +1,13 @@
 /**
  * `withLocks`. If one lock is lost while the client waits for the others, the work never starts and the wait ends.
  */
-import { assert, describe, layer } from "@effect/vitest"
+import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { LockClient } from "../../src/index.ts"
-import { createClient, LockLost } from "../../src/promise.ts"
+import { LockLost } from "../../src/promise.ts"
+import { createTestCluster } from "../../src/promise/testing.ts"
 import { TestClient, TestCluster } from "../../src/testing.ts"
-import * as RealNode from "../cli/support/RealNode.ts"
 import { inCluster } from "../testing/inCluster.ts"
 
 describe("withLocks", () => {
@@ -61,18 +61,23 @@ describe("withLocks with a short wait", () => {
   })
 })
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Work of a promise in several locks", (it) => {
-  it.effect("is given up at once when one of them is lost while another is waited for", () =>
-    Effect.flatMap(RealNode.RealNode, (node) =>
-      Effect.promise(async () => {
-        await using client = await createClient({ nodes: [node.rpc] })
-        await using _ = await client.acquire("b")
-        let begun = 0
-        const working = client.withLocks(["a", "b"], { maxHold: 1000, wait: 5000 }, () => void (begun += 1))
-        const error: unknown = await working.catch((error: unknown) => error)
-        assert.instanceOf(error, LockLost)
-        assert.deepStrictEqual([error.lock, error.reason, begun], ["a", "max-hold", 0])
-        const [a, b] = await Promise.all([client.get("a"), client.get("b")])
-        assert.deepStrictEqual([a.holders.length, b.holders.length, b.queueLength], [0, 1, 0])
-      })))
+describe("withLocks of the promise client", () => {
+  beforeEach(() => void vi.useFakeTimers())
+  afterEach(() => void vi.useRealTimers())
+
+  it("fails immediately if one lock is lost while it waits for another", async () => {
+    await using cluster = createTestCluster()
+    const client = await cluster.createClient()
+    await client.acquire("b")
+    let runs = 0
+    const result = client.withLocks(["a", "b"], { maxHold: 1000, wait: 5000 }, () => void (runs += 1))
+      .catch((error: unknown) => error)
+    await cluster.until("b", ({ queueLength }) => queueLength === 1)
+    await vi.advanceTimersByTimeAsync(901)
+    const error = await result
+    assert.instanceOf(error, LockLost)
+    assert.deepStrictEqual([error.lock, error.reason, runs], ["a", "max-hold", 0])
+    const [a, b] = await Promise.all([client.get("a"), client.get("b")])
+    assert.deepStrictEqual([a.holders.length, b.holders.length, b.queueLength], [0, 1, 0])
+  })
 })
