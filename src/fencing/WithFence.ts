@@ -17,7 +17,7 @@ import type { Fence } from "./Fence.ts"
  *
  * const fence = makeFence()
  * const save = (token: number, text: string) =>
- *   withFence(fence, "report", token, async () => console.log(`saving ${text}`), { signal: AbortSignal.timeout(5_000) })
+ *   withFence(fence, "report", token, () => console.log(`saving ${text}`), { signal: AbortSignal.timeout(5_000) })
  *
  * await save(34, "the new text")
  * await save(33, "the old text").catch((error: unknown) => {

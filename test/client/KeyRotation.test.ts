@@ -43,7 +43,7 @@ const makeNode = () => {
     nodes: ["node"],
     followsLeader: false,
     watch: () => Stream.never,
-    connect: (address, hear) =>
+    connect: (address, onOutcomes) =>
       Effect.gen(function*() {
         const [proof] = yield* Effect.orDie(yield* CurrentCredentials)
         node.connections += 1
@@ -52,7 +52,7 @@ const makeNode = () => {
           ended: Effect.never,
           send: (groups) =>
             Effect.sync(() =>
-              hear(groups.flatMap(({ operations }) => operations.map((one) => answer(one, proof?.key))))
+              onOutcomes(groups.flatMap(({ operations }) => operations.map((one) => answer(one, proof?.key))))
             )
         }
       })

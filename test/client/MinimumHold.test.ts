@@ -143,10 +143,10 @@ describe("A lock with a minimum hold of one hour", () => {
 
 describe("A node of release 0.1", () => {
   it("is sent no acquire with a minimum hold", () => {
-    const { acquire, dispatcher, hear, perform, take } = makeManualEngine()
+    const { acquire, dispatcher, deliver, perform, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     take().forEach(perform)
-    hear()
+    deliver()
     const renewal = take()
     assert.deepStrictEqual(renewal.map(({ operation }) => operation._tag), ["RenewSession"])
     dispatcher.receive(renewal.map(({ operation: { id } }) => ({ _tag: "SessionRenewed", id })))
@@ -157,14 +157,14 @@ describe("A node of release 0.1", () => {
 
 describe("A minimum hold", () => {
   it("is not shortened by a delayed duplicate of an earlier renewal", () => {
-    const { acquire, hear, holders, pass, perform, settle, take } = makeManualEngine()
+    const { acquire, deliver, holders, pass, perform, settle, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     const renewals = []
     while (asked.lock === null) {
       const sent = take()
       renewals.push(...sent.filter(({ operation }) => operation._tag === "RenewSession"))
       sent.forEach(perform)
-      hear()
+      deliver()
     }
     asked.lock.finish(() => {})
     settle()
@@ -177,7 +177,7 @@ describe("A minimum hold", () => {
   })
 
   it("leaves the session's TTL unchanged until the work ends, however early the client crashes", () => {
-    const { acquire, hear, holders, pass, perform, take } = makeManualEngine()
+    const { acquire, deliver, holders, pass, perform, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     while (asked.lock === null) {
       const sent = take()
@@ -187,20 +187,20 @@ describe("A minimum hold", () => {
         if (operation._tag === "RenewSession") assert.isAtMost(operation.seq!, group.seqDone!)
       }
       sent.forEach(perform)
-      hear()
+      deliver()
     }
     pass(15_001)
     assert.lengthOf(holders("report"), 0)
   })
 
   it("is not ended by the client if the cluster's confirmation is lost", () => {
-    const { acquire, dispatcher, holders, live, lose, pass, perform, settle, take } = makeManualEngine()
+    const { acquire, dispatcher, holders, live, dropResponses, pass, perform, settle, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     settle()
     let isDone = false
     asked.lock!.finish(() => (isDone = true))
     take().forEach(perform)
-    lose()
+    dropResponses()
     dispatcher.disconnected()
     pass(14_000)
     asked.lock!.checkExpiry()

@@ -19,9 +19,9 @@ const makeTwoNodes = () => {
     nodes: ["follower"],
     followsLeader: true,
     watch: () => Stream.never,
-    connect: (address, hear) => {
-      hear([{ _tag: "Leader", address: "leader" }])
-      const answer = (outcome: Outcome) => Effect.forkDetach(Effect.delay(Effect.sync(() => hear([outcome])), 20))
+    connect: (address, onOutcomes) => {
+      onOutcomes([{ _tag: "Leader", address: "leader" }])
+      const answer = (outcome: Outcome) => Effect.forkDetach(Effect.delay(Effect.sync(() => onOutcomes([outcome])), 20))
       const link: Link = {
         address,
         ended: Effect.never,
