@@ -51,7 +51,7 @@ export const lead = <A, E, R>(
   const term = Effect.scoped(Effect.flatMap(acquireHeld(client, request), (held) => {
     const led = Effect.provideService(effect, CurrentLock, lockOf(client, held))
     // The effect's own failures are wrapped in an `Exit`: it may fail with the `LockLost` of another lock.
-    return whileHeld([held], Effect.exit(asWorkOf([held], led)))
+    return asWorkOf([held], whileHeld([held], Effect.exit(led)))
   }))
   type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<R, CurrentLock>>
   const terms: Term = Effect.catchTag(term, "LockLost", () => Effect.suspend(() => terms)) as Term

@@ -125,7 +125,7 @@ export const runWork = <A, E, R>(
   work: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | LockLost, R> =>
   Effect.ensuring(
-    whileHeld(locks, asWorkOf(locks, work)),
+    asWorkOf(locks, whileHeld(locks, work)),
     Effect.forEach(locks, client.finish, { concurrency: "unbounded", discard: true })
   )
 

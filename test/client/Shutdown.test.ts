@@ -9,6 +9,7 @@ import type { Client } from "../../src/promise.ts"
 import { createTestCluster, type TestCluster as PromiseCluster } from "../../src/promise/testing.ts"
 import { TestCluster } from "../../src/testing.ts"
 import { inCluster } from "../testing/inCluster.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
 
 type Work = (held: { readonly signal: AbortSignal }) => Promise<void>
 
@@ -126,6 +127,44 @@ describe("close() of a promise client, under fake timers", () => {
     end()
     await disposing
     assert.deepStrictEqual(await holdersOf("a"), [])
+  })
+})
+
+describe("A closing client with running work and an explicit owner", () => {
+  const startWork = () => {
+    const client = makeManualEngine()
+    const working = client.acquire("a", { owner: "me" })
+    client.settle()
+    working.lock!.beginWork()
+    return { client, lock: working.lock! }
+  }
+
+  it("keeps the work's grant when the withdrawal of another acquire by that owner reports it", () => {
+    const { client, lock } = startWork()
+    const canceled = client.acquire("a", { owner: "me" })
+    client.take().forEach(client.perform)
+    canceled.acquisition.cancel()
+    client.close()
+    client.settle()
+    assert.deepStrictEqual(client.holders("a"), [lock.grant.token])
+    lock.finish(() => {})
+    client.settle()
+    assert.deepStrictEqual(client.holders("a"), [])
+  })
+
+  it("withdraws that owner's waiter for another lock", () => {
+    const { client, lock } = startWork()
+    const holder = client.acquire("b", { ttlMillis: 60_000 })
+    client.settle()
+    holder.lock!.beginWork()
+    client.acquire("b", { owner: "me" })
+    client.settle()
+    client.close()
+    client.settle()
+    assert.strictEqual(client.queueLength("b"), 0)
+    holder.lock!.finish(() => {})
+    client.settle()
+    assert.deepStrictEqual([client.holders("a"), client.holders("b")], [[lock.grant.token], []])
   })
 })
 

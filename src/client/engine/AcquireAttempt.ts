@@ -182,7 +182,7 @@ export class AcquireAttempt implements Waiter {
   #grant(granted: Granted): void {
     const session = this.#session
     session.seqs.done(this.seq)
-    if (session.isKnownOver && this.#needsCleanup) session.releaseInBackground(this.#grantOf(granted))
+    if (session.isKnownOver && this.#needsCleanup) this.#releaseUnlessInUse(this.#grantOf(granted))
     for (const caller of this.#callers) {
       if (session.isKnownOver) caller.failed(new SessionExpired({}), true)
       else if (granted.expiresInMs === 0 || this.#claim?.hasReleased(granted.token) === true) caller.missed()
@@ -199,9 +199,12 @@ export class AcquireAttempt implements Waiter {
     for (const caller of this.#callers) caller.failed(problem, caller === first)
   }
 
-  /** Whether this attempt's claim would stay in an abandoned session and block other acquires, even this client's. */
+  /**
+   * Whether to remove this attempt's claim from an abandoned session, where it would block other acquires. An explicit
+   * owner's lost handles may share the claim, so it is removed only on close, when those without work are released too.
+   */
   get #needsCleanup(): boolean {
-    return this.#claim === null && this.#session.isLingering
+    return this.#session.isLingering && (this.#claim === null || this.#session.isClosed)
   }
 
   // The response reports the remaining `maxHold` as of some time after the request was sent. After a long wait, a
@@ -255,8 +258,12 @@ export class AcquireAttempt implements Waiter {
   }
 
   #discardGrant(grant: Grant): void {
-    if (this.#needsCleanup) this.#session.releaseInBackground(grant)
+    if (this.#needsCleanup) this.#releaseUnlessInUse(grant)
     else if (this.#claim?.hasReleased(grant.token) !== true) new HeldLock(grant).discard()
+  }
+
+  #releaseUnlessInUse(grant: Grant): void {
+    if (!this.#session.hasWorkUnder(grant)) this.#session.releaseInBackground(grant)
   }
 }
 

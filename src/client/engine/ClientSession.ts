@@ -184,6 +184,10 @@ export class ClientSession implements CallSession {
     return this.#isOverAt(this.dispatcher.now)
   }
 
+  get isClosed(): boolean {
+    return this.#cleanup !== null
+  }
+
   /** Whether the session is abandoned but stays in the cluster, because some holder has not released its lock. */
   get isLingering(): boolean {
     return this.#isAbandoned && this.#unreleased > 0
@@ -237,6 +241,11 @@ export class ClientSession implements CallSession {
 
   isWorking(handle: Handle): boolean {
     return this.#working.has(handle)
+  }
+
+  /** Whether work is running under any handle of this grant. */
+  hasWorkUnder({ token }: GrantId): boolean {
+    return [...this.#working].some(({ grant }) => grant.token === token)
   }
 
   /** Records a heartbeat of the work, and sends a renewal that was held back for lack of one. */
