@@ -1,8 +1,11 @@
 /**
  * A client without a `key` option uses the key from its environment, but only once a node requires authentication.
  */
+import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Effect, Layer, Stream } from "effect"
+import { ConfigProvider, Effect, Fiber, FileSystem, Layer, Logger, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { readFile } from "node:fs/promises"
 import * as AccessKey from "../../src/access/AccessKey.ts"
 import { Unauthenticated } from "../../src/api/LaterProblems.ts"
 import type { Operation, Outcome } from "../../src/api/rpc/Conversation.ts"
@@ -28,10 +31,11 @@ const untrusted = {
 
 /** A cluster with authentication enabled or disabled, which records the keys that clients present. */
 const cluster = (address: string, isOpen: boolean) => {
+  const accepted = { key }
   const presented: Array<string | null> = []
   const authenticate = Effect.map(Effect.flatten(CurrentCredentials), ([proof]) => {
     presented.push(proof?.key ?? null)
-    return isOpen || proof !== undefined
+    return isOpen || (proof !== undefined && proof.key === accepted.key)
   })
   const answer = (isKnown: boolean, operation: Operation): Outcome =>
     !isKnown || operation._tag !== "Look"
@@ -44,11 +48,13 @@ const cluster = (address: string, isOpen: boolean) => {
     followsLeader: false,
     connect: Effect.fnUntraced(function*(_: string, hear: Hear): Effect.fn.Return<Link, NoAnswer> {
       const isKnown = yield* Effect.orDie(authenticate)
+      const used = presented.at(-1)
+      const isValid = () => isKnown && (isOpen || used === accepted.key)
       if (isUntrusted(isKnown)) return yield* new NoAnswer(untrusted)
       return {
         address,
         send: (groups) =>
-          Effect.sync(() => hear(groups.flatMap(({ operations }) => operations.map((one) => answer(isKnown, one))))),
+          Effect.sync(() => hear(groups.flatMap(({ operations }) => operations.map((one) => answer(isValid(), one))))),
         ended: Effect.never
       }
     }),
@@ -59,7 +65,7 @@ const cluster = (address: string, isOpen: boolean) => {
       }))
   })
   return {
-    presented,
+    accepted, presented,
     client: LockClient.layer({}).pipe(Layer.provide([withEnvironmentKey(transport), LeaseClock.layer]))
   }
 }
@@ -108,5 +114,47 @@ describe("A client without a `key` option", () => {
           assert.deepStrictEqual(new Set(presented), new Set([null]))
         }
       }
+    }))
+})
+
+describe("A client whose HOLDFAST_KEY_FILE is empty", () => {
+  const start = Effect.fnUntraced(function*(contents: string) {
+    const files = yield* FileSystem.FileSystem
+    const path = yield* files.makeTempFileScoped()
+    const write = (text: string) => files.writeFileString(path, text)
+    yield* write(contents)
+    const warnings: Array<unknown> = []
+    const { accepted, client } = cluster("127.0.0.1:7081", false)
+    const context = yield* Layer.build(client.pipe(Layer.provideMerge([
+      ConfigProvider.layer(ConfigProvider.fromEnv({ env: { HOLDFAST_KEY_FILE: path } })),
+      Logger.layer([Logger.make(({ message }) => void warnings.push(message))])
+    ])))
+    return { accepted, path, warnings, write, run: Effect.provide(context) }
+  }, Effect.provide(NodeFileSystem.layer))
+
+  it.effect.each(["", "\n"])("fails with Unauthenticated immediately until the file %j is filled", (contents) =>
+    Effect.gen(function*() {
+      const { path, run, warnings, write } = yield* start(contents)
+      for (const call of [look, watch, look]) assert.strictEqual(yield* Effect.flip(run(call)), rejection)
+      assert.lengthOf(warnings, 1)
+      assert.include(String(warnings[0]), `${path} is empty`)
+      yield* write(key)
+      yield* run(Effect.andThen(look, watch))
+    }))
+
+  it.effect("keeps retrying if the file is empty only during a key rotation", () =>
+    Effect.gen(function*() {
+      const { accepted, path, run, write } = yield* start(key)
+      yield* run(look)
+      yield* write("")
+      accepted.key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(8), null))
+      const pending = yield* Effect.forkChild(run(look))
+      // Each step also waits for file I/O, so that the client's reads of the key file keep up with the clock.
+      const step = Effect.andThen(Effect.promise(() => readFile(path)), TestClock.adjust(10))
+      yield* Effect.replicateEffect(step, 30, { discard: true })
+      assert.isUndefined(pending.pollUnsafe())
+      yield* write(accepted.key)
+      while (pending.pollUnsafe() === undefined) yield* step
+      yield* Fiber.join(pending)
     }))
 })

@@ -4,7 +4,7 @@
  */
 import { Config, Effect, Layer, Option, Result, Stream } from "effect"
 import type { Buffer } from "node:buffer"
-import { readFile } from "node:fs/promises"
+import { readFile, stat } from "node:fs/promises"
 import type { NotAllowed } from "../../api/LaterProblems.ts"
 import * as ConfigFile from "../../node/config/ConfigFile.ts"
 import { readFault } from "../../node/config/ReadFault.ts"
@@ -71,8 +71,35 @@ type Transport = ClientTransport["Service"]
 
 const anonymous: Credentials = { pin: null, key: null, own: null }
 
+/**
+ * Detects a key file that has never been filled, such as a new Kubernetes Secret. It counts as no key, so calls fail
+ * with the node's `Unauthenticated`. A file that becomes empty later is being rotated, and the client keeps retrying.
+ */
+const makeKeyFileProbe = () => {
+  let wasFilled = false
+  let hasWarned = false
+  const isUnfilled: Effect.Effect<boolean> = Effect.gen(function*() {
+    const { HOLDFAST_KEY: key = "", HOLDFAST_KEY_FILE: file = "" } = yield* variables
+    wasFilled ||= key !== "" || !(yield* isBlankFile(file))
+    return !wasFilled
+  })
+  const warnOnce = Effect.flatMap(variables, ({ HOLDFAST_KEY_FILE: file }) => {
+    if (hasWarned) return Effect.void
+    hasWarned = true
+    return Effect.logWarning(`the cluster requires an access key, but ${file} is empty: write a key to that file`)
+  })
+  return { observe: isUnfilled, lacksKey: Effect.tap(isUnfilled, (lacks) => lacks ? warnOnce : Effect.void) }
+}
+
+/** Reads only regular files, because reading a pipe would consume the key. */
+const isBlankFile = (path: string): Effect.Effect<boolean> =>
+  Effect.tryPromise(() =>
+    stat(path).then((stats) => stats.isFile() && readFile(path, "utf8").then((text) => text.trim() === ""))
+  ).pipe(Effect.orElseSucceed(() => false))
+
 const authenticateOnDemand = (transport: Transport, ca: string | undefined): Transport => {
   const unauthenticated = ca === undefined ? transport : authenticated(transport, withTrustRoots(anonymous, ca))
+  const keyFile = makeKeyFileProbe()
   let isKeyRequired = false
   /** Returns null if there is no key, if other credentials are in use, or if the key would be sent in plaintext. */
   const keyedFor = Effect.fnUntraced(function*(address: string): Effect.fn.Return<Transport | null> {
@@ -90,9 +117,10 @@ const authenticateOnDemand = (transport: Transport, ca: string | undefined): Tra
         return keyed.connect(address, onOutcomes)
       })
       if (isKeyRequired) return yield* withKey
+      yield* keyFile.observe
       const withoutKey = Effect.map(unauthenticated.connect(address, onOutcomes), (link) => ({
         ...link,
-        hasOtherKey: Effect.sync(() => (isKeyRequired = true))
+        hasOtherKey: Effect.map(keyFile.lacksKey, (lacks) => !lacks && (isKeyRequired = true))
       }))
       return yield* Effect.catchIf(withoutKey, requiresKey, () => withKey)
     }),
@@ -103,7 +131,9 @@ const authenticateOnDemand = (transport: Transport, ca: string | undefined): Tra
           isKeyRequired = true
           return keyed.watch(prefix)
         })
-        return isKeyRequired ? withKey : Stream.catchIf(unauthenticated.watch(prefix), requiresKey, () => withKey)
+        const retry = (error: NoNodeAnswers | NotAllowed) =>
+          Stream.unwrap(Effect.map(keyFile.lacksKey, (lacks) => lacks ? Stream.fail(error) : withKey))
+        return isKeyRequired ? withKey : Stream.catchIf(unauthenticated.watch(prefix), requiresKey, retry)
       }))
   }
 }
