@@ -1,5 +1,5 @@
 /**
- * Duration strings in options.
+ * The two notations that options accept for durations, and the strings that they reject.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Option } from "effect"

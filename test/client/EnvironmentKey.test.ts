@@ -65,7 +65,8 @@ const cluster = (address: string, isOpen: boolean) => {
       }))
   })
   return {
-    accepted, presented,
+    accepted,
+    presented,
     client: LockClient.layer({}).pipe(Layer.provide([withEnvironmentKey(transport), LeaseClock.layer]))
   }
 }
@@ -132,15 +133,18 @@ describe("A client whose HOLDFAST_KEY_FILE is empty", () => {
     return { accepted, path, warnings, write, run: Effect.provide(context) }
   }, Effect.provide(NodeFileSystem.layer))
 
-  it.effect.each(["", "\n"])("fails with Unauthenticated immediately until the file %j is filled", (contents) =>
-    Effect.gen(function*() {
-      const { path, run, warnings, write } = yield* start(contents)
-      for (const call of [look, watch, look]) assert.strictEqual(yield* Effect.flip(run(call)), rejection)
-      assert.lengthOf(warnings, 1)
-      assert.include(String(warnings[0]), `${path} is empty`)
-      yield* write(key)
-      yield* run(Effect.andThen(look, watch))
-    }))
+  it.effect.each(["", "\n"])(
+    "fails with Unauthenticated immediately until the file %j is filled",
+    (contents) =>
+      Effect.gen(function*() {
+        const { path, run, warnings, write } = yield* start(contents)
+        for (const call of [look, watch, look]) assert.strictEqual(yield* Effect.flip(run(call)), rejection)
+        assert.lengthOf(warnings, 1)
+        assert.include(String(warnings[0]), `${path} is empty`)
+        yield* write(key)
+        yield* run(Effect.andThen(look, watch))
+      })
+  )
 
   it.effect("keeps retrying if the file is empty only during a key rotation", () =>
     Effect.gen(function*() {

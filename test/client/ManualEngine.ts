@@ -138,6 +138,13 @@ const makeSleepers = () => {
 /** Ignores the dispatcher's notifications. */
 const noCallbacks = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRejected() {} }
 
+const drainOutbox = (dispatcher: Dispatcher): ReadonlyArray<Sent> => {
+  const { outbox } = dispatcher.options
+  if (Queue.sizeUnsafe(outbox) === 0) return []
+  const batches = dispatcher.toBatches(Effect.runSync(Queue.takeAll(outbox)))
+  return batches.flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
+}
+
 export const makeManualEngine = () => {
   let now = 0
   const outbox = Effect.runSync(Queue.unbounded<Call>())
@@ -147,11 +154,7 @@ export const makeManualEngine = () => {
   const sessions = new SessionPool({ dispatcher, label: "", fork: sleepers.fork })
   const responses: Array<Outcome> = []
   const node = makeNode(() => now, (outcome) => responses.push(outcome))
-  const take = (): ReadonlyArray<Sent> => {
-    if (Queue.sizeUnsafe(outbox) === 0) return []
-    const batches = dispatcher.toBatches(Effect.runSync(Queue.takeAll(outbox)))
-    return batches.flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
-  }
+  const take = () => drainOutbox(dispatcher)
   const deliver = () => dispatcher.receive(responses.splice(0))
   /** Applies all requests and delivers all responses, until none are left. */
   const settle = () => {

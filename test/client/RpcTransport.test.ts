@@ -1,5 +1,5 @@
 /**
- * The links of the RPC transport.
+ * The RPC transport reports a malformed leader address as an unreachable node instead of crashing.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"

@@ -1,5 +1,5 @@
 /**
- * The Redis fence, on a real server.
+ * The Lua script that rejects stale fencing tokens, run on a real Redis server.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect } from "effect"

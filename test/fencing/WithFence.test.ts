@@ -1,5 +1,5 @@
 /**
- * The promise interface to the fence.
+ * `withFence`, the interface to the in-process fence for programs that use promises.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { makeFence, StaleToken, withFence } from "../../src/fencing.ts"

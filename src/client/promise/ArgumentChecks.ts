@@ -57,8 +57,8 @@ const equivalents: Readonly<Record<string, string>> = {
 }
 
 /** Makes the call, or rejects if its arguments are invalid. */
-export const ifValid = <A>(error: InvalidRequest | null, call: () => Promise<A>): Promise<A> =>
-  error === null ? call() : Promise.reject(error)
+export const ifValid = <A>(invalid: InvalidRequest | null, call: () => Promise<A>): Promise<A> =>
+  invalid === null ? call() : Promise.reject(invalid)
 
 /** Returns null if the options are valid. */
 export const checkOptions = (given: unknown, known: Readonly<Record<string, true>>): InvalidRequest | null => {

@@ -1,5 +1,5 @@
 /**
- * The options of the promise client.
+ * The options of `createClient`: which nodes to use, how to authenticate, and the defaults for locks.
  */
 import type { KeySource } from "../transport/Credentials.ts"
 import type { HttpHeaders } from "../transport/HttpNode.ts"
