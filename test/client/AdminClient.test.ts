@@ -102,7 +102,7 @@ describe("AdminClient, when its connection is lost,", { concurrent: true }, () =
       const change = Effect.flip(admin.addMember({ nodeId, raft: "a:1" }))
       const [error] = yield* Effect.all([change, Effect.delay(hangUp, "100 millis")], { concurrency: 2 })
       assert.strictEqual(error._tag, "OutcomeUnknown")
-      assert.include(error.message, "list the members before you ask again")
+      assert.include(error.message, "list the members before you retry")
     }).pipe(Effect.provide(RpcTestServer.layer({ admin: { addMember: () => Effect.never } }))))
 
   it.live("fails a read or a snapshot download with NodeLost", () =>

@@ -12,7 +12,7 @@ it("sees the enclosing locks that another copy of the library holds", async () =
     import("../../src/client/EnclosingLocks.ts?again")
   ])
   assert.notStrictEqual(one!.enclosingLocks, other!.enclosingLocks)
-  const held = { loss: null, facts: { name: "a", token: 7 } }
+  const held = { loss: null, grant: { name: "a", token: 7 } }
   await one!.runWhileHolding([held as never], async () => {
     assert.deepStrictEqual(other!.enclosingLocks()(), [{ name: "a", token: 7 }])
   })

@@ -94,7 +94,7 @@ describe("A renewal that changes the TTL over HTTP", () => {
   it.effect("is not sent to a node that does not support it", () =>
     Effect.gen(function*() {
       const { bodies, outcome } = yield* renewWith("2")
-      assert.deepStrictEqual([bodies, JSON.stringify(outcome).includes("does not know `ttlMs`")], [[], true])
+      assert.deepStrictEqual([bodies, JSON.stringify(outcome).includes("does not support `ttlMs`")], [[], true])
     }))
 })
 
