@@ -21,8 +21,8 @@ describe("The promise client", () => {
 
   it("logs warnings as process warnings", async () => {
     const warned = once(process, "warning")
-    await Effect.runPromiseWith(defaultEnvironment)(Effect.logWarning("no node answers"))
+    await Effect.runPromiseWith(defaultEnvironment)(Effect.logWarning("no node is reachable"))
     const [{ message, name }] = await warned as [Error]
-    assert.deepStrictEqual([name, message], ["HoldfastWarning", "no node answers"])
+    assert.deepStrictEqual([name, message], ["HoldfastWarning", "no node is reachable"])
   })
 })
