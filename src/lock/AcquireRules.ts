@@ -1,6 +1,6 @@
 /**
  * Rules for `Acquire`. The command is a duplicate, a retry, a conflict or a new claim, and is granted, queued or
- * rejected (product rules "Retry", "Exactly once", "Permits", "Order").
+ * rejected (see `docs/semantics.md`).
  *
  * A new claim always joins the queue. Claims are then granted from the head of the queue while they fit, and a
  * non-blocking claim that was not granted is removed again. Locks are therefore granted in only one place, and no claim

@@ -1,6 +1,6 @@
 /**
- * Deadlock detection: determines whether a waiter can ever be granted its lock without a timeout (product rule
- * "Deadlocks").
+ * Deadlock detection: determines whether a waiter can ever be granted its lock without a timeout (see
+ * `docs/semantics.md`).
  *
  * A holder is stuck if its caller keeps the grant while waiting for another lock, and that acquire is stuck. An acquire
  * is stuck if stuck holders leave too few permits for it or for a waiter ahead of it. The search first assumes that all

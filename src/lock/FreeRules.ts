@@ -1,5 +1,5 @@
 /**
- * Rules for force-releasing a lock (product rule "Take a lock back").
+ * Rules for force-releasing a lock (see `docs/semantics.md`).
  *
  * If the client supports revocation notices, the holder keeps the lock until both the grace period and its last lease
  * have ended, so no other client gets a lock that the holder may still rely on. Otherwise its whole session is revoked

@@ -1,7 +1,7 @@
 /**
  * Rules for a client's operations on its own grant: setting the value and giving up the lock. A lock is given up by a
- * release, which is remembered, or by withdrawing an attempt whose client disconnected, which leaves no trace (product
- * rules "Exactly once", "Hang-up").
+ * release, which is remembered, or by withdrawing an attempt whose client disconnected, which leaves no trace (see
+ * `docs/semantics.md`).
  *
  * Neither starts a lock-delay. Both end a grant only on an exact match: by session, token, and owner or attempt.
  */

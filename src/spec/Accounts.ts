@@ -1,7 +1,7 @@
 /**
- * Accounts: who has opened a session, how much one may have, and what becomes of it when its keys end.
+ * Accounts: session ownership, limits, and the effect of revoking an account's keys.
  *
- * Nobody is ever refused a release, a renewal or the end of a session because of a limit.
+ * A limit never rejects a release, a renewal or the end of a session.
  */
 import { endSession, leaveQueues } from "./Ends.ts"
 import { fits } from "./Grants.ts"
@@ -35,7 +35,7 @@ const isFree = ({ grantsAfter, locks, time }: State, asked: Acquire): boolean =>
   return !isWaitedFor && (lock === undefined || fits(lock, takenOf(lock), { asked }))
 }
 
-/** Its waiters leave, and its sessions are not renewed any more. Others get what it holds when its TTL has run. */
+/** Removes the account's waiters and stops renewing its sessions. Its locks pass to others when their TTL elapses. */
 export const revoke = (state: State, { account, by, isNow }: Revoked): void => {
   for (const session of sessionsOf(state, account)) {
     session.takenBack = { by, reason: "revoked", until: 0 }

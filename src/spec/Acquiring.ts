@@ -1,8 +1,8 @@
 /**
- * The rules of an acquire. It is a copy, a retry, a contradiction, or a new claim; and it gets the lock, waits, or is
- * refused.
+ * Rules for `Acquire`. The command is a duplicate, a retry, a conflict or a new claim, and is granted, queued or
+ * rejected.
  *
- * A new claim joins the queue, the queue is served, and a claim that did not want to wait leaves again.
+ * A new claim joins the queue, eligible waiters are granted, and a non-blocking claim that was not granted is removed.
  */
 import { noMoreClaims, noMoreSessions } from "./Accounts.ts"
 import { circleOf } from "./Circles.ts"
@@ -35,18 +35,18 @@ export const acquire = (state: State, asked: Acquire): void => {
     return refuse(state, asked.request, state.sessions.get(asked.session))
   }
   acquireIn(state, session, asked)
-  // If the session has neither a grant nor a waiter, the client never learns its id, so it ends.
+  // If the session has neither a grant nor a waiter, the client never learns its ID, so it ends.
   if (asked.mint !== undefined && session.claims.length === 0) endSession(state, session, "closed")
 }
 
-/** An ended session is never brought back: it is unknown. A minted session is unknown to other locks. */
+/** An ended session is unknown and is never revived. An implicit session is valid only for its own lock. */
 const sessionFor = (state: State, asked: Acquire): Session | undefined => {
   const session = state.sessions.get(asked.session)
   if (asked.mint === undefined) {
     return session?.mint === undefined || session.mint.lock === asked.lock ? session : undefined
   }
   if (session === undefined) return openSession(state, asked.session, asked.mint, asked)
-  // A second copy of the command may join only the claim that the first one made.
+  // A duplicate may only join the claim that the original command created.
   const claim = claimOf(session, asked.lock, asked.owner)
   return claim !== undefined && latestAttempt(claim) === asked.request ? session : undefined
 }
@@ -77,7 +77,7 @@ const acquireIn = (state: State, session: Session, asked: Acquire): void => {
   if (entered.phase === "waiting") waitOrLeave(state, entered, asked)
 }
 
-/** The same `seq` gets the first outcome again. While its grant lasts, that is a retry like any other. */
+/** A repeated `seq` gets its original outcome. While the grant is still held, it is handled as an ordinary retry. */
 const again = (state: State, { claim, outcome }: Remembered, asked: Acquire): void => {
   if (outcome === "Granted" && claim!.phase === "held") return retry(state, claim!, asked)
   if (outcome === "Granted") return settle(state, asked.request, grantedBeforeFact(claim!))
@@ -87,9 +87,9 @@ const again = (state: State, { claim, outcome }: Remembered, asked: Acquire): vo
 }
 
 /**
- * The limit that applies to this acquire, if there is one. If the lock has the same limit, or was resized and both
- * are above 1, it is the lock's limit. If the lock is idle, or the acquire has `resize`, it is the acquire's own. A
- * limit of 1 never changes.
+ * The permit limit that applies to this acquire, if any. It is the lock's limit if the two are equal, or if the lock
+ * was resized and both exceed 1. It is the acquire's limit if the lock is idle or the acquire sets `resize`. A limit of
+ * 1 never changes.
  */
 const limitFor = (state: State, claim: Claim | undefined, asked: Acquire): number | undefined => {
   const lock = state.locks.get(asked.lock)
@@ -102,8 +102,8 @@ const limitFor = (state: State, claim: Claim | undefined, asked: Acquire): numbe
 }
 
 /**
- * The acquire contradicts the lock if no limit applies, if it takes more than the limit, or if this (session, owner)
- * holds the lock or waits for it in another mode.
+ * The acquire conflicts with the lock if no limit applies, if it takes more than the limit, or if this (session, owner)
+ * already holds or waits for the lock in another mode.
  */
 const conflictOf = (
   state: State,
@@ -119,13 +119,13 @@ const conflictOf = (
   return { _tag: "ModeConflict", mode: present.asked.wish.mode, permits: lock?.permits ?? limit! }
 }
 
-/** Holders keep their permits. Waiters that want more than the new limit leave at once. */
+/** Holders keep their permits. Waiters whose `take` exceeds the new limit are rejected immediately. */
 const resize = (state: State, name: string, permits: number): void => {
   const lock = state.locks.get(name)
   if (lock === undefined || permits === 1) return
   Object.assign(lock, { permits, isResized: true })
   for (const claim of lock.claims.filter(({ phase }) => phase === "waiting")) {
-    // A waiter that left may have ended the session of this one.
+    // Removing an earlier waiter may have ended this waiter's session.
     if (claim.phase !== "waiting" || takeOf(claim) <= permits) continue
     const conflict: ModeConflict = { _tag: "ModeConflict", mode: claim.asked.wish.mode, permits }
     settle(state, latestAttempt(claim), conflict)
@@ -135,7 +135,7 @@ const resize = (state: State, name: string, permits: number): void => {
   wake(state)
 }
 
-/** The claim keeps its place and what it first asked for. Only the attempt and the end of the wait change. */
+/** The claim keeps its queue position and original parameters. Only the attempt, deadline and `holding` change. */
 const retry = (state: State, claim: Claim, asked: Acquire): void => {
   const isCopy = latestAttempt(claim) === asked.request
   if (isCopy && claim.phase === "waiting") return
@@ -145,7 +145,7 @@ const retry = (state: State, claim: Claim, asked: Acquire): void => {
   waitOrLeave(state, claim, asked)
 }
 
-/** A newer attempt replaces the attempt of a waiter. For a grant it is answered like the earlier ones. */
+/** A newer attempt supersedes a waiter's attempt, or shares an existing grant. */
 const join = (state: State, claim: Claim, asked: Acquire): void => {
   if (claim.phase === "waiting") {
     settlePlain(state, latestAttempt(claim), "Superseded")
@@ -173,8 +173,8 @@ const waitOrLeave = (state: State, claim: Claim, asked: Acquire): void => {
   }
   if (asked.waitMs > 0) return
   leave(state, claim, "LockHeld")
-  // Claims behind it may have waited only because of it. They are served first, so that the reply shows the lock as
-  // it then is.
+  // This claim may have been blocking the claims behind it. Grant them first, so that the reply shows the resulting
+  // state of the lock.
   wake(state)
   settle(state, asked.request, lockHeldFact(state, asked.lock))
 }

@@ -1,15 +1,14 @@
 /**
- * Deadlocks: whether a waiter can ever be granted its lock without a time-out.
+ * Deadlock detection: whether a waiter can ever be granted its lock without a timeout.
  *
- * The rules play the future as long as anything changes. Each holder releases its lock, unless its caller keeps the
- * lock until another acquire is answered and that acquire is not granted yet. A claim that still waits at the end
- * will wait for ever.
+ * The rules simulate the future until nothing changes. Each holder releases its lock, unless its caller keeps the lock
+ * while waiting for another acquire that has not been granted. A claim still waiting at the end is deadlocked.
  */
 import { fits } from "./Grants.ts"
 import { type Claim, type State, takenOf } from "./State.ts"
 import type { InCircle } from "./Vocabulary.ts"
 
-/** The circle of holders and waiters that blocks the waiter; undefined if the waiter may still be granted the lock. */
+/** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
 export const circleOf = (state: State, waiter: Claim): ReadonlyArray<InCircle> | undefined => {
   const waiting = [...state.locks.values()].flatMap(({ claims }) => claims).filter(({ phase }) => phase === "waiting")
   let stuck: ReadonlyArray<Claim> = waiting
@@ -22,8 +21,8 @@ export const circleOf = (state: State, waiter: Claim): ReadonlyArray<InCircle> |
 }
 
 /**
- * The first claim in the queue, up to this one, that does not fit beside the remaining grants, and the oldest of
- * those grants.
+ * The first waiter, up to and including this one, that conflicts with the remaining grants, and the oldest of those
+ * grants.
  */
 const obstacleOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
   const { lock } = claim
@@ -33,7 +32,7 @@ const obstacleOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
   return blocked && { blocked, holder: left[0]! }
 }
 
-/** A grant that is taken back ends by itself. */
+/** A grant that is being force-released ends on its own. */
 const isForEver = ({ notice, phase, session: { takenBack } }: Claim): boolean =>
   phase === "held" && notice === undefined && takenBack === undefined
 

@@ -1,8 +1,8 @@
 /**
- * How claims and sessions end: by time, by their clients, or by a hang-up.
+ * How claims and sessions end: by expiry, at the client's request, or by a disconnect.
  *
- * Nothing ends early, and nothing that has ended comes back. Everything that ends together ends before any of it is
- * granted again.
+ * Nothing ends early, and nothing that has ended is revived. Claims that end together all end before any of their locks
+ * is granted again.
  */
 import { lose } from "./Losses.ts"
 import { forget, tellOutcome } from "./Memory.ts"
@@ -19,8 +19,8 @@ import {
 } from "./State.ts"
 
 /**
- * Ends everything with a deadline before the present time, in the order of deadlines and then of births. Exactly at
- * the deadline up to a millisecond may still be left, because stamps are rounded down.
+ * Ends everything whose deadline is before the current time, in deadline order and then creation order. Timestamps are
+ * rounded down, so up to one millisecond may remain at the deadline itself.
  */
 export const endWhatIsDue = (state: State): void => {
   for (let due = firstDue(state); due !== undefined; due = firstDue(state)) {
@@ -55,13 +55,13 @@ const endClaim = (state: State, claim: Claim): void => {
     case "delayed":
       return free(state, claim)
     case "over":
-      // It is in no lock, so nothing ends it.
+      // An ended claim belongs to no lock, so it is never due.
   }
 }
 
 /**
- * A grant ends that its client did not release. In the lock-delay it still takes its permits, but it has no holder.
- * Where nobody relied on the lock there is none.
+ * Expires an unreleased grant. During the lock-delay it keeps its permits but has no holder. The delay is skipped if
+ * the client has left the session.
  */
 export const expire = (state: State, claim: Claim): void => {
   lose(state, claim)
@@ -72,7 +72,7 @@ export const expire = (state: State, claim: Claim): void => {
   claim.deadline = state.time + claim.asked.wish.lockDelayMs
 }
 
-/** Removes a claim of any phase. `wake` serves the waiters of its lock. */
+/** Removes a claim of any phase. `wake` then grants the lock to its waiters. */
 export const free = (state: State, claim: Claim): void => {
   removed(state, claim)
   detach(state, claim)
@@ -81,7 +81,7 @@ export const free = (state: State, claim: Claim): void => {
   state.left.push(claim.lock)
 }
 
-/** A session without an end, or without its client, lasts no longer than its last claim. */
+/** A session without expiry, or whose client has left, ends with its last claim. */
 const detach = ({ sessions }: State, claim: Claim): void => {
   const { session } = claim
   if (!session.claims.includes(claim)) return
@@ -89,13 +89,13 @@ const detach = ({ sessions }: State, claim: Claim): void => {
   if ((session.ttlMs === Infinity || session.isLeft) && session.claims.length === 0) sessions.delete(session.id)
 }
 
-/** A waiter leaves without the lock. */
+/** Removes a waiter without a grant. */
 export const leave = (state: State, claim: Claim, outcome: Exclude<Outcome, "Granted">): void => {
   tellOutcome(claim, outcome)
   withdraw(state, claim)
 }
 
-/** Nobody would use what the session gets. The first waiter may end the session, and the others with it. */
+/** Removes the waiters, whose grants no client would use. Removing the first may end the session and the others. */
 export const leaveQueues = (state: State, session: Session): void => {
   for (const claim of session.claims.filter(({ phase }) => phase === "waiting")) {
     if (claim.phase !== "waiting") continue
@@ -104,7 +104,7 @@ export const leaveQueues = (state: State, session: Session): void => {
   }
 }
 
-/** If the withdrawn attempt made the session, the session ends too: its client never learns the id. */
+/** If the withdrawn attempt created the session, the session ends too: its client never learns the ID. */
 const withdraw = (state: State, claim: Claim): void => {
   free(state, claim)
   if (isMinting(claim)) endSession(state, claim.session, "closed")
@@ -121,9 +121,9 @@ export const endSession = (state: State, session: Session, how: "expired" | "clo
 }
 
 /**
- * A hang-up withdraws one attempt. A waiter leaves if this is its latest attempt. A grant ends if no other attempt
- * was answered with it, because another one may rely on it. Returns whether the claim is gone, which then leaves no
- * trace.
+ * Withdraws one attempt after a disconnect. A waiter leaves if this is its latest attempt. A grant ends only if no
+ * other attempt was answered with it, because that attempt's client may rely on it. Returns whether the claim was
+ * removed, in which case it leaves no trace.
  */
 export const takeBack = (state: State, claim: Claim, attempt: string): boolean => {
   const others = claim.attempts.filter((other) => other !== attempt)
@@ -138,5 +138,5 @@ export const takeBack = (state: State, claim: Claim, attempt: string): boolean =
   return true
 }
 
-/** No request has this id. */
+/** No request has this ID. */
 const nobody = ""

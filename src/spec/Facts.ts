@@ -1,14 +1,14 @@
 /**
- * The present facts about sessions and locks, for replies and for reads.
+ * Derives replies and views from the current sessions and locks.
  *
- * A read changes nothing. A claim past its deadline is shown with 0 left, until an entry ends it.
+ * A read changes nothing. A claim past its deadline shows 0 ms left until an entry ends it.
  */
 import { type Claim, type Lock, type Session, type State, takenOf, takeOf } from "./State.ts"
 import type { Granted, Holder, LockHeld, LockView, SessionView } from "./Vocabulary.ts"
 
 const left = (deadline: number, now: number): number => Math.max(0, deadline - now)
 
-/** Stands for no end where a number is needed. */
+/** Represents "no expiry" where a number is required. */
 const endlessMs = 2_147_483_647
 
 const endOf = (deadline: number, now: number) => ({
@@ -39,7 +39,7 @@ export const grantedFact = (claim: Claim, now: number): Granted => ({
   ...holdOf(claim, now)
 })
 
-/** The reply for a repeated `seq` whose grant is over: the same facts, and no time left. */
+/** The reply to a repeated `seq` whose grant has ended: the same fields, with no time left. */
 export const grantedBeforeFact = ({ asked: { owner, wish: { mode } }, session, token }: Claim): Granted => ({
   _tag: "Granted",
   mode,
@@ -83,7 +83,7 @@ const holderOf = (claim: Claim, now: number): Holder => ({
   ...keptBy(claim.session)
 })
 
-/** Until the last lock-delay of the lock ends, or the delay that all locks have after a restore. */
+/** The time until the lock's last lock-delay ends, or until the delay that applies to all locks after a restore. */
 const delayLeft = (state: State, lock: Lock | undefined, now: number): number => {
   const delays = lock?.claims.filter(({ phase }) => phase === "delayed") ?? []
   return left(Math.max(state.grantsAfter, ...delays.map(({ deadline }) => deadline)), now)
@@ -99,7 +99,7 @@ export const viewSessions = (state: State, now: number): ReadonlyArray<SessionVi
     ...keptBy(session)
   }))
 
-/** Whether the token belongs to a present holder. */
+/** Whether the token belongs to a current holder. */
 export const checkToken = (state: State, name: string, token: number): boolean =>
   takenOf(state.locks.get(name) ?? noLock).some((claim) => claim.token === token && claim.phase === "held")
 

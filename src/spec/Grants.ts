@@ -1,7 +1,7 @@
 /**
- * How a claim begins, and how it is granted its lock.
+ * How a claim is created and granted.
  *
- * The rules of exclusion, order and tokens are only here: locks are granted in one place.
+ * Locks are granted only here, so this module contains all rules for mutual exclusion, ordering and tokens.
  */
 import { grantedFact } from "./Facts.ts"
 import { remember, tellOutcome } from "./Memory.ts"
@@ -63,8 +63,8 @@ export const grant = (state: State, lock: Lock): void => {
 const admits = (lock: Lock, claim: Claim): boolean => fits(lock, takenOf(lock), claim)
 
 /**
- * Mutual exclusion: one exclusive holder, or only shared holders, or holders with at most `permits` together.
- * Lock-delays count like holders.
+ * Mutual exclusion: one exclusive holder, only shared holders, or holders of at most `permits` permits in total.
+ * Lock-delays count as holders.
  */
 export const fits = ({ permits }: Lock, taken: ReadonlyArray<Claim>, claim: Pick<Claim, "asked">): boolean => {
   const { asked: { wish: { mode } } } = claim
@@ -73,20 +73,20 @@ export const fits = ({ permits }: Lock, taken: ReadonlyArray<Claim>, claim: Pick
   return isOfOneMode && (taken.length === 0 || mode === "shared" || permitsTaken + takeOf(claim) <= permits)
 }
 
-/** Tokens: a single counter, raised by one for each grant of any lock, and never lowered. */
+/** Tokens come from a single counter, which is incremented for each grant of any lock and never decreases. */
 const hold = (state: State, claim: Claim): void => {
   claim.phase = "held"
   claim.token = ++state.lastToken
   claim.lock.lastToken = claim.token
   claim.since = state.time
   claim.deadline = state.time + (claim.asked.wish.maxHoldMs ?? Infinity)
-  // The client learns of the session only now.
+  // The client only now learns of its implicit session, so the TTL starts now.
   if (isMinting(claim)) claim.session.deadline = state.time + claim.session.ttlMs
   tellOutcome(claim, "Granted")
   settle(state, latestAttempt(claim), grantedFact(claim, state.time))
 }
 
-/** No wake-up is lost: a lock that a claim has left is granted to its waiters, or forgotten if it is idle. */
+/** No lost wake-ups: a lock that a claim has left is granted to its waiters, or removed if it is idle. */
 export const wake = (state: State): void => {
   for (const lock of state.left) {
     grant(state, lock)
@@ -95,10 +95,7 @@ export const wake = (state: State): void => {
   state.left = []
 }
 
-/**
- * Only after a restore: grants the free locks that have waiters, in the order of the locks, some of them with each
- * entry.
- */
+/** After a restore, grants the free locks that have waiters, in creation order and in one batch per entry. */
 export const wakeHeldBack = (state: State): void => {
   if (state.time < state.grantsAfter) return
   for (const lock of heldBack(state).slice(0, wokenMax)) grant(state, lock)

@@ -1,10 +1,8 @@
 /**
- * The specification of the lock service, as a program that can be run. One thing happens after another, and each log
- * entry says what time it is.
+ * An executable specification of the lock service. Execution is sequential, and each log entry supplies the time.
  *
- * It is written to be read, and to be compared with the product. It imports nothing of the product, uses plain
- * searches where the product has indexes, and keeps no more than it needs. `docs/semantics.md` explains it step by
- * step.
+ * It is written for readability and for comparison with the product. It imports nothing from the product, uses linear
+ * searches instead of indexes, and stores only what it needs. `docs/semantics.md` explains it step by step.
  */
 import { revoke } from "./Accounts.ts"
 import { acquire } from "./Acquiring.ts"
@@ -19,7 +17,7 @@ import { free } from "./TakingBack.ts"
 import { transact } from "./Transactions.ts"
 import type { Command, Limits, LockView, Revoked, SessionView, Settled } from "./Vocabulary.ts"
 
-/** What a cluster keeps of the backup that it is made from. */
+/** The state that a cluster inherits from a backup. */
 export interface Restored {
   readonly time: number
   readonly lastToken: number
@@ -31,8 +29,7 @@ export class LockSpec {
   readonly #state: State
 
   /**
-   * A new cluster, or one that is made from a backup. It has no sessions and no locks. The caller knows the limits
-   * of accounts.
+   * A new cluster, or one restored from a backup, with no sessions or locks. The caller supplies the account limits.
    */
   constructor(
     { grantsAfter, lastToken, time }: Restored = { time: 0, lastToken: 0, grantsAfter: 0 },
@@ -43,9 +40,9 @@ export class LockSpec {
   }
 
   /**
-   * Applies one log entry. First time moves, and never back. Then everything that is due ends. Then waiters are
-   * granted as far as possible. Then accounts without a key lose what they wait for. Then the commands run one after
-   * the other, each followed by the grants that it allows. Returns all replies that settle now, in order.
+   * Applies one log entry. Time advances, and never decreases. Everything due expires, and eligible waiters are
+   * granted. Revoked accounts lose their waiters. Then the commands run in order, each followed by the grants that it
+   * enables. Returns all replies that settle now, in order.
    */
   apply(time: number, commands: ReadonlyArray<Command>, revoked: ReadonlyArray<Revoked> = []): ReadonlyArray<Settled> {
     const state = this.#state
@@ -62,7 +59,7 @@ export class LockSpec {
       perform(state, command)
       wake(state)
     }
-    // An entry that has drawn numbers ends with a revision in which nothing changes.
+    // An entry that consumed revisions ends with one empty revision.
     if (state.hasRevisions && state.lastToken !== revisionBefore) state.lastToken++
     return state.settled
   }
@@ -96,7 +93,7 @@ export class LockSpec {
     return [...this.#state.locks.keys()]
   }
 
-  /** In the order of their creation. */
+  /** In creation order. */
   sessions(now = this.time): ReadonlyArray<SessionView> {
     return viewSessions(this.#state, now)
   }
@@ -130,7 +127,7 @@ const perform = (state: State, command: Command): void => {
     case "KeyTxn":
       return keyTxn(state, command)
     case "Tick":
-      // Time was moved already.
+      // Time has already been advanced.
       return
     default:
       command satisfies never

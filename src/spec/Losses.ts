@@ -1,12 +1,12 @@
 /**
- * Grants that ended although their clients have not released them. Each renewal of the session says so, until the
- * client releases the lock, which shows that it will not rely on it any more.
+ * Grants that ended without a release. Every renewal reply reports the loss until the client acknowledges it by
+ * releasing the lock, which shows that it no longer relies on the grant.
  */
 import type { Claim, Session, State } from "./State.ts"
 
 const lossesMax = 1_000
 
-/** A grant ends. Once too many are unanswered, the session itself is lost, and nothing changes that. */
+/** Records a lost grant. With too many unacknowledged losses, the session itself is irrevocably lost. */
 export const lose = (state: State, { lock, notice, session, tells, token }: Claim): void => {
   if (!tells || notice === undefined || !state.sessions.has(session.id) || session.lost.length > lossesMax) return
   session.lost.push({ lock: lock.name, token, ...notice })
@@ -18,7 +18,7 @@ export const answer = (session: Session, lock: string, token: number): void => {
 }
 
 /**
- * Whether the client can learn of its losses only by the end of its session. Then its renewals are refused, and the
- * leader writes none of them into the log. So its other locks run out.
+ * Whether the client can learn of its losses only through session expiry. Its renewals are then rejected, and the
+ * leader does not log them, so its other locks expire.
  */
 export const isDisowned = ({ hears, lost }: Session): boolean => lost.length > (hears ? lossesMax : 0)

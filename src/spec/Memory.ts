@@ -1,9 +1,9 @@
 /**
- * Exactly once: what a session remembers of its requests, and which requests it refuses.
+ * Exactly-once execution: per-session request deduplication.
  *
- * The same `seq` gets the first outcome again. A request does nothing if its `seq` is at or below the highest
- * `seqDone`, or was used for another request. At most 4,096 outcomes are kept, and the last 128 releases without a
- * `seq`.
+ * A repeated `seq` gets its original outcome. A request has no effect if its `seq` is at or below the highest
+ * `seqDone`, or was used for another request. A session stores at most 4,096 outcomes, and recognizes its last 128
+ * releases even without a `seq`.
  */
 import type { Claim, Outcome, Remembered, Session } from "./State.ts"
 import type { Acquire, Release } from "./Vocabulary.ts"
@@ -11,7 +11,7 @@ import type { Acquire, Release } from "./Vocabulary.ts"
 const outcomesMax = 4_096
 const releasesMax = 128
 
-/** Whether its client needs no answer any more. Otherwise its `seqDone` counts. */
+/** Whether the client no longer needs a reply to this request. If it still does, applies the request's `seqDone`. */
 export const isStale = (
   { memory }: Session,
   { seq, seqDone = -1 }: Pick<Acquire, "seq" | "seqDone">
@@ -22,7 +22,7 @@ export const isStale = (
   return false
 }
 
-/** The first step of each request: what is known of its `seq`, or why it is refused. */
+/** The first step of each request: returns the stored state of its `seq`, or the reason for rejecting it. */
 export const recall = (
   session: Session,
   asked: Acquire | Release
@@ -36,7 +36,7 @@ export const recall = (
   return memory.requests.size < outcomesMax ? undefined : "TooManyOutcomes"
 }
 
-/** Two requests with the same `seq` are copies only if they ask for the same. */
+/** Two requests with the same `seq` are duplicates only if they request the same thing. */
 const meaning = (asked: Acquire | Release): string =>
   JSON.stringify([asked._tag, asked.lock, asked._tag === "Acquire" ? asked.owner : asked.token])
 
@@ -44,7 +44,7 @@ export const remember = ({ memory }: Session, what: Remembered): void => {
   if (what.asked.seq !== undefined) memory.requests.set(what.asked.seq, what)
 }
 
-/** Sets this outcome for each request that asked for the claim. */
+/** Stores this outcome for every request that created or joined the claim. */
 export const tellOutcome = (claim: Claim, outcome: Outcome): void => {
   for (const remembered of claim.session.memory.requests.values()) {
     if (remembered.claim === claim) remembered.outcome = outcome

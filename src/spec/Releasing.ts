@@ -1,7 +1,7 @@
 /**
- * Releases by clients, which are remembered, and hang-ups, which leave no trace.
+ * Releases, which are remembered, and withdrawals after a disconnect, which leave no trace.
  *
- * A release ends only the grant that it names, by session, token and, if given, owner.
+ * A release ends only the grant that matches its session, token and, if given, owner.
  */
 import { free, takeBack } from "./Ends.ts"
 import { answer } from "./Losses.ts"
@@ -37,7 +37,7 @@ const releaseIn = (state: State, session: Session, asked: Release): Reply => {
   return outcome === "Released" ? { _tag: outcome, ended: held !== undefined } : nothingFor(asked)
 }
 
-/** A release without a token asks for whatever its owner has. The leader adds the token if that is something. */
+/** A release without a token targets its owner's grant. The leader adds the token if there is such a grant. */
 const nothingFor = ({ token }: Release): Reply =>
   token === 0 ? { _tag: "Released", ended: false } : { _tag: "NotHolder" }
 

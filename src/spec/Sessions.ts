@@ -1,9 +1,8 @@
 /**
- * How a session begins, is renewed, and is ended by its client.
+ * Opening, renewing and ending sessions.
  *
- * A renewal starts the TTL of a living session anew, and never brings an ended session back. Only one that asks for
- * another TTL can shorten it. When its client has left, a session lasts for its TTL once more, and for the client it is
- * over.
+ * A renewal restarts the TTL of a live session, and never revives an ended one. Only a renewal with a different TTL can
+ * shorten a session. After its client has left, a session lasts for one more TTL, but the client can no longer use it.
  */
 import { noMoreSessions } from "./Accounts.ts"
 import { endSession, leaveQueues } from "./Ends.ts"
@@ -39,7 +38,7 @@ export const openSession = (
   return session
 }
 
-/** If the session exists already, the command is a copy and changes nothing. */
+/** If the session already exists, the command is a duplicate and changes nothing. */
 export const open = (state: State, asked: OpenSession): void => {
   const living = state.sessions.get(asked.session)
   const refusal = living === undefined ? noMoreSessions(state, asked.account) : undefined
@@ -78,25 +77,25 @@ const prolong = (state: State, session: Session, asked: OfSession): void => {
   session.deadline = state.time + session.ttlMs
 }
 
-/** Of two locks of a session none is held for less than was promised, and what is taken back lasts no longer. */
+/** The effective TTL. A session with several claims cannot shorten it, and a revoked session cannot extend it. */
 export const ttlFor = (session: Session, ttlMs: number): number => {
   if (ttlMs === Infinity && session.claims.length === 0) return session.ttlMs
   const isShorter = ttlMs < session.ttlMs
   return (isShorter ? session.claims.length < 2 : session.takenBack === undefined) ? ttlMs : session.ttlMs
 }
 
-/** Its client had all the time that it was given, and gets no more. */
+/** Whether the grace period of the session's revocation has fully elapsed. */
 export const isOver = ({ time }: State, { takenBack }: Session): boolean =>
   takenBack !== undefined && takenBack.until < time
 
-/** No living session has this id, or it is taken back, or it was made for another lock. */
+/** Rejects a request whose session is unknown, revoked, or bound to another lock. */
 export const refuse = (state: State, request: string, session: Session | undefined): void => {
   if (session === undefined || session.isLeft) return settlePlain(state, request, "SessionExpired")
   const lives = isOver(state, session) ? "taken-back" : "for-another-lock"
   settle(state, request, { _tag: "SessionExpired", lives })
 }
 
-/** If the session is gone already, the reply is the same: it has ended. */
+/** Idempotent: the reply is the same if the session has already ended. */
 export const end = (state: State, { request, session: id }: OfSession): void => {
   const session = state.sessions.get(id)
   if (session !== undefined) endSession(state, session, "closed")

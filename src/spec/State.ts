@@ -1,18 +1,18 @@
 /**
  * The state: sessions, locks, and the claims of sessions on locks.
  *
- * It is only data. What can be computed from it is not stored, so nothing can disagree. Sessions and locks are in the
- * order of their creation.
+ * It is plain data. Nothing derivable is stored, so it cannot become inconsistent. Sessions and locks are kept in
+ * creation order.
  */
 import type { Acquire, Deadlock, Limits, ModeConflict, Plain, Release, Reply, Settled, Wish } from "./Vocabulary.ts"
 
-/** The caller that takes a lock back, and the reason. */
+/** The caller that force-releases a lock, and its reason. */
 export interface Taker {
   readonly by: string
   readonly reason?: string
 }
 
-/** A grant that ended although its client has not released it. */
+/** A grant that ended without a release. */
 export interface Lost extends Taker {
   readonly lock: string
   readonly token: number
@@ -25,15 +25,15 @@ export interface Session {
   ttlMs: number
   readonly label: string
   account: string | undefined
-  /** The client understands notices that a lock is taken back. */
+  /** Whether the client supports revocation notices. */
   readonly hears: boolean
-  /** Set if the whole session is taken back: it is renewed until this time. */
+  /** Set if the whole session is revoked. Renewals are accepted up to `until`. */
   takenBack: (Taker & { readonly until: number }) | undefined
-  /** Its client has done its work, and the locks only stay taken. */
+  /** Whether the client has finished, so that its locks are kept only for their minimum hold. */
   isLeft: boolean
-  /** What its client has lost and not answered, the oldest first. */
+  /** Lost grants that the client has not acknowledged, oldest first. */
   lost: Array<Lost>
-  /** The acquire that made the session, if one did. Then the session is only for that lock. */
+  /** The acquire that created this session, if it is implicit. The session is then valid only for that lock. */
   readonly mint: Acquire | undefined
   deadline: number
   /** The waiting and held claims, the oldest first. */
@@ -41,15 +41,15 @@ export interface Session {
   readonly memory: Memory
 }
 
-/** What a session remembers of its requests, so that a copy gets the same answer and is not done again. */
+/** A session's deduplication state: a duplicate gets the original outcome and is not applied again. */
 export interface Memory {
-  /** The client needs no outcome up to this `seq` any more. */
+  /** The client no longer needs outcomes up to this `seq`. */
   seqDone: number
   readonly requests: Map<number, Remembered>
   readonly released: Array<{ readonly lock: string; readonly owner: string; readonly token: number }>
 }
 
-/** A request with a `seq`: the claim that it made or joined, and the outcome once there is one. */
+/** A request with a `seq`: the claim that it created or joined, and its outcome once known. */
 export interface Remembered {
   readonly asked: Acquire | Release
   readonly claim: Claim | undefined
@@ -58,42 +58,42 @@ export interface Remembered {
 
 export type Outcome = "Granted" | "LockHeld" | "WaitTimedOut" | "Released" | "NotHolder" | ModeConflict | Deadlock
 
-/** A lock that is in use. All other locks are free, and look the same. */
+/** A lock that is in use. All other locks are free and indistinguishable. */
 export interface Lock {
   readonly name: string
   permits: number
-  /** The limit was changed while the lock was in use: acquires with another limit get this one. */
+  /** Whether the limit was changed while in use. If so, acquires with another limit get the current one. */
   isResized: boolean
-  /** First the claims that have the lock, then those that wait, in the order of their arrival. */
+  /** Held and delayed claims first, then waiters in arrival order. */
   claims: Array<Claim>
   lastToken: number | undefined
 }
 
 /**
- * The claim of one (session, owner) on one lock. It waits, then holds the lock, and after an expiry blocks it for the
- * lock-delay. It never goes back.
+ * The claim of one (session, owner) pair on one lock. It waits, then holds the lock, and after expiry blocks it for the
+ * lock-delay. It never returns to an earlier phase.
  */
 export interface Claim {
   readonly born: number
-  /** The acquire that made the claim: its first attempt. */
+  /** The first attempt, which created the claim. */
   readonly asked: Acquire
   readonly lock: Lock
   readonly session: Session
   phase: "waiting" | "held" | "delayed" | "over"
   /** Waiting: the one attempt that waits. Held: all attempts that were answered with the grant, the latest last. */
   attempts: Array<string>
-  /** Too many attempts were answered with the grant to remember them all, so no hang-up can end it. */
+  /** Too many attempts were answered with the grant to track them all, so no disconnect can end it. */
   isPinned: boolean
   since: number
   /** The end of the wait, of the hold, or of the lock-delay. */
   deadline: number
   token: number
   value: string | undefined
-  /** Set if the grant is taken back: then it ends at the deadline for this reason. */
+  /** Set if the grant is being force-released. It then ends at the deadline, for this reason. */
   notice: Taker | undefined
-  /** Whether its client is told until it answers, also when the grant is over. */
+  /** Whether the notice is repeated until the client acknowledges it, even after the grant has ended. */
   tells: boolean
-  /** The locks that its caller keeps while it waits, as the latest attempt named them. */
+  /** The locks that the caller keeps while waiting, as declared by the latest attempt. */
   keeps: NonNullable<Wish["holding"]>
   /** The key with which an etcd client created it, and its create revision in the queue. */
   key?: string
@@ -101,7 +101,7 @@ export interface Claim {
 }
 
 export interface State {
-  /** The stamp of the latest entry. */
+  /** The timestamp of the latest entry. */
   time: number
   /** A single counter for all locks. */
   lastToken: number
@@ -135,10 +135,10 @@ export const claimOf = (session: Session, lock: string, owner: string): Claim | 
 
 export const latestAttempt = ({ attempts }: Claim): string => attempts.at(-1)!
 
-/** Whether its latest attempt made the session, so that the client does not know the session's id yet. */
+/** Whether the latest attempt created the session, in which case the client does not know the session ID yet. */
 export const isMinting = (claim: Claim): boolean => claim.session.mint?.request === latestAttempt(claim)
 
 export const takeOf = ({ asked: { wish: { take = 1 } } }: Pick<Claim, "asked">): number => take
 
-/** `shared` has no limit of its own: it counts as a limit of 1, like a lock with a single writer. */
+/** `shared` mode has no permit limit. It counts as a limit of 1, like a lock with a single writer. */
 export const limitOf = ({ mode, permits }: Wish): number => mode === "shared" ? 1 : permits

@@ -1,10 +1,10 @@
 /**
- * Taking a lock back from its holder.
+ * Force-releasing a lock.
  *
- * No other client gets a lock that its holder may still rely on, except with `withinMs` 0. If the client understands
- * notices, it loses only this lock. If not, its whole session is taken back, by no longer renewing it. Whatever the
- * time was, each renewal after the end says so, until the client releases the lock. A lock whose client has left ends
- * at once, because nobody relies on it.
+ * Unless `withinMs` is 0, no other client gets a lock that its holder may still rely on. A client that supports
+ * revocation notices loses only this lock. Otherwise its whole session is revoked by rejecting renewals. Regardless of
+ * the grace period, every renewal after the end reports the loss until the client releases the lock. A lock in its
+ * minimum hold ends immediately, because no client relies on it.
  */
 import { endSession, expire } from "./Ends.ts"
 import { wake } from "./Grants.ts"
@@ -45,7 +45,7 @@ const isTold = ({ session, token }: Claim, { hearing }: Taking): boolean => hear
 const holdersOf = (state: State, name: string): ReadonlyArray<Claim> =>
   state.locks.get(name)?.claims.filter(({ phase }) => phase === "held") ?? []
 
-/** Nobody takes back a session with another lock that he may not take back. */
+/** A caller cannot revoke a session that holds another lock which the caller may not force-release. */
 const mayTake = (holder: Claim, asked: Taking): boolean => {
   const { mayEnd = ["*"], wholeSession, withinMs } = asked
   if (wholeSession !== true && (withinMs === 0 || isTold(holder, asked))) return true
@@ -55,8 +55,8 @@ const mayTake = (holder: Claim, asked: Taking): boolean => {
 }
 
 /**
- * An acquire takes back as many grants as block it, the oldest first, unless it would not wait for them. Returns false
- * if it may not.
+ * Force-releases as many grants as block the acquire, oldest first, unless the acquire would not wait for them to end.
+ * Returns false if the caller lacks permission.
  */
 export const takeBackFor = (state: State, claim: Claim): boolean => {
   const { asked: { hearing, mayEnd, tells = false, waitMs, wish: { mode, takeBackMs: withinMs } }, lock, session } =
@@ -105,11 +105,11 @@ const takeSession = (state: State, { lock, session }: Claim, taker: Taker, withi
     return { endsInMs: 0, alsoEnds }
   }
   const isEndless = session.ttlMs === Infinity
-  // It was never renewed, and ends as if it were renewed for the last time now.
+  // A session without expiry ends as if it had just been renewed for the last time.
   if (isEndless) Object.assign(session, { ttlMs: withinMs, deadline: state.time + withinMs })
   const until = isEndless ? state.time : state.time + withinMs
   if (session.takenBack === undefined || until < session.takenBack.until) session.takenBack = { ...taker, until }
-  // The session may be renewed for a last time at the very end.
+  // The last renewal may come at the very end of the grace period.
   const end = Math.max(session.deadline, session.takenBack.until + session.ttlMs)
   return { endsInMs: end - state.time, alsoEnds }
 }
@@ -119,7 +119,7 @@ const otherLocksOf = ({ claims }: Session, name: string): ReadonlyArray<string> 
   return [...names].filter((other) => other !== name)
 }
 
-/** The notices that a client gets with its renewal. */
+/** The notices to include in a renewal reply. */
 export const noticesTo = ({ time }: State, { claims, lost, takenBack }: Session): ReadonlyArray<Notice> => [
   ...claims.filter(({ notice, phase }) => phase === "held" && (takenBack ?? notice) !== undefined)
     .map(({ deadline, lock, notice, token }) => {

@@ -1,8 +1,8 @@
 /**
- * The vocabulary of the specification: the requests to a lock service, and its replies.
+ * The commands and replies of the specification.
  *
- * They are the commands and replies of the service itself, written down a second time. So the specification imports
- * nothing, and one mistake cannot be in both. Times are lengths in milliseconds.
+ * They deliberately duplicate the product's types, so that the specification imports nothing and cannot inherit a
+ * mistake. Times are durations in milliseconds.
  */
 
 export type Mode = "exclusive" | "shared"
@@ -13,9 +13,9 @@ export interface OpenSession {
   readonly session: string
   readonly ttlMs: number
   readonly label: string
-  /** The client understands notices that a lock is taken back. */
+  /** Whether the client supports revocation notices. */
   readonly notices?: boolean
-  /** Who its client has proven to be. */
+  /** The client's authenticated account. */
   readonly account?: string
 }
 
@@ -24,18 +24,18 @@ export interface OfSession {
   readonly _tag: "RenewSession" | "EndSession"
   readonly request: string
   readonly session: string
-  /** Whose a renewed session is from now on, if it was nobody's. */
+  /** Assigns the renewed session to this account, if it has none. */
   readonly account?: string
-  /** The TTL that a renewed session has from now on, unless other locks or callers were promised another. */
+  /** The new TTL, unless it would break a guarantee given for other locks or to a revoking caller. */
   readonly ttlMs?: number
-  /** The client has done its work. The locks stay taken until the TTL has run, and nobody relies on them any more. */
+  /** Starts a minimum hold: the client has finished, and the locks stay taken until the TTL elapses. */
   readonly leaves?: boolean
-  /** Of a renewal with `ttlMs` or `leaves`: a late copy only renews. */
+  /** For a renewal with `ttlMs` or `leaves`: identifies a delayed duplicate, which only restarts the TTL. */
   readonly seq?: number
   readonly seqDone?: number
 }
 
-/** What an acquire asks for, besides who asks and for how long it waits. */
+/** The parameters of an acquire, apart from the caller's identity and the wait time. */
 export interface Wish {
   readonly mode: Mode
   readonly permits: number
@@ -49,8 +49,8 @@ export interface Wish {
 }
 
 /**
- * `request` identifies this attempt for ever. With `mint` the acquire makes a session for this lock alone. A TTL of
- * Infinity means that the grant has no end.
+ * `request` uniquely identifies this attempt. With `mint`, the acquire creates an implicit session for this lock only.
+ * A TTL of Infinity means that the grant never expires.
  */
 export interface Acquire {
   readonly _tag: "Acquire"
@@ -63,11 +63,11 @@ export interface Acquire {
   readonly seq?: number
   readonly seqDone?: number
   readonly mint?: { readonly ttlMs: number; readonly label: string; readonly account?: string }
-  /** The tokens of the holders whose clients understand notices, if the leader has added them. */
+  /** The tokens of the holders whose clients support notices, if the leader has added them. */
   readonly hearing?: ReadonlyArray<number>
-  /** The names, or beginnings of names with a `*`, of what else may end if it takes the lock back. */
+  /** The other locks that a force-release may end, as names or as prefixes ending in `*`. */
   readonly mayEnd?: ReadonlyArray<string>
-  /** A holder that loses its lock by this is told until it has answered. */
+  /** A holder that loses its lock to this command is notified until it acknowledges the loss. */
   readonly tells?: boolean
 }
 
@@ -82,7 +82,7 @@ export interface Release {
   readonly seqDone?: number
 }
 
-/** Gives a grant another value. */
+/** Changes the value of a grant. */
 export interface SetValue {
   readonly _tag: "SetValue"
   readonly request: string
@@ -92,7 +92,7 @@ export interface SetValue {
   readonly value: string
 }
 
-/** Withdraws an attempt whose client has hung up. */
+/** Withdraws an attempt whose client disconnected. */
 export interface Abandon {
   readonly _tag: "Abandon"
   readonly request: string
@@ -102,7 +102,7 @@ export interface Abandon {
   readonly attempt: string
 }
 
-/** Takes a lock back from a holder, who has `withinMs` to release it. */
+/** Force-releases a lock. The holder has `withinMs` to release it. */
 export interface Free {
   readonly _tag: "Free"
   readonly request: string
@@ -112,12 +112,12 @@ export interface Free {
   readonly by: string
   readonly reason?: string
   readonly wholeSession?: boolean
-  /** Only answers what the command would do. */
+  /** Reports what the command would do, without doing it. */
   readonly dryRun?: boolean
-  /** The tokens of the holders whose clients understand notices, if the leader has added them. */
+  /** The tokens of the holders whose clients support notices, if the leader has added them. */
   readonly hearing?: ReadonlyArray<number>
   readonly mayEnd?: ReadonlyArray<string>
-  /** A holder that loses its lock by this is told until it has answered. */
+  /** A holder that loses its lock to this command is notified until it acknowledges the loss. */
   readonly tells?: boolean
 }
 
@@ -181,22 +181,22 @@ type KeyOutcome =
   }
   | { readonly _tag: "Rejected"; readonly reason: string; readonly detail: string }
 
-/** Only moves time. */
+/** Only advances time. */
 export interface Tick {
   readonly _tag: "Tick"
 }
 
 export type Command = OpenSession | OfSession | Acquire | Release | SetValue | Abandon | Free | Transact | KeyTxn | Tick
 
-/** An account whose keys an entry has ended. */
+/** An account whose keys an entry has revoked. */
 export interface Revoked {
   readonly account: string
   readonly by: string
-  /** Its sessions end at once, and not with their TTL. */
+  /** Ends its sessions immediately, rather than when their TTL elapses. */
   readonly isNow: boolean
 }
 
-/** How much the sessions of an account may have together. What is absent has no limit. */
+/** Limits on all sessions of an account combined. An absent field means unlimited. */
 export interface Limits {
   readonly sessions?: number
   /** Grants and waiters together. */
@@ -215,9 +215,9 @@ export interface Holder {
   readonly expires?: "never"
   readonly holdEndsInMs?: number
   readonly value?: string
-  /** How many permits it has, if more than one. */
+  /** The number of permits held, if more than one. */
   readonly take?: number
-  /** Its client has left. */
+  /** The client has left, and the lock is in its minimum hold. */
   readonly kept?: true
 }
 
@@ -246,8 +246,8 @@ export interface ModeConflict {
 }
 
 /**
- * One step of a deadlock: this client holds the lock, or waits for it if `token` is null, and it waits for the next
- * one.
+ * One step of a wait-for cycle. This client holds the lock (or waits for it, if `token` is null) and is blocked by the
+ * next step.
  */
 export interface InCircle {
   readonly name: string
@@ -260,7 +260,7 @@ export interface Deadlock {
   readonly circle: ReadonlyArray<InCircle>
 }
 
-/** A grant that is taken back, as its client learns of it. */
+/** A revocation notice for one grant, as sent to its client. */
 export interface Notice {
   readonly lock: string
   readonly token: number
@@ -277,7 +277,7 @@ export interface SessionRenewed {
   readonly notices?: ReadonlyArray<Notice>
 }
 
-/** The account has as much as it may have. */
+/** The account has reached a limit. */
 export interface LimitReached {
   readonly _tag: "LimitReached"
   readonly account: string
@@ -285,7 +285,7 @@ export interface LimitReached {
   readonly max: number
 }
 
-/** `ended` says whether this request has ended the grant, or an earlier one had. The answer to a copy lacks it. */
+/** `ended` is true if this request ended the grant, and false if an earlier one did. Absent for a duplicate. */
 export interface Released {
   readonly _tag: "Released"
   readonly ended?: boolean
@@ -323,7 +323,7 @@ export type Reply =
   | { readonly _tag: "SessionExpired"; readonly lives: "for-another-lock" | "taken-back" }
   | Plain
 
-/** The reply to a request, for the present command or for one that has waited. */
+/** The reply to the current command, or to an earlier one that was waiting. */
 export interface Settled {
   readonly request: string
   readonly reply: Reply
