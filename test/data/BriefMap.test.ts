@@ -1,4 +1,6 @@
-/** A map for entries that come and go: against a `Map`, in what it answers and in what it leaves in the heap. */
+/**
+ * Compares `BriefMap` with `Map`, in behavior and in retained heap.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
@@ -12,9 +14,9 @@ interface Table {
   delete(key: number): boolean
 }
 
-/** What is left in the heap after many short-lived entries, before a full collection, in bytes. */
+/** The bytes retained after many short-lived entries, before a full collection. */
 const leftBy = (table: Table): number => {
-  // Now the map's first table counts as old.
+  // Promotes the map's first table to the old generation.
   collect()
   const before = getHeapStatistics().used_heap_size
   for (let round = 0; round < 20; round++) {
@@ -28,8 +30,8 @@ const leftBy = (table: Table): number => {
   return getHeapStatistics().used_heap_size - before
 }
 
-describe("a map of brief entries", () => {
-  it("does what a Map does, in the same order, over many copies", () => {
+describe("BriefMap", () => {
+  it("matches the contents and order of a Map across many internal copies", () => {
     const [brief, plain] = [new BriefMap<number, number>(), new Map<number, number>()]
     for (let n = 0; n < 5_000; n++) {
       const key = (n * 7_919) % 257
@@ -46,7 +48,7 @@ describe("a map of brief entries", () => {
     assert.deepStrictEqual([...brief], [])
   })
 
-  it("leaves nothing behind that only a full collection would find, as a Map does", () => {
+  it("retains far less garbage than a Map between full collections", () => {
     const [brief, plain] = [leftBy(new BriefMap()), leftBy(new Map())]
     assert.isAbove(plain, 1_000_000)
     assert.isBelow(brief, plain / 5)

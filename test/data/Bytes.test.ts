@@ -1,4 +1,6 @@
-/** Numbers and texts as bytes: each comes back as it was, and what no writer writes is refused. */
+/**
+ * Numbers and strings round-trip through `ByteWriter` and `ByteReader`, and invalid input is rejected.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import zlib from "node:zlib"
@@ -20,14 +22,14 @@ const lengthOf = (value: number): number => {
   return writer.length
 }
 
-describe("A number as bytes", () => {
-  it("is as short as it can be", () => {
+describe("An encoded number", () => {
+  it("uses the fewest bytes for its value", () => {
     const lengths = [[0, 1], [239, 1], [240, 2], [255, 2], [256, 3], [65_535, 3], [65_536, 4], [2 ** 24, 5]] as const
     const longer = [[2 ** 32 - 1, 5], [2 ** 32, 6], [2 ** 40, 7], [2 ** 48, 8], [2 ** 53 - 1, 8], [-1, 9]] as const
     for (const [value, length] of [...lengths, ...longer]) assert.strictEqual(lengthOf(value), length, `${value}`)
   })
 
-  it("comes back from each border", () => {
+  it("round-trips at every length boundary", () => {
     for (const power of [1, 7, 8, 16, 24, 32, 40, 48, 52]) {
       for (const value of [2 ** power - 1, 2 ** power, 2 ** power + 1]) {
         assert.deepStrictEqual([numberBack(value), numberBack(-value)], [value, -value])
@@ -38,17 +40,21 @@ describe("A number as bytes", () => {
     }
   })
 
-  it.prop("comes back", { value: Schema.Finite }, ({ value }) => assert.strictEqual(numberBack(value), value))
+  it.prop(
+    "round-trips for any finite value",
+    { value: Schema.Finite },
+    ({ value }) => assert.strictEqual(numberBack(value), value)
+  )
 
-  it("is no count when it is negative, broken or beyond what is exact", () => {
+  it("is rejected as a count if it is negative, fractional or unsafe", () => {
     for (const value of [-1, 0.5, NaN, 2 ** 53]) {
       assert.throws(() => written((to) => to.number(value)).count(), MalformedSnapshot)
     }
   })
 })
 
-describe("A text as bytes", () => {
-  it("comes back, with any units and any length", () => {
+describe("An encoded string", () => {
+  it("round-trips with any code units and any length", () => {
     const texts = ["", "a", "\u00ff", "\u0100", "v\u00fc", "\u{1f600}", "\ud800 alone", "\0", "\uffff"]
     for (const text of texts) {
       for (const count of [1, 1_023, 1_024, 1_025, 5_000]) {
@@ -57,9 +63,9 @@ describe("A text as bytes", () => {
     }
   })
 
-  it.prop("comes back", { text: Schema.String }, ({ text }) => assert.strictEqual(textBack(text), text))
+  it.prop("round-trips for any value", { text: Schema.String }, ({ text }) => assert.strictEqual(textBack(text), text))
 
-  it("does not begin before it is all there", () => {
+  it("is rejected if it is truncated", () => {
     for (const text of ["abc", "\u0100bc"]) {
       const writer = new ByteWriter()
       writer.text(text)
@@ -69,13 +75,13 @@ describe("A text as bytes", () => {
   })
 })
 
-describe("A checksum", () => {
+describe("crc32", () => {
   const bytes = new TextEncoder().encode("123456789")
 
-  // The check value that every catalogue of CRCs lists for CRC-32/ISO-HDLC.
-  it("is CRC-32", () => assert.strictEqual(crc32(bytes), 0xcbf4_3926))
+  // The standard check value for CRC-32/ISO-HDLC.
+  it("returns the standard check value", () => assert.strictEqual(crc32(bytes), 0xcbf4_3926))
 
-  it("is what others take for it, of every length and wherever the bytes lie", () => {
+  it("matches a reference implementation for every length and offset", () => {
     const all = Uint8Array.from({ length: 100 }, (_, at) => (at * 167 + 255) & 0xff)
     for (let from = 0; from < 9; from++) {
       for (let to = from; to <= all.length; to++) {
@@ -85,7 +91,7 @@ describe("A checksum", () => {
     }
   })
 
-  it("goes on where that of the bytes before has ended", () => {
+  it("gives the same result when computed incrementally", () => {
     for (let at = 0; at <= bytes.length; at++) {
       assert.strictEqual(crc32(bytes.subarray(at), crc32(bytes.subarray(0, at))), 0xcbf4_3926)
     }

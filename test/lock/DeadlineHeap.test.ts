@@ -1,4 +1,6 @@
-/** The heap against a list that is sorted anew each time, and that it keeps nothing it need not. */
+/**
+ * Compares the heap with a sorted list, and checks that it retains no stale entries.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { absent, DeadlineHeap, type Due } from "../../src/lock/DeadlineHeap.ts"
@@ -21,8 +23,8 @@ const Deadline = Schema.Literals([1, 2, 3, 5, 8, 13, 21, 1_000])
 const Item = Schema.Literals([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])
 const Act = Schema.Struct({ item: Item, does: Schema.Literals(["schedule", "schedule again", "cancel"]), to: Deadline })
 
-describe("A heap of deadlines", () => {
-  it.prop("gives the earliest, equal ones in order of creation, after any moves and cancellations", {
+describe("DeadlineHeap", () => {
+  it.prop("yields the earliest deadline, with ties in creation order, after any updates and cancellations", {
     acts: Schema.Array(Act)
   }, ({ acts }) => {
     const heap = new DeadlineHeap<Due>()
@@ -38,14 +40,14 @@ describe("A heap of deadlines", () => {
     assert.isTrue(all.every((one) => one.slot === absent && one.deadline === Infinity))
   }, { arbitrary: { runs: 500, size: 80 } })
 
-  it("does not grow by moving what is in it: a renewal leaves nothing behind", () => {
+  it("does not grow when items are rescheduled", () => {
     const heap = new DeadlineHeap<Due>()
     const all = items(100)
     for (let turn = 1; turn <= 100; turn++) for (const item of all) heap.schedule(item, turn * 100 - item.order)
     assert.strictEqual(drain(heap).length, 100)
   })
 
-  it("cancels what is not in it without harm", () => {
+  it("ignores the cancellation of an item that it does not contain", () => {
     const heap = new DeadlineHeap<Due>()
     const [inside, outside] = items(2) as [Due, Due]
     heap.schedule(inside, 5)

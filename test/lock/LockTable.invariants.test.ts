@@ -1,4 +1,6 @@
-/** What holds in every history, whoever judges: told from commands, replies and views alone. */
+/**
+ * Invariants of every history, checked from commands, replies and views alone, without the specification.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import type { Settled } from "../../src/lock/LockReply.ts"
@@ -13,7 +15,7 @@ interface Step {
   readonly settled: ReadonlyArray<Settled>
 }
 
-/** Plays a history and shows each step of it: time passes alone, then each command comes alone. */
+/** Applies a history and reports each step: first the passage of time, then each command separately. */
 const play = (history: ReadonlyArray<Entry>, look: (step: Step) => void): LockTable => {
   const table = makeLockTable()
   const player = new Player()
@@ -34,12 +36,12 @@ const play = (history: ReadonlyArray<Entry>, look: (step: Step) => void): LockTa
 const histories = { history: History }
 const options = { arbitrary: { runs: 60, size: 60 }, timeout: 120_000 }
 
-describe("In every history", () => {
+describe("For any history", () => {
   it.prop(
-    "at most one exclusive holder, or only shared holders, or at most `permits`, per lock",
+    "each lock has one exclusive holder, only shared holders, or at most `permits` holders",
     histories,
     ({ history }) => {
-      // Above a smaller limit holders keep what they have.
+      // Holders keep their permits when the limit is lowered.
       const resized = new Set<string>()
       play(history, ({ commands, table, time }) => {
         for (const command of commands) {
@@ -55,7 +57,7 @@ describe("In every history", () => {
     options
   )
 
-  it.prop("tokens rise by one for every grant, and no two grants share one", histories, ({ history }) => {
+  it.prop("each grant's token is one higher than the previous one", histories, ({ history }) => {
     let last = 0
     play(history, ({ settled }) => {
       for (const { reply } of settled) {
@@ -64,7 +66,7 @@ describe("In every history", () => {
     })
   }, options)
 
-  it.prop("holders are listed in order of their tokens, the last of which is the lock's", histories, ({ history }) => {
+  it.prop("holders are listed in token order, up to the lock's lastToken", histories, ({ history }) => {
     play(history, ({ table, time }) => {
       for (const { holders, lastToken } of lockNames.map((name) => table.lock(name, time))) {
         const tokens = holders.map((holder) => holder.token)
@@ -75,7 +77,7 @@ describe("In every history", () => {
   }, options)
 
   it.prop(
-    "among waiters of one lock, grants follow the order in which the log accepted them",
+    "the waiters of a lock are granted in log order",
     histories,
     ({ history }) => {
       const queues = lockNames.map((): Array<string> => [])
@@ -93,8 +95,8 @@ describe("In every history", () => {
     options
   )
 
-  it.prop("time alone ends nothing early, and nothing late", histories, ({ history }) => {
-    // At its deadline up to a millisecond may be left to run: see `overAt`.
+  it.prop("grants expire neither early nor late", histories, ({ history }) => {
+    // At the deadline, up to one millisecond may remain: see `overAt`.
     let alive = new Map<number, number>()
     play(history, ({ commands, table, time }) => {
       const present = holdersOf(table, time)
@@ -113,7 +115,7 @@ describe("In every history", () => {
     })
   }, options)
 
-  it.prop("what has ended takes no memory any more", histories, ({ history }) => {
+  it.prop("the memory estimate is zero after everything has ended", histories, ({ history }) => {
     let end = 0
     const table = play(history, ({ table, time }) => {
       assert.isAtLeast(table.bytes(), 0)
@@ -138,7 +140,7 @@ describe("In every history", () => {
     })
   }, options)
 
-  it.prop("the same entries give the same replies and the same state", histories, ({ history }) => {
+  it.prop("the same entries produce the same replies and the same state", histories, ({ history }) => {
     const replica = makeLockTable()
     play(history, ({ commands, settled, table, time }) => {
       assert.deepStrictEqual(replica.apply(time, commands), settled)
@@ -146,7 +148,7 @@ describe("In every history", () => {
     })
   }, options)
 
-  it.prop("a read changes nothing", histories, ({ history }) => {
+  it.prop("reads do not change the state", histories, ({ history }) => {
     play(history, ({ table, time }) => {
       const before = table.digest()
       table.locks({ limit: 9 }, time + 99_999)
@@ -156,7 +158,7 @@ describe("In every history", () => {
     })
   }, options)
 
-  it.prop("when all sessions have ended, nothing is left but the clock and the counters", histories, ({ history }) => {
+  it.prop("only the clock and the counters remain after all sessions have ended", histories, ({ history }) => {
     const table = play(history, () => {})
     endOutlasting(table)
     table.apply(table.time + 10_000, [])
@@ -174,7 +176,7 @@ const holdersOf = (table: LockTable, now: number): Map<number, number> =>
     )
   )
 
-/** Takes what is settled out of the queues, grants from their heads only. Returns the place of a superseded attempt. */
+/** Dequeues settled requests, checking that grants come from the head. Returns a superseded attempt's position. */
 const leaveInOrder = (
   queues: ReadonlyArray<Array<string>>,
   settled: ReadonlyArray<Settled>,
@@ -182,7 +184,7 @@ const leaveInOrder = (
 ): number | undefined => {
   let superseded: number | undefined
   for (const { reply, request } of settled) {
-    // A waiter that a copy of itself, with another seq, asks to be told of that one waits on.
+    // A waiter stays queued when a duplicate with another seq is answered with that seq's outcome.
     const isOld = reply._tag === "RequestStale" || (reply._tag === "Granted" && reply.token <= latest)
     const queue = isOld ? undefined : queues.find((one) => one.includes(request))
     if (queue === undefined) continue

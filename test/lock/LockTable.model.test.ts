@@ -1,5 +1,5 @@
 /**
- * The lock table against the specification: the same histories, the same replies, the same views, after every entry.
+ * Compares the lock table with the specification: for the same history, replies and views match after every entry.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Effect, Schema } from "effect"
@@ -15,7 +15,7 @@ import { nothing, plants } from "./support/plants.ts"
 
 const readerDelay = 3
 
-/** A new table, or one that a backup was restored into, in which nothing is granted for a while. */
+/** A new table, or one restored from a backup, which withholds grants for a while. */
 const starts = {
   new: () => [makeLockTable(), new LockSpec()] as const,
   restored: () => {
@@ -28,7 +28,7 @@ const starts = {
 
 const Start = Arbitrary.schema(Schema.Literals(["new", "restored"]))
 
-/** The same with accounts, of which one has limits and loses its keys now and then. */
+/** The same comparison with accounts, one of which has limits and is occasionally revoked. */
 const compareAccounts = (
   history: ReadonlyArray<Entry>,
   revocations: ReadonlyArray<number | string>,
@@ -71,20 +71,20 @@ const compare = (history: ReadonlyArray<Entry>, start: keyof typeof starts, plan
 
 describe("Over random histories the table and the specification", () => {
   it.prop(
-    "answer alike and show alike after every entry",
+    "return the same replies and views after every entry",
     { history: History, start: Start },
     ({ history, start }) => compare(history, start),
     { arbitrary: { runs: 500, size: 60 }, timeout: 120_000 }
   )
 
   it.prop(
-    "do so too if sessions belong to accounts, which lose their keys and have limits",
+    "also agree when sessions belong to accounts with limits and revocations",
     { history: History, revocations: Revocations },
     ({ history, revocations }) => void compareAccounts(history, revocations),
     { arbitrary: { runs: 300, size: 60 }, timeout: 120_000 }
   )
 
-  it.effect("differ if an account that is revoked goes on, or one that is not loses what it holds", () =>
+  it.effect("differ if an account revocation is applied incorrectly", () =>
     Effect.gen(function*() {
       const histories = yield* Arbitrary.sampleEffect(History, { count: 100, size: 60, seed: 3 })
       const revocations = yield* Arbitrary.sampleEffect(Revocations, { count: 100, size: 60, seed: 3 })
@@ -95,7 +95,7 @@ describe("Over random histories the table and the specification", () => {
       assert.throws(() => compareAll((all) => all.map((one) => ({ ...one, isNow: true }))), /^expected/)
     }))
 
-  it.effect("see every kind of reply in them, so that the comparison is not hollow", () =>
+  it.effect("are compared on every reachable kind of reply", () =>
     Effect.gen(function*() {
       const histories = yield* Arbitrary.sampleEffect(History, { count: 300, size: 60, seed: 1 })
       const seen = new Map<string, number>()
@@ -105,7 +105,7 @@ describe("Over random histories the table and the specification", () => {
     }))
 
   it.effect.each(Object.entries(plants))(
-    "differ only if something is planted: %s",
+    "differ only if a bug is injected: %s",
     ([, plant]) =>
       Effect.gen(function*() {
         const histories = yield* Arbitrary.sampleEffect(History, { count: 100, size: 60, seed: 2 })
@@ -116,7 +116,7 @@ describe("Over random histories the table and the specification", () => {
   )
 })
 
-// These histories have no accounts, so no limits and rights either. Transactions have histories of their own.
+// These histories have no accounts, and hence no limits or permissions. Transactions have their own histories.
 const unreachable = new Set([
   "EndsOthers",
   "LimitReached",
@@ -139,7 +139,7 @@ const repliesTo = (history: ReadonlyArray<Entry>) => {
   })
 }
 
-/** Of the many comparisons here hardly one fails, and only that one has to be told well, which takes long. */
+/** Runs the slow assertion, which produces a readable diff, only if the fast comparison fails. */
 const assertSame = (one: unknown, other: unknown): void => {
   if (!isDeepStrictEqual(one, other)) assert.deepStrictEqual(one, other)
 }

@@ -1,4 +1,6 @@
-/** The tree against a sorted array, over runs long enough to split and to empty its nodes, and what it costs. */
+/**
+ * Compares the tree with a sorted array over runs long enough to split and empty nodes, and counts comparisons.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { OrderedIndex } from "../../src/lock/OrderedIndex.ts"
@@ -13,7 +15,7 @@ const keysFrom = (index: OrderedIndex<number, Item>, from: number) => [...index.
 /** Large enough for three levels of nodes, which split at 64. */
 const count = 20_000
 
-/** A walk through all numbers below `count` in an order that is neither rising nor falling. */
+/** A permutation of the numbers below `count` that is neither ascending nor descending. */
 const scattered = Array.from({ length: count }, (_, i) => (i * 7_919) % count)
 
 const Act = Schema.Struct({
@@ -21,8 +23,8 @@ const Act = Schema.Struct({
   at: Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 999 }))
 })
 
-describe("An ordered index", () => {
-  it.prop("holds what a sorted array would, from any key on", { acts: Schema.Array(Act) }, ({ acts }) => {
+describe("OrderedIndex", () => {
+  it.prop("matches a sorted array when iterated from any key", { acts: Schema.Array(Act) }, ({ acts }) => {
     const index = make()
     const naive = new Set<number>()
     for (const { at, does } of [...acts, { at: 0, does: "look" }]) {
@@ -34,7 +36,7 @@ describe("An ordered index", () => {
         else naive.add(key)
       }
       assert.strictEqual(index.has(at), naive.has(at))
-      // A look puts new items into the tree, so most acts have none after them.
+      // A read flushes buffered items into the tree, so most actions are not followed by one.
       if (does !== "look") continue
       const sorted = [...naive].toSorted((one, other) => one - other)
       assert.strictEqual(index.first?.key, sorted[0])
@@ -47,7 +49,7 @@ describe("An ordered index", () => {
     ["rising", scattered.toSorted((one, other) => one - other)],
     ["falling", scattered.toSorted((one, other) => other - one)],
     ["scattered", scattered]
-  ])("takes %s keys and gives them back in order, then none when all are removed", (_, keys) => {
+  ])("returns %s keys in order, and is empty after all are removed", (_, keys) => {
     const index = make()
     for (const key of keys) index.add({ key })
     assert.deepStrictEqual(keysFrom(index, 0), Array.from({ length: count }, (_, key) => key))
@@ -58,11 +60,11 @@ describe("An ordered index", () => {
     assert.deepStrictEqual(keysFrom(index, 0), [7])
   })
 
-  it("needs few comparisons, with any content", () => {
+  it("needs a logarithmic number of comparisons per operation", () => {
     let compared = 0
     const index = new OrderedIndex<number, Item>((item) => item.key, (left, right) => (compared++, left - right))
     for (const key of scattered) index.add({ key })
-    // Only a read puts the last ones into their places.
+    // Only a read flushes the last buffered items.
     assert.deepStrictEqual(index.first, { key: 0 })
     compared = 0
     for (const key of [0, 9_999, count - 1]) {
@@ -80,7 +82,7 @@ describe("An ordered index", () => {
       let compared = 0
       const index = new OrderedIndex<number, Item>((item) => item.key, (left, right) => (compared++, left - right))
       for (let at = 0; at < count; at++) index.add({ key: (at % runs) * count + at })
-      // Below the end of its level a run searches there: up to six comparisons more.
+      // A run that is not at the end of its level needs a binary search there: up to six more comparisons.
       assert.isAtMost(compared / count, runs === 1 ? 3 : 3 + 2 * 6)
       assert.lengthOf(keysFrom(index, 0), count)
     }

@@ -1,6 +1,6 @@
 /**
- * How much memory the state says that it takes, beside what V8 says. The estimate decides when a cluster is full, so
- * it has to be right for many small records as well as for long ones, also after a restart.
+ * Compares the state's memory estimate with V8's heap. The estimate decides when a cluster is full, so it must be
+ * accurate for both small and large records, including after a restart.
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
@@ -11,7 +11,7 @@ import { acquire, mint, open, queue, release } from "./support/commands.ts"
 import { heapBytes } from "./support/heap.ts"
 import { piecesOf, restored } from "./support/snapshots.ts"
 
-/** As a follower gets them: each text is a new one. */
+/** Round-trips the commands through the codec, so that each string is newly allocated, as on a follower. */
 const apply = (table: LockTable, commands: ReadonlyArray<LockCommand>): void => {
   const { commands: read, note } = Codec.batch.decode(
     Codec.batch.encode({ commands, note: { wallMillis: 1, historyMax: 0 } })
@@ -25,23 +25,23 @@ const hour = 3_600_000
 const held = (at: number, options: Said & { readonly lock?: string; readonly owner?: string } = {}) =>
   acquire(`node1/3f9a02bc11ef/${at}`, `s${at % 50}`, { lock: `jobs/${at}`, ...options })
 
-/** What each number adds, and how many of them there are. */
+/** For each workload: the number of iterations, and the commands of each iteration. */
 const shapes: Readonly<Record<string, readonly [number, (at: number) => ReadonlyArray<LockCommand>]>> = {
   "tiny locks of a few sessions": [10_000, (at) => [held(at)]],
   "a session for each lock": [
     5_000,
     (at) => [open(long(64, at), hour), acquire(`r${at}`, long(64, at), { lock: `jobs/${at}` })]
   ],
-  "a session that its acquire has made": [
+  "implicit sessions": [
     5_000,
     (at) => [mint(`r${at}`, long(64, at), { lock: `jobs/${at}`, mint: { ttlMs: hour, label: "worker" } })]
   ],
   "sessions without locks": [10_000, (at) => [open(long(64, at), hour)]],
   "long names and owners": [5_000, (at) => [held(at, { lock: long(500, at), owner: long(120, at) })]],
   "long values": [2_000, (at) => [held(at, { value: long(4_000, at) })]],
-  "long values that are not Latin": [2_000, (at) => [held(at, { value: "€".repeat(1_300) + at })]],
+  "long values outside Latin-1": [2_000, (at) => [held(at, { value: "€".repeat(1_300) + at })]],
   "one long queue": [10_000, (at) => [queue(`r${at}`, `s${at % 50}`, { owner: String(at) })]],
-  "waiters that keep other locks": [
+  "waiters that hold other locks": [
     5_000,
     (
       at
@@ -53,11 +53,11 @@ const shapes: Readonly<Record<string, readonly [number, (at: number) => Readonly
       })
     ]
   ],
-  "releases that sessions remember": [
+  "releases stored for deduplication": [
     5_000,
     (at) => [held(at, { lock: long(100, at) }), release(`end${at}`, `s${at % 50}`, at + 1, { lock: long(100, at) })]
   ],
-  // So many that some hundred kilobytes of V8's own do not count.
+  // Enough iterations that a few hundred kilobytes of V8 overhead are negligible.
   "short releases after a long one": [
     40_000,
     (at) => {
@@ -67,8 +67,8 @@ const shapes: Readonly<Record<string, readonly [number, (at: number) => Readonly
   ]
 }
 
-describe("The estimate of the memory that the state takes", () => {
-  it.each(Object.entries(shapes))("is right for %s", (_name, [count, shape]) => {
+describe("The state's memory estimate", () => {
+  it.each(Object.entries(shapes))("is close to the actual heap use for %s", (_name, [count, shape]) => {
     const table = makeLockTable()
     apply(table, Array.from({ length: 50 }, (_, at) => open(`s${at}`, hour)))
     const [heap, estimate] = [heapBytes(), table.bytes()]
@@ -79,12 +79,12 @@ describe("The estimate of the memory that the state takes", () => {
     const again = heapBytes()
     const copy = restored(piecesOf(table.snapshot()))
     assertClose(copy.bytes(), heapBytes() - again)
-    // Both are in use until here.
+    // Keeps both tables reachable until here.
     assert.strictEqual(copy.totals().held, table.totals().held)
   })
 })
 
-/** docs/operate.md promises this. */
+/** The tolerance documented in docs/operate.md. */
 const assertClose = (estimate: number, heap: number): void => {
   const ratio = estimate / heap
   assert.isTrue(ratio > 0.85 && ratio < 1.6, `estimated ${estimate}, and V8 has ${heap}: ${ratio.toFixed(2)}`)

@@ -1,6 +1,6 @@
 /**
- * The checker of recorded histories: it accepts what a sound service can answer, rejects what none can, and says which
- * few operations cannot all be true.
+ * The history checker accepts what a correct service can produce, rejects what none can, and reports a small set of
+ * contradictory operations.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { execFileSync, spawnSync } from "node:child_process"
@@ -23,7 +23,7 @@ describe("the checker accepts", () => {
     assert.deepStrictEqual(check(read(file)).faults, [])
   })
 
-  it.each([1, 2, 3, 4])("what clients of the specification record, seed %i", (seed) => {
+  it.each([1, 2, 3, 4])("a history recorded from the specification, seed %i", (seed) => {
     const history = recorded({ seed, operations: 2_000, clients: 8, locks: 2, lost: seed % 2 === 0 ? 0.02 : 0 })
     const { faults, grants, undecided } = check(history)
     assert.deepStrictEqual(faults, [])
@@ -55,7 +55,7 @@ describe("the checker rejects", () => {
     ["a release by another that is accepted", (grant) => ({ ...grant, op: "release", owner: "other" })]
   ]
 
-  it.each(planted)("%s in the middle of 2,000 operations, and names it", (_, plant) => {
+  it.each(planted)("%s among 2,000 operations, and identifies that operation", (_, plant) => {
     const grant = held[Math.floor(held.length / 2)]!
     const bad = plant({ ...grant, client: "planted", start: grant.end + 1, end: grant.end + 2 })
     const { faults } = check([...history, bad])
@@ -67,8 +67,8 @@ describe("the checker rejects", () => {
   })
 })
 
-describe("the checker and the trial of every order", () => {
-  it("agree on short histories made up at random", () => {
+describe("the checker and an exhaustive search", () => {
+  it("agree on short random histories", () => {
     const seeds = Array.from({ length: 2_000 }, (_, seed) => seed)
     const withOrder = seeds.filter((seed) => {
       const history = scribbled(seed)
@@ -76,7 +76,7 @@ describe("the checker and the trial of every order", () => {
       const fault = faults.find(({ rule }) => rule === "no order")
       assert.strictEqual(fault === undefined, hasOrder(history), `seed ${seed}`)
       if (fault === undefined) return true
-      // The operations that are shown to a reader have no possible order, whatever happened in the rest.
+      // The reported operations have no valid order, regardless of the other operations' outcomes.
       const told = history.flatMap((one) => fault.operations.includes(one) ? one : disbelieved(one))
       assert.isFalse(hasOrder(told), `seed ${seed}`)
       return false
@@ -86,7 +86,7 @@ describe("the checker and the trial of every order", () => {
   })
 })
 
-describe("a history is refused", () => {
+describe("parseHistory rejects", () => {
   const line = { client: "c", op: "acquire", name: "a", owner: "o", token: 1, result: "ok", start: 1, end: 2 }
   it.each([
     ["not JSON", "{", /^line 1: /],
@@ -102,18 +102,18 @@ describe("a history is refused", () => {
     ["an end before its start", { ...line, end: 0 }, /^line 1: end 0 is before start 1$/],
     ["a grant without a token", { ...line, token: null }, /^line 1: a grant has a token$/],
     ["a lease that is none", { ...line, leaseMs: "long" }, /^line 1: leaseMs is "long", not a number from 0$/]
-  ])("with %s", (_, bad, message) => {
+  ])("a line with %s", (_, bad, message) => {
     assert.throws(() => parseHistory(typeof bad === "string" ? bad : JSON.stringify(bad)), message)
   })
 
-  it("with the number of its line", () => {
+  it("an invalid line and reports its number", () => {
     assert.throws(() => parseHistory(`${JSON.stringify(line)}\n\n{"op":"get"}\n`), /^line 3: /)
   })
 })
 
 describe("npm run check -- history", () => {
   const main = join(root, "scripts/history/main.ts")
-  it("says why it says no, and ends with 1", () => {
+  it("explains a violation and exits with 1", () => {
     const file = join(folder, "bad/a-lost-wake-up.jsonl")
     const { status, stdout } = spawnSync(process.execPath, [main, file], { encoding: "utf8" })
     assert.strictEqual(status, 1)
@@ -121,13 +121,13 @@ describe("npm run check -- history", () => {
     assert.match(stdout, /\n +After 2 nothing can come next: it is free, and the last token was 1\.\n/)
   })
 
-  it("says yes, and ends with 0", () => {
+  it("reports a linearizable history and exits with 0", () => {
     const file = join(folder, "good/from-hand-to-hand.jsonl")
     const stdout = execFileSync(process.execPath, [main, file], { encoding: "utf8" })
     assert.match(stdout, /: 4 operations on 1 locks: 2 grants, 0 of unknown outcome\nlinearizable\n$/)
   })
 
-  it("takes a lease for lines that have none", () => {
+  it("applies a given lease to lines that have none", () => {
     const history = [
       { client: "c", op: "acquire", name: "a", owner: "o", token: 1, result: "ok", start: 0, end: 1 },
       { client: "d", op: "acquire", name: "a", owner: "p", token: 2, result: "ok", start: 2e9, end: 2e9 + 1 }

@@ -1,4 +1,6 @@
-/** What becomes of the lock state when a new cluster is made from a backup of an old one that may still be going on. */
+/**
+ * The lock state of a cluster restored from a backup while the old cluster may still be running.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import type { RestoreOptions } from "../../../src/lock/AfterRestore.ts"
 import { acquire, end, mint, name, open, queue, release, renew, token } from "../support/commands.ts"
@@ -8,7 +10,7 @@ import { Story } from "../support/Story.ts"
 const range = 2 ** 40
 const ttl = 60_000
 
-/** At 1,000 the backup of a cluster in which `ann` holds `l` with token 1 and `bob` waits for it. */
+/** A backup taken at time 1,000, in which `ann` holds `l` with token 1 and `bob` waits for it. */
 const backup = () => {
   const story = new Story({ ann: 15_000, bob: ttl })
   story.at(1_000, acquire("a", "ann"), queue("b", "bob"))
@@ -28,7 +30,7 @@ const firstToken = (options: Partial<RestoreOptions>) => {
 }
 
 describe("After a restore", () => {
-  it("tells what it did", () => {
+  it("the summary reports ended sessions, freed locks, tokens and the grant delay", () => {
     assert.deepStrictEqual(restored().facts, {
       sessionsEnded: 2,
       locksFreed: 1,
@@ -39,7 +41,7 @@ describe("After a restore", () => {
     })
   })
 
-  it("no session lives, and nothing is held or waited for", () => {
+  it("all sessions have ended, and no lock is held or waited for", () => {
     const { story } = restored()
     assert.isFalse(story.table.hasSessions)
     assert.strictEqual(story.look(), "free, delay 60000")
@@ -51,7 +53,7 @@ describe("After a restore", () => {
     ])
   })
 
-  it("only grants without an end are held, on which somebody may rely for ever", () => {
+  it("grants without expiry stay held, and the others are freed", () => {
     const story = new Story({ ann: 15_000, bob: ttl })
     story.at(1_000, mint("a", "redis", { mint: { ttlMs: Infinity, label: "redis" }, value: "v" }))
     story.at(1_000, queue("b", "bob"), acquire("c", "ann", { lock: "other" }))
@@ -60,7 +62,7 @@ describe("After a restore", () => {
     const [holder] = story.table.lock(name("l"), 5_000).holders
     assert.deepInclude(holder, { label: "redis", token: token(1), value: "v", expires: "never" })
     assert.strictEqual(restoredTable([bytesOf(story.table)]).digest(), story.table.digest())
-    // Whoever waits for it is served, also if it is released while nothing is granted yet.
+    // Its waiter is granted, even if the lock is released while grants are still withheld.
     assert.deepStrictEqual(story.at(6_000, open("cy", 2 * ttl), queue("d", "cy")), [
       "open cy: SessionOpened for 120000"
     ])
@@ -69,7 +71,7 @@ describe("After a restore", () => {
     assert.deepStrictEqual(story.at(5_000 + ttl), [`d: granted #${range + 1} for 61000`])
   })
 
-  it("whoever waits for a permit beside a grant without an end is served without a further request", () => {
+  it("a waiter for a semaphore that has a grant without expiry is granted without another request", () => {
     const story = new Story()
     story.at(1_000, mint("a", "redis", { mint: { ttlMs: Infinity, label: "redis" }, permits: 3 }), open("ann", ttl))
     story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false })
@@ -84,27 +86,27 @@ describe("After a restore", () => {
     assert.lengthOf(copy.apply(1_000 + ttl, []), 2)
   })
 
-  it("the clock goes on from the backup's, or from a later time that it is given", () => {
+  it("the clock continues from the backup's time, or from a later given time", () => {
     assert.deepStrictEqual([restored().story.table.time, restored({ time: 5_000 }).story.table.time], [1_000, 5_000])
   })
 })
 
-describe("After a restore tokens begin", () => {
-  it("above the next multiple of 2^40", () => {
+describe("After a restore, tokens", () => {
+  it("start above the next multiple of 2^40", () => {
     assert.strictEqual(firstToken({}), `c: granted #${range + 1} for ${ttl}`)
   })
 
-  it("above the next multiple of 2^40 after what the old cluster is known to have reached", () => {
+  it("start above the multiple of 2^40 that follows `tokensAbove`", () => {
     assert.strictEqual(firstToken({ tokensAbove: 5 * range - 1 }), `c: granted #${5 * range + 1} for ${ttl}`)
     assert.strictEqual(firstToken({ tokensAbove: 5 * range }), `c: granted #${6 * range + 1} for ${ttl}`)
   })
 
-  it("further up with every restore", () => {
+  it("move to a higher range with every further restore", () => {
     const { story } = restored()
     assert.strictEqual(story.table.afterRestore({ time: 0, tokensAbove: 7, grantNow: true }).tokensFrom, 2 * range)
   })
 
-  it("nowhere when there are none left, or when they are told to begin where no token is", () => {
+  it("cannot start in an exhausted range or above an invalid token, so the restore throws", () => {
     assert.strictEqual(restored({ tokensAbove: 2 ** 53 - 2 * range - 1 }).facts.tokensFrom, 2 ** 53 - 2 * range)
     for (const tokensAbove of [2 ** 53 - range, 2 ** 53, 1.5, NaN, Infinity]) {
       assert.throws(() => restored({ tokensAbove }), /^there are no tokens left above /)
@@ -112,8 +114,8 @@ describe("After a restore tokens begin", () => {
   })
 })
 
-describe("After a restore nothing is granted until the longest TTL of the backup has run", () => {
-  it("and who does not wait hears how long that is", () => {
+describe("While grants are withheld for the longest TTL in a restored backup", () => {
+  it("a non-blocking acquire is rejected with the remaining delay", () => {
     const { story } = restored()
     assert.deepStrictEqual(story.at(11_000, open("cy", ttl), acquire("c", "cy")), [
       "open cy: SessionOpened for 60000",
@@ -123,7 +125,7 @@ describe("After a restore nothing is granted until the longest TTL of the backup
     assert.strictEqual(story.look("another"), "free, delay 50000")
   })
 
-  it("and who waits is granted then, in order, and no millisecond before", () => {
+  it("waiters queue, and are granted in order exactly when the delay ends", () => {
     const { story } = restored()
     story.at(2_000, open("cy", 99_000), open("di", 99_000), queue("c", "cy"), queue("d", "di"))
     story.at(2_001, queue("m", "cy", { lock: "m" }))
@@ -140,7 +142,7 @@ describe("After a restore nothing is granted until the longest TTL of the backup
     ])
   })
 
-  it("and a wait or a session that ends by then gets nothing", () => {
+  it("a wait or session that expires during the delay gets no grant", () => {
     const { story } = restored()
     story.at(1_000, open("cy", 59_999), open("di", 99_000), queue("c", "cy"))
     story.at(2_000, acquire("d", "di", { waitMs: 58_999 }), acquire("e", "di", { owner: "e", waitMs: 59_000 }))
@@ -151,7 +153,7 @@ describe("After a restore nothing is granted until the longest TTL of the backup
     ])
   })
 
-  it("and a lock whose waiters have all left does not wait for it", () => {
+  it("a lock whose waiters have all left is no longer held back", () => {
     const { story } = restored()
     story.at(2_000, open("cy", 99_000), queue("c", "cy"))
     story.at(2_001, end("cy"))
@@ -159,7 +161,7 @@ describe("After a restore nothing is granted until the longest TTL of the backup
     assert.deepStrictEqual(story.at(61_000), [])
   })
 
-  it("and later requests are granted at once", () => {
+  it("the delay does not apply to requests made after it ends", () => {
     const { story } = restored()
     assert.strictEqual(
       story.at(61_000, open("cy", ttl), acquire("c", "cy"))[1],
@@ -168,7 +170,7 @@ describe("After a restore nothing is granted until the longest TTL of the backup
     assert.strictEqual(story.look(), `held by cy#${range + 1}`)
   })
 
-  it("unless it is known that no client can still believe that it holds", () => {
+  it("`grantNow` skips the delay", () => {
     const { facts, story } = restored({ grantNow: true })
     assert.strictEqual(facts.grantsAfterMillis, 0)
     assert.strictEqual(
@@ -177,19 +179,19 @@ describe("After a restore nothing is granted until the longest TTL of the backup
     )
   })
 
-  it("and a backup of the new cluster in that time does not forget it", () => {
+  it("a second restore preserves the remaining delay", () => {
     const { story } = restored()
     story.at(11_000, open("cy", 1_000))
     assert.strictEqual(story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false }).grantsAfterMillis, 50_000)
   })
 
-  it("and then a thousand locks with each entry, so that none takes long", () => {
+  it("waiters accumulate, and are then granted at 1,000 locks per entry", () => {
     const { story } = restored()
     const locks = Array.from({ length: 2_500 }, (_, i) => `lock ${i}`)
     story.at(2_000, open("cy", 99_000), ...locks.map((lock) => queue(lock, "cy", { lock })))
     assert.strictEqual(story.at(61_000).length, 1_000)
     assert.strictEqual(story.table.nextDeadline(), 61_001)
-    // Who asks for a lock whose turn has not come does not pass who waited for it.
+    // A new acquire does not overtake the waiter of a lock that has not been processed yet.
     assert.deepStrictEqual(story.at(61_000, queue("late", "cy", { lock: "lock 2400", owner: "late" })).slice(-1), [
       `lock 2400: granted #${range + 2_001} for 40000`
     ])

@@ -1,4 +1,6 @@
-/** Grants without an end: they last until they are released, ended or taken back. */
+/**
+ * Grants without expiry last until they are released or force-released, or their session is ended.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, end, free, mint, name, queue, release, renew } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
@@ -6,7 +8,7 @@ import { Story } from "../support/Story.ts"
 const endless = { mint: { ttlMs: Infinity, label: "cron" } }
 const years = 300 * 365 * 86_400_000
 
-/** At 0 `cron` holds `l` without an end, and `bob` waits for it. */
+/** At time 0, `cron` holds `l` without expiry, and `bob` waits for it. */
 const held = (): Story => {
   const story = new Story({ bob: 2 * years })
   story.at(0, mint("a", "cron", endless), queue("b", "bob", { waitMs: 2 * years }))
@@ -15,8 +17,8 @@ const held = (): Story => {
 
 const holderOf = (story: Story) => story.table.lock(name("l"), story.table.time).holders[0]
 
-describe("A grant without an end", () => {
-  it("outlasts any time, and says that it never expires", () => {
+describe("A grant without expiry", () => {
+  it("is still held after 300 years, and reports that it never expires", () => {
     const story = held()
     assert.deepStrictEqual(story.at(years), [])
     assert.deepInclude(holderOf(story), { label: "cron", expiresInMs: 2 ** 31 - 1, expires: "never" })
@@ -25,7 +27,7 @@ describe("A grant without an end", () => {
     assert.notProperty(session, "expires")
   })
 
-  it("ends with a release or the end of its session, which leave nothing behind", () => {
+  it("leaves no session behind when it is released or its session is ended", () => {
     for (const over of [release("x", "cron", 1), end("cron", "x")]) {
       const story = held()
       assert.include(story.at(5, over), `b: granted #2 for ${2 * years - 5}`)
@@ -33,13 +35,13 @@ describe("A grant without an end", () => {
     }
   })
 
-  it("that is refused leaves no session behind", () => {
+  it("leaves no session behind when its acquire is rejected", () => {
     const story = held()
     assert.deepStrictEqual(story.at(5, mint("c", "other", endless)), ["c: held by cron#1, 1 wait"])
     assert.strictEqual(story.table.totals().sessions, 2)
   })
 
-  it("gets an end by a renewal with a TTL, and loses it by one without an end", () => {
+  it("gains an expiry from a renewal with a finite TTL, and loses it with an infinite one", () => {
     const story = held()
     assert.deepStrictEqual(story.at(years, renew("cron")), [`renew cron: SessionRenewed for ${2 ** 31 - 1}`])
     assert.deepStrictEqual(story.at(years, renew("cron", "r", 5_000)), ["r: SessionRenewed for 5000"])
@@ -52,7 +54,7 @@ describe("A grant without an end", () => {
     assert.deepStrictEqual(story.at(years + 5_002), [`b: granted #2 for ${years - 5_002}`])
   })
 
-  it("is taken back within the given time, whether or not its client renews", () => {
+  it("is force-released within the grace period, whether or not its client renews", () => {
     const story = held()
     const dry = story.table.apply(10, [free("dry", "l", { withinMs: 30_000, dryRun: true })])
     assert.deepInclude(dry[0]?.reply, { _tag: "Freed", endsInMs: 30_000 })
@@ -63,7 +65,7 @@ describe("A grant without an end", () => {
     assert.deepStrictEqual(story.at(30_011), [`b: granted #2 for ${2 * years - 30_011}`])
   })
 
-  it("counts for the limits of its account, and stays when that is revoked, until somebody frees it", () => {
+  it("counts toward account limits, and survives the account's revocation until it is force-released", () => {
     const story = new Story()
     story.table.limit(() => ({ locks: 1, sessions: 1 }))
     const ofAnn = { mint: { ttlMs: Infinity, label: "cron", account: "ann" } }
@@ -76,7 +78,7 @@ describe("A grant without an end", () => {
     assert.deepStrictEqual([story.at(years + 1_001), story.look()], [[], "free"])
   })
 
-  it("is none of a session without a lock", () => {
+  it("cannot be requested by renewing a session that has no lock", () => {
     const story = new Story({ ann: 100 })
     assert.deepStrictEqual(story.at(0, renew("ann", "p", Infinity)), ["p: SessionRenewed for 100"])
     story.at(0, acquire("a", "ann"))

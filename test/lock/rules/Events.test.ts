@@ -1,4 +1,6 @@
-/** What becomes of locks is told as it happens: each beginning and each end once, in order, with its reason. */
+/**
+ * Lock events report the start and end of each grant and wait exactly once, in order, with a reason.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { LockEvent } from "../../../src/lock/LockEvent.ts"
@@ -11,7 +13,7 @@ const words = ({ kind, label, lock, millis, queueLength, reason, token }: LockEv
   )
     .join(" ")
 
-/** One entry, and what it brings about. */
+/** Applies one entry and returns its events. */
 const at = (story: Story, time: number, ...commands: ReadonlyArray<LockCommand>) => {
   story.at(time, ...commands)
   return story.table.takeEvents().map(words)
@@ -19,8 +21,8 @@ const at = (story: Story, time: number, ...commands: ReadonlyArray<LockCommand>)
 
 const sessions = { ann: 1_000, bob: 9_000, cy: 9_000 }
 
-describe("Events tell", () => {
-  it("a grant, a wait, a release and the grant that follows, with what each took", () => {
+describe("Lock events", () => {
+  it("report a grant, a wait, a release and the next grant, with their durations", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(at(story, 1, acquire("a", "ann"), queue("b", "bob")), [
       "granted l#1 ann 0 0 wait",
@@ -33,7 +35,7 @@ describe("Events tell", () => {
     assert.deepStrictEqual(at(story, 60, tick), [])
   })
 
-  it("that a holder has another value, to those who observe it", () => {
+  it("report a value change by the holder", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"))
     assert.deepStrictEqual(at(story, 2, setValue("v", "ann", 1, "new"), setValue("w", "bob", 1, "no holder")), [
@@ -41,7 +43,7 @@ describe("Events tell", () => {
     ])
   })
 
-  it("when it happened by the clock of the leader, or no time if no leader has written one yet", () => {
+  it("carry the leader's wall-clock time, or 0 if none has been logged", () => {
     const { table } = new Story(sessions)
     table.apply(1, [acquire("a", "ann")])
     assert.deepStrictEqual(table.takeEvents().map(({ wallMillis }) => wallMillis), [0])
@@ -49,20 +51,20 @@ describe("Events tell", () => {
     assert.deepStrictEqual(table.takeEvents().map(({ wallMillis }) => wallMillis), [1_700_000_000_123])
   })
 
-  it("once, however often a waiter or a holder asks again", () => {
+  it("are not repeated when a waiter or holder retries", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(at(story, 2, acquire("a2", "ann"), queue("b2", "bob"), release("x", "cy", 1)), [])
   })
 
-  it("nothing of an acquire that would not wait, and that a waiter which will no more has left", () => {
+  it("omit a rejected non-blocking acquire, but report a waiter that leaves by retrying without a wait", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(at(story, 5, acquire("c", "cy")), [])
     assert.deepStrictEqual(at(story, 6, acquire("b2", "bob")), ["left l bob withdrawn 5 0 wait"])
   })
 
-  it("that a holder is asked to return a lock, once for each time that it has less of it", () => {
+  it("report a revocation notice only when it shortens the holder's remaining time", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"), acquire("m", "bob", { lock: "m" }), acquire("n", "bob", { lock: "n" }))
     const ask = (request: string, withinMs: number) => free(request, "l", { withinMs, hearing: [token(1)] })
@@ -76,7 +78,7 @@ describe("Events tell", () => {
     ])
   })
 
-  it("why a wait is over", () => {
+  it("give the reason why a wait ended", () => {
     const story = new Story({ ann: 9_000, bob: 500, cy: 9_000, dee: 9_000, eve: 9_000 })
     const given = queue("d", "dee")
     at(
@@ -94,7 +96,7 @@ describe("Events tell", () => {
     assert.deepStrictEqual(at(story, 501), ["left l bob session-expired 501 0 wait"])
   })
 
-  it("why a grant is over, once, and before what it lets happen", () => {
+  it("give the reason why a grant ended, once and before the resulting grants", () => {
     const story = new Story({ ann: 9_000, bob: 500, cy: 9_000, dee: 9_000 })
     at(story, 0, acquire("a", "ann", { lock: "k", maxHoldMs: 100 }), acquire("b", "bob", { lockDelayMs: 50 }))
     at(story, 0, queue("c", "cy"))
@@ -107,7 +109,7 @@ describe("Events tell", () => {
     assert.deepStrictEqual(at(story, 710, abandon("x", made)), ["released l#4 eve withdrawn 10 0 wait"])
   })
 
-  it("what the latest entry has brought about, once", () => {
+  it("are returned once, and only for the latest entry", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"))
     assert.deepStrictEqual(at(story, 2, acquire("b", "bob", { lock: "k" })), ["granted k#2 bob 0 0 wait"])

@@ -1,4 +1,6 @@
-/** Product rule "Exactly once", sentence by sentence. */
+/**
+ * Request deduplication with `seq` and `seqDone`.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { outcomesMax, releasesMax } from "../../../src/lock/RequestMemory.ts"
 import { abandon, acquire, end, open, queue, release } from "../support/commands.ts"
@@ -6,21 +8,21 @@ import { Story } from "../support/Story.ts"
 
 const sessions = { ann: 900_000, bob: 900_000 }
 
-describe("Exactly once: the same seq again gets the first outcome", () => {
-  it("of a grant that lasts: the same grant", () => {
+describe("A repeated seq", () => {
+  it("gets the same grant while it is held", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("a", "ann", { seq: 1 })), ["a: granted #1 for 899999"])
     assert.deepStrictEqual(story.at(2, acquire("a2", "ann", { seq: 1 })), ["a2: granted #1 for 899998"])
   })
 
-  it("of a grant that was released: its token and no time, and no second grant", () => {
+  it("gets the original token with 0 ms left, and no new grant, after a release", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1 }), release("r", "ann", 1, { seq: 2 }))
     assert.deepStrictEqual(story.at(3, acquire("a2", "ann", { seq: 1 })), ["a2: granted #1 for 0"])
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("of a grant that was released, while the same owner holds again: leaves the later grant alone", () => {
+  it("of a released grant does not affect the same owner's later grant", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1 }), release("r", "ann", 1, { seq: 2 }))
     const latest = acquire("b", "ann", { seq: 3 })
@@ -29,13 +31,13 @@ describe("Exactly once: the same seq again gets the first outcome", () => {
     assert.deepStrictEqual(story.at(4, abandon("x", latest)), ["x: withdrawn"])
   })
 
-  it("of a grant that its maxHold ended", () => {
+  it("gets the original token with 0 ms left after maxHold has elapsed", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1, maxHoldMs: 10 }))
     assert.deepStrictEqual(story.at(12, acquire("a2", "ann", { seq: 1, maxHoldMs: 10 })), ["a2: granted #1 for 0"])
   })
 
-  it("of a refusal, though the lock is free by now", () => {
+  it("gets LockHeld again, although the lock is now free", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("b", "bob"), acquire("a", "ann", { seq: 1 })), [
       "b: granted #1 for 899999",
@@ -46,14 +48,14 @@ describe("Exactly once: the same seq again gets the first outcome", () => {
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("of a wait that timed out, though the lock is free by now", () => {
+  it("gets WaitTimedOut again, although the lock is now free", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), acquire("a", "ann", { seq: 1, waitMs: 10 }))
     assert.deepStrictEqual(story.at(12, release("r", "bob", 1)), ["a: WaitTimedOut", "r: Released"])
     assert.deepStrictEqual(story.at(13, queue("a2", "ann", { seq: 1 })), ["a2: WaitTimedOut"])
   })
 
-  it("of a mode conflict, though the lock is free by now", () => {
+  it("gets ModeConflict again, although the lock is now free", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob", { permits: 3 }))
     assert.deepStrictEqual(story.at(2, acquire("a", "ann", { seq: 1 })), ["a: conflict with exclusive 3"])
@@ -61,7 +63,7 @@ describe("Exactly once: the same seq again gets the first outcome", () => {
     assert.deepStrictEqual(story.at(4, acquire("a2", "ann", { seq: 1 })), ["a2: conflict with exclusive 3"])
   })
 
-  it("of a release", () => {
+  it("of a release gets Released again, without affecting the next holder", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"))
     assert.deepStrictEqual(story.at(2, release("r", "ann", 1, { seq: 1 })), ["r: Released"])
@@ -72,7 +74,7 @@ describe("Exactly once: the same seq again gets the first outcome", () => {
     assert.deepStrictEqual(story.look(), "held by bob#2")
   })
 
-  it("of a release that was none, though its token is of a grant by now", () => {
+  it("of a failed release gets NotHolder again, although its token is now valid", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, release("r", "ann", 1, { seq: 1 })), ["r: NotHolder"])
     assert.deepStrictEqual(story.at(2, acquire("a", "ann"), release("r2", "ann", 1, { seq: 1 })), [
@@ -82,14 +84,14 @@ describe("Exactly once: the same seq again gets the first outcome", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("while it still waits is a retry", () => {
+  it("that is still waiting is treated as a retry", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     assert.deepStrictEqual(story.at(2, queue("a2", "ann", { seq: 1 })), ["a: Superseded"])
     assert.deepStrictEqual(story.at(3, release("r", "bob", 1)), ["r: Released", "a2: granted #2 for 899997"])
   })
 
-  it("also when several seqs have waited as retries of each other", () => {
+  it("gets the original grant when several seqs waited as retries of one claim", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     story.at(2, queue("a2", "ann", { seq: 2 }), queue("a3", "ann"), release("r", "bob", 1))
@@ -100,13 +102,13 @@ describe("Exactly once: the same seq again gets the first outcome", () => {
     ])
   })
 
-  it("also of a retry that found the grant made", () => {
+  it("gets the original grant when it belonged to a retry of a held lock", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1 }), acquire("a2", "ann", { seq: 2 }), release("r", "ann", 1))
     assert.deepStrictEqual(story.at(2, acquire("c", "ann", { seq: 2 })), ["c: granted #1 for 0"])
   })
 
-  it("a mode conflict of a seq that waits already leaves what it waits for", () => {
+  it("that is waiting keeps its claim after a ModeConflict", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     assert.deepStrictEqual(story.at(2, acquire("a2", "ann", { seq: 1, mode: "shared" })), [
@@ -117,7 +119,7 @@ describe("Exactly once: the same seq again gets the first outcome", () => {
     assert.deepStrictEqual(story.at(5, acquire("a4", "ann", { seq: 1 })), ["a4: granted #2 for 899995"])
   })
 
-  it("seqs that retry in turn are kept once each, and not past their seqDone", () => {
+  it("is stored once per claim, and only until a seqDone covers it", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), ...[1, 2, 1, 2, 3, 2].map((seq, i) => queue(`a${i}`, "ann", { seq })))
     assert.include(story.table.digest(), `"seq":2,"olderSeqs":[1,3]`)
@@ -126,12 +128,12 @@ describe("Exactly once: the same seq again gets the first outcome", () => {
   })
 })
 
-describe("Exactly once: a seq belongs to one request", () => {
+describe("Reusing a seq for a different request", () => {
   it.each([
     ["an acquire of another lock", acquire("x", "ann", { lock: "other", seq: 1 })],
     ["an acquire by another owner", acquire("x", "ann", { owner: "o", seq: 1 })],
     ["a release", release("x", "ann", 1, { seq: 1 })]
-  ])("and %s that reuses it is told so instead of another's outcome", (_, command) => {
+  ])("%s gets RequestStale instead of the stored outcome", (_, command) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1 }))
     assert.deepStrictEqual(story.at(2, command), ["x: RequestStale"])
@@ -142,7 +144,7 @@ describe("Exactly once: a seq belongs to one request", () => {
   it.each([
     ["an acquire of another lock", acquire("x", "ann", { lock: "other", seq: 1 })],
     ["a release", release("x", "ann", 1, { seq: 1 })]
-  ])("and %s that reuses it while it waits does nothing", (_, command) => {
+  ])("%s has no effect while the original is waiting", (_, command) => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     assert.deepStrictEqual(story.at(2, command), ["x: RequestStale"])
@@ -153,7 +155,7 @@ describe("Exactly once: a seq belongs to one request", () => {
     ["an acquire", acquire("x", "ann", { seq: 1 })],
     ["a release of another token", release("x", "ann", 2, { seq: 1 })],
     ["a release of another lock", release("x", "ann", 1, { seq: 1, lock: "other" })]
-  ])("and %s that reuses the seq of a release does nothing", (_, command) => {
+  ])("%s has no effect if the seq belongs to a release", (_, command) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), release("r", "ann", 1, { seq: 1 }), acquire("a2", "ann"))
     assert.deepStrictEqual(story.at(2, command), ["x: RequestStale"])
@@ -161,15 +163,15 @@ describe("Exactly once: a seq belongs to one request", () => {
   })
 })
 
-describe("Exactly once: one at or below the highest seqDone seen gets request-stale and does nothing", () => {
-  it.each([1, 2])("acquire with seq %i", (seq) => {
+describe("seqDone", () => {
+  it.each([1, 2])("makes an acquire with seq %i at or below it fail with RequestStale", (seq) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 3, seqDone: 2 }))
     assert.deepStrictEqual(story.at(2, acquire("b", "ann", { lock: "other", seq })), ["b: RequestStale"])
     assert.deepStrictEqual(story.look("other"), "free")
   })
 
-  it("not even to the queue", () => {
+  it("makes a stale retry fail without affecting the queue", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }), release("z", "ann", 9, { seqDone: 1 }))
     assert.deepStrictEqual(story.at(2, acquire("a2", "ann", { seq: 1 })), ["a2: RequestStale"])
@@ -177,26 +179,26 @@ describe("Exactly once: one at or below the highest seqDone seen gets request-st
     assert.deepStrictEqual(story.at(3, release("r", "bob", 1)), ["r: Released", "a: granted #2 for 899997"])
   })
 
-  it("release", () => {
+  it("makes a stale release fail with RequestStale", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 2, seqDone: 1 }))
     assert.deepStrictEqual(story.at(2, release("r", "ann", 1, { seq: 1 })), ["r: RequestStale"])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("and a request that calls itself done is stale, and its seqDone is not seen", () => {
+  it("that covers its own request makes the request stale, and is not applied", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("a", "ann", { seq: 3, seqDone: 5 })), ["a: RequestStale"])
     assert.deepStrictEqual(story.at(2, acquire("b", "ann", { seq: 4 })), ["b: granted #1 for 899998"])
   })
 
-  it("the highest counts, not the latest", () => {
+  it("keeps its highest value, not the latest", () => {
     const story = new Story(sessions)
     story.at(1, release("z", "ann", 9, { seqDone: 5 }), release("z2", "ann", 9, { seqDone: 2 }))
     assert.deepStrictEqual(story.at(2, acquire("a", "ann", { seq: 4 })), ["a: RequestStale"])
   })
 
-  it("a seq that was done while it waited leaves no outcome, and its wait goes on", () => {
+  it("that covers a waiting seq stores no outcome for it, and the wait continues", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     story.at(2, queue("a2", "ann", { seq: 2 }), release("z", "ann", 9, { seqDone: 2 }), release("r", "bob", 1))
@@ -204,14 +206,14 @@ describe("Exactly once: one at or below the highest seqDone seen gets request-st
     assert.include(story.table.digest(), `"seqDone":2,"outcomes":[]`)
   })
 
-  it("ends with the session", () => {
+  it("is forgotten when the session ends", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 3, seqDone: 2 }), end("ann"), open("ann", 1_000))
     assert.deepStrictEqual(story.at(2, acquire("b", "ann", { seq: 1 })), ["b: granted #2 for 999"])
   })
 })
 
-describe("Exactly once: a session keeps at most 4,096 outcomes, then too-many-outcomes", () => {
+describe("The limit of 4,096 outcomes per session", () => {
   const full = () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob", { lock: "held" }))
@@ -222,7 +224,7 @@ describe("Exactly once: a session keeps at most 4,096 outcomes, then too-many-ou
     return story
   }
 
-  it("the 4,096th is kept, the next does nothing", () => {
+  it("admits the 4,096th request, and rejects the next with TooManyOutcomes", () => {
     const story = full()
     assert.deepStrictEqual(story.at(3, acquire("last", "ann", { seq: 4_095 })), ["last: granted #2 for 899997"])
     assert.deepStrictEqual(story.at(4, acquire("x", "ann", { lock: "other", seq: 4_096 })), ["x: TooManyOutcomes"])
@@ -231,7 +233,7 @@ describe("Exactly once: a session keeps at most 4,096 outcomes, then too-many-ou
     assert.deepStrictEqual(story.look("other"), "free")
   })
 
-  it("an acquire that waits takes a place as well", () => {
+  it("also counts waiting acquires", () => {
     const story = full()
     assert.deepStrictEqual(
       story.at(3, queue("w", "ann", { lock: "held", seq: 4_095 }), acquire("x", "ann", { seq: 4_096 })),
@@ -241,13 +243,13 @@ describe("Exactly once: a session keeps at most 4,096 outcomes, then too-many-ou
     )
   })
 
-  it("those it has are still answered", () => {
+  it("does not prevent replies from stored outcomes", () => {
     const story = full()
     story.at(3, acquire("last", "ann", { seq: 4_095 }))
     assert.deepStrictEqual(story.at(4, acquire("y", "ann", { lock: "held", seq: 7 })), ["y: held by bob#1"])
   })
 
-  it.each([0, 4_094])("the seqDone of the request itself makes room: %i", (seqDone) => {
+  it.each([0, 4_094])("admits a request whose own seqDone of %i frees capacity", (seqDone) => {
     const story = full()
     story.at(3, acquire("last", "ann", { seq: 4_095 }))
     assert.deepStrictEqual(story.at(4, acquire("x", "ann", { lock: "other", seq: 4_096, seqDone })), [
@@ -262,21 +264,21 @@ describe("Exactly once: a session keeps at most 4,096 outcomes, then too-many-ou
     )
   })
 
-  it("without a seq nothing is kept, and nothing refused", () => {
+  it("does not apply to requests without a seq", () => {
     const story = full()
     story.at(3, acquire("last", "ann", { seq: 4_095 }))
     assert.deepStrictEqual(story.at(4, acquire("x", "ann", { lock: "other" })), ["x: granted #3 for 899996"])
   })
 })
 
-describe("Exactly once: without seq", () => {
-  it("only a request whose (lock, session, owner) still holds or waits is recognised", () => {
+describe("Without a seq", () => {
+  it("a duplicate acquire is recognized only while its (lock, session, owner) holds or waits", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), release("r", "ann", 1))
     assert.deepStrictEqual(story.at(2, acquire("a", "ann")), ["a: granted #2 for 899998"])
   })
 
-  it("a release is answered again, as one of the last 128 of its session", () => {
+  it("a duplicate release succeeds if it is among the session's last 128", () => {
     const story = new Story(sessions)
     const cycle = (i: number) => [acquire(`a${i}`, "ann"), release(`r${i}`, "ann", i)]
     story.at(1, ...Array.from({ length: releasesMax }, (_, i) => cycle(i + 1)).flat())
@@ -290,7 +292,7 @@ describe("Exactly once: without seq", () => {
     ["another owner", release("x", "ann", 1, { owner: "o" })],
     ["another token", release("x", "ann", 2)],
     ["another session", release("x", "bob", 1)]
-  ])("a remembered release does not answer for %s", (_, command) => {
+  ])("a stored release does not match a release with %s", (_, command) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), release("r", "ann", 1))
     assert.deepStrictEqual(story.at(2, release("r2", "ann", 1, { owner: "" })), ["r2: was over"])

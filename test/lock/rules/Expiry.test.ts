@@ -1,19 +1,21 @@
-/** Promises 2 and 3, and the time of design §4: what ends, when, and in which order. */
+/**
+ * Expiry: what ends, when, and in which order.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { renewalsFirst } from "../../../src/lock/LockCommand.ts"
 import { acquire, end, mint, open, queue, release, renew, tick } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
-describe("Promise 2: a lock is never granted to another before the TTL has fully run", () => {
-  it("not before, then", () => {
+describe("A session's lock", () => {
+  it("passes to a waiter only after the TTL has fully elapsed", () => {
     const story = new Story({ ann: 1_000, bob: 9_000 })
     story.at(10, acquire("a", "ann"), queue("b", "bob"))
-    // A stamp of 1,000 may be of a moment at which 999.001 ms have run.
+    // At timestamp 1,000, as little as 999.001 ms may have elapsed.
     assert.deepStrictEqual(story.at(1_000, tick), [])
     assert.deepStrictEqual(story.at(1_001, tick), ["b: granted #2 for 7999"])
   })
 
-  it("counted from when the last renewal was accepted", () => {
+  it("expires one TTL after the last accepted renewal", () => {
     const story = new Story({ ann: 1_000, bob: 9_000 })
     story.at(10, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(story.at(999, renew("ann")), ["renew ann: SessionRenewed for 1000"])
@@ -21,7 +23,7 @@ describe("Promise 2: a lock is never granted to another before the TTL has fully
     assert.deepStrictEqual(story.at(2_000), ["b: granted #2 for 7000"])
   })
 
-  it("a renewal never brings the deadline nearer, though a stamp fell", () => {
+  it("does not expire earlier after a renewal with an older timestamp", () => {
     const story = new Story({ ann: 1_000 })
     story.at(500, renew("ann"))
     story.at(100, renew("ann"))
@@ -29,21 +31,21 @@ describe("Promise 2: a lock is never granted to another before the TTL has fully
     assert.deepStrictEqual(story.table.nextDeadline(), 1_501)
   })
 
-  it("an acquire or a release does not renew", () => {
+  it("is not renewed by an acquire or a release", () => {
     const story = new Story({ ann: 1_000 })
     story.at(900, acquire("a", "ann"), release("r", "ann", 1))
     assert.deepStrictEqual(story.table.nextDeadline(), 1_001)
   })
 })
 
-describe("Promise 3: a renewal or a retry never resurrects what has expired", () => {
+describe("Late or mismatched requests", () => {
   it.each([
     ["a renewal", renew("ann", "x"), "x: SessionExpired"],
     ["a retry", acquire("x", "ann"), "x: SessionExpired"],
     ["a copy of the acquire", acquire("a", "ann"), "a: SessionExpired"],
     ["a release", release("x", "ann", 1), "x: NotHolder"],
     ["an end", end("ann", "x"), "x: SessionEnded"]
-  ])("%s in the first entry that is stamped later than the deadline comes too late", (_, command, line) => {
+  ])("%s in the first entry after the deadline cannot revive the session", (_, command, line) => {
     const story = new Story({ ann: 1_000 })
     story.at(10, acquire("a", "ann"))
     assert.deepStrictEqual(story.at(1_000), [])
@@ -64,14 +66,14 @@ describe("Promise 3: a renewal or a retry never resurrects what has expired", ()
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("a release without an owner goes by session and token", () => {
+  it("a release without an owner matches by session and token", () => {
     const story = new Story({ ann: 1_000 })
     story.at(10, acquire("a", "ann", { owner: "o" }))
     assert.deepStrictEqual(story.at(11, release("x", "ann", 1)), ["x: Released"])
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("a release does not touch what the same owner waits for", () => {
+  it("a release does not remove the same owner's waiter", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     story.at(10, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(story.at(11, release("x", "bob", 1)), ["x: NotHolder"])
@@ -79,7 +81,7 @@ describe("Promise 3: a renewal or a retry never resurrects what has expired", ()
   })
 })
 
-describe("When a session ends, all it holds or waits for ends in the same entry", () => {
+describe("A session's grants and waiters end in the same entry", () => {
   const story = () => {
     const story = new Story({ ann: 1_000, bob: 9_000 })
     story.at(1, acquire("a", "ann", { lock: "k" }), acquire("b", "bob", { lock: "l" }))
@@ -87,13 +89,13 @@ describe("When a session ends, all it holds or waits for ends in the same entry"
     return story
   }
 
-  it("by expiry", () => {
+  it("when the session expires", () => {
     const expired = story()
     assert.deepStrictEqual(expired.at(1_001), ["a2: SessionExpired", "b2: granted #3 for 7999"])
     assert.deepStrictEqual(expired.look("l"), "held by bob#2")
   })
 
-  it("by its client, and again: the answer is the same", () => {
+  it("when its client ends it, and a repeated EndSession gets the same reply", () => {
     const ended = story()
     assert.deepStrictEqual(ended.at(3, end("ann")), [
       "a2: SessionExpired",
@@ -107,8 +109,8 @@ describe("When a session ends, all it holds or waits for ends in the same entry"
   })
 })
 
-describe("What is due ends in order of deadlines, ties in order of creation", () => {
-  it("whatever the order in which it was made", () => {
+describe("Expirations within one entry", () => {
+  it("are processed in deadline order, regardless of creation order", () => {
     const story = new Story({ late: 300, early: 100, holder: 9_000 })
     story.at(1, acquire("h", "holder", { lock: "z" }))
     story.at(2, queue("1", "late", { lock: "z" }), queue("2", "early", { lock: "z" }))
@@ -116,22 +118,22 @@ describe("What is due ends in order of deadlines, ties in order of creation", ()
     assert.deepStrictEqual(story.at(500), ["2: SessionExpired", "3: WaitTimedOut", "1: SessionExpired"])
   })
 
-  it("so the tokens of what is granted then follow it too", () => {
+  it("issue the tokens of the resulting grants in deadline order", () => {
     const story = new Story({ late: 300, early: 100, bob: 9_000 })
     story.at(1, acquire("1", "late", { lock: "k" }), acquire("2", "early", { lock: "m" }))
     story.at(2, queue("k", "bob", { lock: "k" }), queue("m", "bob", { lock: "m" }))
     assert.deepStrictEqual(story.at(500), ["m: granted #3 for 8500", "k: granted #4 for 8500"])
   })
 
-  it("a tie", () => {
+  it("with equal deadlines are processed in creation order", () => {
     const story = new Story({ holder: 9_000, x: 100, y: 100 })
     story.at(1, acquire("h", "holder"), queue("y", "y"), queue("x", "x"))
     assert.deepStrictEqual(story.at(101), ["x: SessionExpired", "y: SessionExpired"])
   })
 })
 
-describe("The replicated time", () => {
-  it("never falls: a stamp before the latest counts as the latest", () => {
+describe("Replicated time", () => {
+  it("never decreases: an older timestamp counts as the latest", () => {
     const story = new Story({ ann: 100 })
     story.at(50)
     assert.deepStrictEqual(story.at(40, acquire("a", "ann", { maxHoldMs: 20 })), [
@@ -140,7 +142,7 @@ describe("The replicated time", () => {
     assert.deepStrictEqual(story.table.time, 50)
   })
 
-  it("is next due at the earliest of sessions, waits, holds and lock-delays", () => {
+  it("has its next deadline at the earliest session, wait, hold or lock-delay", () => {
     const story = new Story()
     assert.deepStrictEqual(story.table.nextDeadline(), undefined)
     story.at(0, open("ann", 1_000), open("bob", 2_000))
@@ -158,8 +160,10 @@ describe("The replicated time", () => {
     story.at(624, end("ann"), end("bob"))
     assert.deepStrictEqual(story.table.nextDeadline(), undefined)
   })
+})
 
-  it("renewals go before the rest of a batch, which keeps its order", () => {
+describe("renewalsFirst", () => {
+  it("moves renewals to the front of a batch, and keeps the other commands in order", () => {
     const batch = [acquire("a", "ann"), renew("ann"), release("r", "ann", 1), renew("bob")]
     assert.deepStrictEqual(renewalsFirst(batch), [batch[1]!, batch[3]!, batch[0]!, batch[2]!])
   })
@@ -167,7 +171,7 @@ describe("The replicated time", () => {
   it.each([
     ["is opened", open("ann", 100)],
     ["is minted", mint("a", "ann")]
-  ])("but never before the command by which their session %s", (_, making) => {
+  ])("keeps a renewal behind the command by which its session %s", (_, making) => {
     const batch = [making, renew("ann"), renew("bob")]
     assert.deepStrictEqual(renewalsFirst(batch), [renew("bob"), making, renew("ann")])
   })

@@ -1,11 +1,13 @@
-/** Why one waits, and for how long: the queue in order, what is typical, what is certain, and what nobody can say. */
+/**
+ * `explain`: the queue of a lock, with estimates and upper bounds of the wait.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, free, name, open, queue, release, token } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 const sessions = { ann: 900_000, bob: 900_000, cy: 900_000, dee: 900_000 }
 
-/** Three holds that took 10, 20 and 30. */
+/** A lock with three past holds of 10, 20 and 30 ms. */
 const experienced = () => {
   const story = new Story(sessions)
   for (const [token, start, held] of [[1, 100, 10], [2, 200, 20], [3, 300, 30]] as const) {
@@ -19,8 +21,8 @@ const explain = (story: Story, now = story.table.time) => story.table.explain(na
 
 const waits = (story: Story, now?: number) => explain(story, now).queue.map(({ estimatedWaitMs }) => estimatedWaitMs)
 
-describe("An explanation shows", () => {
-  it("the lock and its queue in order, with what each has waited and when it gives up", () => {
+describe("explain shows", () => {
+  it("the lock and its queue in order, with each waiter's elapsed and remaining wait", () => {
     const story = new Story(sessions)
     story.at(
       1,
@@ -42,7 +44,7 @@ describe("An explanation shows", () => {
     ])
   })
 
-  it("which holders are asked to return it, by whom, and until when they have it at most", () => {
+  it("each pending force-release, with its caller and latest deadline", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     story.at(1, acquire("a", "ann", { permits: 3 }), acquire("b", "bob", { permits: 3 }))
     assert.notProperty(explain(story), "notices")
@@ -53,12 +55,12 @@ describe("An explanation shows", () => {
     )
     assert.deepStrictEqual(explain(story, 12).notices, [
       { lock: name("l"), token: token(1), endsInMs: 4_990, by: "ops", reason: "new" },
-      // Its client cannot be told, and may renew its session until the time is over.
+      // This client does not support notices, and may renew its session until the grace period ends.
       { lock: name("l"), token: token(2), endsInMs: 30_990, by: "ops" }
     ])
   })
 
-  it("who waits for whom, when no more than a time-out can help", () => {
+  it("the wait-for cycle of a deadlock", () => {
     const story = new Story(sessions)
     const kept = (lock: string, of: number) => ({ holding: [{ name: name(lock), token: token(of) }] })
     story.at(1, acquire("a", "ann", { permits: 3 }), acquire("d", "dee", { permits: 3 }))
@@ -76,28 +78,28 @@ describe("An explanation shows", () => {
     assert.deepStrictEqual(explain(story).circle, circle.toReversed())
   })
 
-  it("that an unused lock can be had at once", () => {
+  it("a wait of 0 for an idle lock", () => {
     const { atMostMs, queue: waiting, waitMs } = explain(new Story(sessions))
     assert.deepStrictEqual([waiting, waitMs, atMostMs], [[], 0, 0])
   })
 })
 
-describe("An estimate", () => {
-  it("is what holds typically took, one behind the other", () => {
+describe("A wait estimate", () => {
+  it("adds the median hold for each claim ahead in the queue", () => {
     const story = experienced()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"), queue("c", "cy"))
     assert.deepStrictEqual(waits(story), [20, 40])
     assert.deepInclude(explain(story), { typicalHoldMs: 20, holdsSeen: 3, waitMs: 60 })
   })
 
-  it("takes a holder who had it for some time as one of those who had it for longer", () => {
+  it("for a current holder uses only past holds longer than its hold so far", () => {
     const story = experienced()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(waits(story, 1_015), [15])
     assert.deepStrictEqual(waits(story, 1_025), [5])
   })
 
-  it("is none if no hold was as long, or there was none", () => {
+  it("is null if there is no past hold, or none was long enough", () => {
     const story = experienced()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(waits(story, 1_030), [null])
@@ -107,7 +109,7 @@ describe("An estimate", () => {
     assert.deepStrictEqual(waits(fresh), [null])
   })
 
-  it("lets readers in together, and permits be shared", () => {
+  it("grants shared waiters together, and accounts for multiple permits", () => {
     const story = experienced()
     const shared = { mode: "shared" } as const
     story.at(1_000, acquire("a", "ann"), queue("b", "bob", shared), queue("c", "cy", shared), queue("d", "dee"))
@@ -119,7 +121,7 @@ describe("An estimate", () => {
     assert.strictEqual(explain(wide).waitMs, 40)
   })
 
-  it("does not count on those who will have given up by then", () => {
+  it("skips waiters that will time out before their turn", () => {
     const story = experienced()
     story.at(1_000, acquire("a", "ann"), acquire("b", "bob", { waitMs: 5 }), queue("c", "cy"))
     assert.deepStrictEqual(waits(story), [20, 20])
@@ -134,21 +136,21 @@ describe("An estimate", () => {
     assert.deepStrictEqual(waits(story), [3_000_000, 6_000_000, 9_000_000])
   })
 
-  it("says what the wait is at most when every hold has an end, its lock-delay included", () => {
+  it("has an upper bound, including lock-delays, when every claim has a maxHold", () => {
     const story = new Story(sessions)
     const short = { maxHoldMs: 100, lockDelayMs: 7 }
     story.at(1, acquire("a", "ann", short), queue("b", "bob", short))
     assert.deepInclude(explain(story, 51), { atMostMs: 51 + 8 + 101 + 8, waitMs: null })
     story.at(52, queue("c", "cy"))
     assert.strictEqual(explain(story).atMostMs, null)
-    // And when each holds it to the end, the last stamp that keeps it and the first that does not.
+    // With maximal holds, check the last timestamp at which the lock is taken and the first at which it is not.
     assert.deepStrictEqual([102, 109].flatMap((time) => story.at(time)), [])
     assert.deepStrictEqual(story.at(110), ["b: granted #2 for 100, hold ends in 100"])
     assert.deepStrictEqual([211, 218].flatMap((time) => story.at(time)), [])
     assert.deepStrictEqual(story.at(51 + 168), ["c: granted #3 for 899781"])
   })
 
-  it("waits for a lock-delay, and for a restored cluster to begin to grant", () => {
+  it("includes a lock-delay, and the grant delay after a restore", () => {
     const story = new Story({ ...sessions, eve: 100 })
     story.at(1, acquire("a", "eve", { lockDelayMs: 50 }), queue("b", "bob"))
     story.at(101)

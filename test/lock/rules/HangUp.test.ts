@@ -1,10 +1,12 @@
-/** Product rule "Hang-up", sentence by sentence, and design §4 "Attempts". */
+/**
+ * `Abandon`: withdrawing the attempt of a client that disconnected.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { abandon, acquire, end, name, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
-describe("Hang-up: a node withdraws that attempt", () => {
-  it("and a waiter leaves the queue", () => {
+describe("Abandoning an attempt after a disconnect", () => {
+  it("removes its waiter from the queue", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempt = queue("b", "bob")
     story.at(1, acquire("a", "ann"), attempt)
@@ -12,7 +14,7 @@ describe("Hang-up: a node withdraws that attempt", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("and a grant is given to the next, without lock-delay", () => {
+  it("passes its grant to the next waiter without a lock-delay", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempt = acquire("a", "ann", { lockDelayMs: 500 })
     story.at(1, attempt, queue("b", "bob"))
@@ -22,7 +24,7 @@ describe("Hang-up: a node withdraws that attempt", () => {
   it.each([
     ["waits", [acquire("b", "bob")], "held by bob#1, 1 wait"],
     ["holds", [], "held by ann#1"]
-  ])("never a retry that came another way and %s", (_, before, look) => {
+  ])("does not affect a retry from another connection that %s", (_, before, look) => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempt = queue("a", "ann")
     story.at(1, ...before, attempt, queue("a2", "ann"))
@@ -30,7 +32,7 @@ describe("Hang-up: a node withdraws that attempt", () => {
     assert.deepStrictEqual(story.look(), look)
   })
 
-  it("and what is over is not touched", () => {
+  it("has no effect if the grant or session has already ended", () => {
     const story = new Story({ ann: 9_000 })
     const attempt = acquire("a", "ann")
     story.at(1, attempt, release("r", "ann", 1))
@@ -41,7 +43,7 @@ describe("Hang-up: a node withdraws that attempt", () => {
     ])
   })
 
-  it("nor another lock or owner", () => {
+  it("does not affect another lock or owner", () => {
     const story = new Story({ ann: 9_000 })
     const attempt = acquire("a", "ann")
     story.at(1, attempt)
@@ -53,7 +55,7 @@ describe("Hang-up: a node withdraws that attempt", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("an abandoned attempt leaves no outcome: the same seq starts anew", () => {
+  it("stores no outcome, so the same seq runs as a new request", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const waiting = queue("b", "bob", { seq: 1 })
     const holding = acquire("a", "ann", { seq: 1 })
@@ -63,7 +65,7 @@ describe("Hang-up: a node withdraws that attempt", () => {
     assert.deepStrictEqual(story.at(4, acquire("a2", "ann", { seq: 1 })), ["a2: held by bob#2"])
   })
 
-  it("an abandoned waiter leaves none for the attempts it took the place of either", () => {
+  it("stores no outcome for the attempts that it superseded", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const latest = queue("b2", "bob", { seq: 2 })
     story.at(1, acquire("a", "ann"), queue("b", "bob", { seq: 1 }), latest)
@@ -72,7 +74,7 @@ describe("Hang-up: a node withdraws that attempt", () => {
     assert.deepStrictEqual(story.at(3, acquire("b3", "bob", { seq: 1 })), ["b3: granted #2 for 8997"])
   })
 
-  it("a waiter whose node died keeps its place until a retry", () => {
+  it("is not implied by a node failure: the waiter keeps its position for a retry", () => {
     const story = new Story({ ann: 9_000, bob: 9_000, cy: 9_000 })
     story.at(1, acquire("a", "ann"), queue("dead/1", "bob"), queue("c", "cy"))
     assert.deepStrictEqual(story.at(2, queue("alive/1", "bob")), ["dead/1: Superseded"])
@@ -80,7 +82,7 @@ describe("Hang-up: a node withdraws that attempt", () => {
   })
 })
 
-describe("Hang-up: of several attempts that were told of one grant", () => {
+describe("When several attempts were answered with the same grant", () => {
   const told = (count: number, seq: (nth: number) => number = () => 1) => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempts = Array.from({ length: count }, (_, i) => acquire(`a${i}`, "ann", { seq: seq(i) }))
@@ -89,7 +91,7 @@ describe("Hang-up: of several attempts that were told of one grant", () => {
   }
 
   it.each([0, 1])(
-    "the end of one, be it number %i, leaves the grant to the other, whose answer the client has",
+    "abandoning attempt %i keeps the grant for the other attempt",
     (nth) => {
       const { attempts, story } = told(2)
       assert.deepStrictEqual(story.at(2, abandon("x", attempts[nth]!)), ["x: not withdrawn"])
@@ -98,7 +100,7 @@ describe("Hang-up: of several attempts that were told of one grant", () => {
     }
   )
 
-  it("a copy of an old link's attempt that the log takes late cannot free what the newer was granted", () => {
+  it("a delayed attempt from an old connection cannot free the newer attempt's grant", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const [old, newer] = [queue("old", "ann"), queue("newer", "ann")]
     story.at(1, acquire("b", "bob"), old, newer, release("r", "bob", 1))
@@ -107,7 +109,7 @@ describe("Hang-up: of several attempts that were told of one grant", () => {
   })
 
   it.each([[0, 1], [1, 0]])(
-    "the end of all of them, in the order %i, %i, frees it and leaves no outcome",
+    "abandoning all of them in the order %i, %i frees the lock and stores no outcome",
     (one, other) => {
       const { attempts, story } = told(2, (nth) => nth + 1)
       story.at(2, abandon("x", attempts[one]!))
@@ -117,20 +119,20 @@ describe("Hang-up: of several attempts that were told of one grant", () => {
     }
   )
 
-  it("an abandon that comes twice counts once", () => {
+  it("a duplicate Abandon counts once", () => {
     const { attempts, story } = told(2)
     const abandoned = abandon("x", attempts[0]!)
     assert.deepStrictEqual(story.at(2, abandoned, abandoned), ["x: not withdrawn", "x: not withdrawn"])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("an attempt that is sent twice counts once", () => {
+  it("a duplicate attempt counts once", () => {
     const { attempts, story } = told(2)
     story.at(2, attempts[0]!, attempts[0]!, abandon("x", attempts[1]!))
     assert.deepStrictEqual(story.at(3, abandon("y", attempts[0]!)), ["y: withdrawn"])
   })
 
-  it("so many that they are not kept by name leave it until it is released or its session ends", () => {
+  it("and there are too many to track, abandoning all of them keeps the grant", () => {
     const { attempts, story } = told(12)
     story.at(2, ...attempts.map((attempt) => abandon("x", attempt)))
     assert.deepStrictEqual(story.look(), "held by ann#1")

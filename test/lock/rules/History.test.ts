@@ -1,4 +1,6 @@
-/** History: who held which lock, when by the clock on the wall, and how it ended; bounded, and the same everywhere. */
+/**
+ * Lock history: who held each lock, at what wall-clock time, and how the hold ended. It is bounded and replicated.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { perLockMax } from "../../../src/lock/LockHistory.ts"
@@ -7,7 +9,7 @@ import { acquire, name, open, release, token } from "../support/commands.ts"
 
 const noon = 1_800_000_000_000
 
-/** A table whose leader keeps so many grants, and whose wall clock and replicated clock are two things. */
+/** A table with the given history limit, whose wall clock differs from its replicated clock. */
 const told = (historyMax: number) => {
   const table = makeLockTable()
   const at = (time: number, wall: number, ...commands: ReadonlyArray<LockCommand>) =>
@@ -16,11 +18,11 @@ const told = (historyMax: number) => {
   return { table, at, of: (lock: string) => table.history(name(lock), table.time) }
 }
 
-/** Takes the lock and gives it back. */
+/** Acquires and releases the lock. */
 const turn = (lock: string, token: number) => [acquire("a", "ann", { lock }), release("r", "ann", token, { lock })]
 
-describe("History tells of a lock", () => {
-  it("who holds it since when, and who held it from when to when, the latest first", () => {
+describe("The history of a lock", () => {
+  it("lists current and past holders with their times, most recent first", () => {
     const { at, of } = told(10)
     at(100, 5_000, acquire("a", "ann", { owner: "o" }))
     at(300, 5_900, release("r", "ann", 1), acquire("b", "bob", { maxHoldMs: 50 }))
@@ -52,7 +54,7 @@ describe("History tells of a lock", () => {
     })
   })
 
-  it("also when it is idle, and nothing of a lock that was never held", () => {
+  it("is kept while the lock is idle, and is empty if it was never held", () => {
     const { at, of } = told(10)
     at(1, 1, ...turn("l", 1))
     assert.deepStrictEqual([of("l").present.length, of("l").past.length], [0, 1])
@@ -60,8 +62,8 @@ describe("History tells of a lock", () => {
   })
 })
 
-describe("History is bounded", () => {
-  it("for a busy lock, which does not push out the history of others", () => {
+describe("The history limit", () => {
+  it("applies per lock, so a busy lock does not evict other histories", () => {
     const { at, of } = told(1_000)
     at(1, 1, ...turn("quiet", 1))
     for (let token = 2; token < 102; token++) at(token, token, ...turn("busy", token))
@@ -70,25 +72,25 @@ describe("History is bounded", () => {
     assert.strictEqual(of("quiet").past.length, 1)
   })
 
-  it("in all: the lock whose last grant ended longest ago goes first", () => {
+  it("evicts the lock whose last grant ended longest ago", () => {
     const { at, of } = told(3)
     at(1, 1, ...turn("a", 1), ...turn("b", 2), ...turn("c", 3), ...turn("a", 4))
     assert.deepStrictEqual(["a", "b", "c"].map((lock) => of(lock).past.length), [2, 0, 1])
   })
 
-  it("by what the log says, which may change", () => {
+  it("follows the value in the latest log entry that has one", () => {
     const { of, table } = told(10)
     const say = (historyMax: number, ...commands: ReadonlyArray<LockCommand>) =>
       table.apply(1, commands, { wallMillis: noon, historyMax })
     say(10, ...turn("a", 1), ...turn("b", 2))
     say(1)
     assert.deepStrictEqual(["a", "b"].map((lock) => of(lock).past.length), [0, 1])
-    // An entry of an older release says nothing, and changes nothing.
+    // An entry of an older release has no note, and leaves the limit unchanged.
     table.apply(2, turn("c", 3))
     assert.deepStrictEqual(["b", "c"].map((lock) => of(lock).past.length), [0, 1])
   })
 
-  it("to none where no entry has said how much", () => {
+  it("is 0 until an entry sets it", () => {
     const table = makeLockTable()
     table.apply(1, [open("ann", 90_000), ...turn("l", 1)])
     assert.deepStrictEqual(table.history(name("l"), 1), { present: [], past: [] })

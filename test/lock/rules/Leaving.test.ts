@@ -1,4 +1,6 @@
-/** A client that has done its work leaves, and its lock stays taken for a while. Nobody relies on it then. */
+/**
+ * Minimum hold: a client finishes and leaves, and its lock stays taken for a while without anyone relying on it.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, end, free, leave, name, open, queue, release, renew } from "../support/commands.ts"
 import { bytesOf, restored } from "../support/snapshots.ts"
@@ -6,7 +8,7 @@ import { Story } from "../support/Story.ts"
 
 const hour = 3_600_000
 
-/** `ann` holds `l` from 0 on, and has left at 1,000 for an hour. `bob` waits for it. */
+/** `ann` holds `l` from time 0, and leaves at 1,000 with a hold of one hour. `bob` waits for the lock. */
 const left = (options: Parameters<typeof acquire>[2] = {}): Story => {
   const story = new Story({ ann: 15_000, bob: 2 * hour })
   story.at(0, acquire("a", "ann", options))
@@ -18,8 +20,8 @@ const left = (options: Parameters<typeof acquire>[2] = {}): Story => {
 
 const holderOf = (story: Story) => story.table.lock(name("l"), story.table.time).holders[0]
 
-describe("A lock whose client has left", () => {
-  it("stays taken until the TTL has run, and says that it is only kept", () => {
+describe("A minimum hold", () => {
+  it("keeps the lock taken until the TTL elapses, and is reported as `kept`", () => {
     const story = left()
     assert.deepInclude(holderOf(story), { label: "ann", kept: true, expiresInMs: hour })
     const [ann, bob] = story.table.sessions({ limit: 2 }, 1_000).sessions
@@ -28,7 +30,7 @@ describe("A lock whose client has left", () => {
     assert.deepStrictEqual(story.at(1_001 + hour), [`b: granted #2 for ${hour - 1_001}`])
   })
 
-  it("ends as one that was given back, and without a lock-delay", () => {
+  it("ends like a release, without a lock-delay", () => {
     const story = left({ lockDelayMs: 60_000 })
     story.table.takeEvents()
     assert.lengthOf(story.at(1_001 + hour), 1)
@@ -36,7 +38,7 @@ describe("A lock whose client has left", () => {
     assert.deepInclude(ended, { kind: "released", label: "ann", reason: "session-ended", millis: hour + 1_001 })
   })
 
-  it("is not prolonged by a late copy of any renewal", () => {
+  it("is not extended by a delayed duplicate of any renewal", () => {
     const story = left()
     assert.deepStrictEqual(story.at(5_000, renew("ann"), renew("ann", "ttl", 2 * hour), leave("ann", 2 * hour)), [
       "renew ann: SessionExpired",
@@ -45,7 +47,7 @@ describe("A lock whose client has left", () => {
     ])
   })
 
-  it("is none of a client that goes on, if the copy comes late", () => {
+  it("is not started by a delayed `leaves` renewal with a stale seq", () => {
     const story = new Story({ ann: 15_000 })
     story.at(0, acquire("a", "ann", { seq: 1 }), renew("ann", "r", 15_000, { seq: 3, seqDone: 2 }))
     story.at(0, leave("ann", hour, { seq: 2 }))
@@ -53,14 +55,14 @@ describe("A lock whose client has left", () => {
     assert.strictEqual(holderOf(story)?.expiresInMs, 15_000)
   })
 
-  it("is in a session in which nothing else can be asked for", () => {
+  it("rejects further acquires in its session", () => {
     assert.deepStrictEqual(left().at(5_000, acquire("c", "ann", { lock: "other" }), acquire("a", "ann")), [
       "c: SessionExpired",
       "a: SessionExpired"
     ])
   })
 
-  it("leaves no place in a queue behind, where its client would get a lock that nobody uses", () => {
+  it("removes the session's waiters from all queues", () => {
     const story = new Story({ ann: 15_000, bob: 15_000 })
     const other = { lock: "other" }
     story.at(0, acquire("a", "ann"), acquire("b", "bob", other), queue("waiter", "ann", other))
@@ -72,7 +74,7 @@ describe("A lock whose client has left", () => {
     assert.deepStrictEqual([story.look(), story.look("other")], ["held by ann#1", "free"])
   })
 
-  it("is the only reason to keep the session", () => {
+  it("ends its session as soon as the session holds no lock", () => {
     const story = new Story({ ann: 15_000, bob: 15_000 })
     story.at(0, acquire("b", "bob"), queue("waiter", "ann"))
     assert.deepStrictEqual(story.at(1_000, leave("ann", hour)), ["waiter: SessionExpired", "leave ann: SessionExpired"])
@@ -83,7 +85,7 @@ describe("A lock whose client has left", () => {
     assert.strictEqual(story.table.totals().sessions, 0)
   })
 
-  it("can be released or ended before its time, which leaves nothing behind", () => {
+  it("can be ended early by a release or EndSession, which leaves no session behind", () => {
     for (const over of [release("x", "ann", 1), end("ann", "x")]) {
       const story = left()
       assert.include(story.at(5_000, over), `b: granted #2 for ${2 * hour - 5_000}`)
@@ -91,7 +93,7 @@ describe("A lock whose client has left", () => {
     }
   })
 
-  it("is taken back at once, because nobody needs time to give it back", () => {
+  it("is force-released immediately, without a grace period", () => {
     const story = left({ lockDelayMs: 60_000 })
     const dry = story.table.apply(5_000, [free("dry", "l", { dryRun: true })])
     assert.deepInclude(dry[0]?.reply, { _tag: "Freed", endsInMs: 0, alsoEnds: [] })
@@ -103,7 +105,7 @@ describe("A lock whose client has left", () => {
     assert.strictEqual(other.look(), "held by bob#2, 1 wait")
   })
 
-  it("is the same after a snapshot", () => {
+  it("survives a snapshot", () => {
     const story = left()
     const copy = restored([bytesOf(story.table)])
     assert.strictEqual(copy.digest(), story.table.digest())
@@ -111,7 +113,7 @@ describe("A lock whose client has left", () => {
     assert.strictEqual(bytesOf(copy)[4], 4)
   })
 
-  it("does not hold up the other locks of a cluster that is made from a backup, and keeps its time there", () => {
+  it("keeps its remaining time after a restore from a backup, without delaying other locks", () => {
     const { table } = left()
     assert.deepInclude(table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false }), {
       sessionsEnded: 1,

@@ -1,16 +1,18 @@
-/** Product rules "Lock-delay" and "maxHold", sentence by sentence. */
+/**
+ * Lock-delays and `maxHold`.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, end, name, open, queue, release, renew } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
-describe("Lock-delay: a grant ended by expiry", () => {
+describe("The lock-delay of an expired grant", () => {
   const delayed = (options: Parameters<typeof acquire>[2] = {}) => {
     const story = new Story({ ann: 100, bob: 9_000, cy: 9_000 })
     story.at(1, acquire("a", "ann", { lockDelayMs: 50, ...options }))
     return story
   }
 
-  it("counts as held until it is over: not before, then", () => {
+  it("blocks waiters until it has fully elapsed", () => {
     const story = delayed()
     story.at(2, queue("b", "bob"))
     assert.deepStrictEqual(story.at(101), [])
@@ -18,7 +20,7 @@ describe("Lock-delay: a grant ended by expiry", () => {
     assert.deepStrictEqual(story.at(152), ["b: granted #2 for 8848"])
   })
 
-  it("is shown as time left, and lists no holder", () => {
+  it("is reported with its remaining time, and without a holder", () => {
     const story = delayed()
     assert.deepStrictEqual(story.at(110, acquire("b", "bob")), ["b: free, delay 50"])
     const { holders, lockDelayLeftMs, mode } = story.table.lock(name("l"), 130)
@@ -30,7 +32,7 @@ describe("Lock-delay: a grant ended by expiry", () => {
     assert.deepStrictEqual(story.table.lock(name("l"), 999).lockDelayLeftMs, 0)
   })
 
-  it("counts with its mode: readers go on beside it, writers do not", () => {
+  it("in shared mode admits readers but not writers", () => {
     const story = delayed({ mode: "shared" })
     assert.deepStrictEqual(story.at(101, acquire("b", "bob", { mode: "shared" }), acquire("c", "cy")), [
       "b: granted #2 for 8899",
@@ -38,7 +40,7 @@ describe("Lock-delay: a grant ended by expiry", () => {
     ])
   })
 
-  it("counts with its permit", () => {
+  it("occupies a permit of a semaphore", () => {
     const story = delayed({ permits: 2 })
     assert.deepStrictEqual(story.at(101, acquire("b", "bob", { permits: 2 }), acquire("c", "cy", { permits: 2 })), [
       "b: granted #2 for 8899",
@@ -47,7 +49,7 @@ describe("Lock-delay: a grant ended by expiry", () => {
     assert.deepStrictEqual(story.at(152, acquire("c2", "cy", { permits: 2 })), ["c2: granted #3 for 8848"])
   })
 
-  it("shows the last of several", () => {
+  it("that ends last is the one reported", () => {
     const story = new Story({ ann: 100, bob: 100, cy: 9_000 })
     story.at(1, acquire("a", "ann", { permits: 2, lockDelayMs: 70 }))
     story.at(2, acquire("b", "bob", { permits: 2, lockDelayMs: 30 }))
@@ -56,14 +58,14 @@ describe("Lock-delay: a grant ended by expiry", () => {
     assert.deepStrictEqual(story.look(), "held by cy#3, delay 39")
   })
 
-  it("shows none when the last is over, though others hold", () => {
+  it("is reported as 0 once it has elapsed, even if the lock has other holders", () => {
     const story = delayed({ mode: "shared" })
     story.at(101, acquire("b", "bob", { mode: "shared" }))
     story.at(152)
     assert.deepStrictEqual(story.table.lock(name("l"), 120).lockDelayLeftMs, 0)
   })
 
-  it("counts from the stamp that ended the grant, so that it is never cut short", () => {
+  it("starts at the timestamp that ended the grant, so it is never shortened", () => {
     const story = delayed()
     story.at(120)
     assert.deepStrictEqual(story.table.nextDeadline(), 171)
@@ -78,7 +80,7 @@ describe("Lock-delay: a grant ended by expiry", () => {
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("is not the session's: the same client with a new session waits like others", () => {
+  it("also blocks the same client in a new session", () => {
     const story = delayed()
     assert.deepStrictEqual(story.at(101, open("ann", 1_000), acquire("a2", "ann")), [
       "open ann: SessionOpened for 1000",
@@ -86,7 +88,7 @@ describe("Lock-delay: a grant ended by expiry", () => {
     ])
   })
 
-  it("does not keep a session alive, nor its count", () => {
+  it("neither keeps the session alive nor counts as one of its holds", () => {
     const story = delayed({ maxHoldMs: 20 })
     story.at(22)
     assert.deepStrictEqual(story.look(), "free, delay 50")
@@ -101,7 +103,7 @@ describe("maxHold", () => {
     return story
   }
 
-  it("counts from the grant and ends the grant, not the session", () => {
+  it("ends the grant but not the session", () => {
     const story = held()
     assert.deepStrictEqual(story.at(60), [])
     assert.deepStrictEqual(story.look(), "held by ann#1, 1 wait")
@@ -113,7 +115,7 @@ describe("maxHold", () => {
     ])
   })
 
-  it("counts from the grant, not from the queue", () => {
+  it("starts at the grant, not when the acquire is queued", () => {
     const story = new Story({ ann: 900, bob: 900 })
     story.at(1, acquire("a", "ann"), queue("b", "bob", { maxHoldMs: 50 }))
     assert.deepStrictEqual(story.at(100, release("r", "ann", 1)), [
@@ -126,14 +128,14 @@ describe("maxHold", () => {
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("is not moved by renewals", () => {
+  it("is not extended by renewals", () => {
     const story = held()
     story.at(59, renew("ann"))
     story.at(61)
     assert.deepStrictEqual(story.look(), "free, 1 wait, delay 5")
   })
 
-  it("brings lock-delay about", () => {
+  it("starts a lock-delay when it elapses", () => {
     const story = held()
     story.at(61)
     assert.deepStrictEqual(story.at(66), [])
@@ -143,12 +145,12 @@ describe("maxHold", () => {
   it.each([
     ["the hold ends first", 50, "a: granted #1 for 50, hold ends in 50"],
     ["the session ends first", 500, "a: granted #1 for 90, hold ends in 500"]
-  ])("expiresInMillis is the smaller of the two: %s", (_, maxHoldMs, line) => {
+  ])("and the TTL both bound expiresInMs: %s", (_, maxHoldMs, line) => {
     const story = new Story({ ann: 100 })
     assert.deepStrictEqual(story.at(10, acquire("a", "ann", { maxHoldMs })), [line])
   })
 
-  it("cannot outlive the session", () => {
+  it("does not keep a grant beyond its session", () => {
     const story = new Story({ ann: 100 })
     story.at(10, acquire("a", "ann", { maxHoldMs: 500 }))
     story.at(100)

@@ -1,4 +1,6 @@
-/** Whoever loses a lock hears so with each renewal, until it has answered. */
+/**
+ * A client that loses a lock is notified with every renewal until it acknowledges the loss.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { type LockTable, makeLockTable } from "../../../src/lock/LockTable.ts"
@@ -7,7 +9,7 @@ import { bytesOf, restored } from "../support/snapshots.ts"
 
 const ttlMs = 1_000
 
-/** The table as a leader has it, which writes its commands itself. */
+/** A table that rewrites each command before applying it, as the leader does. */
 const leading = (hears: boolean) => {
   const table = makeLockTable()
   const apply = (time: number, ...commands: ReadonlyArray<LockCommand>) =>
@@ -27,8 +29,8 @@ const renewed = (...notices: ReadonlyArray<object>) => ({
 const lost = { lock: name("a"), token: token(1), endsInMs: 0, by: "ops" }
 const isHeld = (table: LockTable, lock: string): boolean => table.lock(name(lock), table.time).holders.length > 0
 
-describe("A holder that understands notices", () => {
-  it("hears that its lock was taken at once, with each renewal until it releases the lock", () => {
+describe("A holder that supports revocation notices", () => {
+  it("is notified of an immediate force-release with every renewal until it releases the lock", () => {
     const { apply, table } = leading(true)
     assert.deepInclude(apply(10, free("f", "a", { withinMs: 0, reason: "stuck" }))[0], { alsoEnds: [] })
     assert.deepStrictEqual(table.takeToTell().map(String), ["ann"])
@@ -40,7 +42,7 @@ describe("A holder that understands notices", () => {
     assert.isTrue(isHeld(table, "b"))
   })
 
-  it("hears it also after the time that it was given, for the answer with the notice may be lost", () => {
+  it("is still notified after the grace period, in case an earlier reply was lost", () => {
     const { apply } = leading(true)
     apply(10, free("f", "a", { withinMs: 500 }))
     apply(900, renew("ann"))
@@ -48,7 +50,7 @@ describe("A holder that understands notices", () => {
     assert.deepStrictEqual<unknown>(apply(1_200, renew("ann")), [renewed(lost)])
   })
 
-  it("hears it also from a node that starts on a snapshot", () => {
+  it("is still notified after the table is restored from a snapshot", () => {
     const { apply, table } = leading(true)
     apply(10, free("f", "a", { withinMs: 0 }))
     const copy = restored([bytesOf(table)])
@@ -58,7 +60,7 @@ describe("A holder that understands notices", () => {
     }
   })
 
-  it("loses its session when it has left a thousand losses unanswered, and no answer changes that", () => {
+  it("loses its session irrevocably after more than 1,000 unacknowledged losses", () => {
     const { apply } = leading(true)
     for (let at = 1; at <= 1_001; at++) {
       assert.strictEqual(apply(10, renew("ann"))[0]?._tag, "SessionRenewed")
@@ -72,8 +74,8 @@ describe("A holder that understands notices", () => {
   })
 })
 
-describe("A holder that understands no notices", () => {
-  it("hears that its session is over, and keeps its other locks for the rest of the TTL", () => {
+describe("A holder that does not support revocation notices", () => {
+  it("gets SessionExpired after a force-release, and keeps its other locks for the rest of the TTL", () => {
     const { apply, table } = leading(false)
     const asked = free("f", "a", { withinMs: 0 })
     assert.deepInclude(apply(10, { ...asked, dryRun: true })[0], { endsInMs: 0, alsoEnds: [name("b")] })
@@ -86,7 +88,7 @@ describe("A holder that understands no notices", () => {
     assert.isFalse(isHeld(table, "b"))
   })
 
-  it("keeps its lock if whoever wants it may not end the others", () => {
+  it("keeps its lock if the caller may not force-release its other locks", () => {
     const { apply, table } = leading(false)
     const mayEnd = ["a"]
     assert.deepStrictEqual(apply(10, free("f", "a", { withinMs: 0, mayEnd })), [{ _tag: "EndsOthers" }])
@@ -94,8 +96,8 @@ describe("A holder that understands no notices", () => {
   })
 })
 
-describe("An entry of an earlier release", () => {
-  it("ends a grant without a word, as ever", () => {
+describe("A Free entry written by an earlier release", () => {
+  it("ends the grant without a notice", () => {
     const { apply, table } = leading(true)
     table.apply(10, [free("f", "a", { withinMs: 0 })])
     assert.deepStrictEqual<unknown>(apply(20, renew("ann")), [renewed()])

@@ -1,4 +1,6 @@
-/** Product rule "Order" and promise 7: the queue is FIFO and nobody passes it. */
+/**
+ * Fairness: the queue is FIFO, and no acquire overtakes it.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { abandon, acquire, end, queue, release, tick } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
@@ -6,8 +8,8 @@ import { Story } from "../support/Story.ts"
 const sessions = { ann: 9_000, bob: 9_000, cy: 9_000, dee: 9_000, eve: 9_000 }
 const shared = { mode: "shared" } as const
 
-describe("Order: grants follow the order in which the log accepted the waiters", () => {
-  it("one after the other, each at the release of the one before", () => {
+describe("FIFO order", () => {
+  it("each release grants the next waiter in log order", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), queue("b", "bob"), queue("c", "cy"))
     assert.deepStrictEqual(story.at(2, release("r", "ann", 1)), ["r: Released", "b: granted #2 for 8998"])
@@ -15,7 +17,7 @@ describe("Order: grants follow the order in which the log accepted the waiters",
     assert.deepStrictEqual(story.at(4, release("r", "cy", 3)), ["r: Released"])
   })
 
-  it("a run of readers at the head is granted together, up to the next writer", () => {
+  it("consecutive readers at the head are granted together, up to the next writer", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), queue("b", "bob", shared), queue("c", "cy", shared))
     story.at(2, queue("d", "dee"), queue("e", "eve", shared))
@@ -32,7 +34,7 @@ describe("Order: grants follow the order in which the log accepted the waiters",
     assert.deepStrictEqual(story.at(5, end("dee")), ["end dee: SessionEnded", "e: granted #5 for 8995"])
   })
 
-  it("a release and an acquire in one entry take their turns", () => {
+  it("after a release, the waiter is granted before an acquire later in the same entry", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(story.at(2, release("r", "ann", 1), acquire("c", "cy")), [
@@ -43,8 +45,8 @@ describe("Order: grants follow the order in which the log accepted the waiters",
   })
 })
 
-describe("Order: no client passes a queue", () => {
-  it("waitMillis 0 behind waiters is lock-held", () => {
+describe("No overtaking", () => {
+  it("a non-blocking acquire behind waiters gets LockHeld", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", shared), queue("b", "bob"))
     assert.deepStrictEqual(story.at(2, acquire("c", "cy", shared)), ["c: held by ann#1, 1 wait"])
@@ -57,7 +59,7 @@ describe("Order: no client passes a queue", () => {
     assert.deepStrictEqual(story.at(3, release("r", "bob", 2)), ["r: Released", "c: granted #3 for 8997"])
   })
 
-  it("not even when the queue could let it through: permits are free but the head is another", () => {
+  it("a released permit goes to the head of the queue, not to a new acquire", () => {
     const story = new Story(sessions)
     story.at(
       1,
@@ -76,7 +78,7 @@ describe("Order: no client passes a queue", () => {
   })
 })
 
-describe("Order: a waiter that leaves unblocks those behind it", () => {
+describe("A waiter that leaves the queue", () => {
   const writer = queue("b", "bob", { waitMs: 50 })
 
   it.each([
@@ -84,7 +86,7 @@ describe("Order: a waiter that leaves unblocks those behind it", () => {
     ["by waitMs 0", 10, acquire("b2", "bob"), ["b: Superseded", "b2: held by ann#1 cy#2 dee#3"]],
     ["by the end of its session", 10, end("bob"), ["b: SessionExpired", "end bob: SessionEnded"]],
     ["by hang-up", 10, abandon("x", writer), ["b: withdrawn", "x: withdrawn"]]
-  ])("%s", (_, time, leaves, lines) => {
+  ])("%s unblocks the waiters behind it", (_, time, leaves, lines) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", shared), writer, queue("c", "cy", shared), queue("d", "dee", shared))
     const granted = [`c: granted #2 for ${9_000 - time}`, `d: granted #3 for ${9_000 - time}`]
@@ -92,7 +94,7 @@ describe("Order: a waiter that leaves unblocks those behind it", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1 cy#2 dee#3")
   })
 
-  it("but one that leaves behind the head unblocks no other", () => {
+  it("from behind the head unblocks no other waiter", () => {
     const story = new Story(sessions)
     story.at(
       1,
@@ -107,22 +109,22 @@ describe("Order: a waiter that leaves unblocks those behind it", () => {
   })
 })
 
-describe("A waiter that will not be served is not granted", () => {
-  it("whose own wait ends with the very stamp that frees the lock", () => {
+describe("A waiter is not granted", () => {
+  it("if its wait expires in the same entry that frees the lock", () => {
     const story = new Story({ ann: 100, bob: 9_000, cy: 9_000 })
     story.at(1, acquire("a", "ann"), acquire("b", "bob", { waitMs: 110 }), queue("c", "cy"))
     assert.deepStrictEqual(story.at(200), ["b: WaitTimedOut", "c: granted #2 for 8800"])
   })
 
-  it("whose own session ends with the very stamp that frees the lock", () => {
+  it("if its session expires in the same entry that frees the lock", () => {
     const story = new Story({ ann: 100, bob: 150, cy: 9_000 })
     story.at(1, acquire("a", "ann"), queue("b", "bob"), queue("c", "cy"))
     assert.deepStrictEqual(story.at(200), ["b: SessionExpired", "c: granted #2 for 8800"])
   })
 })
 
-describe("The token is raised by one for every single grant", () => {
-  it("over all locks, in the order of commands and grants, and never falls back", () => {
+describe("The fencing token", () => {
+  it("increases by one per grant across all locks, and never decreases", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("a", "ann", { lock: "m" }), acquire("b", "bob", { lock: "k" })), [
       "a: granted #1 for 8999",

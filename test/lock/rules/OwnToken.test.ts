@@ -1,4 +1,6 @@
-/** A client need not know the token of what it gives back. The leader does, and writes it into the log. */
+/**
+ * A client may release a lock without its token. The leader resolves the token before logging the command.
+ */
 import { assert, it } from "@effect/vitest"
 import type { Release } from "../../../src/lock/LockCommand.ts"
 import { acquire, queue, release } from "../support/commands.ts"
@@ -8,7 +10,7 @@ const own = (session: string): Release => release("r", session, 0, { owner: "" }
 
 const sessions = { ann: 900_000, bob: 900_000 }
 
-it("A release without a token ends the grant that its owner has", () => {
+it("A release without a token ends its owner's current grant", () => {
   const { table } = new Story(sessions)
   table.apply(1, [acquire("a", "ann"), queue("b", "bob")])
   const written = table.addressed(own("ann"), false)
@@ -19,7 +21,7 @@ it("A release without a token ends the grant that its owner has", () => {
   })
 })
 
-it("It ends no later grant of the same owner", () => {
+it("A release without a token does not end a later grant of the same owner", () => {
   const story = new Story(sessions)
   story.at(1, acquire("a", "ann"))
   const written = story.table.addressed(own("ann"), false)
@@ -28,9 +30,12 @@ it("It ends no later grant of the same owner", () => {
   assert.strictEqual(story.look(), "held by ann#2")
 })
 
-it.each(["bob", "cy", "nobody"])("It ends nothing for %s, who waits or has nothing", (session) => {
-  const story = new Story({ ...sessions, cy: 900_000 })
-  story.at(1, acquire("a", "ann"), queue("b", "bob"))
-  assert.deepStrictEqual(story.at(2, story.table.addressed(own(session), false)), ["r: was over"])
-  assert.strictEqual(story.look(), "held by ann#1, 1 wait")
-})
+it.each(["bob", "cy", "nobody"])(
+  "A release without a token by non-holder %s has no effect",
+  (session) => {
+    const story = new Story({ ...sessions, cy: 900_000 })
+    story.at(1, acquire("a", "ann"), queue("b", "bob"))
+    assert.deepStrictEqual(story.at(2, story.table.addressed(own(session), false)), ["r: was over"])
+    assert.strictEqual(story.look(), "held by ann#1, 1 wait")
+  }
+)

@@ -1,11 +1,13 @@
-/** Product rule "Permits", and promise 1: one exclusive holder, or shared holders only, or at most `permits`. */
+/**
+ * Mutual exclusion: a lock has one exclusive holder, only shared holders, or at most `permits` holders.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, end, mint, name, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 const sessions = { ann: 9_000, bob: 9_000, cy: 9_000, dee: 9_000 }
 
-describe("Permits: the lock's limit", () => {
+describe("The permit limit", () => {
   it("is 1 for a plain lock", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("a", "ann"), acquire("b", "bob")), [
@@ -14,7 +16,7 @@ describe("Permits: the lock's limit", () => {
     ])
   })
 
-  it("lets that many hold together, each with a token of its own", () => {
+  it("admits that many concurrent holders, each with its own token", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, ...["ann", "bob", "cy"].map((who) => acquire(who, who, { permits: 2 }))), [
       "ann: granted #1 for 8999",
@@ -27,7 +29,7 @@ describe("Permits: the lock's limit", () => {
     ])
   })
 
-  it("is taken once for each grant, also by two owners of one session", () => {
+  it("counts each grant, including those of two owners in one session", () => {
     const story = new Story(sessions)
     const take = (owner: string) => acquire(owner, "ann", { owner, permits: 2 })
     assert.deepStrictEqual(story.at(1, take("x"), take("y"), take("z")), [
@@ -37,7 +39,7 @@ describe("Permits: the lock's limit", () => {
     ])
   })
 
-  it("may be lowered while two owners wait in a session that ends with the first of them", () => {
+  it("can be lowered while two owners wait in an implicit session that ends with the first", () => {
     const story = new Story({ bob: 9_000 })
     const crowd = { permits: 4, take: 3 }
     story.at(1, acquire("a", "bob", crowd), mint("b", "m", { ...crowd, waitMs: 900 }))
@@ -49,7 +51,7 @@ describe("Permits: the lock's limit", () => {
     ])
   })
 
-  it("wakes as many waiters as permits come free", () => {
+  it("lets as many waiters in as permits are released", () => {
     const story = new Story(sessions)
     const take = (owner: string) => queue(owner, "ann", { owner, permits: 3 })
     story.at(1, ...["1", "2", "3"].map((owner) => acquire(owner, "bob", { owner, permits: 3 })))
@@ -62,7 +64,7 @@ describe("Permits: the lock's limit", () => {
     ])
   })
 
-  it("is set by the acquire that finds the lock idle and kept until it is idle again", () => {
+  it("is set by the acquire that finds the lock idle, and kept until it is idle again", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { permits: 2 }), acquire("b", "bob", { permits: 2 }), release("r", "ann", 1))
     assert.deepStrictEqual(story.table.lock(name("l"), 1).permits, 2)
@@ -74,7 +76,7 @@ describe("Permits: the lock's limit", () => {
     assert.deepStrictEqual(story.table.lock(name("l"), 3).permits, 3)
   })
 
-  it("is kept by a lock-delay alone", () => {
+  it("is kept while only a lock-delay remains", () => {
     const story = new Story({ ann: 100, bob: 9_000 })
     story.at(1, acquire("a", "ann", { permits: 2, lockDelayMs: 50 }))
     assert.deepStrictEqual(story.at(101, acquire("b", "bob")), ["b: conflict with exclusive 2"])
@@ -82,7 +84,7 @@ describe("Permits: the lock's limit", () => {
   })
 })
 
-describe("Permits: another limit is a mode conflict", () => {
+describe("An acquire with a different permit limit", () => {
   it.each(
     [
       ["a wider one", { permits: 2 }, { permits: 3 }, "exclusive 2"],
@@ -91,21 +93,21 @@ describe("Permits: another limit is a mode conflict", () => {
       ["a reader, whose limit is 1, of a semaphore", { permits: 2 }, { mode: "shared" }, "exclusive 2"],
       ["a semaphore of a lock with readers", { mode: "shared" }, { permits: 2 }, "shared 1"]
     ] as const
-  )("%s", (_, first, second, conflict) => {
+  )("gets ModeConflict: %s", (_, first, second, conflict) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", first))
     assert.deepStrictEqual(story.at(2, queue("b", "bob", second)), [`b: conflict with ${conflict}`])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("also by the same (session, owner), whose claim stays as it is", () => {
+  it("gets ModeConflict from the same (session, owner), whose claim is unchanged", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(story.at(2, queue("b2", "bob", { permits: 2 })), ["b2: conflict with exclusive 1"])
     assert.deepStrictEqual(story.at(3, release("r", "ann", 1)), ["r: Released", "b: granted #2 for 8997"])
   })
 
-  it("shared means a limit of 1, with any number of permits", () => {
+  it("does not conflict if it is 1 and the lock is shared, because shared mode ignores `permits`", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { mode: "shared", permits: 7 }))
     assert.deepStrictEqual(story.at(2, queue("b", "bob"), release("r", "ann", 1)), [
@@ -115,22 +117,22 @@ describe("Permits: another limit is a mode conflict", () => {
   })
 })
 
-describe("Permits: another mode by the same (session, owner) is a mode conflict", () => {
-  it("while it holds", () => {
+describe("An acquire in a different mode", () => {
+  it("gets ModeConflict if the same (session, owner) holds the lock", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { mode: "shared" }))
     assert.deepStrictEqual(story.at(2, queue("b", "ann")), ["b: conflict with shared 1"])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("while it waits: the answer has the mode that it waits for, not the one that is held", () => {
+  it("gets ModeConflict with the awaited mode if the same (session, owner) is waiting", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), queue("b", "bob", { mode: "shared" }))
     assert.deepStrictEqual(story.at(2, queue("c", "bob")), ["c: conflict with shared 1"])
     assert.deepStrictEqual(story.at(3, release("r", "ann", 1)), ["r: Released", "b: granted #2 for 8997"])
   })
 
-  it("and for another owner or session it just queues", () => {
+  it("is queued if it comes from another owner or session", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { mode: "shared" }))
     assert.deepStrictEqual(story.at(2, queue("b", "ann", { owner: "o" }), queue("c", "bob")), [])
@@ -138,15 +140,15 @@ describe("Permits: another mode by the same (session, owner) is a mode conflict"
   })
 })
 
-describe("Promise 1: modes", () => {
-  it("shared holders hold together", () => {
+describe("Lock modes", () => {
+  it("shared holders hold the lock concurrently", () => {
     const story = new Story(sessions)
     const read = (who: string) => acquire(who, who, { mode: "shared" })
     story.at(1, read("ann"), read("bob"), read("cy"))
     assert.deepStrictEqual(story.look(), "held by ann#1 bob#2 cy#3")
   })
 
-  it("shared keeps exclusive out, exclusive keeps shared out", () => {
+  it("shared and exclusive grants exclude each other", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { mode: "shared" }), acquire("b", "bob", { lock: "m" }))
     assert.deepStrictEqual(story.at(2, acquire("c", "cy"), acquire("d", "cy", { lock: "m", mode: "shared" })), [

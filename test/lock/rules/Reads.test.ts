@@ -1,4 +1,6 @@
-/** What readers see (product §4), and what it must not tell them. */
+/**
+ * What reads return, and what they must not reveal.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, end, name, open, queue, release, token } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
@@ -9,8 +11,8 @@ const held = () => {
   return story
 }
 
-describe("GET of a lock", () => {
-  it("shows its holders and its queue, with times as of the reader's now", () => {
+describe("Reading a lock", () => {
+  it("returns its holders and queue, with times relative to the reader's clock", () => {
     assert.deepStrictEqual(held().table.lock(name("l"), 30), {
       name: name("l"),
       mode: "exclusive",
@@ -31,14 +33,14 @@ describe("GET of a lock", () => {
     })
   })
 
-  it("decides no expiry: past its deadline a holder is shown with 0 left", () => {
+  it("does not expire it: a holder past its deadline has 0 ms left", () => {
     const story = held()
     const holder = story.table.lock(name("l"), 99_999).holders[0]
     assert.deepStrictEqual([holder?.expiresInMs, holder?.holdEndsInMs], [0, 0])
     assert.deepStrictEqual(story.look(), "held by ann#1, 1 wait")
   })
 
-  it("holds no negative time when the reader's now is behind", () => {
+  it("returns no negative time when the reader's clock is behind", () => {
     assert.deepStrictEqual(held().table.lock(name("l"), 5).holders[0]?.heldMs, 0)
   })
 
@@ -52,24 +54,24 @@ describe("GET of a lock", () => {
     lastToken: null
   }
 
-  it("shows a name that was never used as free", () => {
+  it("that was never used reports it as free", () => {
     assert.deepStrictEqual(new Story().table.lock(name("l"), 1), free)
   })
 
-  it("forgets a lock that is idle", () => {
+  it("that has become idle reports it as if it was never used", () => {
     const story = held()
     story.at(11, release("r", "ann", 1), release("r2", "bob", 2))
     assert.deepStrictEqual(story.table.lock(name("l"), 11), free)
     assert.notInclude(story.table.digest(), "\nlock ")
   })
 
-  it("shows the last token while something of the lock is left", () => {
+  it("returns its last token while it is in use", () => {
     const story = held()
     story.at(11, acquire("c", "bob", { lock: "k" }), release("r", "ann", 1))
     assert.deepStrictEqual(story.table.lock(name("l"), 11).lastToken, token(3))
   })
 
-  it("a refused acquire lists the oldest 100 holders, a read all of them", () => {
+  it("lists all holders, whereas a rejected acquire lists the oldest 100", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     const read = (owner: string) => acquire(owner, "ann", { owner, mode: "shared" })
     story.at(1, ...Array.from({ length: 120 }, (_, i) => read(`${i}`)))
@@ -83,8 +85,8 @@ describe("GET of a lock", () => {
   })
 })
 
-describe("check: is this the token of a present holder", () => {
-  it("of a holder, of a past one, of a waiter's future, of another lock, of a lock-delay", () => {
+describe("check", () => {
+  it("accepts a current holder's token, and rejects past, future, foreign and delayed ones", () => {
     const story = new Story({ ann: 1_000, bob: 2_000 })
     story.at(1, acquire("a", "ann", { lockDelayMs: 90, maxHoldMs: 500 }), queue("b", "bob"))
     const valid = (value: number, lock = "l") => story.table.check(name(lock), token(value))
@@ -107,18 +109,21 @@ describe("The list of locks", () => {
     return story
   }
 
-  it("is in order of the UTF-8 bytes of the names", () => {
+  it("is sorted by the UTF-8 bytes of the names", () => {
     assert.deepStrictEqual(story().table.locks({ limit: 99 }, 1).locks.map((lock): string => lock.name), names)
   })
 
-  it.each(["a", "a/", "a/1", "c", "😀", ""])("holds those with the prefix %j", (prefix) => {
-    assert.deepStrictEqual(
-      story().table.locks({ prefix, limit: 99 }, 1).locks.map((lock): string => lock.name),
-      names.filter((one) => one.startsWith(prefix))
-    )
-  })
+  it.each(["a", "a/", "a/1", "c", "😀", ""])(
+    "contains exactly the names with the prefix %j",
+    (prefix) => {
+      assert.deepStrictEqual(
+        story().table.locks({ prefix, limit: 99 }, 1).locks.map((lock): string => lock.name),
+        names.filter((one) => one.startsWith(prefix))
+      )
+    }
+  )
 
-  it.each([1, 2, 3, 8, 9])("comes in pages of %i that miss and repeat nothing, and end", (limit) => {
+  it.each([1, 2, 3, 8, 9])("is split into pages of %i without gaps or repeats", (limit) => {
     const { table } = story()
     const seen: Array<string> = []
     for (let page = table.locks({ limit }, 1);; page = table.locks({ limit, cursor: page.cursor }, 1)) {
@@ -129,13 +134,13 @@ describe("The list of locks", () => {
     assert.deepStrictEqual(seen, names)
   })
 
-  it("goes on past a cursor whose lock is gone", () => {
+  it("continues after a cursor whose lock no longer exists", () => {
     const { table } = story()
     assert.deepStrictEqual(table.locks({ limit: 1, cursor: name("a/11") }, 1).locks[0]?.name, name("a/2"))
     assert.deepStrictEqual(table.locks({ limit: 9, prefix: "a/", cursor: name("a/2") }, 1), { locks: [], cursor: null })
   })
 
-  it("holds what is held, waited for, or in lock-delay, and nothing idle", () => {
+  it("includes held, awaited and delayed locks, but not idle ones", () => {
     const story = new Story({ ann: 100, bob: 900 })
     story.at(1, acquire("a", "ann", { lock: "delayed", lockDelayMs: 50 }), acquire("b", "ann", { lock: "waited" }))
     story.at(2, queue("c", "bob", { lock: "waited" }), acquire("d", "bob", { lock: "gone" }))
@@ -158,7 +163,7 @@ describe("The list of sessions", () => {
     })
   })
 
-  it.each([1, 2, 3, 4])("comes in pages of %i", (limit) => {
+  it.each([1, 2, 3, 4])("is split into pages of %i", (limit) => {
     const story = new Story({ z: 10_000, y: 10_000, gone: 10_000, x: 10_000 })
     story.at(1, end("gone"))
     const seen: Array<string> = []
@@ -172,7 +177,7 @@ describe("The list of sessions", () => {
     assert.deepStrictEqual(seen, ["z", "y", "x"])
   })
 
-  it("names no session by id or hash, not even in a cursor", () => {
+  it("reveals no session ID or hash, even in a cursor", () => {
     const story = new Story()
     const secret = "k7Qd-hash-of-a-session"
     story.at(0, { ...open(secret, 1_000), label: "label" } as ReturnType<typeof open>, open("other", 1_000))
@@ -188,8 +193,8 @@ describe("The list of sessions", () => {
   })
 })
 
-describe("The table leaks nothing of itself", () => {
-  it("a change of a view by its reader has no effect", () => {
+describe("A lock view", () => {
+  it("can be mutated by its reader without affecting the table", () => {
     const story = held()
     const before = story.table.digest()
     const view = story.table.lock(name("l"), 11)

@@ -1,9 +1,11 @@
-/** Product rule "Retry", sentence by sentence. */
+/**
+ * Retries of an acquire that is already waiting or granted.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, name, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
-describe("Retry: an acquire by a (session, owner) that holds or waits for that lock", () => {
+describe("An acquire retried by a (session, owner) that holds or waits for the lock", () => {
   it("keeps its place in the queue", () => {
     const story = new Story({ ann: 9_000, bob: 9_000, cy: 9_000 })
     assert.deepStrictEqual(story.at(1, acquire("a", "ann"), queue("b", "bob"), queue("c", "cy")), [
@@ -14,7 +16,7 @@ describe("Retry: an acquire by a (session, owner) that holds or waits for that l
     assert.deepStrictEqual(story.look(), "held by bob#2, 1 wait")
   })
 
-  it("keeps its first value, lock-delay and maxHold", () => {
+  it("keeps its original value, lock-delay and maxHold", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const first = { value: "first", lockDelayMs: 40, maxHoldMs: 100 }
     story.at(1, acquire("a", "ann"), queue("b", "bob", first))
@@ -35,7 +37,7 @@ describe("Retry: an acquire by a (session, owner) that holds or waits for that l
   it.each([
     ["later", 500, 503],
     ["sooner", 10, 13]
-  ])("takes the deadline of the latest attempt, be it %s", (_, waitMs, ends) => {
+  ])("uses the deadline of the latest attempt when that is %s", (_, waitMs, ends) => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     story.at(1, acquire("a", "ann"), acquire("b", "bob", { waitMs: 100 }))
     story.at(2, acquire("b2", "bob", { waitMs }))
@@ -62,7 +64,7 @@ describe("Retry: an acquire by a (session, owner) that holds or waits for that l
     assert.deepStrictEqual(story.at(3, release("r", "ann", 1)), ["r: Released"])
   })
 
-  it("is no retry for another owner of the same session: two of them exclude each other", () => {
+  it("is not a retry if the owner differs: two owners in one session exclude each other", () => {
     const story = new Story({ ann: 9_000 })
     story.at(1, acquire("a", "ann", { owner: "x" }))
     assert.deepStrictEqual(story.at(2, acquire("b", "ann", { owner: "y" })), ["b: held by ann#1"])
@@ -72,7 +74,7 @@ describe("Retry: an acquire by a (session, owner) that holds or waits for that l
     ])
   })
 
-  it("of the very same attempt, sent again to a new leader, supersedes nothing and moves no deadline", () => {
+  it("supersedes nothing and keeps its deadline if it duplicates the same attempt", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempt = acquire("b", "bob", { waitMs: 100 })
     story.at(1, acquire("a", "ann"), attempt)
@@ -81,13 +83,13 @@ describe("Retry: an acquire by a (session, owner) that holds or waits for that l
     assert.deepStrictEqual(story.at(102), ["b: WaitTimedOut"])
   })
 
-  it("of the very same attempt gets the same grant", () => {
+  it("gets the same grant if it duplicates the same attempt", () => {
     const story = new Story({ ann: 9_000 })
     const attempt = acquire("a", "ann")
     assert.deepStrictEqual(story.at(1, attempt, attempt), ["a: granted #1 for 8999", "a: granted #1 for 8999"])
   })
 
-  it("does not stretch the session it comes from", () => {
+  it("does not renew its session", () => {
     const story = new Story({ ann: 100 })
     story.at(1, acquire("a", "ann"))
     story.at(99, acquire("a2", "ann"))

@@ -1,4 +1,6 @@
-/** What an account has whose keys have ended: nothing new, and what it holds until its TTL has run. */
+/**
+ * An account whose keys are revoked gets no new grants, and keeps existing ones until their TTL elapses.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
@@ -16,14 +18,14 @@ const tableWith = (...commands: ReadonlyArray<LockCommand>) => {
 const told = (settled: ReturnType<ReturnType<typeof makeLockTable>["apply"]>) =>
   settled.map(({ reply, request }) => `${request}: ${reply._tag}`)
 
-describe("An account that is revoked", () => {
-  it("gets no lock by a command that a node has allowed before it knew", () => {
+describe("A revoked account", () => {
+  it("gets no lock from a command that was authorized before the revocation", () => {
     const table = tableWith(...withAccounts([open("ann", 1_000)]))
     assert.deepStrictEqual(told(table.apply(1, [acquire("a", "ann")], undefined, revoked)), ["a: SessionExpired"])
     assert.deepStrictEqual(told(table.apply(2, [acquire("b", "ann")])), ["b: SessionExpired"])
   })
 
-  it("loses all its waiters, also if the first of them ends the session of the others", () => {
+  it("loses all its waiters, even if removing the first ends the session of the others", () => {
     const minted = { mint: { ttlMs: 500, label: "m", account } }
     const waiting = [queue("first", "m", minted), queue("second", "m", { owner: "another" })]
     const table = tableWith(open("bob", 1_000), acquire("held", "bob"), ...waiting)

@@ -1,4 +1,6 @@
-/** What a leader refuses because the state would outgrow the memory, and what it never refuses. */
+/**
+ * The commands that the leader rejects under the memory quota, and those that it always accepts.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import type { AccountLimits } from "../../../src/lock/AccountUse.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
@@ -19,13 +21,13 @@ const verdict = (table: LockTable, command: LockCommand, bytesMax = table.bytes(
   return refusal === undefined ? "goes on" : refusal === "full" ? refusal : `${refusal.limit} of ${refusal.account}`
 }
 
-describe("When the memory is full", () => {
+describe("When the memory quota is exhausted", () => {
   it.each<[string, LockCommand]>([
     ["a new session", open("cy", hour)],
     ["an acquire of a new lock", acquire("r", "ann", { lock: "new" })],
     ["an acquire that makes its session", mint("r", "new")],
     ["a further waiter", queue("r", "ann", { owner: "another" })]
-  ])("%s is refused", (_name, command) => {
+  ])("%s is rejected", (_name, command) => {
     const table = tableOfTwo()
     assert.strictEqual(verdict(table, command), "full")
     assert.strictEqual(verdict(table, command, 10 * table.bytes()), "goes on")
@@ -43,7 +45,7 @@ describe("When the memory is full", () => {
     ["an acquire of what its session waits for", queue("again", "bob")],
     ["a copy of an acquire that was answered", acquire("again", "ann", { lock: "any", seq: 1 })],
     ["an acquire in a session that has ended, which hears just that,", acquire("r", "gone")]
-  ])("%s goes on", (_name, command) => {
+  ])("%s is accepted", (_name, command) => {
     assert.strictEqual(verdict(tableOfTwo(), command, 1), "goes on")
   })
 })
@@ -61,27 +63,27 @@ describe("An account", () => {
   }
   const more = acquire("more", "worker", { lock: "more" })
 
-  it("has no more than half of the room, which leaves the other half to others", () => {
+  it("is limited to half of the quota, which leaves the rest to other callers", () => {
     const table = tableWith({})
     assert.strictEqual(verdict(table, more, 1.5 * table.bytes()), "locks of worker")
     assert.strictEqual(verdict(table, acquire("r", "operator", { lock: "more" }), 1.5 * table.bytes()), "goes on")
     assert.strictEqual(verdict(table, more, 3 * table.bytes()), "goes on")
   })
 
-  it("may have what its own limits say, and no more than there is", () => {
+  it("with its own limit may exceed half of the quota, but not the whole quota", () => {
     const table = tableWith({ locks: 1_000 })
     assert.strictEqual(verdict(table, more, 1.5 * table.bytes()), "goes on")
     assert.strictEqual(verdict(table, more, table.bytes()), "full")
   })
 
-  it("hears the limit that helps it", () => {
+  it("over its share is rejected with the limit for the resource that it uses most", () => {
     const another = { ...open("another", hour), account: "worker" } as LockCommand
     const table = tableWith({})
     assert.strictEqual(verdict(table, another, 1.5 * table.bytes()), "locks of worker")
     assert.strictEqual(verdict(tableWith({ locks: 1_000 }), another, 1.5 * table.bytes()), "goes on")
   })
 
-  it("has all the room in a cluster without accounts", () => {
+  it("may use the whole quota in a cluster without accounts", () => {
     const table = tableWith(undefined)
     assert.strictEqual(verdict(table, more, 1.1 * table.bytes()), "goes on")
   })

@@ -1,4 +1,6 @@
-/** Locks found by any part of a name, by their holders, and by who waits longest; and on whom all of them hang. */
+/**
+ * Lock search by name, holder and wait time, and the wait-for chains in its results.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { first, type LockOrder, type SearchAnswer, type SearchQuery } from "../../../src/lock/LockSearch.ts"
 import { restoreLockTable } from "../../../src/lock/LockTable.ts"
@@ -12,7 +14,7 @@ const ask = (story: Story, query: Partial<SearchQuery>): SearchAnswer =>
 
 const namesOf = ({ found }: SearchAnswer): ReadonlyArray<string> => found.map(({ lock }) => lock.name)
 
-/** ann has two locks and waits for a third; bob and cyd wait for hers. */
+/** ann holds two locks and waits for a third; bob and cyd wait for her locks. */
 const tangled = () => {
   const story = new Story({ ann: 10_000, bob: 10_000, cyd: 10_000, dan: 10_000 })
   story.at(10, acquire("1", "dan", { lock: "deploy/production" }))
@@ -22,8 +24,8 @@ const tangled = () => {
   return story
 }
 
-describe("A search of locks", () => {
-  it("goes by any part of the name, by the holder, and by both", () => {
+describe("A lock search", () => {
+  it("filters by a substring of the name, of the holder, or of both", () => {
     const story = tangled()
     assert.deepStrictEqual(namesOf(ask(story, { contains: "/nig" })), ["reports/nightly"])
     assert.deepStrictEqual(namesOf(ask(story, { holder: "an" })), [
@@ -40,11 +42,11 @@ describe("A search of locks", () => {
     ["waited", ["reports/nightly", "deploy/production"]],
     ["held", ["deploy/production", "reports/nightly", "reports/weekly"]],
     ["holder", ["reports/nightly", "reports/weekly", "deploy/production"]]
-  ])("in the order %s begins with %j", (order, expected) => {
+  ])("sorted by %s starts with %j", (order, expected) => {
     assert.deepStrictEqual(namesOf(ask(tangled(), { order })), expected)
   })
 
-  it("knows who waits longest, also after the first has left the queue", () => {
+  it("sorts by longest wait after the first waiter has left the queue", () => {
     const story = tangled()
     story.at(50, release("7", "ann", 2, { lock: "reports/nightly" }))
     assert.deepStrictEqual(namesOf(ask(story, { order: "waited" })), ["deploy/production", "reports/nightly"])
@@ -57,7 +59,7 @@ describe("A search of locks", () => {
     assert.deepStrictEqual(namesOf(ask(story, { order: "waited" })), [])
   })
 
-  it("knows it after a snapshot too", () => {
+  it("sorts by longest wait after a snapshot is restored", () => {
     const { table } = tangled()
     const reader = table.snapshot()
     const restoring = restoreLockTable()
@@ -66,7 +68,7 @@ describe("A search of locks", () => {
     assert.deepStrictEqual(restoring.finish().search(query, 50), table.search(query, 50))
   })
 
-  it("keeps to the names that it may look at, in every order", () => {
+  it("returns only locks that match `within`, in every sort order", () => {
     const within = ["reports/weekly", "deploy/*"]
     for (const order of ["name", "held", "holder"] as const) {
       assert.sameMembers([...namesOf(ask(tangled(), { order, within }))], ["deploy/production", "reports/weekly"])
@@ -74,7 +76,7 @@ describe("A search of locks", () => {
     assert.deepStrictEqual(namesOf(ask(tangled(), { order: "waiting", within })), ["deploy/production"])
   })
 
-  it("looks at a bounded number of locks at a time, and finds each of them once", () => {
+  it("scans a bounded number of locks per query, and returns each lock once", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     const names = Array.from({ length: 9_000 }, (_, at) => `l${String(at).padStart(5, "0")}`)
     story.at(1, ...names.map((lock) => acquire(lock, "ann", { lock })))
@@ -95,8 +97,8 @@ describe("A search of locks", () => {
   })
 })
 
-describe("What a lock hangs on", () => {
-  it("is followed from its holder to the client that waits for nobody", () => {
+describe("The wait-for chain of a lock", () => {
+  it("leads from its holder to a client that is not waiting", () => {
     const story = tangled()
     story.at(50, queue("7", "dan", { lock: "disk" }))
     const [nightly] = ask(story, { contains: "nightly" }).found
@@ -107,7 +109,7 @@ describe("What a lock hangs on", () => {
     assert.isUndefined(story.table.explain(name("deploy/production"), 50).waitingOn)
   })
 
-  it("is not guessed for a client with very many locks, unless it has told which ones it keeps", () => {
+  it("is not inferred for a session with many locks, unless the acquire declares `holding`", () => {
     const story = tangled()
     const many = Array.from({ length: 80 }, (_, at) => acquire(`m${at}`, "bob", { lock: `many/${at}` }))
     story.at(50, ...many, queue("7", "bob", { lock: "reports/weekly" }))

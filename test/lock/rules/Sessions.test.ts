@@ -1,10 +1,12 @@
-/** Sessions, and acquires that mint their own (product §4). */
+/**
+ * Explicit sessions, and implicit sessions created by an acquire.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { abandon, acquire, free, mint, open, queue, release, renew } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
-describe("Sessions", () => {
-  it("open, live by renewals, and expire", () => {
+describe("A session", () => {
+  it("stays alive while it is renewed, and then expires", () => {
     const story = new Story()
     assert.deepStrictEqual(story.at(0, open("ann", 100)), ["open ann: SessionOpened for 100"])
     assert.deepStrictEqual(story.table.hasSessions, true)
@@ -15,7 +17,7 @@ describe("Sessions", () => {
     assert.deepStrictEqual(story.table.hasSessions, false)
   })
 
-  it("get another TTL by a renewal, and keep it", () => {
+  it("keeps a TTL set by a renewal", () => {
     const story = new Story({ ann: 100 })
     story.at(0, acquire("a", "ann"))
     assert.deepStrictEqual(story.at(10, renew("ann", "longer", 5_000)), ["longer: SessionRenewed for 5000"])
@@ -25,7 +27,7 @@ describe("Sessions", () => {
     assert.deepStrictEqual([story.at(81), story.look()], [[], "free"])
   })
 
-  it("keep their TTL when a late copy of an earlier renewal asks for another, and are renewed by it", () => {
+  it("is renewed by a delayed duplicate of an earlier renewal, but keeps its current TTL", () => {
     const story = new Story({ ann: 100 })
     const first = renew("ann", "first", 30, { seq: 1 })
     assert.deepStrictEqual(story.at(10, first), ["first: SessionRenewed for 30"])
@@ -35,7 +37,7 @@ describe("Sessions", () => {
     assert.deepStrictEqual(story.at(30, first), ["first: SessionRenewed for 5000"])
   })
 
-  it("get no shorter TTL while they have another lock, or wait for one, and hear which one counts", () => {
+  it("cannot shorten its TTL while it has two claims, and the reply gives the effective TTL", () => {
     const story = new Story({ ann: 100, bob: 9_000 })
     story.at(0, acquire("a", "ann"), acquire("b", "bob", { lock: "b" }), queue("c", "ann", { lock: "b" }))
     assert.deepStrictEqual(story.at(10, renew("ann", "shorter", 30)), ["shorter: SessionRenewed for 100"])
@@ -44,7 +46,7 @@ describe("Sessions", () => {
     assert.deepStrictEqual(story.at(10, renew("ann", "shorter", 30)), ["shorter: SessionRenewed for 30"])
   })
 
-  it("last no longer than was told to whoever takes them back", () => {
+  it("that is being revoked cannot outlast the deadline reported to the revoking caller", () => {
     const story = new Story({ ann: 100 })
     story.at(0, acquire("a", "ann"))
     assert.deepStrictEqual(story.at(0, free("f", "l", { withinMs: 50 })), ["f: Freed"])
@@ -57,19 +59,19 @@ describe("Sessions", () => {
     ])
   })
 
-  it("a copy of an open finds the session and leaves it as it is", () => {
+  it("is unchanged by a duplicate OpenSession", () => {
     const story = new Story({ ann: 100 })
     assert.deepStrictEqual(story.at(30, open("ann", 100)), ["open ann: SessionOpened for 70"])
     assert.deepStrictEqual(story.table.sessions({ limit: 9 }, 30).sessions.length, 1)
   })
 
-  it("an acquire in an unknown session is refused with that reason", () => {
+  it("that is unknown makes an acquire fail with SessionExpired", () => {
     assert.deepStrictEqual(new Story().at(1, acquire("a", "nobody")), ["a: SessionExpired"])
   })
 })
 
-describe("An acquire without a session mints its own", () => {
-  it("and at the grant its TTL starts anew", () => {
+describe("An implicit session", () => {
+  it("restarts its TTL when the lock is granted", () => {
     const story = new Story({ bob: 9_000 })
     assert.deepStrictEqual(story.at(1, mint("a", "m")), ["a: granted #1 for 1000"])
     assert.deepStrictEqual(
@@ -80,7 +82,7 @@ describe("An acquire without a session mints its own", () => {
     assert.deepStrictEqual(story.at(1_500, release("r", "bob", 2)), ["r: Released", "c: granted #3 for 2000"])
   })
 
-  it("only at that grant: a later acquire in the same session does not renew it", () => {
+  it("is not renewed by a later acquire", () => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     assert.deepStrictEqual(story.at(500, release("r", "m", 1), acquire("a2", "m")), [
@@ -89,7 +91,7 @@ describe("An acquire without a session mints its own", () => {
     ])
   })
 
-  it("it is renewed while it waits", () => {
+  it("can be renewed while its acquire waits", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"), queue("a", "m", { mint: { ttlMs: 100, label: "m" } }))
     assert.deepStrictEqual(story.at(90, renew("m")), ["renew m: SessionRenewed for 100"])
@@ -101,7 +103,7 @@ describe("An acquire without a session mints its own", () => {
   const gone = (story: Story) =>
     assert.deepStrictEqual(story.at(story.table.time, renew("m")), ["renew m: SessionExpired"])
 
-  it("lock-held ends it", () => {
+  it("ends when its acquire fails with LockHeld", () => {
     const story = new Story({ bob: 9_000 })
     assert.deepStrictEqual(story.at(1, acquire("b", "bob"), mint("a", "m")), [
       "b: granted #1 for 8999",
@@ -110,38 +112,41 @@ describe("An acquire without a session mints its own", () => {
     gone(story)
   })
 
-  it("wait-timeout ends it", () => {
+  it("ends when its acquire fails with WaitTimedOut", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"), mint("a", "m", { waitMs: 10 }))
     assert.deepStrictEqual(story.at(12), ["a: WaitTimedOut"])
     gone(story)
   })
 
-  it("mode-conflict ends it", () => {
+  it("ends when its acquire fails with ModeConflict", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"))
     assert.deepStrictEqual(story.at(2, mint("a", "m", { permits: 3 })), ["a: conflict with exclusive 1"])
     gone(story)
   })
 
-  it("request-stale ends it", () => {
+  it("ends when its acquire fails with RequestStale", () => {
     const story = new Story()
     assert.deepStrictEqual(story.at(1, mint("a", "m", { seq: 1, seqDone: 1 })), ["a: RequestStale"])
     gone(story)
   })
 
-  it.each(["waits", "holds"])("the withdrawal of its attempt ends it while it %s", (state) => {
-    const story = new Story({ bob: 9_000 })
-    const attempt = mint("a", "m", { waitMs: 500 })
-    story.at(1, ...(state === "waits" ? [acquire("b", "bob")] : []), attempt)
-    assert.deepStrictEqual(story.at(2, abandon("x", attempt)), [
-      ...(state === "waits" ? ["a: withdrawn"] : []),
-      "x: withdrawn"
-    ])
-    gone(story)
-  })
+  it.each(["waits", "holds"])(
+    "ends when its attempt is abandoned while it %s",
+    (state) => {
+      const story = new Story({ bob: 9_000 })
+      const attempt = mint("a", "m", { waitMs: 500 })
+      story.at(1, ...(state === "waits" ? [acquire("b", "bob")] : []), attempt)
+      assert.deepStrictEqual(story.at(2, abandon("x", attempt)), [
+        ...(state === "waits" ? ["a: withdrawn"] : []),
+        "x: withdrawn"
+      ])
+      gone(story)
+    }
+  )
 
-  it("but not that of a later attempt, whose client knows the id", () => {
+  it("survives when a later attempt is abandoned, because that client knows the session ID", () => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     const later = acquire("a2", "m")
@@ -152,14 +157,14 @@ describe("An acquire without a session mints its own", () => {
     ])
   })
 
-  it("it is of no use for another lock", () => {
+  it("is rejected for any other lock", () => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     assert.deepStrictEqual(story.at(2, acquire("b", "m", { lock: "other" })), ["b: SessionExpired"])
     assert.deepStrictEqual(story.look("other"), "free")
   })
 
-  it("it lives on after the release, empty, so that a retried release is answered, until its TTL", () => {
+  it("survives the release until its TTL elapses, so that a retried release succeeds", () => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     assert.deepStrictEqual(story.at(2, release("r", "m", 1)), ["r: Released"])
@@ -167,7 +172,7 @@ describe("An acquire without a session mints its own", () => {
     assert.deepStrictEqual(story.at(1_002, release("r", "m", 1)), ["r: NotHolder"])
   })
 
-  it("a second copy gets the same grant while it holds", () => {
+  it("returns the same grant to a duplicate acquire while it holds the lock", () => {
     const story = new Story()
     assert.deepStrictEqual(story.at(1, mint("a", "m"), mint("a", "m")), [
       "a: granted #1 for 1000",
@@ -176,7 +181,7 @@ describe("An acquire without a session mints its own", () => {
     assert.deepStrictEqual(story.at(2, mint("a", "m")), ["a: granted #1 for 999"])
   })
 
-  it("a second copy that finds it waiting changes nothing", () => {
+  it("ignores a duplicate acquire while it waits", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"), mint("a", "m", { waitMs: 100 }))
     assert.deepStrictEqual(story.at(50, mint("a", "m", { waitMs: 100 })), [])
@@ -186,7 +191,7 @@ describe("An acquire without a session mints its own", () => {
   it.each([
     ["after the release", (story: Story) => story.at(2, release("r", "m", 1))],
     ["after a later attempt", (story: Story) => story.at(2, acquire("a2", "m"))]
-  ])("a second copy %s never grants a second time, and nothing happens", (_, happens) => {
+  ])("grants nothing to a duplicate acquire that arrives %s", (_, happens) => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     happens(story)

@@ -1,10 +1,12 @@
-/** What a holder is told when the same lock is taken back in several ways. */
+/**
+ * The notice that a holder receives when the same lock is force-released in several ways.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
 import { acquire, free, name, open, renew, token } from "../support/commands.ts"
 
-describe("A holder whose lock is taken back, and later its whole session", () => {
-  it("is told when the lock itself ends, if that is sooner", () => {
+describe("A holder whose lock is force-released, and later its whole session,", () => {
+  it("is notified of the lock's deadline if that is earlier than the session's", () => {
     const table = makeLockTable()
     const lock = [free("lock", "l", { withinMs: 1_200, hearing: [token(1)] })]
     table.apply(0, [open("ann", 1_000), acquire("held", "ann")])

@@ -30,7 +30,7 @@ describe("A transaction", () => {
     assert.deepStrictEqual([story.at(2, transact("t", [], two)), story.look("a")], [["t: LimitReached"], "free"])
   })
 
-  it("with a new session keeps the token, and a release that names the old session fails", () => {
+  it("that sets `newSession` keeps the token, and a release with the old session fails", () => {
     const story = held()
     const newSession = SessionHash.make("next")
     story.at(1, transact("t", [], [{ _tag: "Update", lock, session, value: "new", newSession }]))

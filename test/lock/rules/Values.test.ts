@@ -1,4 +1,6 @@
-/** The value of a grant: its session can change it, and everybody sees the latest one. */
+/**
+ * The value of a grant: only its session can change it, and all readers see the latest value.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, name, renew, setValue } from "../support/commands.ts"
 import { bytesOf, restored } from "../support/snapshots.ts"
@@ -7,7 +9,7 @@ import { Story } from "../support/Story.ts"
 const valueOf = ({ table }: Pick<Story, "table">) => table.lock(name("l"), table.time).holders[0]?.value
 
 describe("The value of a grant", () => {
-  it("is changed by its session alone, as often as it likes", () => {
+  it("can be changed repeatedly, but only by its session", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     story.at(0, acquire("a", "ann"))
     const bytes = story.table.bytes()

@@ -1,4 +1,6 @@
-/** The bytes of a snapshot: that they stay what they are, are whole, and say what a state can be. */
+/**
+ * The snapshot encoding: format stability, integrity checks, and rejection of impossible states.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { MalformedSnapshot } from "../../../src/data/ByteReader.ts"
 import { crc32 } from "../../../src/data/Checksum.ts"
@@ -16,7 +18,7 @@ const goldenTable = (entries = golden.entries) => {
 const piecesOfLength = (bytes: Uint8Array, length: number): Array<Uint8Array> =>
   Array.from({ length: Math.ceil(bytes.length / length) }, (_, i) => bytes.subarray(i * length, (i + 1) * length))
 
-/** Why these bytes are no snapshot; undefined if they are one. */
+/** The reason why these bytes are rejected, or undefined if they are a valid snapshot. */
 const faultOf = (...pieces: ReadonlyArray<Uint8Array>): string | undefined => {
   try {
     restored(pieces)
@@ -33,12 +35,12 @@ const withByte = (bytes: Uint8Array, at: number, value: number): Buffer => {
   return changed
 }
 
-describe("The snapshot format, version 2,", () => {
-  it("is written as ever", () => {
+describe("Snapshot format 2", () => {
+  it("is encoded exactly as the golden bytes", () => {
     assert.strictEqual(bytesOf(goldenTable()).toString("hex"), golden.bytes.toString("hex"))
   })
 
-  it("lends its pieces, and takes no memory for each", () => {
+  it("reuses its buffer instead of allocating one per chunk", () => {
     const reader = goldenTable().snapshot(1)
     const memories = new Set<ArrayBufferLike>()
     let count = 0
@@ -50,20 +52,20 @@ describe("The snapshot format, version 2,", () => {
     assert.strictEqual(memories.size, 1)
   })
 
-  it("is read as ever, wherever it is cut", () => {
+  it("is decoded from the golden bytes at any chunk size", () => {
     const digest = goldenTable().digest()
     for (const length of [1, 2, 7, 100, golden.bytes.length]) {
       assert.strictEqual(restored(piecesOfLength(golden.bytes, length)).digest(), digest)
     }
   })
 
-  it("has a few bytes for an empty table", () => {
+  it("takes 22 bytes for an empty table", () => {
     const bytes = bytesOf(makeLockTable())
     assert.strictEqual(bytes.length, 22)
     assert.strictEqual(restored([bytes]).digest(), makeLockTable().digest())
   })
 
-  it("has all that an acquire asks for, though release 0.1.0 did not know of it", () => {
+  it("preserves acquire parameters that were added after release 0.1.0", () => {
     const more = { take: 2, holding: [{ name: "b", token: 7 }] }
     const asking = (request: string, options: Parameters<typeof acquire>[2]) => {
       const command = acquire(request, "ann", { lockDelayMs: 9, waitMs: 99, owner: request, ...options })
@@ -79,7 +81,7 @@ describe("The snapshot format, version 2,", () => {
     assert.strictEqual(table.digest().split("holding").length, 3)
   })
 
-  it("gives way to version 3 when others share the snapshot, each under its name, and goes on being read", () => {
+  it("is replaced by format 3 when named parts share the snapshot, and is written again without them", () => {
     const parts = [{ name: "keys", bytes: Buffer.from("some") }, { name: "none", bytes: new Uint8Array() }]
     const bytes = Buffer.concat(piecesOf(goldenTable().snapshot(1, parts)))
     assert.deepStrictEqual([bytes[4], golden.bytes[4]], [3, 2])
@@ -92,12 +94,12 @@ describe("The snapshot format, version 2,", () => {
         ["keys", "some"],
         ["none", ""]
       ])
-      // Without them it is what release 0.1.0 reads.
+      // Without the parts, the bytes are those that release 0.1.0 reads.
       assert.strictEqual(bytesOf(table).toString("hex"), golden.bytes.toString("hex"))
     }
   })
 
-  it("comes in pieces of at most 256 KiB, however much one record has", () => {
+  it("is split into chunks of at most 256 KiB, even if one record is larger", () => {
     const table = makeLockTable()
     const lock = "\u0416".repeat(512)
     const acquires = Array.from({ length: 2_000 }, (_, seq) => acquire(`a${seq}`, "ann", { lock, mode: "shared", seq }))
@@ -109,8 +111,8 @@ describe("The snapshot format, version 2,", () => {
   })
 })
 
-describe("What is no snapshot is refused:", () => {
-  it("another format", () => {
+describe("Restoring a snapshot rejects", () => {
+  it("an unknown format", () => {
     assert.strictEqual(
       faultOf(withByte(golden.bytes, 4, 6)),
       "snapshot format 6 is unknown to this release, which knows 2, 3, 4 and 5"
@@ -118,19 +120,19 @@ describe("What is no snapshot is refused:", () => {
     assert.strictEqual(faultOf(Buffer.from("SQLite format 3")), "it does not begin like a snapshot of the lock state")
   })
 
-  it("one that is cut, anywhere", () => {
+  it("truncation at any offset", () => {
     for (let length = 0; length < golden.bytes.length; length++) {
       assert.strictEqual(faultOf(golden.bytes.subarray(0, length)), "its end is missing")
     }
   })
 
-  it("one that goes on behind its end", () => {
+  it("trailing bytes", () => {
     assert.strictEqual(faultOf(golden.bytes, new Uint8Array(1)), "its end is missing")
     const block = golden.bytes.subarray(5)
     assert.strictEqual(faultOf(golden.bytes, block), "its checksum is wrong")
   })
 
-  it("one with a flipped bit, anywhere", () => {
+  it("a flipped bit at any offset", () => {
     for (let at = 0; at < golden.bytes.length; at++) {
       for (let bit = 0; bit < 8; bit++) {
         assert.isDefined(faultOf(withByte(golden.bytes, at, golden.bytes[at]! ^ (1 << bit))), `${at}.${bit}`)
@@ -138,7 +140,7 @@ describe("What is no snapshot is refused:", () => {
     }
   })
 
-  it("one with a block that is lost, twice there, or out of its turn", () => {
+  it("a missing, duplicated or reordered block", () => {
     const blocks = piecesOf(goldenTable().snapshot(1))
     assert.isAbove(blocks.length, 10)
     for (let at = 1; at < blocks.length; at++) {
@@ -149,15 +151,15 @@ describe("What is no snapshot is refused:", () => {
     }
   })
 
-  it("whatever follows a piece that could not be read", () => {
+  it("every chunk after a malformed one", () => {
     const restoring = restoreLockTable()
     assert.throws(() => restoring.add(withByte(golden.bytes, 20, 0)), "its checksum is wrong")
     assert.throws(() => restoring.add(golden.bytes), "an earlier piece of it could not be read")
     assert.throws(() => restoring.finish(), "a piece of it could not be read")
   })
 
-  // The checksum is right in each of these, as if a writer had been wrong.
-  it("one that no state can have, by its name and without harm", () => {
+  // Each of these has a valid checksum, as if the writer had a bug.
+  it("an impossible state with a valid checksum, and names the fault", () => {
     const faults = new Set<string | undefined>()
     for (const bytes of [golden.bytes, bytesOf(goldenTable(golden.entries.slice(0, 4))), bytesOf(twins())]) {
       for (let at = 9; at < bytes.length - 4; at++) {
@@ -170,13 +172,13 @@ describe("What is no snapshot is refused:", () => {
   })
 })
 
-/** With the checksum that its only block should have. */
+/** Recomputes the checksum of a single-block snapshot. */
 const sealed = (bytes: Buffer): Buffer => {
   bytes.writeUInt32BE(crc32(bytes.subarray(0, -4)), bytes.length - 4)
   return bytes
 }
 
-/** Of each record two that differ in the two lowest bits of one character. */
+/** Two records of each kind, which differ only in the two lowest bits of one character. */
 const twins = () => {
   const table = makeLockTable()
   const claims = ["a", "b"].map((lock) => acquire(lock, "a", { lock }))
@@ -214,14 +216,14 @@ const impossible = [
   "the same session twice"
 ]
 
-describe("One snapshot is taken at a time", () => {
-  it("until it is read or let go of", () => {
+describe("Starting a second snapshot", () => {
+  it("throws until the first has been read completely or ended", () => {
     const table = goldenTable()
     const reader = table.snapshot()
     assert.throws(() => table.snapshot(), "OneSnapshotAtATime")
     reader.end()
     assert.strictEqual(piecesOf(table.snapshot()).length, 1)
-    // Whoever is late in letting go does not end the next one.
+    // A late `end` of the previous snapshot does not end the next one.
     const next = table.snapshot()
     reader.end()
     assert.throws(() => table.snapshot(), "OneSnapshotAtATime")

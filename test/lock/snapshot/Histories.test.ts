@@ -1,8 +1,8 @@
 /**
- * Snapshots over random histories: read bit by bit while entries go on being applied, and restored in the middle.
+ * Snapshots of random histories: read incrementally while entries are applied, and restored partway through.
  *
- * The bytes of such a snapshot must be those of one that was read at once. That leaves no room for a change which the
- * snapshot was not told of: whatever was changed too early shows.
+ * An incrementally read snapshot must be byte-identical to one read all at once. This exposes any mutation that
+ * bypasses copy-on-write.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Schema } from "effect"
@@ -14,18 +14,18 @@ import { bytesOf, piecesOf, restored } from "../support/snapshots.ts"
 
 /** A snapshot that is being read. */
 class Reading {
-  /** Of the same moment, read at once. */
+  /** A snapshot of the same state, read all at once. */
   readonly #expected: Buffer
   readonly #reader: SnapshotReader
   readonly #pieces: Array<Uint8Array> = []
 
-  /** A piece is a record or a few. */
+  /** Each chunk contains one or a few records. */
   constructor(table: LockTable, blockBytes: number) {
     this.#expected = Buffer.concat(piecesOf(table.snapshot(blockBytes)))
     this.#reader = table.snapshot(blockBytes)
   }
 
-  /** Reads some pieces. Returns whether there are no more, after it has compared them. */
+  /** Reads up to `count` chunks. At the end of the snapshot, compares the bytes and returns true. */
   read(count: number): boolean {
     for (let left = count; left > 0; left--) {
       const piece = this.#reader.next()
@@ -47,7 +47,7 @@ const numbers = (seed: number) => {
   }
 }
 
-/** A new table, or one that a backup was restored into, in which nothing is granted for a while. */
+/** A new table, or one restored from a backup, which withholds grants for a while. */
 const startingTable = (isBackup: boolean): LockTable => {
   const table = makeLockTable()
   if (!isBackup) return table
@@ -58,18 +58,18 @@ const startingTable = (isBackup: boolean): LockTable => {
 
 const limitsOf = (account: string) => account === "worker" ? { locks: 5, waiters: 2 } : { sessions: 2 }
 
-/** Now and then an account has lost its keys, and sometimes all that it holds. */
+/** Occasionally revokes an account's keys, and sometimes also ends its grants immediately. */
 const revokedBy = ([first]: ReadonlyArray<LockCommand>) =>
   first?._tag === "Free" && first.withinMs > 0 ? [{ account: "worker", by: "ops", isNow: first.withinMs > 50 }] : []
 
-/** Some clients have shown keys. */
+/** Assigns an account to some clients. */
 const inHands = (command: LockCommand): LockCommand => {
   if (command._tag === "OpenSession") return command.session === "ann" ? { ...command, account: "worker" } : command
   if (command._tag !== "Acquire" || command.mint === undefined) return command
   return { ...command, mint: { ...command.mint, account: command.session.slice(-1) } }
 }
 
-/** Plays a history, entry by entry, into the table and whatever other table `step` applies it to. */
+/** Applies a history entry by entry to the table, and to any other table that `step` chooses. */
 const play = (table: LockTable, history: ReadonlyArray<Entry>, step: (apply: (to: LockTable) => unknown) => void) => {
   const player = new Player()
   const enter = (commands: ReadonlyArray<LockCommand>) =>
@@ -89,8 +89,8 @@ const play = (table: LockTable, history: ReadonlyArray<Entry>, step: (apply: (to
 const given = { history: History, seed: Arbitrary.schema(Schema.Literals([1, 2, 3, 5, 8, 13, 21, 34])) }
 const options = { arbitrary: { runs: 300, size: 60 }, timeout: 120_000 }
 
-describe("In every history a snapshot", () => {
-  it.prop("has the bytes of its moment, although entries are applied while it is read", given, ({ history, seed }) => {
+describe("For any history, a snapshot", () => {
+  it.prop("is byte-identical when entries are applied while it is read", given, ({ history, seed }) => {
     const chance = numbers(seed)
     const table = startingTable(seed % 2 === 0)
     const begin = () => new Reading(table, 1 + Math.floor(chance() * 60))
@@ -102,7 +102,7 @@ describe("In every history a snapshot", () => {
     assert.isTrue(reading.read(Infinity))
   }, options)
 
-  it.prop("is a table that goes on as the one that it is of", given, ({ history, seed }) => {
+  it.prop("restores to a table that behaves like the original", given, ({ history, seed }) => {
     const chance = numbers(seed)
     const table = startingTable(seed % 2 === 0)
     let copy = restored([bytesOf(table)])

@@ -1,6 +1,6 @@
 /**
- * Snapshot and restore never shorten a lease: a table that was restored gives nothing away that the one before it had
- * promised, and a new cluster made from a backup grants nothing to whose holder the old one may have promised more.
+ * Snapshot and restore never shorten a lease. A restored table honors every lease of the original, and a cluster
+ * restored from a backup grants nothing while a lease of the old cluster may still be valid.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Schema } from "effect"
@@ -10,7 +10,7 @@ import { type Entry, History, lockNames, Player } from "../support/History.ts"
 import { endOutlasting } from "../support/outlasting.ts"
 import { bytesOf, restored } from "../support/snapshots.ts"
 
-/** Plays a history into a table that is restored from a snapshot of itself before every entry. */
+/** Applies a history to a table that is restored from its own snapshot before every entry. */
 const play = (
   history: ReadonlyArray<Entry>,
   look: (table: LockTable, time: number, isTimeAlone: boolean) => void
@@ -36,8 +36,8 @@ interface Lease {
 }
 
 /**
- * Without those that an acquire has made which waits: no client knows of them, and they go with the wait. Those without
- * an end or a client go with their last lock.
+ * Excludes implicit sessions that are waiting, which no client knows and which end with the wait. Also excludes
+ * sessions without expiry or in their minimum hold, which end with their last lock.
  */
 const sessionsOf = (table: LockTable, now: number): ReadonlyArray<Lease> =>
   table.sessions({ limit: 1_000 }, now).sessions
@@ -54,7 +54,7 @@ const grantsOf = (table: LockTable, now: number): ReadonlyArray<Lease> =>
 
 const leasesOf = (table: LockTable, now: number) => [...sessionsOf(table, now), ...grantsOf(table, now)]
 
-/** A grant may start the TTL of the session anew that the acquire has made: longer a lease may get. */
+/** A lease may get longer, because a grant restarts the TTL of an implicit session. */
 const assertKept = (before: ReadonlyArray<Lease>, after: ReadonlyArray<Lease>, now: number): void => {
   const deadlines = new Map(after.map(({ deadline, name }) => [name, deadline]))
   for (const { deadline, name } of before) {
@@ -69,8 +69,8 @@ const longest = (leases: ReadonlyArray<Lease>, from: number): number =>
 const Delay = Arbitrary.schema(Schema.Literals([0, 1, 7, 60, 1_000]))
 const options = { arbitrary: { runs: 60, size: 60 }, timeout: 120_000 }
 
-describe("In every history of restores", () => {
-  it.prop("a lease lasts to its millisecond when nothing but time ends it", { history: History }, ({ history }) => {
+describe("For any history with restores", () => {
+  it.prop("a lease that only time can end lasts until its last millisecond", { history: History }, ({ history }) => {
     let before: ReadonlyArray<Lease> = []
     play(history, (table, time, isTimeAlone) => {
       const leases = leasesOf(table, time)
@@ -80,7 +80,7 @@ describe("In every history of restores", () => {
   }, options)
 
   it.prop(
-    "a new cluster grants nothing while a lease of the backup can run, and everything right after",
+    "a new cluster withholds grants while a lease in the backup may be valid, and grants immediately afterward",
     { history: History, delay: Delay },
     ({ delay, history }) => {
       const old = play(history, () => {})

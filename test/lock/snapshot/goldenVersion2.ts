@@ -1,19 +1,19 @@
 /**
- * A snapshot in version 2 of the format, byte for byte, and the entries that lead to it: records of each kind, and then
- * grants that end in every way. Nothing in this file can change: a node that has such a snapshot on its
- * disk would no longer start. A new format has a new version, and this one goes on being read.
+ * A golden snapshot in format 2, and the entries that produce it: records of every kind, then grants that end for every
+ * reason. Never change this data: a node with such a snapshot on disk would no longer start. A new format gets a new
+ * version, and this one must remain readable.
  */
 import type { Note } from "../../../src/lock/Chronicle.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { abandon, acquire, end, mint, open, queue, release } from "../support/commands.ts"
 
-/** They leave a record of each kind with each of its fields. */
+/** These entries produce a record of every kind, with every field. */
 const firstEntries: ReadonlyArray<readonly [time: number, ...commands: ReadonlyArray<LockCommand>]> = [
   [1_000, open("ann", 60_000), open("\u{1f600}", 3_600_000)],
   [
     1_010,
     acquire("a1", "ann", { lock: "held", owner: "o", value: "v\u00fc", maxHoldMs: 500, seq: 1, seqDone: 0 }),
-    // Told of the grant twice.
+    // A second attempt is answered with the same grant.
     acquire("a2", "ann", { lock: "held", owner: "o", seq: 2 }),
     acquire("a3", "\u{1f600}", { lock: "held", seq: 7 }),
     queue("a4", "\u{1f600}", { lock: "held", maxHoldMs: 86_400_000, lockDelayMs: 60_000, seq: 8 }),
@@ -39,15 +39,15 @@ const firstEntries: ReadonlyArray<readonly [time: number, ...commands: ReadonlyA
 type Entry = readonly [time: number, note: Note, ...commands: ReadonlyArray<LockCommand>]
 
 /**
- * The bytes are of a time when a lease ended with the stamp of its deadline, and not with the next. What ends by time
- * in these entries, `a7` and `cy`, is a millisecond shorter for that.
+ * The golden bytes date from when a lease ended at its deadline rather than one millisecond later. To compensate, the
+ * periods that expire in these entries (`a7` and `cy`) are one millisecond shorter.
  */
 const shortened = (command: LockCommand): LockCommand =>
   command._tag === "Acquire" && command.wish.maxHoldMs === 20
     ? { ...command, wish: { ...command.wish, maxHoldMs: 19 } }
     : command
 
-/** It goes back once, as a clock does that is set. */
+/** The wall clock moves backward once, as if it had been adjusted. */
 const note = (wallMillis: number): Note => ({ wallMillis, historyMax: 100 })
 
 const hungUp = mint("m2", "gone", { lock: "past" })

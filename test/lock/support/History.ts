@@ -1,8 +1,9 @@
 /**
- * Random histories of a small world: three locks, three clients, two owners, a few seqs, so that everything collides.
+ * Random histories over a small domain (three locks, three clients, two owners, a few seqs), so that collisions are
+ * frequent.
  *
- * What is generated are moves, which say "release the grant before last", not commands: so a history that is shrunk
- * still makes sense. A `Player` turns moves into commands by what it has sent and has been told.
+ * The generator produces moves, such as "release the grant before last", rather than commands, so that a shrunk history
+ * is still meaningful. A `Player` turns moves into commands, based on its earlier commands and replies.
  */
 import { Arbitrary, Schema } from "effect"
 
@@ -16,21 +17,21 @@ const Lock = Schema.Literals(["a", "\ufb01", "\u{1f600}"])
 const Who = Schema.Literals(["ann", "bob", "cy", "the latest minted"])
 const Mode = Schema.Literals(["exclusive", "shared"])
 const Permits = Schema.Literals([1, 2])
-/** 0 is none: there is no end. */
+/** 0 means no expiry. */
 const Ttl = Schema.Literals([40, 300, 2_000, 0])
 const Wait = Schema.Literals([0, 3, 30, 300])
 const LockDelay = Schema.Literals([0, 4, 25])
-// A fraction is none. There are several so that none is drawn more often.
+// A fraction means absent. There are several, so that absence is drawn more often.
 const MaxHold = Schema.Literals([0.1, 0.2, 5, 30])
 const Seq = Schema.Literals([0.1, 0.2, 1, 2, 3, 4])
 const SeqDone = Schema.Literals([0.1, 0.2, 0.3, 0.4, 0, 1, 3])
-/** What came after release 0.1.0: seldom, so that the rest is as it was. */
+/** Features added after release 0.1.0. They are drawn rarely, so that the basic features stay well covered. */
 const Take = Schema.Literals([0.1, 0.2, 0.3, 2])
 const Resize = Schema.Literals([0.1, 0.2, 0.3, 1])
 const TakeBack = Schema.Literals([0.1, 0.2, 0.3, 0.4, 0.5, 0, 5, 100])
-/** So many of the latest grants of its session it keeps. */
+/** How many of the session's latest grants the acquire declares in `holding`. */
 const Holding = Schema.Literals([0.1, 0.2, 1, 3])
-/** How far back, in what has been sent or granted. */
+/** An index into earlier commands or grants, counted from the latest. */
 const Nth = Schema.Literals([0, 1, 2, 5, 9])
 const Owners = Schema.Literals(["", "o"])
 const asked = { lock: Lock, mode: Mode, permits: Permits, wait: Wait, delay: LockDelay, hold: MaxHold, seq: Seq }
@@ -39,13 +40,13 @@ const power = { take: Take, resize: Resize, back: TakeBack, holding: Holding }
 const Move = Schema.TaggedUnion({
   Session: { who: Who, does: Schema.Literals(["open", "open again", "renew", "renew for", "end"]), ttl: Ttl },
   Acquire: { who: Who, owner: Owners, done: SeqDone, ...asked, ...power },
-  /** An acquire of the simplest kind, always of the same lock: of these a long queue is made. */
+  /** A plain acquire, always of the same lock, to build a long queue. */
   Queue: { who: Who, owner: Schema.Literals(["", "o", "p", "q", "r"]), seq: Seq },
-  /** So many owners ask for one lock that its claims are not found by walking any more. */
+  /** Enough owners request one lock that its claims are indexed rather than scanned. */
   Crowd: { who: Who, mode: Mode, wait: Wait, delay: LockDelay, hold: MaxHold },
   Mint: { ttl: Ttl, ...asked },
   Retry: { nth: Nth, wait: Wait, seq: Seq, holding: Holding },
-  /** Waits long, and keeps all that its session has until then. */
+  /** A long wait that declares all of the session's grants in `holding`. */
   Cling: { who: Who, owner: Schema.Literals(["o", "p"]), lock: Lock },
   Free: {
     lock: Lock,
@@ -59,7 +60,7 @@ const Move = Schema.TaggedUnion({
   Value: { nth: Nth, who: Schema.Literals(["the holder", "ann", "bob"]) },
   MistakenRelease: { nth: Nth, who: Who, lock: Lock },
   Abandon: { nth: Nth },
-  /** The same bytes once more, by whatever way. */
+  /** An exact duplicate of an earlier command. */
   Copy: { nth: Nth }
 })
 type Move = typeof Move.Type
@@ -75,7 +76,7 @@ export type Entry = typeof Entry.Type
 
 export const History = Arbitrary.array(Arbitrary.schema(Entry), { maxLength: 60 })
 
-/** What may happen to an account before an entry, in histories with accounts. Mostly nothing. */
+/** The revocation, if any, that precedes an entry in histories with accounts. Usually there is none. */
 const Revocation = Schema.Literals([0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, "revoked", "revoked now"])
 export const Revocations = Arbitrary.array(Arbitrary.schema(Revocation), { minLength: 60, maxLength: 60 })
 
@@ -84,14 +85,14 @@ export const account = "crew"
 
 const accountOf = (session: string) => session === "cy" ? undefined : { account }
 
-/** Whoever takes a lock back may end these besides. */
+/** The other locks that a force-release may end. */
 const mayEnd = ["a", "\ufb01*"]
 
-/** Adds the accounts to whatever makes a session, and their rights to whatever takes a lock back. */
+/** Adds accounts to commands that create sessions, and permissions to force-releases. */
 export const withAccounts = (commands: ReadonlyArray<LockCommand>): ReadonlyArray<LockCommand> =>
   commands.map((command) => {
     if (command._tag === "OpenSession") return { ...command, ...accountOf(command.session) }
-    // The client of cy gets its key while it runs.
+    // The client cy authenticates after opening its session.
     if (command._tag === "RenewSession") return { ...command, account: command.session === "cy" ? "late" : account }
     if (command._tag === "Free") return { ...command, mayEnd }
     if (command._tag !== "Acquire") return command
@@ -107,12 +108,12 @@ export class Player {
   #minted = 0
   #requests = 0
 
-  /** Before all entries, at time 0. */
+  /** The commands that precede all entries, at time 0. */
   opening(): ReadonlyArray<LockCommand> {
     return ["ann", "bob", "cy"].map((who) => ({ ...open(who, 1_000), notices: who !== "cy" }))
   }
 
-  /** The next entry. Its stamp is `time`. */
+  /** The commands of the next entry, whose timestamp is `time`. */
   commands(entry: Entry): ReadonlyArray<LockCommand> {
     this.time += entry.pause
     return entry.moves.flatMap((move) => {
@@ -203,7 +204,7 @@ export class Player {
   #free({ dry, lock, nth, whole, within }: typeof Move.cases.Free.Type, request: string): LockCommand {
     const grant = back(this.#grants, nth)
     const named = grant === undefined ? {} : { token: grant.token }
-    // Entries of earlier releases end a grant without a word.
+    // Entries of earlier releases end a grant without a notice.
     const told = nth === 0.2 ? {} : { tells: true }
     const options = { withinMs: within, wholeSession: whole, dryRun: dry, ...named, ...told }
     return free(request, grant?.acquire.lock ?? lock, options)
@@ -234,13 +235,13 @@ const done = (move: { readonly done: number }) => Number.isInteger(move.done) ? 
 
 const ttlFor = ({ does, ttl }: typeof Move.cases.Session.Type) => does === "renew for" ? ttl || Infinity : undefined
 
-/** A few clients leave with it. */
+/** Some renewals start a minimum hold. */
 const renewal = (session: string, request: string, move: typeof Move.cases.Session.Type, count: number) => {
   const leaving = move.does === "renew for" && count % 16 === 3 ? { leaves: true } : undefined
   return { ...renew(session, request, ttlFor(move), numbersFor(count)), ...leaving }
 }
 
-/** Any numbers will do, and these need no further draw. */
+/** Any values will do, and deriving them from the count avoids another random draw. */
 const numbersFor = (count: number) => count % 8 < 5 ? { seq: count % 8 } : { seqDone: count % 8 - 5 }
 
 const powerOf = (move: { readonly [K in keyof typeof power]: (typeof power)[K]["Type"] }) => ({

@@ -1,5 +1,5 @@
 /**
- * A lock table driven by a script: entries in, one line of text for each reply out, so that a test reads as a story.
+ * A scripted lock table that takes entries and renders each reply as one line of text, for readable assertions.
  */
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { Holder, LockReply, Settled } from "../../../src/lock/LockReply.ts"
@@ -14,7 +14,7 @@ export class Story {
     this.table.apply(0, Object.entries(sessions).map(([session, ttlMs]) => open(session, ttlMs)))
   }
 
-  /** One entry stamped `time`; what settled by it, as `request: what happened`. */
+  /** Applies one entry at `time`, and returns the settled requests as `request: outcome`. */
   at(time: number, ...commands: ReadonlyArray<LockCommand>): ReadonlyArray<string> {
     return this.table.apply(time, commands).map(line)
   }

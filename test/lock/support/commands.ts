@@ -1,4 +1,6 @@
-/** Short ways to write commands. What is left out is the plainest case: lock `l`, owner `""`, exclusive, no wait. */
+/**
+ * Command builders. The defaults are lock `l`, owner `""`, exclusive mode and no wait.
+ */
 import { FencingToken, LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import {
   type Abandon,
@@ -36,7 +38,7 @@ export const renew = (
   ...(ttlMs === undefined ? undefined : { ttlMs, ...numbers })
 })
 
-/** Its client has done its work. */
+/** A renewal that starts a minimum hold. */
 export const leave = (
   session: string,
   ttlMs?: number,
@@ -70,11 +72,11 @@ export const acquire = (request: string, session: string, { lock = "l", wish, ..
     lock: name(lock)
   })
 
-/** An acquire that will wait for as long as any test lasts. */
+/** An acquire whose wait outlasts any test. */
 export const queue = (request: string, session: string, options: AcquireOptions = {}): Acquire =>
   acquire(request, session, { waitMs: 1_000_000, ...options })
 
-/** An acquire without a session: it makes its own. */
+/** An acquire that creates an implicit session. */
 export const mint = (request: string, session: string, options: AcquireOptions = {}): Acquire =>
   acquire(request, session, { mint: { ttlMs: 1_000, label: session }, ...options })
 

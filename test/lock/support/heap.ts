@@ -1,13 +1,15 @@
-/** What V8 has in use in this process, without garbage. */
+/**
+ * Measures the live V8 heap of this process.
+ */
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 
 setFlagsFromString("--expose-gc")
-// Else the code of tests that ran before in this process goes while something is measured.
+// Otherwise the bytecode of earlier tests in this process may be freed during a measurement.
 setFlagsFromString("--no-flush-bytecode")
 const collect = runInNewContext("gc") as () => void
 
-/** Some garbage is found only when other garbage has gone. */
+/** Collects repeatedly, because some garbage is found only after other garbage has been freed. */
 export const heapBytes = (): number => {
   let bytes = Infinity
   while (true) {

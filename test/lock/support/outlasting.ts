@@ -1,4 +1,6 @@
-/** Ends the sessions whose locks outlast their cluster. In these histories a session has the name of its label. */
+/**
+ * Ends the sessions whose locks survive a restore. In these histories, a session's name equals its label.
+ */
 import type { LockTable } from "../../../src/lock/LockTable.ts"
 import { end } from "./commands.ts"
 

@@ -1,6 +1,6 @@
 /**
- * Bugs to plant in a lock table, each a mistake that somebody could make: what a comparison must find before it is
- * believed. A plant stands in front of `apply` and changes what goes in or what comes out.
+ * Plausible bugs to inject into a lock table, to show that the comparison with the specification detects them. Each one
+ * wraps `apply` and alters its input or output.
  */
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { Settled } from "../../../src/lock/LockReply.ts"
@@ -12,7 +12,7 @@ type Plant = (table: LockTable) => LockTable["apply"]
 
 export const nothing: Plant = (table) => (time, commands) => table.apply(time, commands)
 
-/** Each command is understood as another one. */
+/** Rewrites or drops each command. */
 const understood =
   (as: (command: LockCommand, table: LockTable) => LockCommand | undefined): Plant => (table) => (time, commands) =>
     table.apply(time, commands.flatMap((command) => as(command, table) ?? []))
@@ -21,7 +21,7 @@ const answered =
   (as: (settled: ReadonlyArray<Settled>) => ReadonlyArray<Settled>): Plant => (table) => (time, commands) =>
     as(table.apply(time, commands))
 
-/** This field of an acquire is passed over. */
+/** Ignores this field of an acquire. */
 const without = (field: keyof Wish): Plant =>
   understood((command) => {
     if (command._tag !== "Acquire") return command
@@ -31,19 +31,19 @@ const without = (field: keyof Wish): Plant =>
 
 export const plants: Readonly<Record<string, Plant>> = {
   nothing,
-  "what is due at the stamp ends": (table) => (time, commands) => table.apply(time + 1, commands),
-  "nothing ends while nobody asks": (table) => (time, commands) =>
+  "a deadline expires 1 ms early": (table) => (time, commands) => table.apply(time + 1, commands),
+  "nothing expires in an empty entry": (table) => (time, commands) =>
     commands.length === 0 ? [] : table.apply(time, commands),
-  "a release goes by the name of the lock": understood((command, table) => {
+  "a release ignores the token": understood((command, table) => {
     const held = command._tag === "Release" ? table.lock(command.lock, table.time).holders[0]?.token : undefined
     return command._tag === "Release" && held !== undefined ? { ...command, token: held } : command
   }),
-  "a release goes by the token and not by the owner": understood((command) => {
+  "a release ignores the owner": understood((command) => {
     if (command._tag !== "Release") return command
     const { owner: _, ...rest } = command
     return rest
   }),
-  "waiters of a session that ended hear nothing": answered((settled) =>
+  "waiters of an ended session get no reply": answered((settled) =>
     settled.filter(({ reply }) => reply._tag !== "SessionExpired")
   ),
   "a retry does not shorten its wait": understood((command) =>
@@ -54,28 +54,28 @@ export const plants: Readonly<Record<string, Plant>> = {
     const { seq: _, ...rest } = command
     return rest
   }),
-  "a seqDone is passed over": understood((command) => {
+  "seqDone is ignored": understood((command) => {
     if (command._tag !== "Acquire" && command._tag !== "Release") return command
     const { seqDone: _, ...rest } = command
     return rest
   }),
-  "a lock-delay is not kept": understood((command) =>
+  "the lock-delay is ignored": understood((command) =>
     command._tag === "Acquire" ? { ...command, wish: { ...command.wish, lockDelayMs: 0 } } : command
   ),
-  "a hold has no end of its own": understood((command) => {
+  "maxHold is ignored": understood((command) => {
     if (command._tag !== "Acquire") return command
     const { maxHoldMs: _, ...wish } = command.wish
     return { ...command, wish }
   }),
-  "a hang-up withdraws whatever its session has": understood((command) =>
+  "Abandon ends the whole session": understood((command) =>
     command._tag === "Abandon" ? { ...command, _tag: "EndSession" } : command
   ),
-  "a client that has left is there again with a late renewal": understood((command) => {
+  "a renewal does not start a minimum hold": understood((command) => {
     if (command._tag !== "RenewSession") return command
     const { leaves: _, ...renewal } = command
     return renewal
   }),
-  "a renewal makes a session that has ended": understood((command) =>
+  "a renewal revives an ended session": understood((command) =>
     command._tag === "RenewSession" ? { ...command, _tag: "OpenSession", ttlMs: 1_000, label: "risen" } : command
   ),
   "a renewal leaves the TTL as it is": understood((command) => {
@@ -83,7 +83,7 @@ export const plants: Readonly<Record<string, Plant>> = {
     const { ttlMs: _, ...plain } = command
     return plain
   }),
-  "a late copy of a renewal changes the TTL": understood((command) => {
+  "a delayed duplicate renewal changes the TTL": understood((command) => {
     if (command._tag !== "RenewSession") return command
     const { seq: _, ...rest } = command
     return rest
@@ -95,33 +95,33 @@ export const plants: Readonly<Record<string, Plant>> = {
       ? { ...command, _tag: "OpenSession", ttlMs: command.ttlMs, label: "" }
       : command
   }),
-  "whoever knows the token changes the value": understood((command, table) => {
+  "any session with the token can change the value": understood((command, table) => {
     const own = command._tag === "SetValue" &&
       table.holders(command.lock, table.time).find(({ token }) => token === command.token)
     return own ? { ...command, session: own.session } : command
   }),
-  "nobody waits behind others": understood((command, table) =>
+  "an acquire does not wait behind other waiters": understood((command, table) =>
     command._tag === "Acquire" && table.lock(command.lock, table.time).queueLength > 0
       ? { ...command, waitMs: 0 }
       : command
   ),
-  "whoever holds is told that a lock is taken back": understood((command) =>
+  "every client is assumed to support notices": understood((command) =>
     command._tag === "OpenSession" ? { ...command, notices: true } : command
   ),
-  "whoever loses a lock at once hears nothing": understood((command) =>
+  "an immediate force-release sends no notice": understood((command) =>
     command._tag === "Free" || command._tag === "Acquire" ? { ...command, tells: false } : command
   ),
-  "whoever has answered is told all the same": understood((command) =>
+  "a release does not acknowledge a loss": understood((command) =>
     command._tag === "Release" ? { ...command, lock: name("another") } : command
   ),
-  "a lock is taken back without its session": understood((command) =>
+  "wholeSession is ignored": understood((command) =>
     command._tag === "Free" ? { ...command, wholeSession: false } : command
   ),
-  "an acquire takes nothing back": without("takeBackMs"),
+  "takeBackMs is ignored": without("takeBackMs"),
   "a grant takes one permit": without("take"),
-  "a limit stays as it is": without("resize"),
-  "a circle of waiting is not seen": without("holding"),
-  "tokens begin anew": answered((settled) =>
+  "resize is ignored": without("resize"),
+  "deadlocks are not detected": without("holding"),
+  "tokens wrap around": answered((settled) =>
     settled.map(({ reply, request }) =>
       reply._tag === "Granted"
         ? { request, reply: { ...reply, token: token(reply.token % 50) } }

@@ -1,4 +1,6 @@
-/** Snapshots of lock tables, whole: for tests that are about what is in them, and not about how they are read. */
+/**
+ * Whole-snapshot helpers, for tests about a snapshot's content rather than incremental reading.
+ */
 import { type LockTable, restoreLockTable, type SnapshotReader } from "../../../src/lock/LockTable.ts"
 
 export const piecesOf = (reader: SnapshotReader): Array<Uint8Array> => {

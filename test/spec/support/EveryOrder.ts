@@ -1,12 +1,12 @@
 /**
- * Whether a short history of one lock has an order, found by trying every order and every thing that may have happened
- * besides: leases that end, requests of unknown outcome that are done. The other opinion for the checker's search.
+ * A brute-force oracle for the checker. It decides whether a short history of one lock has a valid order by trying
+ * every order and every unobserved event: lease expirations, and requests of unknown outcome taking effect.
  */
 import type { Operation } from "../history/Operation.ts"
 
 interface State {
   readonly time: number
-  /** The owner that holds it, and the token; null while the token is unknown. */
+  /** The holding owner and its token, which is null while unknown. */
   readonly holder: { readonly owner: string; readonly token: number | null } | undefined
   readonly until: number
   readonly lastToken: number

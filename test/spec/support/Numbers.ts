@@ -1,4 +1,6 @@
-/** Numbers that look random and are the same for the same seed, on every machine. */
+/**
+ * A seeded pseudorandom generator that gives the same sequence on every machine.
+ */
 
 export class Numbers {
   #state: number
@@ -7,7 +9,7 @@ export class Numbers {
     this.#state = seed >>> 0
   }
 
-  /** From 0 to below 1 (mulberry32). */
+  /** A number in [0, 1), from mulberry32. */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0
     let mixed = this.#state
@@ -16,7 +18,7 @@ export class Numbers {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32
   }
 
-  /** A whole number from 0 to below a bound. */
+  /** An integer in [0, bound). */
   below(bound: number): number {
     return Math.floor(this.next() * bound)
   }

@@ -1,6 +1,6 @@
 /**
- * A history as clients of a sound service would record it: clients that ask one thing after another of a `LockSpec`,
- * each request done at some moment while its client waits for the answer, and some answers lost.
+ * Generates the history that clients of a correct service would record. Each client sends one request at a time to a
+ * `LockSpec`, each request takes effect at some point before its reply, and some replies are lost.
  */
 import { LockSpec } from "../../../src/spec/LockSpec.ts"
 import type { Command, Reply } from "../../../src/spec/Vocabulary.ts"
@@ -12,7 +12,7 @@ export interface Load {
   readonly operations: number
   readonly clients: number
   readonly locks: number
-  /** Of the answers, which share is lost. */
+  /** The fraction of replies that are lost. */
   readonly lost: number
 }
 
@@ -28,7 +28,7 @@ interface Client {
   isNew: boolean
   held: Grant | undefined
   asked: Asked | undefined
-  /** When it next does something. */
+  /** The time of its next action. */
   at: number
 }
 
@@ -129,7 +129,7 @@ class Recorder {
 
   #apply(time: number, commands: ReadonlyArray<Command>): void {
     for (const { reply, request } of this.#spec.apply(Math.floor(time), commands)) this.#answer(request, reply, time)
-    // A read has no reply of its own: it is done at this moment.
+    // A read has no reply from the specification, so it takes effect now.
     for (const client of this.#clients) {
       if (client?.asked?.operation.op === "get" && client.asked.isSent) this.#look(client, client.asked, time)
     }
@@ -176,7 +176,7 @@ class Recorder {
     )
     client.asked = undefined
     client.at = end / 1e6 + this.#numbers.next() * 5
-    // Some clients stand still for longer than their leases last; who has lost an answer starts anew.
+    // Some clients pause for longer than their lease. A client that lost a reply is replaced by a new one.
     if (client.held !== undefined && this.#numbers.isWithin(0.02)) client.at += 2 * ttlMs
     if (isLost || isGone) this.#arrive(this.#clients.indexOf(client), client.at)
   }

@@ -1,11 +1,13 @@
-/** Short histories of one lock, made up at random: about half of them are such as no sound service can answer. */
+/**
+ * Short random histories of one lock. About half of them are impossible for a correct service.
+ */
 import type { Operation } from "../history/Operation.ts"
 import { Numbers } from "./Numbers.ts"
 
 export const scribbled = (seed: number): ReadonlyArray<Operation> => {
   const numbers = new Numbers(seed)
   const owners = ["p", "q", "r"].slice(0, 1 + numbers.below(3)).map((owner, at) => ({ owner, token: at + 1 }))
-  // Now and then tokens go back.
+  // Occasionally make the tokens decrease.
   if (numbers.isWithin(0.2)) owners.toReversed().forEach((owner, at) => owner.token = at + 1)
   return [
     ...owners.map((owner, at) => acquire(numbers, owner, 6 * at)),
