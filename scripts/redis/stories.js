@@ -1,18 +1,18 @@
 /**
- * Each lock client of npm does what its documentation shows, and what goes wrong in the life of a lock: `node
- * stories.js PORT` prints what each of them says, as JSON. It runs in a directory that has the clients.
+ * Runs each npm lock library through its documented use and its failure cases. `node stories.js PORT` prints the
+ * results as JSON. It runs in a directory in which the libraries are installed.
  */
-// @ts-nocheck: its libraries are there only when it runs.
+// @ts-nocheck: its libraries are installed only for the check.
 import { createRequire } from "node:module"
 import { setTimeout as sleep } from "node:timers/promises"
 
 const require = createRequire(import.meta.url)
 const port = Number(process.argv[2])
-/** A busy machine takes its time. */
+/** Rounds a TTL coarsely, because the machine may be busy. */
 const seconds = (millis) => 5 * Math.round(millis / 5000)
 
-/** What an attempt gives, or how it fails. */
-const said = async (attempt) => {
+/** The result of an attempt, or its error. */
+const outcomeOf = async (attempt) => {
   try {
     return (await attempt()) ?? "done"
   } catch (error) {
@@ -31,21 +31,21 @@ const withIoredis = async (name, story) => {
   }
 }
 
-/** All libraries of the name redlock have the same life. */
+/** The scenario for all Redlock libraries. */
 const redlock = (name, { acquire, extend, make, release }) => () =>
   withIoredis("ioredis", async (a, b) => {
     const [one, two] = [a, b].map((client) => make(client, { retryCount: 2, retryDelay: 30 }))
     const first = await acquire(one, [name], 15_000)
-    const lines = [["somebody else", await said(() => acquire(two, [name], 15_000))]]
+    const lines = [["another client", await outcomeOf(() => acquire(two, [name], 15_000))]]
     const longer = await extend(first, 20_000)
     lines.push(["extended", seconds(await b.pttl(name))])
-    lines.push(["released", await said(() => release(longer))])
-    lines.push(["released again", await said(() => release(longer))])
+    lines.push(["released", await outcomeOf(() => release(longer))])
+    lines.push(["released again", await outcomeOf(() => release(longer))])
     const both = await acquire(two, [name, `${name}/2`], 1000)
-    lines.push(["one of two", await said(() => acquire(one, [`${name}/2`], 15_000))])
+    lines.push(["one of two", await outcomeOf(() => acquire(one, [`${name}/2`], 15_000))])
     await sleep(1400)
-    lines.push(["extended too late", await said(() => extend(both, 1000))])
-    lines.push(["released too late", await said(() => release(both))])
+    lines.push(["extended too late", await outcomeOf(() => extend(both, 1000))])
+    lines.push(["released too late", await outcomeOf(() => release(both))])
     return lines
   })
 
@@ -100,10 +100,10 @@ const stories = {
       )
       const handle = await one.acquire()
       return [
-        ["somebody else", (await said(() => two.acquire())).split(":")[0]],
-        ["extended", await said(() => one.extend(handle, 20_000)), seconds(await b.pttl("universal"))],
-        ["released", await said(() => one.release(handle))],
-        ["released again", await said(() => one.release(handle))]
+        ["another client", (await outcomeOf(() => two.acquire())).split(":")[0]],
+        ["extended", await outcomeOf(() => one.extend(handle, 20_000)), seconds(await b.pttl("universal"))],
+        ["released", await outcomeOf(() => one.release(handle))],
+        ["released again", await outcomeOf(() => one.release(handle))]
       ]
     }),
   "redis-semaphore": () =>
@@ -111,10 +111,10 @@ const stories = {
       const { Mutex } = require("redis-semaphore")
       const [one, two] = [a, b].map((client) => new Mutex(client, "work", { lockTimeout: 3000, acquireTimeout: 200 }))
       await one.acquire()
-      const lines = [["somebody else", await said(() => two.acquire()), await two.tryAcquire()]]
+      const lines = [["another client", await outcomeOf(() => two.acquire()), await two.tryAcquire()]]
       await sleep(3500)
-      lines.push(["kept by itself", one.isAcquired, await b.exists("mutex:work")])
-      lines.push(["released", await said(() => one.release()), await b.exists("mutex:work")])
+      lines.push(["renewed automatically", one.isAcquired, await b.exists("mutex:work")])
+      lines.push(["released", await outcomeOf(() => one.release()), await b.exists("mutex:work")])
       const lost = new Promise((resolve) => {
         const mutex = new Mutex(a, "lost", { lockTimeout: 3000, onLockLost: (error) => resolve(error.name) })
         mutex.acquire().then(() => b.del("mutex:lost"))
@@ -124,13 +124,14 @@ const stories = {
   "node-redis-warlock": () =>
     withIoredis("ioredis", async (a) => {
       const warlock = require("node-redis-warlock")(a)
-      const told = (begin) => new Promise((resolve) => begin((error, ...said) => resolve([String(error), ...said])))
-      const [, unlock, id] = await told((tell) => warlock.lock("war", 15_000, tell))
+      const promised = (begin) =>
+        new Promise((resolve) => begin((error, ...values) => resolve([String(error), ...values])))
+      const [, unlock, id] = await promised((done) => warlock.lock("war", 15_000, done))
       return [
-        ["somebody else", await told((tell) => warlock.lock("war", 15_000, tell)).then(([, unlock]) => unlock)],
-        ["extended", await said(() => warlock.touch("war", id, 20_000)), seconds(await a.pttl("war:lock"))],
-        ["another extends", await said(() => warlock.touch("war", "another", 5000))],
-        ["released", await told(unlock), await told(unlock)]
+        ["another client", await promised((done) => warlock.lock("war", 15_000, done)).then(([, unlock]) => unlock)],
+        ["extended", await outcomeOf(() => warlock.touch("war", id, 20_000)), seconds(await a.pttl("war:lock"))],
+        ["another extends", await outcomeOf(() => warlock.touch("war", "another", 5000))],
+        ["released", await promised(unlock), await promised(unlock)]
       ]
     }),
   "@microfleet/ioredis-lock": () =>
@@ -139,10 +140,10 @@ const stories = {
       const [one, two] = [a, b].map((client) => createLock(client, { timeout: 15_000, retries: 1, delay: 30 }))
       await one.acquire("microfleet")
       return [
-        ["somebody else", await said(() => two.acquire("microfleet").then(() => "TWO HOLDERS"))],
-        ["extended", await said(() => one.extend(20_000).then(() => "done")), seconds(await b.pttl("microfleet"))],
-        ["released", await said(() => one.release().then(() => "done"))],
-        ["released again", await said(() => one.release().then(() => "done"))]
+        ["another client", await outcomeOf(() => two.acquire("microfleet").then(() => "TWO HOLDERS"))],
+        ["extended", await outcomeOf(() => one.extend(20_000).then(() => "done")), seconds(await b.pttl("microfleet"))],
+        ["released", await outcomeOf(() => one.release().then(() => "done"))],
+        ["released again", await outcomeOf(() => one.release().then(() => "done"))]
       ]
     }),
   "@redis-kit/lock": async () => {
@@ -151,7 +152,7 @@ const stories = {
     const [one, two] = [1, 2].map(() => new Redlock([client], { maxRetryAttempts: 1, retryDelayMs: 30 }))
     const lock = await one.acquire("kit", 15_000)
     const lines = [
-      ["somebody else", await two.acquire("kit", 15_000)],
+      ["another client", await two.acquire("kit", 15_000)],
       ["extended", await lock.extend(20_000), seconds(await client.pTTL("kit"))],
       ["released", await lock.release(), await client.exists("kit")]
     ]
@@ -190,21 +191,21 @@ const stories = {
     const take = (client) => client.set(key, "v", { PX: 15_000, NX: true })
     const lines = [await take(a), await take(b)]
     await a.watch(key)
-    lines.push(await said(() => a.multi().del(key).exec()), await take(a))
+    lines.push(await outcomeOf(() => a.multi().del(key).exec()), await take(a))
     await a.watch(key)
-    lines.push(await b.del(key), await said(() => a.multi().del(key).exec()))
+    lines.push(await b.del(key), await outcomeOf(() => a.multi().del(key).exec()))
     for (const client of [a, b]) client.destroy()
     return lines
   }]))
 }
 
-const told = await Promise.all(
-  Object.entries(stories).map(async ([name, story]) => [name, await said(() => Promise.race([story(), late()]))])
+const results = await Promise.all(
+  Object.entries(stories).map(async ([name, story]) => [name, await outcomeOf(() => Promise.race([story(), late()]))])
 )
-console.log(JSON.stringify(Object.fromEntries(told)))
+console.log(JSON.stringify(Object.fromEntries(results)))
 process.exit()
 
 async function late() {
   await sleep(20_000)
-  return "has not ended"
+  return "timed out"
 }

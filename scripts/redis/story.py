@@ -1,4 +1,4 @@
-"""redis-py does what its documentation shows, and what goes wrong in the life of a lock: `story.py PORT` prints it."""
+"""Runs the redis-py lock through its documented use and its failure cases. `story.py PORT` prints the results."""
 import json
 import sys
 import time
@@ -8,7 +8,7 @@ import redis
 port = int(sys.argv[1])
 
 
-def said(attempt):
+def outcome_of(attempt):
     try:
         return attempt()
     except Exception as error:
@@ -23,17 +23,17 @@ ours, theirs = redis.Redis(port=port), redis.Redis(port=port)
 lock = ours.lock("nightly-report", timeout=15)
 other = theirs.lock("nightly-report", timeout=15, blocking_timeout=0.3)
 lines = [["acquired", lock.acquire(), lock.owned(), other.locked(), other.owned()]]
-lines.append(["somebody else", other.acquire(), other.acquire(blocking=False)])
+lines.append(["another client", other.acquire(), other.acquire(blocking=False)])
 lines.append(["extended", lock.extend(10), left("nightly-report")])
 lines.append(["shortened", lock.extend(5, replace_ttl=True), left("nightly-report")])
 lines.append(["as before", lock.reacquire(), left("nightly-report")])
-lines.append(["released", said(lock.release), said(lock.release)])
+lines.append(["released", outcome_of(lock.release), outcome_of(lock.release)])
 endless = ours.lock("endless")
-lines.append(["without a timeout", endless.acquire(), ours.ttl("endless"), said(endless.release)])
+lines.append(["without a timeout", endless.acquire(), ours.ttl("endless"), outcome_of(endless.release)])
 short = ours.lock("short", timeout=1)
 short.acquire()
 time.sleep(1.4)
-lines.append(["too late", said(lambda: short.extend(1)), said(short.release)])
+lines.append(["too late", outcome_of(lambda: short.extend(1)), outcome_of(short.release)])
 with ours.lock("with", timeout=5):
     lines.append(["in a block", theirs.exists("with")])
 lines.append(["after it", theirs.exists("with")])

@@ -1,7 +1,7 @@
 /**
  * Multi-lock Redis commands during a rolling upgrade, while a member cannot read `Keys` and `Transact`. They run as a
  * sequence of single operations, as in the release that such a member runs: conditional on each grant, but not on its
- * TTL, and not isolated from other clients. Remove this module when upgrades from 0.1.0 are no longer supported.
+ * TTL, and not isolated from other clients. This module may be removed in 0.3.
  */
 import { Effect } from "effect"
 import type { Tokens } from "../../server/redis/Transaction.ts"

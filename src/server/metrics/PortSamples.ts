@@ -36,7 +36,7 @@ const collectRedis = (to: Exposition, { redisCommands, redisConnections, redisRe
   to.gauge("redis_connections", "Open Redis client connections.", redisConnections)
   to.counter("redis_commands_total", "Redis commands received.", redisCommands)
   for (const [command, count] of redisRefusals) {
-    to.counter("redis_refusals_total", "Redis commands rejected as unsupported.", count, { command })
+    to.counter("redis_refusals_total", "Rejected Redis commands.", count, { command })
   }
 }
 
