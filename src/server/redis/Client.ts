@@ -1,5 +1,6 @@
 /**
- * The state of one client connection.
+ * The state of one client connection: its caller, protocol version, database and name. None of it is replicated, and
+ * only the label derived from it reaches a lock.
  */
 import type { Address } from "../../node/Transport.ts"
 import { type Caller, nobody } from "../access/Caller.ts"

@@ -56,7 +56,7 @@ export const overLimit = (limit: string): Rejection => new Rejection("ERR", "lim
 
 export const syntaxError = new RedisError("ERR syntax error")
 
-export const notAnInteger = new RedisError("ERR value is not an integer or out of range")
+const notAnInteger = new RedisError("ERR value is not an integer or out of range")
 
 export const wrongArity = (command: string): RedisError =>
   new RedisError(`ERR wrong number of arguments for '${command.toLowerCase()}' command`)
