@@ -2,11 +2,12 @@
  * `Locks` on the Raft node in this process, without a guard. Requests become commands and queries, and their results
  * become API responses.
  */
-import { Effect, Layer } from "effect"
+import { Effect, Layer, Schema } from "effect"
 import { SecureRandom } from "effect/crypto"
+import { type Field, makeFields, makeSentences } from "../api/Fields.ts"
 import { Limits } from "../api/Limits.ts"
 import type { Free, Freed } from "../api/Locks.ts"
-import { type InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems.ts"
+import { InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems.ts"
 import { FencingToken, LockName, Owner, type RequestId } from "../lock/Identifiers.ts"
 import type * as LockCommand from "../lock/LockCommand.ts"
 import { RaftNode } from "../node/RaftNode.ts"
@@ -18,7 +19,6 @@ import { makeReads } from "./cluster/Reads.ts"
 import { makeNewSession, makeSessionOf } from "./cluster/SessionIds.ts"
 import { type LockPrimitives, Locks, makeLocks } from "./Locks.ts"
 import { explainRestore } from "./RestorePeriod.ts"
-import { makeForChosen } from "./rpc/OperationCheck.ts"
 
 export const layer = Layer.effect(
   Locks,
@@ -30,7 +30,7 @@ export const layer = Layer.effect(
       newSession: makeNewSession(node, yield* SecureRandom.SecureRandom),
       sessionOf: makeSessionOf(node),
       queuePosition: (name, session, owner) => node.place(LockName.make(name), session, Owner.make(owner)),
-      checkLimits: makeForChosen(yield* Limits),
+      checkLimits: makeCheckLimits(yield* Limits),
       free: makeFree(node, draining),
       onTold: node.onSettled,
       onNotice: node.onNotice,
@@ -39,6 +39,18 @@ export const layer = Layer.effect(
     })
   })
 )
+
+/** Uses the same field schemas and error messages as the HTTP API. */
+const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
+  const [fields, sentences] = [makeFields(limits), makeSentences(limits)]
+  const [isName, isValue, isTtl] = [Schema.is(fields.name), Schema.is(fields.value), Schema.is(fields.ttlMs)]
+  const invalid = (field: Field) => new InvalidRequest({ field, detail: `\`${field}\` must be ${sentences[field]}.` })
+  return ({ lock, ttlMs, value }) => {
+    if (!isName(lock)) return invalid("name")
+    if (value !== undefined && !isValue(value)) return invalid("value")
+    return ttlMs !== undefined && !isTtl(ttlMs) ? invalid("ttlMs") : null
+  }
+}
 
 const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives["free"] => (name, request) =>
   Effect.flatMap(CurrentCaller, (caller) => {

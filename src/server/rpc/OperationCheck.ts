@@ -75,17 +75,3 @@ export const make = (limits: Limits): (operation: Operation) => InvalidRequest |
 }
 
 const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1()
-
-/** The values that a Redis or etcd client supplies for a lock. */
-export interface Chosen {
-  readonly lock: string
-  readonly value?: string | undefined
-  readonly ttlMs?: number | undefined
-}
-
-export const makeForChosen = (limits: Limits): (chosen: Chosen) => InvalidRequest | null => {
-  const check = make(limits)
-  return ({ lock, ttlMs, value }) =>
-    check({ _tag: "Acquire", id: 0, seq: 0, lock, owner: "", waitMs: 0, ...(value !== undefined && { value }) }) ??
-      (ttlMs === undefined ? null : check({ _tag: "OpenSession", id: 0, ttlMs, label: "" }))
-}
