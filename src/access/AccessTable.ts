@@ -18,7 +18,7 @@ import {
   type Key,
   keysMax
 } from "./AccessState.ts"
-import { Rights, rightsMax } from "./Rights.ts"
+import { Permissions, permissionsMax } from "./Rights.ts"
 
 /** A key and its account. */
 export interface Holder {
@@ -31,7 +31,7 @@ type Of<Tag extends AccessCommand["_tag"]> = Extract<AccessCommand, { readonly _
 export class AccessTable {
   readonly #accounts = new Map<string, Account>()
   readonly #holders = new Map<string, Holder>()
-  readonly #rights = new WeakMap<Account, Rights>()
+  readonly #permissions = new WeakMap<Account, Permissions>()
   #acts: ReadonlyArray<Act>
   #isClosed: boolean
   #needsKey: boolean
@@ -87,12 +87,12 @@ export class AccessTable {
     return this.#acts.findLast(({ does, keys }) => does === "revoke" && keys.includes(hash))
   }
 
-  rightsOf(account: Account): Rights {
-    const known = this.#rights.get(account)
+  permissionsOf(account: Account): Permissions {
+    const known = this.#permissions.get(account)
     if (known !== undefined) return known
-    const rights = new Rights(account.may)
-    this.#rights.set(account, rights)
-    return rights
+    const permissions = new Permissions(account.may)
+    this.#permissions.set(account, permissions)
+    return permissions
   }
 
   /** `wallMillis` is the leader's wall clock. */
@@ -146,7 +146,7 @@ export class AccessTable {
     if (found !== undefined && may !== null && !isSame(found.may, may)) return "other-rights"
     if (this.#holders.has(hash)) return "known-key"
     if (found === undefined && this.#accounts.size >= accountsMax) return "too-many-accounts"
-    if (may !== null && may.length > rightsMax) return "too-many-rights"
+    if (may !== null && may.length > permissionsMax) return "too-many-rights"
     const account = found ?? { name, madeAt: now, may: may ?? [], keys: [] }
     if (account.keys.length >= keysMax) return "too-many-keys"
     const key = { hash, madeAt: now, endsAt, ...(pin !== undefined && { pin }) }
@@ -165,7 +165,7 @@ export class AccessTable {
     const { account: name, limits, may } = command
     const account = this.#accounts.get(name) ?? (name === anonymous ? { name, madeAt: now, keys: [] } : undefined)
     if (account === undefined) return "no-such-account"
-    if (may.length > rightsMax) return "too-many-rights"
+    if (may.length > permissionsMax) return "too-many-rights"
     this.#put(withLimits({ ...account, may }, limits))
     this.#record(command, now, { does: "set-rights", account: name, may, keys: [], ...limitsShown(command) })
     return null

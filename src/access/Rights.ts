@@ -6,38 +6,39 @@
 import { Result } from "effect"
 
 /** Lock permissions, which apply to a name or prefix. Each implies the preceding ones. */
-export const lockKinds = ["look", "acquire", "free"] as const
-export type LockKind = (typeof lockKinds)[number]
+export const lockPermissions = ["look", "acquire", "free"] as const
+export type LockPermission = (typeof lockPermissions)[number]
 
 /** Cluster permissions, each with those that it implies. `admin` also implies all lock permissions. */
-const powers = {
+const clusterPermissions = {
   see: ["see"],
   backup: ["backup"],
   operate: ["see", "operate"],
   admin: ["see", "backup", "operate", "admin"]
 } as const
-export type Power = keyof typeof powers
+export type ClusterPermission = keyof typeof clusterPermissions
 
 /** Whether a cluster permission implies another permission. */
-export const includes = (power: Power, right: string): boolean => powers[power].some((one) => one === right)
+export const includes = (power: ClusterPermission, right: string): boolean =>
+  clusterPermissions[power].some((one) => one === right)
 
 /** All permissions, for use in a message. */
 export const words = "look:NAME, acquire:NAME, free:NAME, see, backup, operate or admin"
 
-export const rightsMax = 64
+export const permissionsMax = 64
 
 /** By default, a lock name has at most 512 bytes. */
 const rightLengthMax = 1_024
 
-const isPower = (text: string): text is Power => Object.hasOwn(powers, text)
-const isLockKind = (text: string): text is LockKind => lockKinds.some((kind) => kind === text)
+const isClusterPermission = (text: string): text is ClusterPermission => Object.hasOwn(clusterPermissions, text)
+const isLockPermission = (text: string): text is LockPermission => lockPermissions.some((kind) => kind === text)
 
 /** Validates a permission. Fails with a description of the error. */
 export const checked = (text: string): Result.Result<string, string> => {
-  if (isPower(text)) return Result.succeed(text)
+  if (isClusterPermission(text)) return Result.succeed(text)
   const at = text.indexOf(":")
   const name = text.slice(at + 1)
-  if (at < 0 || !isLockKind(text.slice(0, at)) || name === "") return Result.fail(notAPermission(text))
+  if (at < 0 || !isLockPermission(text.slice(0, at)) || name === "") return Result.fail(notAPermission(text))
   if (text.length > rightLengthMax) return Result.fail("a permission is longer than any lock name")
   const star = name.indexOf("*")
   return star < 0 || star === name.length - 1
@@ -48,23 +49,25 @@ export const checked = (text: string): Result.Result<string, string> => {
 const notAPermission = (text: string): string => `${JSON.stringify(text)} is not a permission: use ${words}`
 
 /** Compiled once for each account, and shared by all its connections. */
-export class Rights {
+export class Permissions {
   /** The highest level allowed for each name, for each prefix, and (`#highest`) for any lock. */
   readonly #names = new Map<string, number>()
   readonly #prefixes: Array<readonly [prefix: string, level: number]> = []
-  readonly #powers: ReadonlySet<Power>
+  readonly #clusterPermissions: ReadonlySet<ClusterPermission>
   #highest = -1
 
   constructor(may: ReadonlyArray<string>) {
-    this.#powers = new Set(may.flatMap((right) => isPower(right) ? powers[right] : []))
+    this.#clusterPermissions = new Set(
+      may.flatMap((right) => isClusterPermission(right) ? clusterPermissions[right] : [])
+    )
     for (const right of may) this.#add(right)
-    if (this.has("admin")) this.#add(`${lockKinds.at(-1)}:*`)
+    if (this.has("admin")) this.#add(`${lockPermissions.at(-1)}:*`)
   }
 
   #add(right: string): void {
     const at = right.indexOf(":")
     if (at < 0) return
-    const level = lockKinds.findIndex((kind) => kind === right.slice(0, at))
+    const level = lockPermissions.findIndex((kind) => kind === right.slice(0, at))
     const name = right.slice(at + 1)
     this.#highest = Math.max(this.#highest, level)
     if (name.endsWith("*")) this.#prefixes.push([name.slice(0, -1), level])
@@ -72,21 +75,21 @@ export class Rights {
   }
 
   /** Whether the account has this permission for the named lock. */
-  allows(kind: LockKind, name: string): boolean {
-    const level = lockKinds.indexOf(kind)
+  allows(kind: LockPermission, name: string): boolean {
+    const level = lockPermissions.indexOf(kind)
     if (level > this.#highest) return false
     if ((this.#names.get(name) ?? -1) >= level) return true
     return this.#prefixes.some(([prefix, allowed]) => allowed >= level && name.startsWith(prefix))
   }
 
   /** Whether the account has this permission for at least one lock. */
-  allowsSome(kind: LockKind): boolean {
-    return lockKinds.indexOf(kind) <= this.#highest
+  allowsSome(kind: LockPermission): boolean {
+    return lockPermissions.indexOf(kind) <= this.#highest
   }
 
   /** Whether the account has this permission for every lock whose name starts with `start`. */
-  allowsAll(kind: LockKind, start: string): boolean {
-    const level = lockKinds.indexOf(kind)
+  allowsAll(kind: LockPermission, start: string): boolean {
+    const level = lockPermissions.indexOf(kind)
     return this.#prefixes.some(([prefix, allowed]) => allowed >= level && start.startsWith(prefix))
   }
 
@@ -94,8 +97,8 @@ export class Rights {
    * The locks that start with `start` and for which the account has this permission, as disjoint names and prefixes
    * (which end in `*`).
    */
-  within(kind: LockKind, start: string): ReadonlyArray<string> {
-    const level = lockKinds.indexOf(kind)
+  within(kind: LockPermission, start: string): ReadonlyArray<string> {
+    const level = lockPermissions.indexOf(kind)
     if (this.allowsAll(kind, start)) return [`${start}*`]
     const prefixes = this.#prefixes.flatMap(([prefix, allowed]) => allowed >= level ? [prefix] : [])
       .filter((prefix, at, all) =>
@@ -107,7 +110,7 @@ export class Rights {
     return [...prefixes.map((prefix) => `${prefix}*`), ...names]
   }
 
-  has(power: Power): boolean {
-    return this.#powers.has(power)
+  has(power: ClusterPermission): boolean {
+    return this.#clusterPermissions.has(power)
   }
 }

@@ -5,7 +5,7 @@
  * credential, so it is `Redacted` as soon as it is decoded.
  */
 import { Effect, Redacted, Result, Schema, type SchemaAST, SchemaTransformation } from "effect"
-import { checked, rightsMax, words } from "../access/Rights.ts"
+import { checked, permissionsMax, words } from "../access/Rights.ts"
 import { LockOrder } from "../lock/LockSearch.ts"
 import { NodeId } from "../raft/Membership.ts"
 import { Address } from "./Address.ts"
@@ -164,7 +164,7 @@ export const makeFields = (limits: Limits) => {
     nodeId: described("nodeId", NodeId),
     account: described("account", Schema.String.check(Schema.isPattern(/^(?!operator$)[A-Za-z0-9][\w.-]{0,63}$/))),
     key: described("key", Schema.String.check(Schema.isPattern(/^[0-9a-f]{8}$/))),
-    may: described("may", Schema.Array(Schema.String.check(isRight)).check(Schema.isBetweenLength(1, rightsMax))),
+    may: described("may", Schema.Array(Schema.String.check(isRight)).check(Schema.isBetweenLength(1, permissionsMax))),
     expiresInMs: described("expiresInMs", integer(1, 3_650 * 86_400_000)),
     limits: described("limits", AccountLimits),
     now: described("now", Schema.Literals(["true", "false"])),

@@ -22,7 +22,7 @@ import type { SnapshotRefused } from "../node/NodeErrors.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import type { SnapshotStoreError } from "../node/SnapshotStore.ts"
 import { NodeId } from "../raft/Membership.ts"
-import * as Answers from "./cluster/Answers.ts"
+import { orUnavailable, withDiagnosis } from "./cluster/Answers.ts"
 import { ClusterStatus } from "./ClusterStatus.ts"
 import { Traffic } from "./metrics/Traffic.ts"
 
@@ -60,9 +60,9 @@ const make = Effect.gen(function*() {
   const traffic = yield* Traffic
   const recordBackup = Effect.map(Clock.currentTimeMillis, (now) => void (traffic.backupMillis = now))
   const administer = (request: AdminAsk) =>
-    Answers.sayingWhy(
+    withDiagnosis(
       node,
-      Answers.orUnavailable(Effect.flatMap(node.administer(request), (outcome) => toResult(request, outcome)))
+      orUnavailable(Effect.flatMap(node.administer(request), (outcome) => toResult(request, outcome)))
     )
   return ClusterAdmin.of({
     members: Effect.map(status, ({ leaderId, members }) => ({ leaderId, members })),

@@ -7,7 +7,7 @@ import type { AccessState } from "../access/AccessState.ts"
 import { type FileState, FileStates } from "../node/keys/Watched.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 
-export interface Ending {
+export interface Expiry {
   readonly what: string
   readonly endsAtMillis: number
 }
@@ -18,19 +18,21 @@ const dayMillis = 86_400_000
  * An account expires with its last key. Short-lived keys are omitted, because they are meant to expire, and so are keys
  * that expired more than a week ago.
  */
-export const endingsOf = (
+export const expiriesOf = (
   files: ReadonlyMap<string, FileState>,
   { accounts }: AccessState,
   nowMillis: number
-): ReadonlyArray<Ending> => {
-  const endings: Array<Ending> = []
-  for (const [what, { endsAtMillis }] of files) if (endsAtMillis !== null) endings.push({ what, endsAtMillis })
+): ReadonlyArray<Expiry> => {
+  const expiries: Array<Expiry> = []
+  for (const [what, { endsAtMillis }] of files) if (endsAtMillis !== null) expiries.push({ what, endsAtMillis })
   for (const { keys, name } of accounts) {
     const [last] = keys.toSorted((one, other) => (other.endsAt ?? Infinity) - (one.endsAt ?? Infinity))
     if (last === undefined || last.endsAt === null || last.endsAt <= nowMillis - 7 * dayMillis) continue
-    if (last.endsAt - last.madeAt > 30 * dayMillis) endings.push({ what: `keys of ${name}`, endsAtMillis: last.endsAt })
+    if (last.endsAt - last.madeAt > 30 * dayMillis) {
+      expiries.push({ what: `keys of ${name}`, endsAtMillis: last.endsAt })
+    }
   }
-  return endings
+  return expiries
 }
 
 /** The days before an expiry at which one warning is logged. */
@@ -43,7 +45,7 @@ export const layer = Layer.effectDiscard(Effect.gen(function*() {
   const logged = new Map<string, string>()
   const check = Effect.suspend(() => {
     const now = clock.currentTimeMillisUnsafe()
-    const expiries = endingsOf(files, access().state, now)
+    const expiries = expiriesOf(files, access().state, now)
     const current = new Set(expiries.map(({ what }) => what))
     for (const what of logged.keys()) if (!current.has(what)) logged.delete(what)
     return Effect.forEach(expiries, ({ endsAtMillis, what }) => {

@@ -7,7 +7,7 @@ import type { Unreadable } from "../api/Problems.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { accountOf, type Caller } from "./access/Caller.ts"
 import { orUnreadable } from "./cluster/Answers.ts"
-import { recordedFor } from "./cluster/SessionIds.ts"
+import { sessionAccountOf } from "./cluster/SessionIds.ts"
 
 export class LocalNode extends Context.Service<
   LocalNode,
@@ -30,6 +30,6 @@ export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => 
   events: node.events,
   queryStale: node.queryStale,
   accountOf: (caller) => accountOf(node.access(), caller),
-  sessionAccount: (caller) => recordedFor(node, caller),
+  sessionAccount: (caller) => sessionAccountOf(node, caller),
   confirmLeader: Effect.asVoid(orUnreadable(node.accessChanges))
 })

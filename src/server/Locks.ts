@@ -22,7 +22,7 @@ import type { LockReply } from "../lock/LockReply.ts"
 import type { HolderInside, LockKeys, OwnClaim, SessionInside } from "../lock/LockView.ts"
 import { CurrentCaller } from "./access/Caller.ts"
 import { type AcquireError, type AcquirePrimitives, makeAcquire } from "./cluster/Acquiring.ts"
-import { answered, type ReplyOf } from "./cluster/Changing.ts"
+import { awaitReply, type ReplyOf } from "./cluster/Changing.ts"
 import type { MayEnd, SessionOperation } from "./cluster/Performing.ts"
 import type { SessionHashes } from "./cluster/SessionIds.ts"
 
@@ -40,7 +40,7 @@ export interface LockPrimitives extends AcquirePrimitives {
    * Calls the listener after each round of replies, so that a port can send them in one batch. Returns a function that
    * removes the listener.
    */
-  readonly onTold: (listener: () => void) => () => void
+  readonly onSettled: (listener: () => void) => () => void
   /**
    * Calls the listener for each session, of any client, that should renew immediately. The reply to that renewal has
    * the revocation notices. Returns a function that removes the listener.
@@ -128,14 +128,14 @@ export class Locks extends Context.Service<
 
 export const makeLocks = (primitives: LockPrimitives): Locks["Service"] => {
   const execute: Locks["Service"]["execute"] = (operation, { onSubmitted, seqDone, ...session }) =>
-    answered((settle, parent, caller) => {
+    awaitReply((settle, parent, caller) => {
       let isSettled = false
-      const forget = primitives.perform(operation, { ...session, seqDone, parent, caller }, (reply) => {
+      const unsubscribe = primitives.perform(operation, { ...session, seqDone, parent, caller }, (reply) => {
         isSettled = true
         settle(reply)
       })
       if (!isSettled) onSubmitted?.()
-      return () => forget()
+      return () => unsubscribe()
     })
   const openSession = Effect.fnUntraced(function*(request: OpenSession) {
     const { hashes, id } = yield* primitives.newSession(yield* CurrentCaller)

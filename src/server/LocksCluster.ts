@@ -12,7 +12,7 @@ import { FencingToken, LockName, Owner, type RequestId } from "../lock/Identifie
 import type * as LockCommand from "../lock/LockCommand.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { accountOf, CurrentCaller } from "./access/Caller.ts"
-import { answered, propose } from "./cluster/Changing.ts"
+import { awaitReply, propose } from "./cluster/Changing.ts"
 import { Draining } from "./cluster/Draining.ts"
 import { makePerform, makeWithdraw, type MayEnd } from "./cluster/Performing.ts"
 import { makeReads } from "./cluster/Reads.ts"
@@ -32,7 +32,7 @@ export const layer = Layer.effect(
       queuePosition: (name, session, owner) => node.place(LockName.make(name), session, Owner.make(owner)),
       checkLimits: makeCheckLimits(yield* Limits),
       free: makeFree(node, draining),
-      onTold: node.onSettled,
+      onSettled: node.onSettled,
       onNotice: node.onNotice,
       ...makeReads(node, draining),
       drain: draining.drain
@@ -55,7 +55,7 @@ const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
 const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives["free"] => (name, request) =>
   Effect.flatMap(CurrentCaller, (caller) => {
     const command = freeCommand(name, request, accountOf(node.access(), caller) ?? request.label)
-    const reply = answered<"Freed", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
+    const reply = awaitReply<"Freed", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
       propose(node, draining, command, 0, settle, parent)
     )
     return Effect.mapBoth(reply, {

@@ -5,7 +5,7 @@ import { Clock, Context, Effect, Layer } from "effect"
 import { FileStates } from "../node/keys/Watched.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { version } from "../node/Version.ts"
-import { endingsOf } from "./Expiring.ts"
+import { expiriesOf } from "./Expiring.ts"
 import { Exposition } from "./metrics/Exposition.ts"
 import { collectLocks, collectNode, collectRaft } from "./metrics/NodeSamples.ts"
 import { collectFiles, collectRuntime, collectTraffic } from "./metrics/PortSamples.ts"
@@ -32,7 +32,7 @@ const make = Effect.gen(function*() {
       exposition.gauge("build_info", "Always 1, labeled with the node and its version.", 1, { node: nodeId, version })
       for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, read)
       collectTraffic(exposition, traffic)
-      collectFiles(exposition, files, endingsOf(files, access().state, clock.currentTimeMillisUnsafe()))
+      collectFiles(exposition, files, expiriesOf(files, access().state, clock.currentTimeMillisUnsafe()))
       const runtime = probe()
       if (runtime !== null) collectRuntime(exposition, runtime)
       return exposition.text

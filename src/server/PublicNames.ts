@@ -7,7 +7,7 @@
 import type * as LaterProblems from "../api/LaterProblems.ts"
 import type * as Problems from "../api/Problems.ts"
 import type { NodeStatus } from "../node/NodeStatus.ts"
-import type { Operation, Right } from "./access/Required.ts"
+import type { Operation, Requirement } from "./access/Required.ts"
 
 /** The audit field `does`, and the span name and `rpc.method` of a client operation. */
 export const operationNames = {
@@ -70,7 +70,7 @@ export const permissionNames = {
   known: "known",
   own: "own",
   "cluster key": "cluster key"
-} as const satisfies Record<Right, string>
+} as const satisfies Record<Requirement, string>
 
 type TagsOfClasses<Module> = {
   [Name in keyof Module]: Module[Name] extends new(...args: never) => { readonly _tag: infer Tag } ? Tag : never

@@ -18,19 +18,19 @@ import * as TransportTcp from "../node/transport/TransportTcp.ts"
 import { AccessAdmin } from "./access/AccessAdmin.ts"
 import { PlainHttp } from "./access/Caller.ts"
 import { Guard } from "./access/Guard.ts"
-import * as Guarded from "./access/Guarded.ts"
-import * as OpenPorts from "./access/OpenPorts.ts"
+import * as GuardedServices from "./access/Guarded.ts"
+import * as NoAuthWarning from "./access/OpenPorts.ts"
 import { ClusterAdmin } from "./ClusterAdmin.ts"
 import { ClusterStatus } from "./ClusterStatus.ts"
 import { ClusterView } from "./ClusterView.ts"
 import * as EtcdPort from "./etcd/EtcdPort.ts"
 import { Events } from "./Events.ts"
-import * as Expiring from "./Expiring.ts"
+import * as ExpiryWarnings from "./Expiring.ts"
 import * as HttpRoutes from "./http/HttpRoutes.ts"
 import * as HttpServerNode from "./http/HttpServerNode.ts"
 import { OwnOrigins } from "./http/Origin.ts"
 import { LocalNode } from "./LocalNode.ts"
-import * as LocksCluster from "./LocksCluster.ts"
+import * as ClusterLocks from "./LocksCluster.ts"
 import { Metrics } from "./Metrics.ts"
 import { layerTraffic } from "./metrics/Traffic.ts"
 import { PeerHttp } from "./PeerHttp.ts"
@@ -84,7 +84,7 @@ const leadershipTransfer = Layer.effectDiscard(
 )
 
 const services = Layer.mergeAll(
-  LocksCluster.layer,
+  ClusterLocks.layer,
   Events.layer,
   ClusterAdmin.layer,
   AccessAdmin.layer,
@@ -93,10 +93,12 @@ const services = Layer.mergeAll(
 ).pipe(Layer.provideMerge(ClusterStatus.layer))
 
 /** The services that the ports use. */
-const guarded = Guarded.layer.pipe(Layer.provide(services), Layer.provideMerge(Guard.layer))
+const guarded = GuardedServices.layer.pipe(Layer.provide(services), Layer.provideMerge(Guard.layer))
 
 const layer = leadershipTransfer.pipe(
-  Layer.provideMerge(Layer.mergeAll(http, rpc, redis, etcd, Expiring.layer, OpenPorts.layer, RestorePeriod.layer)),
+  Layer.provideMerge(
+    Layer.mergeAll(http, rpc, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, RestorePeriod.layer)
+  ),
   Layer.provide([guarded, LocalNode.layer]),
   Layer.provideMerge(node),
   Layer.provide(layerTraffic),

@@ -22,7 +22,7 @@ import { ClusterStatus } from "../server/ClusterStatus.ts"
 import { Events } from "../server/Events.ts"
 import { PaceMillis } from "../server/events/Rounds.ts"
 import { Locks } from "../server/Locks.ts"
-import * as LocksCluster from "../server/LocksCluster.ts"
+import * as ClusterLocks from "../server/LocksCluster.ts"
 import { layerTraffic } from "../server/metrics/Traffic.ts"
 import { Conversations } from "../server/rpc/Conversations.ts"
 import { HeldLocks } from "./HeldLocks.ts"
@@ -92,7 +92,7 @@ const services = Layer.mergeAll(Layer.provide(Conversations.layer, guardedLocks)
       goesBackTo: Effect.succeed(null)
     })
   ),
-  Layer.provideMerge(LocksCluster.layer),
+  Layer.provideMerge(ClusterLocks.layer),
   Layer.provideMerge(MemoryNode.layer),
   Layer.provide(layerDefaultLimits),
   Layer.provide(Layer.sync(SecureRandom.SecureRandom, countedBytes))

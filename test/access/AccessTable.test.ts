@@ -43,7 +43,7 @@ describe("The access table", () => {
     for (const hash of ["k1", "k2"]) {
       const holder = table.holderOf(hash)!
       assert.strictEqual(holder.account.name, "worker")
-      assert.isTrue(table.rightsOf(holder.account).allows("acquire", "a"))
+      assert.isTrue(table.permissionsOf(holder.account).allows("acquire", "a"))
     }
     assert.strictEqual(table.holderOf("k3"), undefined)
   })

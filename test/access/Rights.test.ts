@@ -1,11 +1,11 @@
 /** Parsing and evaluation of permissions. */
 import { assert, describe, it } from "@effect/vitest"
 import { Result } from "effect"
-import { checked, type LockKind, lockKinds, Rights } from "../../src/access/Rights.ts"
+import { checked, type LockPermission, lockPermissions, Permissions } from "../../src/access/Rights.ts"
 
-const allowed = (may: ReadonlyArray<string>, name: string): ReadonlyArray<LockKind> => {
-  const rights = new Rights(may)
-  return lockKinds.filter((kind) => rights.allows(kind, name))
+const allowed = (may: ReadonlyArray<string>, name: string): ReadonlyArray<LockPermission> => {
+  const rights = new Permissions(may)
+  return lockPermissions.filter((kind) => rights.allows(kind, name))
 }
 
 describe("Permissions", () => {
@@ -26,15 +26,15 @@ describe("Permissions", () => {
   })
 
   it("for the cluster imply the lower ones, and `admin` implies all", () => {
-    const operator = new Rights(["operate"])
+    const operator = new Permissions(["operate"])
     assert.deepStrictEqual([operator.has("see"), operator.has("operate"), operator.has("admin")], [true, true, false])
     assert.deepStrictEqual(allowed(["operate"], "a"), [])
     assert.deepStrictEqual(allowed(["admin"], "a"), ["look", "acquire", "free"])
-    assert.isFalse(new Rights(["free:*"]).has("see"))
+    assert.isFalse(new Permissions(["free:*"]).has("see"))
   })
 
   it("for backups are implied only by `admin`", () => {
-    const nightly = new Rights(["backup"])
+    const nightly = new Permissions(["backup"])
     assert.deepStrictEqual((["see", "backup", "operate", "admin"] as const).map((power) => nightly.has(power)), [
       false,
       true,
@@ -42,11 +42,11 @@ describe("Permissions", () => {
       false
     ])
     assert.deepStrictEqual(allowed(["backup"], "a"), [])
-    assert.deepStrictEqual([["operate"], ["admin"]].map((may) => new Rights(may).has("backup")), [false, true])
+    assert.deepStrictEqual([["operate"], ["admin"]].map((may) => new Permissions(may).has("backup")), [false, true])
   })
 
   it("report whether they cover a whole prefix", () => {
-    const rights = new Rights(["look:jobs/*", "acquire:a"])
+    const rights = new Permissions(["look:jobs/*", "acquire:a"])
     assert.deepStrictEqual(["jobs/", "jobs/a", "jobs", "", "a"].map((one) => rights.allowsAll("look", one)), [
       true,
       true,
@@ -54,7 +54,7 @@ describe("Permissions", () => {
       false,
       false
     ])
-    assert.deepStrictEqual(lockKinds.map((kind) => rights.allowsSome(kind)), [true, true, false])
+    assert.deepStrictEqual(lockPermissions.map((kind) => rights.allowsSome(kind)), [true, true, false])
   })
 
   it("are rejected if invalid, with a list of the valid ones", () => {

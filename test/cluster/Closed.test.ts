@@ -6,7 +6,7 @@ import { assert, describe } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { ClusterKeys } from "../../src/node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
-import { nobody } from "../../src/server/access/Caller.ts"
+import { noCredentials } from "../../src/server/access/Caller.ts"
 import { Guard } from "../../src/server/access/Guard.ts"
 import { serverDefaults } from "../support/ServerDefaults.ts"
 import { clusterTest, during, makeCluster, pass } from "./Cluster.ts"
@@ -20,7 +20,7 @@ const toldBy = Effect.fnUntraced(function*(node: RaftNode["Service"]) {
     yield* Layer.build(Layer.provide(Layer.provide(Guard.layer, ground), serverDefaults)),
     Guard
   )
-  return guard.refusalOf(nobody, "list", "*")?._tag ?? "allowed"
+  return guard.authorize(noCredentials, "list", "*")?._tag ?? "allowed"
 })
 
 const closed = Effect.gen(function*() {

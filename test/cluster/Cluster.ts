@@ -24,7 +24,7 @@ import * as TransportMemory from "../../src/node/transport/TransportMemory.ts"
 import { LogIndex, Term } from "../../src/raft/Entry.ts"
 import { ClusterId, type Member, NodeId, StoreId } from "../../src/raft/Membership.ts"
 import { Locks } from "../../src/server/Locks.ts"
-import * as LocksCluster from "../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../src/server/LocksCluster.ts"
 import { piecesOf } from "../lock/support/snapshots.ts"
 import { serverDefaults } from "../support/ServerDefaults.ts"
 
@@ -142,7 +142,7 @@ const nodeLayer = (
   versions: Versions,
   settings: Settings
 ) =>
-  LocksCluster.layer.pipe(
+  ClusterLocks.layer.pipe(
     Layer.provideMerge(RaftNode.layer),
     Layer.provide([
       LockStore.layer,

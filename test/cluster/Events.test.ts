@@ -5,7 +5,7 @@ import { assert, describe } from "@effect/vitest"
 import { TestClock } from "effect/testing"
 import type { Numbered, Position } from "../../src/node/EventLog.ts"
 import type { RaftNode } from "../../src/node/RaftNode.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 const start: Position = { index: 0, n: 0 }
@@ -24,7 +24,7 @@ describe("A cluster's events", () => {
     const { locks } = cluster.at(leader)
     const { session, token } = yield* during(locks.acquire("door", wanted))
     yield* during(locks.acquire("gate", { ...wanted, ttlMs: 1000 }))
-    yield* during(InSession.release(locks, "door", { session, token }))
+    yield* during(SessionApi.release(locks, "door", { session, token }))
     yield* TestClock.adjust(2000)
     const [first, ...others] = cluster.ids.map((id) => told(cluster.at(id).node))
     assert.deepStrictEqual(first!.map(line).map((text) => text.replace(/^\d+\./, ".")), [

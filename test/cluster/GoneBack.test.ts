@@ -7,7 +7,7 @@ import { assert, describe } from "@effect/vitest"
 import { Cause, Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
@@ -25,7 +25,7 @@ const write = (cluster: Cluster, id: NodeId, count: number) =>
   Effect.replicateEffect(
     Effect.flatMap(
       during(cluster.at(id).locks.acquire("door", wanted)),
-      ({ session, token }) => during(InSession.release(cluster.at(id).locks, "door", { session, token }))
+      ({ session, token }) => during(SessionApi.release(cluster.at(id).locks, "door", { session, token }))
     ),
     count,
     { discard: true }

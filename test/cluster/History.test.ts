@@ -4,7 +4,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 const noon = Date.parse("2026-01-02T12:00:00.000Z")
@@ -23,7 +23,7 @@ describe("A lock's history", () => {
       const since = yield* Effect.clockWith((clock) => clock.currentTimeMillis)
       const { session, token } = yield* during(locks.acquire("door", { ...wanted, label: "ann" }))
       yield* TestClock.adjust(3000)
-      yield* during(InSession.release(locks, "door", { session, token }))
+      yield* during(SessionApi.release(locks, "door", { session, token }))
       yield* during(locks.acquire("door", { ...wanted, label: "bob", ttlMs: 60_000 }))
       for (let count = 0; count < 40; count++) yield* during(locks.openSession({ ttlMs: 5000, label: "" }))
       yield* cluster.start(late!)

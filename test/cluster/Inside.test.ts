@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { SessionHash } from "../../src/lock/Identifiers.ts"
 import type { LockReply } from "../../src/lock/LockReply.ts"
-import { answered } from "../../src/server/cluster/Changing.ts"
+import { awaitReply } from "../../src/server/cluster/Changing.ts"
 import type { SessionOperation } from "../../src/server/cluster/Performing.ts"
 import type { Locks } from "../../src/server/Locks.ts"
 import { clusterTest, during, makeCluster } from "./Cluster.ts"
@@ -15,7 +15,7 @@ import { clusterTest, during, makeCluster } from "./Cluster.ts"
 const session = SessionHash.make("chosen by the port")
 
 const perform = ({ locks }: { readonly locks: Locks["Service"] }, operation: SessionOperation) =>
-  during(answered<LockReply["_tag"]>((settle) => {
+  during(awaitReply<LockReply["_tag"]>((settle) => {
     const forget = locks.perform(operation, { session, seqDone: undefined }, settle)
     return () => forget()
   }))

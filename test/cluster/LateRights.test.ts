@@ -8,9 +8,9 @@ import { RaftNode } from "../../src/node/RaftNode.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { allowed, Guard } from "../../src/server/access/Guard.ts"
 import * as GuardedLocks from "../../src/server/access/GuardedLocks.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { Locks } from "../../src/server/Locks.ts"
-import { accountWith, as, change, operator, tagOf, wish, withKey } from "../server/access/Accounts.ts"
+import { accountWith, as, change, noWait, operator, tagOf, withKey } from "../server/access/Accounts.ts"
 import { serverDefaults } from "../support/ServerDefaults.ts"
 import { clusterTest, during, makeCluster, pass, type Running, wanted } from "./Cluster.ts"
 
@@ -89,9 +89,9 @@ describe("A revoked permission", () => {
   clusterTest("ends a wait whose node has crashed, when the client resumes it on another node", function*() {
     const { crash, elsewhere, locks, lose } = yield* secured
     const { session: other } = yield* during(as(operator)(locks.openSession({ ttlMs: 60_000, label: "" })))
-    const { token } = yield* during(as(operator)(locks.acquire("jobs/a", { ...wish, session: other })))
+    const { token } = yield* during(as(operator)(locks.acquire("jobs/a", { ...noWait, session: other })))
     const { session } = yield* during(as(worker)(locks.openSession({ ttlMs: 60_000, label: "" })))
-    const waits = { _tag: "Acquire", lock: "jobs/a", ...wish, waitMs: 60_000 } as const
+    const waits = { _tag: "Acquire", lock: "jobs/a", ...noWait, waitMs: 60_000 } as const
     const answers: Array<string> = []
     const ask = ({ perform, sessionOf }: Locks["Service"]) =>
       perform(
@@ -106,7 +106,7 @@ describe("A revoked permission", () => {
     yield* pass(100)
     ask(elsewhere)
     yield* pass(100)
-    yield* during(as(operator)(InSession.release(elsewhere, "jobs/a", { session: other, token })))
+    yield* during(as(operator)(SessionApi.release(elsewhere, "jobs/a", { session: other, token })))
     assert.deepStrictEqual(answers, ["Forbidden"])
     assert.deepStrictEqual((yield* during(as(operator)(elsewhere.get("jobs/a", "linearizable")))).holders, [])
   })

@@ -5,7 +5,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 /** A cluster whose leader answers every request within the same millisecond. */
@@ -52,11 +52,11 @@ describe("A lease", () => {
     const { session } = yield* atOnce(locks.openSession({ ttlMs: 5000, label: "" }))
     yield* atOnce(locks.acquire("door", { ...wanted, session }))
     yield* TestClock.adjust(4999)
-    assert.deepStrictEqual(yield* atOnce(InSession.renew(locks, session)), { ttlMs: 5000, expiresInMs: 5000 })
+    assert.deepStrictEqual(yield* atOnce(SessionApi.renew(locks, session)), { ttlMs: 5000, expiresInMs: 5000 })
     yield* TestClock.adjust(5000)
     assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 1)
     yield* TestClock.adjust(1)
-    assert.strictEqual((yield* atOnce(Effect.flip(InSession.renew(locks, session))))._tag, "SessionExpired")
+    assert.strictEqual((yield* atOnce(Effect.flip(SessionApi.renew(locks, session))))._tag, "SessionExpired")
   })
 
   clusterTest(
@@ -66,10 +66,10 @@ describe("A lease", () => {
       const { locks } = cluster.at(yield* cluster.elect)
       const { session } = yield* during(locks.acquire("door", wanted))
       const other = cluster.ids.find((id) => cluster.at(id).locks !== locks)
-      const longer = yield* during(InSession.renewAs(cluster.at(other!).locks, { session, ttlMs: 60_000 }))
+      const longer = yield* during(SessionApi.renewAs(cluster.at(other!).locks, { session, ttlMs: 60_000 }))
       assert.deepStrictEqual(longer, { ttlMs: 60_000, expiresInMs: 60_000 })
       yield* TestClock.adjust(50_000)
-      const shorter = yield* atOnce(InSession.renewAs(locks, { session, ttlMs: 500 }))
+      const shorter = yield* atOnce(SessionApi.renewAs(locks, { session, ttlMs: 500 }))
       assert.deepStrictEqual(shorter, { ttlMs: 500, expiresInMs: 500 })
       yield* TestClock.adjust(500)
       assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 1)
@@ -84,7 +84,7 @@ describe("A lease", () => {
     const open = locks.openSession({ ttlMs: 5000, label: "" })
     const opened = yield* during(Effect.replicateEffect(open, 100, { concurrency: "unbounded" }))
     const { lastApplied } = yield* node.status
-    const renewals = opened.map(({ session }, at) => Effect.delay(InSession.renew(locks, session), at))
+    const renewals = opened.map(({ session }, at) => Effect.delay(SessionApi.renew(locks, session), at))
     const renewed = yield* during(Effect.all(renewals, { concurrency: "unbounded" }))
     assert.deepStrictEqual(renewed.map(({ expiresInMs }) => expiresInMs), opened.map(() => 5000))
     assert.isAtMost((yield* node.status).lastApplied - lastApplied, 25)
@@ -119,12 +119,12 @@ describe("A lease", () => {
     const { session } = yield* atOnce(locks.openSession({ ttlMs: 5000, label: "" }))
     yield* atOnce(locks.acquire("door", { ...wanted, session, maxHoldMs: 6000 }))
     yield* TestClock.adjust(4000)
-    yield* atOnce(InSession.renew(locks, session))
+    yield* atOnce(SessionApi.renew(locks, session))
     yield* TestClock.adjust(2000)
     assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 1)
     yield* TestClock.adjust(1)
     assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 0)
-    yield* atOnce(InSession.renew(locks, session))
+    yield* atOnce(SessionApi.renew(locks, session))
   })
 })
 

@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import type { AdminOutcome } from "../../src/node/administration/AdminAsk.ts"
 import { ourVersions } from "../../src/node/transport/Protocol.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
@@ -61,7 +61,7 @@ describe("A node that joins with an empty disk", () => {
     const held = yield* during(cluster.at(leader).locks.acquire("kept", { ...wanted, ttlMs: 60_000 }))
     for (let cycle = 0; cycle < 40; cycle++) {
       const { session, token } = yield* during(cluster.at(leader).locks.acquire("worked on", wanted))
-      yield* during(InSession.release(cluster.at(leader).locks, "worked on", { session, token }))
+      yield* during(SessionApi.release(cluster.at(leader).locks, "worked on", { session, token }))
     }
     const joined = yield* cluster.join("node4")
     yield* TestClock.adjust(3_000)
@@ -176,7 +176,7 @@ describe("A removed member", () => {
     yield* cluster.crash(removed!)
     for (let cycle = 0; cycle < 40; cycle++) {
       const { session, token } = yield* during(cluster.at(leader).locks.acquire("worked on", wanted))
-      yield* during(InSession.release(cluster.at(leader).locks, "worked on", { session, token }))
+      yield* during(SessionApi.release(cluster.at(leader).locks, "worked on", { session, token }))
     }
     yield* cluster.start(removed!)
     assert.strictEqual(tagOf(yield* during(cluster.at(leader).node.administer(remove(removed!)))), "Done")
@@ -200,7 +200,7 @@ describe("A removed member", () => {
     const next = yield* cluster.elect
     assert.notStrictEqual(next, leader)
     assert.deepStrictEqual(yield* heldOn(cluster, next), [held.token])
-    yield* during(InSession.release(cluster.at(next).locks, "kept", { session: held.session, token: held.token }))
+    yield* during(SessionApi.release(cluster.at(next).locks, "kept", { session: held.session, token: held.token }))
     assert.isAbove((yield* during(Fiber.join(waiter))).token, held.token)
   })
 

@@ -6,7 +6,7 @@ import { assert, describe } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 /** Gives every node a memory limit of this many bytes. */
@@ -54,11 +54,11 @@ describe("A cluster at its memory limit", () => {
     const { locks } = cluster.at(yield* cluster.elect)
     const { held } = yield* fill(cluster, cluster.ids[0]!)
     const [first, second] = held
-    yield* during(InSession.renew(locks, first!.session))
+    yield* during(SessionApi.renew(locks, first!.session))
     assert.lengthOf((yield* during(locks.get(first!.name, "linearizable"))).holders, 1)
-    yield* during(InSession.release(locks, first!.name, first!))
-    yield* during(InSession.end(locks, first!.session))
-    yield* during(InSession.end(locks, second!.session))
+    yield* during(SessionApi.release(locks, first!.name, first!))
+    yield* during(SessionApi.end(locks, first!.session))
+    yield* during(SessionApi.end(locks, second!.session))
     yield* during(locks.acquire("another", wanted))
   })
 
@@ -71,9 +71,9 @@ describe("A cluster at its memory limit", () => {
     yield* pass(100)
     assert.strictEqual((yield* during(Effect.flip(locks.acquire("another", wanted))))._tag, "Overloaded")
     for (const { name, session } of held.slice(1)) {
-      yield* during(InSession.renew(locks, session))
+      yield* during(SessionApi.renew(locks, session))
       yield* during(locks.free(name, { label: "", withinMs: 0, scope: "lock" }))
-      yield* during(InSession.end(locks, session))
+      yield* during(SessionApi.end(locks, session))
     }
     yield* during(locks.acquire("another", wanted))
     assert.lengthOf((yield* during(locks.get(held[0]!.name, "linearizable"))).holders, 1)

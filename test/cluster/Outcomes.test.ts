@@ -5,7 +5,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 /** A cluster whose leader is blocked on a full disk with one write in progress, so its inbox fills up. */
@@ -57,7 +57,7 @@ describe("A request that finds the lock held", () => {
     const acquire = yield* Effect.forkChild(Effect.flip(locks.acquire("held", { ...wanted, ttlMs: 60_000 })), {
       startImmediately: true
     })
-    const release = yield* Effect.forkChild(InSession.release(locks, "held", held), { startImmediately: true })
+    const release = yield* Effect.forkChild(SessionApi.release(locks, "held", held), { startImmediately: true })
     // Long enough for the node to check for requests to retry.
     yield* TestClock.adjust(200)
     cluster.disk(leader).trouble(null)
@@ -82,7 +82,7 @@ describe("A request that finds the lock held", () => {
     yield* cluster.network.delay(asked!, next!, "20 millis")
     yield* cluster.crash(first)
     assert.strictEqual(yield* cluster.elect, next)
-    const release = yield* Effect.forkChild(InSession.release(cluster.at(next!).locks, "door", held))
+    const release = yield* Effect.forkChild(SessionApi.release(cluster.at(next!).locks, "door", held))
     yield* pass(500)
     yield* Fiber.join(release)
     assert.strictEqual((yield* Fiber.join(acquire))._tag, "LockHeld")

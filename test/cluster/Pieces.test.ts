@@ -6,7 +6,7 @@ import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { Waiting } from "../../src/api/Locks.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import type { Locks } from "../../src/server/Locks.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
@@ -87,7 +87,7 @@ describe("A long-polling wait", () => {
   clusterTest("reports a grant between two requests to the next request", function*() {
     const { holder, locks } = yield* heldDoor
     const { owner, session } = waitingOf((yield* piece(locks, inPieces)).answer)
-    yield* during(InSession.release(locks, "door", holder))
+    yield* during(SessionApi.release(locks, "door", holder))
     const { holders } = yield* during(locks.get("door", "linearizable"))
     const granted = yield* during(locks.acquire("door", { ...inPieces, session, owner }))
     assert.deepStrictEqual(holders.map(({ token }) => token), [granted.token])

@@ -7,7 +7,7 @@ import { Effect, Fiber, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { createHash as createHashOf } from "node:crypto"
 import { ourVersions } from "../../src/node/transport/Protocol.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { acquire } from "../lock/support/commands.ts"
 import { Story } from "../lock/support/Story.ts"
 import { clusterTest, type Damage, during, makeCluster, pass, wanted } from "./Cluster.ts"
@@ -86,7 +86,7 @@ describe("A corrupt snapshot on a running node", () => {
     const { locks } = cluster.at(leader)
     for (let cycle = 0; cycle < 60; cycle++) {
       const { session, token } = yield* during(locks.acquire("worked on", { ...wanted, ttlMs: 1000 }))
-      yield* during(InSession.release(locks, "worked on", { session, token }))
+      yield* during(SessionApi.release(locks, "worked on", { session, token }))
     }
     yield* TestClock.adjust(3000)
     return { cluster, leader, away }

@@ -7,7 +7,7 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { ourVersions } from "../../src/node/transport/Protocol.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }
@@ -21,7 +21,7 @@ const work = Effect.fnUntraced(function*(cluster: Cluster, asked: NodeId, cycles
   const { locks } = cluster.at(asked)
   for (let cycle = 0; cycle < cycles; cycle++) {
     const { session, token } = yield* during(locks.acquire("worked on", wanted))
-    yield* during(InSession.release(locks, "worked on", { session, token }))
+    yield* during(SessionApi.release(locks, "worked on", { session, token }))
   }
 })
 
@@ -204,7 +204,7 @@ describe("Across a snapshot installation,", () => {
     yield* TestClock.adjust(100)
     yield* cluster.network.isolate(away!)
     // The wait ends, and its entry is compacted, before the node would fail the request for lack of a leader.
-    yield* during(InSession.release(cluster.at(leader).locks, "door", held))
+    yield* during(SessionApi.release(cluster.at(leader).locks, "door", held))
     yield* work(cluster, leader, 60)
     for (const other of cluster.others(away!)) yield* cluster.network.repair(away!, other)
     assert.isUndefined(waiter.pollUnsafe())

@@ -6,7 +6,7 @@ import { assert, describe } from "@effect/vitest"
 import { Effect, Option, Random } from "effect"
 import { TestClock } from "effect/testing"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/InSession.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
@@ -132,7 +132,7 @@ const impatient = (cluster: Cluster, door: Door): Client =>
     assert.strictEqual(door.inside, 1, "nobody else is inside")
     yield* Effect.sleep(yield* below(30))
     door.inside -= 1
-    const release = InSession.release(locks, "door", { session: grant.session, token: grant.token })
+    const release = SessionApi.release(locks, "door", { session: grant.session, token: grant.token })
     yield* release.pipe(Effect.catchTag("NotHolder", () => Effect.void), Effect.retry({ times: 100 }), Effect.orDie)
   })
 

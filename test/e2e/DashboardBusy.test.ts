@@ -7,7 +7,7 @@ import { Effect, Layer } from "effect"
 import type { Page } from "playwright-core"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
-import * as LocksCluster from "../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../src/server/LocksCluster.ts"
 import * as MemoryNode from "../../src/testing/MemoryNode.ts"
 import { acquire, end, open, queue, release } from "../lock/support/commands.ts"
 import * as HttpTestServer from "../server/http/HttpTestServer.ts"
@@ -43,7 +43,7 @@ const nextToken = 5003
 const serve = Effect.fnUntraced(function*(ready: boolean) {
   const node = yield* Effect.provide(RaftNode, yield* Layer.build(MemoryNode.layer))
   fill(node)
-  const served = { eventLog: node.events, locks: LocksCluster.layer, node: Layer.succeed(RaftNode, node), ready }
+  const served = { eventLog: node.events, locks: ClusterLocks.layer, node: Layer.succeed(RaftNode, node), ready }
   const port = yield* Effect.provide(HttpTestServer.port, yield* Layer.build(HttpTestServer.layer(served)))
   return { node, url: `http://127.0.0.1:${port}/` }
 })

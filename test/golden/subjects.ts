@@ -16,7 +16,7 @@ import { ourVersions, versionOf } from "../../src/node/transport/Protocol.ts"
 import { latestWords } from "../../src/older/api/KnownWords.ts"
 import * as EtcdKeys from "../../src/older/server/etcd/LegacyClaims.ts"
 import * as SessionIds from "../../src/server/cluster/SessionIds.ts"
-import { textFor } from "../../src/server/cluster/ValueBytes.ts"
+import { encodeValue } from "../../src/server/cluster/ValueBytes.ts"
 import * as EtcdLeases from "../../src/server/etcd/Leases.ts"
 import { sessionPrefix } from "../../src/server/redis/ClusterBackend.ts"
 import { Keyspace, TransactionView } from "../../src/server/redis/TransactionView.ts"
@@ -95,7 +95,7 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
   "access key": (secret, pin) => AccessKey.format({ secret, pin: pin || null }),
   "access key hash": (key) => AccessKey.hashOf(Result.getOrThrow(AccessKey.parse(key))),
   "id of a cluster bootstrapped with a key": (random) => FoundedClosed.mint(random, true),
-  "lock value": (bytes) => textFor(Buffer.from(bytes, "hex")),
+  "lock value": (bytes) => encodeValue(Buffer.from(bytes, "hex")),
   "redis lock name": redisLockName,
   "redis session prefix": () => sessionPrefix,
   "etcd session": (lease, account) => EtcdLeases.sessionOf(BigInt(lease), account || null),

@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import type { AccessCommand } from "../../src/access/AccessCommand.ts"
 import { FileStates } from "../../src/node/keys/Watched.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
-import * as Expiring from "../../src/server/Expiring.ts"
+import * as ExpiryWarnings from "../../src/server/Expiring.ts"
 import * as MemoryNode from "../../src/testing/MemoryNode.ts"
 import { makeLogs } from "../node/transport/Logs.ts"
 
@@ -30,7 +30,7 @@ it.effect("The expiry of a certificate or an account is logged 30 days, 7 days a
     yield* make("of one job", "5", 5 * day)
     yield* make("lasting", "3", 5 * day)
     yield* make("lasting", "4", null)
-    yield* Layer.build(Expiring.layer)
+    yield* Layer.build(ExpiryWarnings.layer)
     for (let hours = 0; hours < 24 * 51; hours += 6) yield* TestClock.adjust("6 hours")
     const told = logs.lines.filter(({ message }) => message.endsWith(": replace it"))
     const of = (what: string) =>

@@ -5,7 +5,7 @@
 import { Console, Effect, FileSystem, Option, Result, Schema, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { anonymous } from "../../access/AccessState.ts"
-import { checked, Rights, words } from "../../access/Rights.ts"
+import { checked, Permissions, words } from "../../access/Rights.ts"
 import type { AccountView, KeyMade, WhoAmI } from "../../api/Access.ts"
 import { makeFields, makeSentences } from "../../api/Fields.ts"
 import { defaults } from "../../api/Limits.ts"
@@ -165,7 +165,7 @@ const setPermissions = (name: string) =>
         const payload = { may: rights, ...limitsOf(limits) }
         const set = yield* ask(nodes, (client) => client.access.setRights({ params: { account }, payload }))
         yield* show(json, set, `${account} may ${set.may.join(" ")}${limitWords(set.limits)}`)
-        const now = new Rights(set.may)
+        const now = new Permissions(set.may)
         const held = yield* locksHeld(
           nodes,
           (name, holder = anonymous) => holder === account && !now.allows("acquire", name)

@@ -7,12 +7,12 @@ import type { History } from "../../api/LockInsight.ts"
 /** To these clients, a force-released lock has reached its `maxHold`. */
 const known = <Reason>(reason: Reason): Reason | "max-hold" => reason === "freed" ? "max-hold" : reason
 
-export const eventInOldWords = (event: WatchEvent): ReadonlyArray<WatchEvent> => {
+export const toLegacyEvent = (event: WatchEvent): ReadonlyArray<WatchEvent> => {
   if (event.event === "notice") return []
   return [event.event === "expired" ? { ...event, data: { ...event.data, reason: known(event.data.reason) } } : event]
 }
 
-export const historyInOldWords = ({ history, name }: History): History => ({
+export const toLegacyHistory = ({ history, name }: History): History => ({
   name,
   history: history.map((hold) => ({ ...hold, ended: known(hold.ended) }))
 })

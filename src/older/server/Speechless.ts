@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { isNotAllowed, type NotAllowed } from "../../api/LaterProblems.ts"
 import { makeComplaints } from "../../node/transport/Complaints.ts"
 
-export const makeSpeechless = () => {
+export const makeLegacyRejection = () => {
   const complaints = makeComplaints()
   return <A, E, R>(
     handled: Effect.Effect<A, E | NotAllowed, R>,

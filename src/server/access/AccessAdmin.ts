@@ -26,10 +26,10 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import { nodeTooOld, orUnavailable } from "../cluster/Answers.ts"
 import { wallTime } from "../WallTime.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
-import { whenKnown } from "./CatchingUp.ts"
-import { close } from "./Closing.ts"
+import { awaitAccessChanges } from "./CatchingUp.ts"
+import { enableAuthentication } from "./Closing.ts"
 import { Guard } from "./Guard.ts"
-import type { Strangers } from "./Strangers.ts"
+import type { UnauthenticatedCallers } from "./Strangers.ts"
 
 export class AccessAdmin extends Context.Service<AccessAdmin, {
   /** The current caller's permissions, according to this node. */
@@ -38,7 +38,7 @@ export class AccessAdmin extends Context.Service<AccessAdmin, {
   /** Only the response contains the key; the cluster stores its hash. A new account needs permissions. */
   readonly makeKey: (key: NewKey) => Effect.Effect<KeyMade, AccessRefused | NodeTooOld | Unavailable>
   readonly setRights: (
-    rights: RightsSet
+    permissions: RightsSet
   ) => Effect.Effect<RightsSet, AccessRefused | NotFound | NodeTooOld | Unavailable>
   /** Revokes one key by its ID, or the account with all its keys. With `now`, the account's locks end as well. */
   readonly revoke: (
@@ -104,7 +104,7 @@ const make = Effect.gen(function*() {
     if (reply._tag === "NodeTooOld") return yield* Effect.fail(nodeTooOld(reply))
     if (reply._tag === "AccessRefused") return yield* Effect.fail(toProblem(reply.reason, command))
     // This node may lag behind the leader, and its next response should reflect the change.
-    yield* whenKnown(node, reply.changes)
+    yield* awaitAccessChanges(node, reply.changes)
   })
 
   return AccessAdmin.of({
@@ -135,7 +135,7 @@ const make = Effect.gen(function*() {
       ({ nodeId }, keys) => strangersView(nodeId, node.access().isClosed, guard.strangers(), keys)
     ),
     acts: Effect.sync(() => ({ acts: node.access().state.acts.map(actView) })),
-    closeAccess: withoutNotFound(close(node, clusterKeys !== null, change)),
+    closeAccess: withoutNotFound(enableAuthentication(node, clusterKeys !== null, change)),
     openAccess: withoutNotFound(change({ _tag: "Open" })),
     revoke: (account, key, now) =>
       Effect.catchTag(change({ _tag: "Revoke", account, key, ...(now && { now }) }), "AccessRefused", Effect.die)
@@ -192,7 +192,7 @@ const limitsOf = (account: Account | undefined) => account?.limits && { limits: 
 const strangersView = (
   nodeId: string,
   closed: boolean,
-  seen: Strangers | null,
+  seen: UnauthenticatedCallers | null,
   keys: ReadonlyArray<ClusterKey>
 ): AccessView => ({
   closed,

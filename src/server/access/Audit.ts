@@ -12,7 +12,7 @@ import type { NotAllowed } from "../../api/LaterProblems.ts"
 import { countDenial, type RefusalReason, Traffic } from "../metrics/Traffic.ts"
 import { operationNames, permissionNames, problemNames, type ProblemTag } from "../PublicNames.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
-import { type Operation, required, type Right } from "./Required.ts"
+import { type Operation, required, type Requirement } from "./Required.ts"
 
 /** `begun` is for an operation whose result comes later, such as a download. */
 type Success = "done" | "begun"
@@ -34,7 +34,13 @@ interface CallerFields {
   readonly from: string
 }
 
-const auditedPermissions: ReadonlySet<Right> = new Set<Right>(["free", "backup", "operate", "admin", "cluster key"])
+const auditedPermissions: ReadonlySet<Requirement> = new Set<Requirement>([
+  "free",
+  "backup",
+  "operate",
+  "admin",
+  "cluster key"
+])
 
 const readOnlyOperations: ReadonlySet<Operation> = new Set<Operation>(["accounts", "strangers", "acts"])
 
@@ -69,7 +75,7 @@ export const logAuditEntry = (caller: CallerFields, { does, outcome, reason, to 
 
 /** Runs the effect and, if the operation is audited, logs its outcome. `targetOf` receives the result, if any. */
 export const audited = <A, E, R>(
-  guard: { readonly tell: (caller: Caller, entry: AuditEntry) => void },
+  guard: { readonly audit: (caller: Caller, entry: AuditEntry) => void },
   does: Operation,
   effect: Effect.Effect<A, E, R>,
   targetOf: (result: A | undefined) => Target = () => ({}),
@@ -81,7 +87,7 @@ export const audited = <A, E, R>(
       Effect.onExit(effect, (exit) =>
         Effect.sync(() => {
           const outcome = Exit.isSuccess(exit) ? { outcome: success } : failureOf(exit)
-          guard.tell(caller, { does, to: targetOf(Exit.isSuccess(exit) ? exit.value : undefined), ...outcome })
+          guard.audit(caller, { does, to: targetOf(Exit.isSuccess(exit) ? exit.value : undefined), ...outcome })
         })))
 
 /** An interrupted operation may still take effect, so its outcome is unknown. */

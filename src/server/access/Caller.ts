@@ -22,7 +22,7 @@ export interface Caller {
   readonly needsAdminKey?: string | undefined
 }
 
-export const nobody: Caller = { key: null, isOperator: false, isPrivate: false, from: "" }
+export const noCredentials: Caller = { key: null, isOperator: false, isPrivate: false, from: "" }
 
 /**
  * Combines a connection's identity with the key that it carried. A loopback connection counts as private, unless a
@@ -53,10 +53,10 @@ export const makeCallerOf = Effect.map(PlainHttp, (plainHttp): typeof callerOf =
 })
 
 /** The caller for the node's own requests. */
-export const itself: Caller = { key: null, isOperator: true, isPrivate: true, from: "" }
+export const internalCaller: Caller = { key: null, isOperator: true, isPrivate: true, from: "" }
 
 /** The size limit for a message or body from a caller without permissions. It suffices to get an error response. */
-export const strangersBytesMax = 16_384
+export const unauthenticatedBytesMax = 16_384
 
 /** The caller of the current request. The default has no credentials. */
-export const CurrentCaller = Context.Reference<Caller>("server/access/Caller", { defaultValue: () => nobody })
+export const CurrentCaller = Context.Reference<Caller>("server/access/Caller", { defaultValue: () => noCredentials })

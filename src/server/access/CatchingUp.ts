@@ -13,14 +13,14 @@ const pollMillis = 10
 const pollsMax = 200
 
 /** Waits until this node has applied this many access changes, for at most two seconds. */
-export const whenKnown = (
+export const awaitAccessChanges = (
   node: Pick<RaftNode["Service"], "access">,
   changes: number,
   pollsLeft = pollsMax
 ): Effect.Effect<void> =>
   node.access().changes >= changes || pollsLeft === 0
     ? Effect.void
-    : Effect.flatMap(Effect.sleep(pollMillis), () => whenKnown(node, changes, pollsLeft - 1))
+    : Effect.flatMap(Effect.sleep(pollMillis), () => awaitAccessChanges(node, changes, pollsLeft - 1))
 
 /** Returns an effect that reports whether the node has caught up in time. */
 const makeCatchUp = Effect.gen(function*() {
@@ -38,7 +38,7 @@ const makeCatchUp = Effect.gen(function*() {
     next = null
     const hasCaughtUp = Effect.gen(function*() {
       const changes = yield* orUnreadable(node.accessChanges)
-      yield* whenKnown(node, changes)
+      yield* awaitAccessChanges(node, changes)
       return node.access().changes >= changes
     })
     yield* Deferred.into(hasCaughtUp, waiting)

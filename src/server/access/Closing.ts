@@ -10,7 +10,7 @@ import type { RaftNode } from "../../node/RaftNode.ts"
 type Step = { readonly _tag: "RequireKey"; readonly isRequired: boolean } | { readonly _tag: "Close" }
 
 /** `change` runs one command, and completes when this node has applied it. */
-export const close = Effect.fnUntraced(function*<E>(
+export const enableAuthentication = Effect.fnUntraced(function*<E>(
   node: Pick<RaftNode["Service"], "access" | "keyHolders" | "status">,
   hasKey: boolean,
   change: (step: Step) => Effect.Effect<void, E>

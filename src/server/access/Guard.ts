@@ -7,7 +7,7 @@
 import { Clock, Context, Effect, FiberSet, Layer, Stream } from "effect"
 import { accountsMax, keysMax } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import type { Rights } from "../../access/Rights.ts"
+import type { Permissions } from "../../access/Rights.ts"
 import { Forbidden, type NotAllowed, Unauthenticated } from "../../api/LaterProblems.ts"
 import type { NoLeader, Overloaded } from "../../api/Problems.ts"
 import { ClusterKeys } from "../../node/keys/ClusterKeys.ts"
@@ -16,26 +16,26 @@ import { type AuditEntry, callerFields, logAuditEntry, makeDenialLog } from "./A
 import { type Caller, CurrentCaller } from "./Caller.ts"
 import { makeAccessSync } from "./CatchingUp.ts"
 import { makeRevocationWatcher } from "./Lookout.ts"
-import { Rates } from "./Rates.ts"
-import { isForAdministrators, lackingOf, type Operation, required } from "./Required.ts"
+import { RateLimiter } from "./Rates.ts"
+import { isForAdministrators, missingPermission, type Operation, required } from "./Required.ts"
 import { permissionsOf, type Principal, principalOf } from "./Standing.ts"
-import { Strangers } from "./Strangers.ts"
-import * as Words from "./Words.ts"
+import { UnauthenticatedCallers } from "./Strangers.ts"
+import * as DenialMessages from "./Words.ts"
 
 export class Guard extends Context.Service<Guard, {
   /** Returns the denial, or null if the operation is allowed. `name` is a lock name, or a prefix that ends in `*`. */
-  readonly refusalOf: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null
+  readonly authorize: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null
   /**
    * Whether the caller needs no checks, now or later, except to administer access. This applies to callers without a
    * key on a node without a cluster key, because authentication cannot be enabled until that node has one.
    */
-  readonly letsPass: (caller: Caller) => boolean
+  readonly isExempt: (caller: Caller) => boolean
   /** The caller's lock permissions; null if they are unrestricted. */
-  readonly rightsOf: (caller: Caller) => Rights | null
+  readonly permissionsOf: (caller: Caller) => Permissions | null
   /** Counts an acquire against the caller's rate limit. Returns the error if it exceeds the limit, or null. */
-  readonly tooFast: (caller: Caller) => Overloaded | null
+  readonly checkRate: (caller: Caller) => Overloaded | null
   /** Calls `onDenied` once, when the operation is no longer allowed. Returns a function that stops watching. */
-  readonly onRefused: (
+  readonly watchPermission: (
     caller: Caller,
     operation: Operation,
     name: string | undefined,
@@ -44,11 +44,11 @@ export class Guard extends Context.Service<Guard, {
   /** When this node last saw the key with this hash, in Unix milliseconds. Not persisted across restarts. */
   readonly lastUseOf: (key: string) => number | null
   /** Writes an entry to the audit log: see `Audit.ts`. */
-  readonly tell: (caller: Caller, entry: AuditEntry) => void
+  readonly audit: (caller: Caller, entry: AuditEntry) => void
   /** The callers without a key. Null on a node without a cluster key, which has no other callers. */
-  readonly strangers: () => Strangers | null
+  readonly strangers: () => UnauthenticatedCallers | null
   /** If this node does not know the caller's key, waits until it knows all keys issued so far. */
-  readonly meet: (caller: Caller) => Effect.Effect<void, NoLeader | Overloaded>
+  readonly catchUpFor: (caller: Caller) => Effect.Effect<void, NoLeader | Overloaded>
 }>()("server/access/Guard") {
   static readonly layer = Layer.effect(Guard, Effect.suspend(() => make))
 }
@@ -58,8 +58,8 @@ const make = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const now = () => clock.currentTimeMillisUnsafe()
   const hasKey = (yield* ClusterKeys) !== null
-  const unauthenticated = hasKey ? new Strangers(now) : null
-  const rateLimiter = new Rates(now)
+  const unauthenticated = hasKey ? new UnauthenticatedCallers(now) : null
+  const rateLimiter = new RateLimiter(now)
   const lastUses = new Map<string, number>()
   const logDenial = yield* makeDenialLog(access)
   const { isCurrent, syncFor } = yield* makeAccessSync(hasKey)
@@ -74,8 +74,8 @@ const make = Effect.gen(function*() {
     if (lastUses.size >= accountsMax * keysMax && !lastUses.has(key)) lastUses.clear()
     lastUses.set(key, now())
   }
-  const letsPass = (caller: Caller) => !hasKey && resolve(caller)._tag === "Guest"
-  const check: Guard["Service"]["refusalOf"] = (caller, operation, name) => {
+  const isExempt = (caller: Caller) => !hasKey && resolve(caller)._tag === "Guest"
+  const check: Guard["Service"]["authorize"] = (caller, operation, name) => {
     const principal = resolve(caller)
     const { _tag } = principal
     if (_tag === "Guest" || _tag === "Anonymous") unauthenticated?.record(caller.from, operation, name)
@@ -83,22 +83,22 @@ const make = Effect.gen(function*() {
     return denialFor(principal, access(), operation, name, caller)
   }
   return Guard.of({
-    refusalOf: (caller, operation, name) => {
+    authorize: (caller, operation, name) => {
       const denial = check(caller, operation, name)
       if (denial !== null) logDenial(caller, operation, name, denial)
       return denial
     },
-    letsPass,
-    rightsOf: (caller) => permissionsOf(resolve(caller), access()),
-    tooFast: (caller) => {
+    isExempt,
+    permissionsOf: (caller) => permissionsOf(resolve(caller), access()),
+    checkRate: (caller) => {
       const principal = resolve(caller)
       return "account" in principal && principal.account !== undefined ? rateLimiter.take(principal.account) : null
     },
-    onRefused: yield* makeRevocationWatcher(access, check),
-    tell: (caller, entry) => void run(logAuditEntry(callerFields(access(), caller), entry)),
+    watchPermission: yield* makeRevocationWatcher(access, check),
+    audit: (caller, entry) => void run(logAuditEntry(callerFields(access(), caller), entry)),
     lastUseOf: (key) => lastUses.get(key) ?? null,
     strangers: () => unauthenticated,
-    meet: (caller) => letsPass(caller) ? Effect.void : syncFor(caller)
+    catchUpFor: (caller) => isExempt(caller) ? Effect.void : syncFor(caller)
   })
 })
 
@@ -117,19 +117,20 @@ const denialFor = (
       return new Unauthenticated({ detail: principal.detail })
     case "Account": {
       const { account } = principal
-      const missing = lackingOf(table.rightsOf(account), permission, name)
-      return missing && new Forbidden({ detail: Words.forbidden(account.name, account.may, missing) })
+      const missing = missingPermission(table.permissionsOf(account), permission, name)
+      return missing && new Forbidden({ detail: DenialMessages.forbidden(account.name, account.may, missing) })
     }
     default: {
       // Otherwise any client could issue keys that stay valid once authentication is enabled.
       if (isForAdministrators(operation)) {
-        return new Unauthenticated({ detail: needsAdminKey ?? needsKey ?? Words.noAdminKey })
+        return new Unauthenticated({ detail: needsAdminKey ?? needsKey ?? DenialMessages.noAdminKey })
       }
       if (principal._tag === "Guest") return null
       const { account } = principal
       const isAllowed = account !== undefined &&
-        lackingOf(table.rightsOf(account), permission === "own" ? "some acquire" : permission, name) === null
-      return isAllowed ? null : new Unauthenticated({ detail: needsKey ?? Words.noKey })
+        missingPermission(table.permissionsOf(account), permission === "own" ? "some acquire" : permission, name) ===
+          null
+      return isAllowed ? null : new Unauthenticated({ detail: needsKey ?? DenialMessages.noKey })
     }
   }
 }
@@ -145,10 +146,10 @@ export const allowed = <A, E, R>(
   effect: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.flatMap(CurrentCaller, (caller) => {
-    if (guard.letsPass(caller) && !isForAdministrators(operation)) return effect
-    const denial = guard.refusalOf(caller, operation, name)
+    if (guard.isExempt(caller) && !isForAdministrators(operation)) return effect
+    const denial = guard.authorize(caller, operation, name)
     if (denial !== null) return Effect.fail(denial) as Effect.Effect<never>
-    return Effect.raceFirst(effect, untilRefused(guard, caller, operation, name) as Effect.Effect<never>)
+    return Effect.raceFirst(effect, failWhenDenied(guard, caller, operation, name) as Effect.Effect<never>)
   })
 
 /** Like `allowed`, and also fails the stream when the permission is lost. */
@@ -159,12 +160,12 @@ export const allowedStream = <A, E, R, Failure>(
   opened: Effect.Effect<Stream.Stream<A, E>, Failure, R>
 ): Effect.Effect<Stream.Stream<A, E>, Failure, R> =>
   Effect.flatMap(CurrentCaller, (caller) => {
-    const denied = untilRefused(guard, caller, operation, name) as Effect.Effect<never>
+    const denied = failWhenDenied(guard, caller, operation, name) as Effect.Effect<never>
     return allowed(guard, operation, name, Effect.map(opened, Stream.interruptWhen(denied)))
   })
 
 /** Fails shortly after the caller loses the permission. */
-export const untilRefused = (
+export const failWhenDenied = (
   guard: Guard["Service"],
   caller: Caller,
   operation: Operation,
@@ -172,7 +173,7 @@ export const untilRefused = (
 ): Effect.Effect<never, NotAllowed> =>
   Effect.tapError(
     Effect.callback<never, NotAllowed>((resume) =>
-      Effect.sync(guard.onRefused(caller, operation, name, (denial) => resume(Effect.fail(denial))))
+      Effect.sync(guard.watchPermission(caller, operation, name, (denial) => resume(Effect.fail(denial))))
     ),
     () => Effect.sleep(graceMillis)
   )

@@ -4,7 +4,7 @@
  */
 import { Context, Effect, Layer } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import type { Rights } from "../../access/Rights.ts"
+import type { Permissions } from "../../access/Rights.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import type { AcquirePrimitives } from "../cluster/Acquiring.ts"
 import type { SessionOperation } from "../cluster/Performing.ts"
@@ -18,7 +18,7 @@ import { Metrics } from "../Metrics.ts"
 import { AccessAdmin } from "./AccessAdmin.ts"
 import { audited } from "./Audit.ts"
 import { accountOf, type Caller, CurrentCaller, isOnThisMachine } from "./Caller.ts"
-import { allowed, allowedStream, Guard, untilRefused } from "./Guard.ts"
+import { allowed, allowedStream, failWhenDenied, Guard } from "./Guard.ts"
 import * as GuardedLocks from "./GuardedLocks.ts"
 import { type Operation, required } from "./Required.ts"
 
@@ -33,7 +33,7 @@ type Unguarded =
   | "drain"
   | "execute"
   | "onNotice"
-  | "onTold"
+  | "onSettled"
   | "openSession"
   | "unready"
 
@@ -106,7 +106,7 @@ const guardAccess = (protect: Protect, access: AccessAdmin["Service"]): AccessAd
   // The response contains the key itself, which must not be logged.
   makeKey: (key) =>
     protect("makeKey", access.makeKey(key), (made) => ({ ...key, ...(made && { id: made.id, endsAt: made.endsAt }) })),
-  setRights: (rights) => protect("setRights", access.setRights(rights), () => ({ ...rights })),
+  setRights: (permissions) => protect("setRights", access.setRights(permissions), () => ({ ...permissions })),
   revoke: (account, key, now) => protect("revoke", access.revoke(account, key, now), () => ({ account, id: key, now })),
   strangers: protect("strangers", access.strangers),
   acts: protect("acts", access.acts),
@@ -126,7 +126,7 @@ export const guardEvents = (
       const scopes = scopesOf(guard, caller, options.prefix)
       const [first = `${options.prefix}*`] = scopes()
       // Every endpoint declares these errors.
-      const untilDenied = untilRefused(guard, caller, "watch", first) as Effect.Effect<never>
+      const untilDenied = failWhenDenied(guard, caller, "watch", first) as Effect.Effect<never>
       const audience: Audience = { scopes, untilDenied, quota: quotaOf(access(), caller) }
       return allowed(guard, "watch", first, events.watch(options, audience))
     })
@@ -134,12 +134,12 @@ export const guardEvents = (
 
 /** Permissions may change while a stream is open. */
 const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): Audience["scopes"] => {
-  const scopesBy = (rights: Rights | null) => rights?.within("look", prefix) ?? [`${prefix}*`]
-  let rights = guard.rightsOf(caller)
-  let scopes = scopesBy(rights)
+  const scopesBy = (permissions: Permissions | null) => permissions?.within("look", prefix) ?? [`${prefix}*`]
+  let permissions = guard.permissionsOf(caller)
+  let scopes = scopesBy(permissions)
   return () => {
-    const current = guard.rightsOf(caller)
-    if (current !== rights) scopes = scopesBy(rights = current)
+    const current = guard.permissionsOf(caller)
+    if (current !== permissions) scopes = scopesBy(permissions = current)
     return scopes
   }
 }
@@ -154,6 +154,6 @@ const quotaOf = (access: AccessTable, caller: Caller): WatcherQuota => {
   const account = access.account(name ?? "anonymous")
   return {
     account: name ?? "anonymous",
-    mayUseReserve: caller.isOperator || (account !== undefined && access.rightsOf(account).has("see"))
+    mayUseReserve: caller.isOperator || (account !== undefined && access.permissionsOf(account).has("see"))
   }
 }

@@ -3,17 +3,17 @@
  * that name several locks, the caller sees only the names that it may read.
  */
 import { Effect, FiberSet } from "effect"
-import type { Rights } from "../../access/Rights.ts"
+import type { Permissions } from "../../access/Rights.ts"
 import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/LaterProblems.ts"
 import type { Freed, LockView } from "../../api/Locks.ts"
 import type { LockChange } from "../../lock/LockCommand.ts"
 import { compareUtf8 } from "../../lock/Utf8Order.ts"
 import { asMeant } from "../../lock/Wish.ts"
 import type { Settle } from "../cluster/Changing.ts"
-import type { AcquireOperation, Forget, InSession, MayEnd, Perform } from "../cluster/Performing.ts"
+import type { AcquireOperation, MayEnd, Perform, SessionContext, Unsubscribe } from "../cluster/Performing.ts"
 import { type LockPrimitives, Locks, makeLocks } from "../Locks.ts"
 import { audited } from "./Audit.ts"
-import { type Caller, CurrentCaller, nobody } from "./Caller.ts"
+import { type Caller, CurrentCaller, noCredentials } from "./Caller.ts"
 import { allowed, Guard } from "./Guard.ts"
 
 /** Wraps the provided `Locks` with the provided `Guard`. */
@@ -32,16 +32,16 @@ export const make = Effect.gen(function*() {
 const guardPerform = (
   guard: Guard["Service"],
   locks: LockPrimitives,
-  onAcquireDenied: (operation: AcquireOperation, inSession: InSession) => void
+  onAcquireDenied: (operation: AcquireOperation, inSession: SessionContext) => void
 ): Perform =>
 (sent, inSession, settle) => {
-  const { caller = nobody } = inSession
+  const { caller = noCredentials } = inSession
   const operation = sent._tag === "Acquire" ? asMeant(sent) : sent
-  if (guard.letsPass(caller)) return locks.perform(operation, inSession, settle)
+  if (guard.isExempt(caller)) return locks.perform(operation, inSession, settle)
   const isForced = operation._tag === "Acquire" && operation.takeBackMs !== undefined
-  const error = guard.refusalOf(caller, operation._tag, "lock" in operation ? operation.lock : undefined) ??
-    (isForced ? guard.refusalOf(caller, "free", operation.lock) : null) ??
-    (operation._tag === "Acquire" ? guard.tooFast(caller) : null) ??
+  const error = guard.authorize(caller, operation._tag, "lock" in operation ? operation.lock : undefined) ??
+    (isForced ? guard.authorize(caller, "free", operation.lock) : null) ??
+    (operation._tag === "Acquire" ? guard.checkRate(caller) : null) ??
     (operation._tag === "Transact" ? checkTakes(guard, caller, operation.changes) : null)
   if (error !== null) {
     settle(error)
@@ -51,12 +51,12 @@ const guardPerform = (
   if (operation._tag !== "Acquire") return locks.perform(operation, inSession, settle)
   const { lock, takeBackMs, waitMs } = operation
   // The holder loses the lock even if the caller does not wait for the reply, so this is audited immediately.
-  if (isForced && waitMs > 0) guard.tell(caller, { does: "Acquire", to: { lock, takeBackMs }, outcome: "begun" })
+  if (isForced && waitMs > 0) guard.audit(caller, { does: "Acquire", to: { lock, takeBackMs }, outcome: "begun" })
   const acquire = isForced ? { ...operation, ...mayEndOf(guard, caller) } : operation
   const watchPermissions = (onDenied: (denial: NotAllowed) => void) => {
-    const stopAcquire = guard.onRefused(caller, "Acquire", lock, onDenied)
+    const stopAcquire = guard.watchPermission(caller, "Acquire", lock, onDenied)
     if (!isForced) return stopAcquire
-    const stopFree = guard.onRefused(caller, "free", lock, onDenied)
+    const stopFree = guard.watchPermission(caller, "free", lock, onDenied)
     return () => {
       stopAcquire()
       stopFree()
@@ -65,14 +65,14 @@ const guardPerform = (
   return whilePermitted(
     watchPermissions,
     (settle) => locks.perform(acquire, inSession, settle),
-    (result) => settle(result instanceof Deadlock ? redactDeadlock(guard.rightsOf(caller), result) : result)
+    (result) => settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result)
   )
 }
 
 /** Each `Take` in a transaction counts as an acquire. */
 const checkTakes = (guard: Guard["Service"], caller: Caller, changes: ReadonlyArray<LockChange>) => {
   for (const { _tag, lock } of changes) {
-    const error = _tag === "Take" ? guard.refusalOf(caller, "Acquire", lock) ?? guard.tooFast(caller) : null
+    const error = _tag === "Take" ? guard.authorize(caller, "Acquire", lock) ?? guard.checkRate(caller) : null
     if (error !== null) return error
   }
   return null
@@ -84,28 +84,28 @@ const checkTakes = (guard: Guard["Service"], caller: Caller, changes: ReadonlyAr
  */
 const whilePermitted = (
   watchPermissions: (onDenied: (denial: NotAllowed) => void) => () => void,
-  start: (settle: Settle) => Forget,
+  start: (settle: Settle) => Unsubscribe,
   settle: Settle
-): Forget => {
+): Unsubscribe => {
   let isSettled = false
   let onResult: Settle = settle
   let stopWatching = () => {}
-  const forget = start((result) => {
+  const unsubscribe = start((result) => {
     isSettled = true
     stopWatching()
     onResult(result)
   })
-  if (isSettled) return forget
+  if (isSettled) return unsubscribe
   stopWatching = watchPermissions((denial) => {
     stopWatching()
-    forget("withdraw")
+    unsubscribe("withdraw")
     onResult(denial)
   })
   return (then) => {
     onResult = () => {}
     if (then === undefined) return
     stopWatching()
-    forget(then)
+    unsubscribe(then)
   }
 }
 
@@ -113,35 +113,37 @@ const whilePermitted = (
  * Removes a denied caller from the queue. The node that queued it has normally done so already. If that node crashed,
  * however, the caller would be granted the lock without ever learning of it.
  */
-const leaveQueue = Effect.fnUntraced(function*(locks: LockPrimitives, denied: AcquireOperation, inSession: InSession) {
-  const { mint: _, takeBackMs: __, ...acquire } = denied
-  if ((yield* locks.queuePosition(acquire.lock, inSession.session, acquire.owner)) === null) return
-  // A non-blocking retry leaves the queue. If the lock was granted in the meantime, the withdrawal releases it.
-  yield* Effect.callback<void>((resume) => {
-    const forget = locks.perform(
-      { ...acquire, waitMs: 0 },
-      inSession,
-      ({ _tag }) => resume(_tag === "Granted" ? Effect.sync(() => forget("withdraw")) : Effect.void)
-    )
-  })
-})
+const leaveQueue = Effect.fnUntraced(
+  function*(locks: LockPrimitives, denied: AcquireOperation, inSession: SessionContext) {
+    const { mint: _, takeBackMs: __, ...acquire } = denied
+    if ((yield* locks.queuePosition(acquire.lock, inSession.session, acquire.owner)) === null) return
+    // A non-blocking retry leaves the queue. If the lock was granted in the meantime, the withdrawal releases it.
+    yield* Effect.callback<void>((resume) => {
+      const unsubscribe = locks.perform(
+        { ...acquire, waitMs: 0 },
+        inSession,
+        ({ _tag }) => resume(_tag === "Granted" ? Effect.sync(() => unsubscribe("withdraw")) : Effect.void)
+      )
+    })
+  }
+)
 
 const guardFree = (guard: Guard["Service"], locks: LockPrimitives): LockPrimitives["free"] => (name, request) =>
   Effect.flatMap(CurrentCaller, (caller) => {
     const free = locks.free(name, { ...request, ...mayEndOf(guard, caller) })
     const targetOf = (freed?: Freed) => ({ lock: name, ...request, alsoEnds: freed?.alsoEnds })
     const logged = request.dryRun === true ? free : audited(guard, "free", free, targetOf)
-    return Effect.map(allowed(guard, "free", name, logged), (freed) => redactFreed(guard.rightsOf(caller), freed))
+    return Effect.map(allowed(guard, "free", name, logged), (freed) => redactFreed(guard.permissionsOf(caller), freed))
   })
 
 /** Only the state machine knows which other locks a force-release ends, so the command carries the permissions. */
 const mayEndOf = (guard: Guard["Service"], caller: Caller): MayEnd => {
-  const rights = guard.rightsOf(caller)
-  return rights === null ? {} : { mayEnd: rights.within("free", "") }
+  const permissions = guard.permissionsOf(caller)
+  return permissions === null ? {} : { mayEnd: permissions.within("free", "") }
 }
 
 const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
-  const callerRights = Effect.map(CurrentCaller, guard.rightsOf)
+  const callerRights = Effect.map(CurrentCaller, guard.permissionsOf)
   return {
     check: (name, token) => allowed(guard, "check", name, locks.check(name, token)),
     holders: (name, consistency) => allowed(guard, "holders", name, locks.holders(name, consistency)),
@@ -153,27 +155,27 @@ const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
     readKeys: (txn) => allowed(guard, "readKeys", undefined, locks.readKeys(txn)),
     get: (name, consistency) => allowed(guard, "get", name, locks.get(name, consistency)),
     explain: (name, consistency) => {
-      const redacted = Effect.zipWith(locks.explain(name, consistency), callerRights, (explanation, rights) => {
-        if (rights === null) return explanation
-        const { circle, ...visible } = redactWaitingOn(rights, explanation)
-        return circle === undefined ? visible : { ...visible, circle: redactCycle(rights, circle) }
+      const redacted = Effect.zipWith(locks.explain(name, consistency), callerRights, (explanation, permissions) => {
+        if (permissions === null) return explanation
+        const { circle, ...visible } = redactWaitingOn(permissions, explanation)
+        return circle === undefined ? visible : { ...visible, circle: redactCycle(permissions, circle) }
       })
       return allowed(guard, "explain", name, redacted)
     },
     history: (name, consistency) => allowed(guard, "history", name, locks.history(name, consistency)),
     list: (options) =>
-      Effect.flatMap(callerRights, (rights) => {
-        const scopes = rights?.within("look", options.prefix ?? "") ?? []
+      Effect.flatMap(callerRights, (permissions) => {
+        const scopes = permissions?.within("look", options.prefix ?? "") ?? []
         const list = scopes.length === 0 ? locks.list : listWithin(locks.list, scopes)
         return allowed(guard, "list", scopes[0] ?? `${options.prefix ?? ""}*`, list(options))
       }),
     search: (options) =>
-      Effect.flatMap(callerRights, (rights) => {
-        const within = rights?.within("look", options.prefix ?? "") ?? []
-        const found = locks.search(rights === null ? options : { ...options, within })
-        const visible = rights === null ? found : Effect.map(found, ({ cursor, locks }) => ({
+      Effect.flatMap(callerRights, (permissions) => {
+        const within = permissions?.within("look", options.prefix ?? "") ?? []
+        const found = locks.search(permissions === null ? options : { ...options, within })
+        const visible = permissions === null ? found : Effect.map(found, ({ cursor, locks }) => ({
           cursor,
-          locks: locks.map((lock) => redactWaitingOn(rights, lock))
+          locks: locks.map((lock) => redactWaitingOn(permissions, lock))
         }))
         return allowed(guard, "search", within[0] ?? `${options.prefix ?? ""}*`, visible)
       }),
@@ -201,21 +203,22 @@ const listWithin = (list: LockPrimitives["list"], scopes: ReadonlyArray<string>)
     return { locks, cursor: null }
   })
 
-const isVisible = (rights: Rights, name: string | null): boolean => name !== null && rights.allows("look", name)
+const isVisible = (permissions: Permissions, name: string | null): boolean =>
+  name !== null && permissions.allows("look", name)
 
 /** Steps at locks that the caller may not read stay in the wait-for cycle, without their name and label. */
-const redactCycle = (rights: Rights, cycle: Deadlock["circle"]): Deadlock["circle"] =>
-  cycle.map((step) => isVisible(rights, step.name) ? step : { ...step, name: null, label: null })
+const redactCycle = (permissions: Permissions, cycle: Deadlock["circle"]): Deadlock["circle"] =>
+  cycle.map((step) => isVisible(permissions, step.name) ? step : { ...step, name: null, label: null })
 
-const redactDeadlock = (rights: Rights | null, deadlock: Deadlock): Deadlock =>
-  rights === null ? deadlock : new Deadlock({ circle: redactCycle(rights, deadlock.circle) })
+const redactDeadlock = (permissions: Permissions | null, deadlock: Deadlock): Deadlock =>
+  permissions === null ? deadlock : new Deadlock({ circle: redactCycle(permissions, deadlock.circle) })
 
-const redactWaitingOn = <Lock extends Pick<LockView, "waitingOn">>(rights: Rights, lock: Lock): Lock =>
+const redactWaitingOn = <Lock extends Pick<LockView, "waitingOn">>(permissions: Permissions, lock: Lock): Lock =>
   lock.waitingOn === undefined
     ? lock
-    : { ...lock, waitingOn: lock.waitingOn.map((step) => isVisible(rights, step.name) ? step : { name: null }) }
+    : { ...lock, waitingOn: lock.waitingOn.map((step) => isVisible(permissions, step.name) ? step : { name: null }) }
 
-const redactFreed = (rights: Rights | null, freed: Freed): Freed =>
-  rights === null
+const redactFreed = (permissions: Permissions | null, freed: Freed): Freed =>
+  permissions === null
     ? freed
-    : { ...freed, alsoEnds: freed.alsoEnds.map((other) => isVisible(rights, other) ? other : null) }
+    : { ...freed, alsoEnds: freed.alsoEnds.map((other) => isVisible(permissions, other) ? other : null) }

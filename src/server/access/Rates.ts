@@ -9,7 +9,7 @@ interface Bucket {
   at: number
 }
 
-export class Rates {
+export class RateLimiter {
   readonly #byAccount = new Map<string, Bucket>()
   readonly #now: () => number
 

@@ -1,20 +1,20 @@
 /**
- * The permission that each operation requires, and the check against a caller's permissions. `Guarded.ts` verifies at
- * compile time that the table lists every operation.
+ * The permission that each operation requires, and the check against a caller's permissions. `GuardedServices.ts`
+ * verifies at compile time that the table lists every operation.
  */
-import type { LockKind, Power, Rights } from "../../access/Rights.ts"
-import type { Lacking } from "./Words.ts"
+import type { ClusterPermission, LockPermission, Permissions } from "../../access/Rights.ts"
+import type { MissingPermission } from "./Words.ts"
 
 export type Operation = keyof typeof required
 
 /**
- * - A `LockKind` is required for the named lock, and a `Power` for the whole cluster.
+ * - A `LockPermission` is required for the named lock, and a `ClusterPermission` for the whole cluster.
  * - `some acquire` requires permission to acquire at least one lock.
  * - `known` requires any valid access key, and `cluster key` requires the cluster key.
  * - `own` applies to the caller's own sessions. A caller with a key needs no further permission, and a caller without
  *   one needs `some acquire`.
  */
-export type Right = LockKind | "some acquire" | Power | "known" | "own" | "cluster key"
+export type Requirement = LockPermission | "some acquire" | ClusterPermission | "known" | "own" | "cluster key"
 
 export const required = {
   OpenSession: "some acquire",
@@ -67,7 +67,7 @@ export const required = {
   closeAccess: "admin",
   // Disabling authentication must not be possible with a stolen access key.
   openAccess: "cluster key"
-} as const satisfies Record<string, Right>
+} as const satisfies Record<string, Requirement>
 
 /** Whether the operation administers access. It then needs a key even while authentication is optional. */
 export const isForAdministrators = (operation: Operation): boolean => {
@@ -75,8 +75,12 @@ export const isForAdministrators = (operation: Operation): boolean => {
   return right === "admin" || right === "cluster key"
 }
 
-/** The permission that `rights` lacks for this requirement; null if it is satisfied. */
-export const lackingOf = (rights: Rights, right: Right, name = ""): Lacking | null => {
+/** The permission that `permissions` lacks for this requirement; null if it is satisfied. */
+export const missingPermission = (
+  permissions: Permissions,
+  right: Requirement,
+  name = ""
+): MissingPermission | null => {
   switch (right) {
     case "known":
     case "own":
@@ -87,11 +91,13 @@ export const lackingOf = (rights: Rights, right: Right, name = ""): Lacking | nu
     case "backup":
     case "operate":
     case "admin":
-      return rights.has(right) ? null : right
+      return permissions.has(right) ? null : right
     case "some acquire":
-      return rights.allowsSome("acquire") ? null : right
+      return permissions.allowsSome("acquire") ? null : right
     default: {
-      const isAllowed = name.endsWith("*") ? rights.allowsAll(right, name.slice(0, -1)) : rights.allows(right, name)
+      const isAllowed = name.endsWith("*")
+        ? permissions.allowsAll(right, name.slice(0, -1))
+        : permissions.allows(right, name)
       return isAllowed ? null : { kind: right, name }
     }
   }

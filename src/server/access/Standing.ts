@@ -11,9 +11,9 @@
  */
 import { type Account, anonymous } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import { Rights } from "../../access/Rights.ts"
+import { Permissions } from "../../access/Rights.ts"
 import type { Caller } from "./Caller.ts"
-import * as Words from "./Words.ts"
+import * as DenialMessages from "./Words.ts"
 
 export type Principal =
   | { readonly _tag: "Operator" }
@@ -39,15 +39,15 @@ export const principalOf = (
     const account = table.account(anonymous)
     return isOpen && account === undefined ? guest : { _tag: "Anonymous", account }
   }
-  if (!isPrivate) return invalidKey(Words.sentInPlaintext)
+  if (!isPrivate) return invalidKey(DenialMessages.sentInPlaintext)
   const holder = table.holderOf(key)
   if (holder === undefined) {
     const revocation = table.revocationOf(key)
-    return invalidKey(revocation === undefined ? Words.unknownKey : Words.revoked(revocation))
+    return invalidKey(revocation === undefined ? DenialMessages.unknownKey : DenialMessages.revoked(revocation))
   }
   const { account, key: { endsAt } } = holder
   return endsAt !== null && endsAt <= now()
-    ? invalidKey(Words.expired(account.name, endsAt))
+    ? invalidKey(DenialMessages.expired(account.name, endsAt))
     : { _tag: "Account", account }
 }
 
@@ -56,11 +56,11 @@ const guest: Principal = { _tag: "Guest" }
 const invalidKey = (detail: string): Principal => ({ _tag: "InvalidKey", detail })
 
 /** The principal's lock permissions; null if they are unrestricted. */
-export const permissionsOf = (principal: Principal, table: AccessTable): Rights | null => {
+export const permissionsOf = (principal: Principal, table: AccessTable): Permissions | null => {
   if (principal._tag === "Operator" || principal._tag === "Guest") return null
   const account = principal._tag === "InvalidKey" ? undefined : principal.account
-  const rights = account === undefined ? none : table.rightsOf(account)
-  return rights.allowsAll("free", "") ? null : rights
+  const permissions = account === undefined ? none : table.permissionsOf(account)
+  return permissions.allowsAll("free", "") ? null : permissions
 }
 
-const none = new Rights([])
+const none = new Permissions([])

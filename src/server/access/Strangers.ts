@@ -2,12 +2,12 @@
  * Records this node's callers without a key and the permissions that they use, so that an operator can issue keys to
  * them before enabling authentication.
  */
-import { rightTo } from "../../access/Proposing.ts"
+import { permissionFor } from "../../access/Proposing.ts"
 import { type Operation, required } from "./Required.ts"
 
 interface Seen {
   /** In the syntax of `key new --allow`. */
-  readonly rights: Set<string>
+  readonly permissions: Set<string>
   lastMillis: number
 }
 
@@ -16,7 +16,7 @@ const callersMax = 1_000
 const rightsMax = 64
 const pauseMillis = 1_000
 
-export class Strangers {
+export class UnauthenticatedCallers {
   /** By address, with the most recent caller last. */
   readonly #seen = new Map<string, Seen>()
   readonly #now: () => number
@@ -29,15 +29,15 @@ export class Strangers {
 
   record(from: string, operation: Operation, name: string | undefined): void {
     if (from === "") return
-    const right = rightFor(operation, name)
+    const right = permissionUsed(operation, name)
     if (right === null) return
     const now = this.#now()
-    const seen = this.#seen.get(from) ?? { rights: new Set(), lastMillis: -Infinity }
+    const seen = this.#seen.get(from) ?? { permissions: new Set(), lastMillis: -Infinity }
     // Repeats are recorded at most once per second, because this runs for every request.
-    const isKnown = seen.rights.has(right) || seen.rights.size === rightsMax
+    const isKnown = seen.permissions.has(right) || seen.permissions.size === rightsMax
     if (isKnown && now - seen.lastMillis < pauseMillis) return
     seen.lastMillis = now
-    if (seen.rights.size < rightsMax) seen.rights.add(right)
+    if (seen.permissions.size < rightsMax) seen.permissions.add(right)
     this.#seen.delete(from)
     this.#seen.set(from, seen)
     const [oldest] = this.#seen.keys()
@@ -47,18 +47,22 @@ export class Strangers {
   get callers(): ReadonlyArray<
     { readonly from: string; readonly may: ReadonlyArray<string>; readonly lastMillis: number }
   > {
-    return [...this.#seen].map(([from, { lastMillis, rights }]) => ({ from, may: [...rights].toSorted(), lastMillis }))
+    return [...this.#seen].map(([from, { lastMillis, permissions }]) => ({
+      from,
+      may: [...permissions].toSorted(),
+      lastMillis
+    }))
   }
 }
 
 /** Null for what any key may do, for what an acquire implies, and for `admin`, which is never suggested. */
-const rightFor = (operation: Operation, name: string | undefined): string | null => {
+const permissionUsed = (operation: Operation, name: string | undefined): string | null => {
   const right = required[operation]
   switch (right) {
     case "look":
     case "acquire":
     case "free":
-      return name === undefined ? null : rightTo(right, name)
+      return name === undefined ? null : permissionFor(right, name)
     case "see":
     case "backup":
     case "operate":

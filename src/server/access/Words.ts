@@ -2,8 +2,8 @@
  * The messages for denied requests. Each gives the cause and the remedy.
  */
 import type { Act } from "../../access/AccessState.ts"
-import { quoted, rightTo, someLock } from "../../access/Proposing.ts"
-import { includes, type LockKind, type Power } from "../../access/Rights.ts"
+import { permissionFor, quoted, someLock } from "../../access/Proposing.ts"
+import { type ClusterPermission, includes, type LockPermission } from "../../access/Rights.ts"
 import { wallTime } from "../WallTime.ts"
 
 const newKeyCommand = "holdfast key new NAME --allow 'acquire:jobs/*'"
@@ -47,8 +47,12 @@ export const expired = (account: string, at: number): string =>
 
 const dayOf = (at: number): string => wallTime(at)?.slice(0, 10) ?? "an unknown day"
 
-const lockActions: Readonly<Record<LockKind, string>> = { look: "read", acquire: "acquire", free: "force-release" }
-const clusterActions: Readonly<Record<Power, string>> = {
+const lockActions: Readonly<Record<LockPermission, string>> = {
+  look: "read",
+  acquire: "acquire",
+  free: "force-release"
+}
+const clusterActions: Readonly<Record<ClusterPermission, string>> = {
   see: "read the cluster state",
   backup: "download a backup",
   operate: "operate the cluster",
@@ -56,10 +60,14 @@ const clusterActions: Readonly<Record<Power, string>> = {
 }
 
 /** A permission for a lock or prefix, permission to acquire some lock, a cluster permission, or the cluster key. */
-export type Lacking = { readonly kind: LockKind; readonly name: string } | "some acquire" | Power | "cluster key"
+export type MissingPermission =
+  | { readonly kind: LockPermission; readonly name: string }
+  | "some acquire"
+  | ClusterPermission
+  | "cluster key"
 
 /** The message must end with the suggested permission: released clients replace it (see `forLock`). */
-export const forbidden = (account: string, may: ReadonlyArray<string>, missing: Lacking): string => {
+export const forbidden = (account: string, may: ReadonlyArray<string>, missing: MissingPermission): string => {
   if (missing === "cluster key") return needsClusterKey
   const [action, permission] = describe(missing)
   const denial = `${account} may not ${action}: it has ${may.length === 0 ? "no permissions" : may.join(" ")}.`
@@ -68,9 +76,11 @@ export const forbidden = (account: string, may: ReadonlyArray<string>, missing: 
   return `${denial} To allow it: holdfast key set-permissions ${account} ${[...kept, permission].map(quoted).join(" ")}`
 }
 
-const describe = (missing: Exclude<Lacking, "cluster key">): readonly [action: string, permission: string | null] => {
+const describe = (
+  missing: Exclude<MissingPermission, "cluster key">
+): readonly [action: string, permission: string | null] => {
   if (missing === "some acquire") return ["acquire any lock", someLock]
   if (typeof missing === "string") return [clusterActions[missing], missing]
   const { kind, name } = missing
-  return [`${lockActions[kind]} ${JSON.stringify(name)}`, rightTo(kind, name)]
+  return [`${lockActions[kind]} ${JSON.stringify(name)}`, permissionFor(kind, name)]
 }

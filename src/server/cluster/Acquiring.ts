@@ -23,8 +23,8 @@ import type {
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { Place } from "../../lock/LockView.ts"
 import { CurrentCaller } from "../access/Caller.ts"
-import { answered } from "./Changing.ts"
-import type { Forget, InSession, Perform, SessionOperation } from "./Performing.ts"
+import { awaitReply } from "./Changing.ts"
+import type { Perform, SessionContext, SessionOperation, Unsubscribe } from "./Performing.ts"
 import type { NewSession, SessionOf } from "./SessionIds.ts"
 
 export interface AcquirePrimitives {
@@ -51,16 +51,16 @@ export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: A
     const { hashes, id: session } = isImplicit
       ? yield* newSession(caller)
       : { id: request.session, hashes: sessionOf(request.session, caller) }
-    const context: InSession = { ...hashes, seqDone, caller }
+    const context: SessionContext = { ...hashes, seqDone, caller }
     const position = Effect.suspend(() => findPosition((hash) => queuePosition(name, hash, owner), context))
     const poll = pollMs === undefined || waitMs === 0
       ? { waitMs, respondInMillis: null }
       : planPoll(waitMs, pollMs, isImplicit ? null : yield* position)
     const operation = toOperation(name, request, poll.waitMs)
-    let forget: Forget = () => {}
-    const reply = answered<"Granted", AcquireError>((settle, parent) => {
-      forget = perform(operation, { ...context, parent }, settle)
-      return () => forget("ask again")
+    let unsubscribe: Unsubscribe = () => {}
+    const reply = awaitReply<"Granted", AcquireError>((settle, parent) => {
+      unsubscribe = perform(operation, { ...context, parent }, settle)
+      return () => unsubscribe("ask again")
     })
     const needsRenewals = waitMs > 0 && (isImplicit || pollMs !== undefined)
     const renewed = needsRenewals
@@ -70,7 +70,7 @@ export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: A
       poll.respondInMillis === null
         ? renewed
         : Effect.raceFirst(renewed, endPoll(poll.respondInMillis, session, owner, position)),
-      () => Effect.sync(() => forget("withdraw"))
+      () => Effect.sync(() => unsubscribe("withdraw"))
     )
     return { name, session, ...grant }
   })
@@ -86,7 +86,7 @@ const toOperation = (lock: string, request: Acquire, waitMs: number): SessionOpe
 type Position = Effect.Effect<Place | null>
 
 /** A node that has not yet applied the session's creation does not know which of the two hashes it has. */
-const findPosition = (positionOf: (session: SessionHash) => Position, { former, session }: InSession): Position =>
+const findPosition = (positionOf: (session: SessionHash) => Position, { former, session }: SessionContext): Position =>
   former === undefined
     ? positionOf(session)
     : Effect.flatMap(positionOf(session), (found) => found === null ? positionOf(former) : Effect.succeed(found))
@@ -106,11 +106,11 @@ const awaitPosition = (position: Position): Effect.Effect<Place> =>
  */
 const keepAlive = (
   perform: Perform,
-  context: InSession,
+  context: SessionContext,
   ttlMillis: number | null,
   position: Position
 ): Effect.Effect<never> => {
-  const renew = Effect.ignore(answered((settle) => perform({ _tag: "RenewSession" }, context, settle)))
+  const renew = Effect.ignore(awaitReply((settle) => perform({ _tag: "RenewSession" }, context, settle)))
   const renewEvery = (ttlMs: number) => Effect.forever(Effect.andThen(Effect.sleep(Math.floor(ttlMs / 3)), renew))
   return ttlMillis === null
     ? Effect.flatMap(

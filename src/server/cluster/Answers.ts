@@ -41,7 +41,7 @@ export const orUnreadable = <A, R>(
  * Appends this node's diagnosis and advice to a `NoLeader` error. Use it only for reads and administration: released
  * CLIs recognize a failed lock operation by the default detail.
  */
-export const sayingWhy = <A, E, R>(
+export const withDiagnosis = <A, E, R>(
   { status }: Pick<RaftNode["Service"], "status">,
   effect: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>

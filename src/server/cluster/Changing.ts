@@ -16,7 +16,7 @@ import { type Draining, stopped, stopping } from "./Draining.ts"
 
 type CommandOf = (request: RequestId) => Request
 
-export type Proposing = Pick<RaftNode["Service"], "propose">
+export type Proposer = Pick<RaftNode["Service"], "propose">
 
 export type ReplyOf<Tag extends LockReply["_tag"]> = Extract<LockReply, { readonly _tag: Tag }>
 
@@ -28,7 +28,7 @@ export type Settle = (result: LockReply | Problem | NotAllowed) => void
  * Returns a function that stops the wait.
  */
 export const propose = (
-  node: Proposing,
+  node: Proposer,
   draining: Draining,
   commandOf: CommandOf,
   waitMs: number,
@@ -40,11 +40,11 @@ export const propose = (
     return () => {}
   }
   const onDrain = () => {
-    forget()
+    unsubscribe()
     settle(stopped())
   }
   draining.watch(onDrain)
-  const forget = node.propose(commandOf, waitMs, (outcome) => {
+  const unsubscribe = node.propose(commandOf, waitMs, (outcome) => {
     draining.unwatch(onDrain)
     if ("failure" in outcome) return settle(unavailable[outcome.failure]())
     const reply = outcome.reply as LockReply
@@ -52,7 +52,7 @@ export const propose = (
   }, parent)
   return () => {
     draining.unwatch(onDrain)
-    forget()
+    unsubscribe()
   }
 }
 
@@ -62,7 +62,7 @@ export const isProblem = <P extends Problem | NotAllowed>(result: LockReply | P)
  * Turns a callback-style operation into an effect. `start` receives the fiber's span and caller, and returns the
  * function to call on interruption. The type arguments name the command's possible replies and errors.
  */
-export const answered = <Tag extends LockReply["_tag"], E extends Problem = never>(
+export const awaitReply = <Tag extends LockReply["_tag"], E extends Problem = never>(
   start: (settle: Settle, parent: Tracer.AnySpan | undefined, caller: Caller) => () => void
 ) =>
   Effect.withFiber((fiber) =>

@@ -19,10 +19,10 @@ import {
 } from "../../lock/LockCommand.ts"
 import { type Said, wishOf } from "../../lock/Wish.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
-import { type Caller, nobody } from "../access/Caller.ts"
-import { isProblem, propose, type Proposing, type Settle } from "./Changing.ts"
+import { type Caller, noCredentials } from "../access/Caller.ts"
+import { isProblem, propose, type Proposer, type Settle } from "./Changing.ts"
 import type { Draining } from "./Draining.ts"
-import { recordedFor, type SessionHashes } from "./SessionIds.ts"
+import { sessionAccountOf, type SessionHashes } from "./SessionIds.ts"
 
 interface SessionSettings {
   readonly ttlMs: number
@@ -79,7 +79,7 @@ export type SessionOperation =
   }
   | { readonly _tag: "KeyTxn"; readonly txn: KeyTxn }
 
-export interface InSession extends SessionHashes {
+export interface SessionContext extends SessionHashes {
   readonly seqDone: number | undefined
   /** Default: a caller without a key. */
   readonly caller?: Caller
@@ -97,12 +97,12 @@ export interface InSession extends SessionHashes {
  *   waiters queued, where a retry on another node finds them.
  * - `ask again` drops the request from this node, because the client's next request takes over its queue position.
  */
-export type Forget = (then?: "withdraw" | "ask again") => void
+export type Unsubscribe = (then?: "withdraw" | "ask again") => void
 
 /** Starts an operation, and calls `settle` once with its result. */
-export type Perform = (operation: SessionOperation, inSession: InSession, settle: Settle) => Forget
+export type Perform = (operation: SessionOperation, inSession: SessionContext, settle: Settle) => Unsubscribe
 
-type Node = Proposing & Pick<RaftNode["Service"], "access">
+type Node = Proposer & Pick<RaftNode["Service"], "access">
 
 type Withdraw = (attempt: Acquire) => void
 
@@ -124,12 +124,12 @@ export const makePerform =
   (node: Node, draining: Draining, withdraw: Withdraw): Perform => (operation, inSession, settle) => {
     const waitMs = operation._tag === "Acquire" ? operation.waitMs : 0
     const { former, parent, session } = inSession
-    const start = (hash: SessionHash, settle: Settle): Forget => {
+    const start = (hash: SessionHash, settle: Settle): Unsubscribe => {
       let sent: Request | undefined
       const commandFor = (request: RequestId) => sent = commandOf(node, request, hash, operation, inSession)
-      const forget = propose(node, draining, commandFor, waitMs, settle, parent)
+      const unsubscribe = propose(node, draining, commandFor, waitMs, settle, parent)
       return (then) => {
-        forget()
+        unsubscribe()
         if (then === "withdraw" && sent?._tag === "Acquire" && (sent.mint || !draining.isDone)) withdraw(sent)
       }
     }
@@ -137,31 +137,31 @@ export const makePerform =
       return startInImplicitSession(start, session, settle)
     }
     if (former === undefined) return start(session, settle)
-    let forget: Forget = () => {}
+    let unsubscribe: Unsubscribe = () => {}
     const first = start(session, (result) => {
-      if (unknownSessionReplies.has(result._tag)) forget = start(former, settle)
+      if (unknownSessionReplies.has(result._tag)) unsubscribe = start(former, settle)
       else settle(result)
     })
     return (then) => {
       first(then)
-      forget(then)
+      unsubscribe(then)
     }
   }
 
 /** A client that never learns the ID of its implicit session cannot retry in it, so no claim may remain there. */
 const startInImplicitSession = (
-  start: (session: SessionHash, settle: Settle) => Forget,
+  start: (session: SessionHash, settle: Settle) => Unsubscribe,
   session: SessionHash,
   settle: Settle
-): Forget => {
-  let forget: Forget = () => {}
-  forget = start(session, (result) => {
-    if (result._tag === "OutcomeUnknown") forget("withdraw")
+): Unsubscribe => {
+  let unsubscribe: Unsubscribe = () => {}
+  unsubscribe = start(session, (result) => {
+    if (result._tag === "OutcomeUnknown") unsubscribe("withdraw")
     // Any other error leaves nothing to withdraw.
-    if (isProblem(result)) forget = () => {}
+    if (isProblem(result)) unsubscribe = () => {}
     settle(result)
   })
-  return (then) => forget(then)
+  return (then) => unsubscribe(then)
 }
 
 /** The replies that may mean that the session has the other hash. Ending an unknown session succeeds without effect. */
@@ -172,13 +172,13 @@ const commandOf = (
   request: RequestId,
   session: SessionHash,
   operation: SessionOperation,
-  inSession: InSession
+  inSession: SessionContext
 ): Request => {
-  const { caller = nobody, seqDone } = inSession
+  const { caller = noCredentials, seqDone } = inSession
   switch (operation._tag) {
     case "OpenSession": {
       const { label, notices = false, ttlMs } = operation
-      const opened = { _tag: "OpenSession", request, session, ttlMs, label, ...recordedFor(node, caller) } as const
+      const opened = { _tag: "OpenSession", request, session, ttlMs, label, ...sessionAccountOf(node, caller) } as const
       return notices ? { ...opened, notices } : opened
     }
     case "RenewSession":
@@ -188,19 +188,19 @@ const commandOf = (
     case "Acquire": {
       const acquire = acquireOf(request, session, operation, seqDone)
       const { mint } = operation
-      return mint === undefined ? acquire : { ...acquire, mint: { ...mint, ...recordedFor(node, caller) } }
+      return mint === undefined ? acquire : { ...acquire, mint: { ...mint, ...sessionAccountOf(node, caller) } }
     }
     case "SetValue": {
       const { lock, token, value } = operation
       return { _tag: "SetValue", request, lock: lock as LockName, session, token: token as FencingToken, value }
     }
     case "Transact": {
-      const account = recordedFor(node, caller)
+      const account = sessionAccountOf(node, caller)
       const changes = operation.changes.map((change) => change._tag === "Take" ? { ...change, ...account } : change)
       return { _tag: "Transact", request, expect: operation.expect, changes }
     }
     case "KeyTxn":
-      return { _tag: "KeyTxn", request, txn: { ...operation.txn, ...recordedFor(node, caller) } }
+      return { _tag: "KeyTxn", request, txn: { ...operation.txn, ...sessionAccountOf(node, caller) } }
     case "Release":
       return releaseOf(request, session, operation, seqDone)
   }
@@ -210,7 +210,7 @@ const renewalOf = (
   request: RequestId,
   session: SessionHash,
   { leaves, seq, ttlMs }: RenewOperation,
-  { heir, seqDone }: InSession
+  { heir, seqDone }: SessionContext
 ): RenewSession => {
   const renewal: Mutable<RenewSession> = { _tag: "RenewSession", request, session }
   if (heir !== undefined) renewal.account = heir

@@ -13,7 +13,7 @@ import { first, isSorted, type Ranked, type SearchAnswer, type SearchQuery } fro
 import type { RaftNode } from "../../node/RaftNode.ts"
 import type { LockPrimitives } from "../Locks.ts"
 import { wallTime } from "../WallTime.ts"
-import { nodeTooOld, orUnreadable, sayingWhy } from "./Answers.ts"
+import { nodeTooOld, orUnreadable, withDiagnosis } from "./Answers.ts"
 import type { ReplyOf } from "./Changing.ts"
 import type { Draining } from "./Draining.ts"
 
@@ -25,7 +25,9 @@ type Run<E> = <Query extends LockQuery>(
 
 export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
   const send = (query: LockQuery, consistency: Consistency): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
-    draining.read(consistency === "stale" ? node.queryStale(query) : sayingWhy(node, orUnreadable(node.query(query))))
+    draining.read(
+      consistency === "stale" ? node.queryStale(query) : withDiagnosis(node, orUnreadable(node.query(query)))
+    )
   const sendNewer = (query: LockQuery, consistency: Consistency) =>
     Effect.flatMap(
       send(query, consistency),

@@ -75,9 +75,9 @@ const recorded = (
   return access.account(anonymous)?.limits === undefined ? undefined : { account: anonymous }
 }
 
-export const recordedFor = (node: Pick<RaftNode["Service"], "access">, caller: Caller) =>
+export const sessionAccountOf = (node: Pick<RaftNode["Service"], "access">, caller: Caller) =>
   recorded(node, accountOf(node.access(), caller))
 
 /** Whether the account `own` may use a session of `account`. A client may have obtained a key since it opened one. */
-export const isOpenTo = (account: string | undefined, own: string | undefined): boolean =>
+export const isUsableBy = (account: string | undefined, own: string | undefined): boolean =>
   account === undefined || account === anonymous || account === own

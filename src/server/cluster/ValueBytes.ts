@@ -6,11 +6,11 @@ import { isUtf8 } from "node:buffer"
 const marker = "base64:"
 
 /** Encodes bytes as a lock value. */
-export const textFor = (bytes: Buffer): string => {
+export const encodeValue = (bytes: Buffer): string => {
   const text = bytes.toString()
   return isUtf8(bytes) && !text.startsWith(marker) ? text : marker + bytes.toString("base64")
 }
 
-/** The inverse of `textFor`. */
-export const bytesIn = (text: string): Buffer =>
+/** The inverse of `encodeValue`. */
+export const decodeValue = (text: string): Buffer =>
   text.startsWith(marker) ? Buffer.from(text.slice(marker.length), "base64") : Buffer.from(text)

@@ -24,10 +24,10 @@ export const keyIn = (headers: IncomingHttpHeaders): string | null =>
 
 /** Fails if the cluster rejects every request of this caller. A key that is new to this node is looked up first. */
 export const authenticate = (guard: Guard["Service"], caller: Caller): Effect.Effect<void, GrpcError> =>
-  Effect.matchEffect(guard.meet(caller), {
+  Effect.matchEffect(guard.catchUpFor(caller), {
     onFailure: () => Effect.fail(new GrpcError("unavailable", "This node is behind its cluster. Nothing was done.")),
     onSuccess: () => {
-      const refusal = guard.refusalOf(caller, "whoAmI")
+      const refusal = guard.authorize(caller, "whoAmI")
       return refusal === null ? Effect.void : Effect.fail(fromProblem(refusal))
     }
   })

@@ -2,7 +2,7 @@
  * The supported calls of the KV, Watch, Lease, Lock and Election services, by path.
  */
 import { Effect, Stream } from "effect"
-import { untilRefused } from "../access/Guard.ts"
+import { failWhenDenied } from "../access/Guard.ts"
 import type { Client } from "./Backend.ts"
 import { fromProblem, unsupported } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
@@ -28,9 +28,9 @@ const whileAuthenticated = <A, R>(
   { caller }: Client,
   effect: Effect.Effect<A, GrpcError, R>
 ) =>
-  guard === null || guard.letsPass(caller)
+  guard === null || guard.isExempt(caller)
     ? effect
-    : Effect.raceFirst(effect, Effect.mapError(untilRefused(guard, caller, "whoAmI"), fromProblem))
+    : Effect.raceFirst(effect, Effect.mapError(failWhenDenied(guard, caller, "whoAmI"), fromProblem))
 
 const kvCalls = (context: WatchContext, fork: Fork): Methods<Client> => ({
   "/etcdserverpb.KV/Range": unary(
@@ -43,7 +43,7 @@ const kvCalls = (context: WatchContext, fork: Fork): Methods<Client> => ({
     Messages.TxnResponse,
     (request, client) =>
       Kv.txn(context, client, request, (key, lock, revision) => {
-        if (context.guard?.letsPass(client.caller) !== false) return
+        if (context.guard?.isExempt(client.caller) !== false) return
         fork(Recipes.superviseWaiter(context, client, { key, lock, revision }))
       })
   ),

@@ -147,7 +147,7 @@ const tooManyCalls = (): GrpcError =>
 
 /** While the node looks a key up, the client can fill the stream's unread buffer. */
 const authenticated = (guard: Guard["Service"], { caller }: Client, connection: Connection, buffers: Budget) => {
-  if (guard.letsPass(caller)) return Effect.sync(() => connection.setUnauthenticated(false))
+  if (guard.isExempt(caller)) return Effect.sync(() => connection.setUnauthenticated(false))
   return Effect.suspend(() => {
     if (!buffers.take(unreadBytesMax)) return Effect.fail(buffersFull())
     return authenticate(guard, caller).pipe(

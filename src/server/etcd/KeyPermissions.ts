@@ -11,7 +11,7 @@ import { prefixOf, queueLockOf, splitKey } from "./KeyRanges.ts"
 
 /** Adds the locks that the client may see. Throws if it may see none of the range. */
 export const authorizeRange = ({ guard }: Backend, { caller }: Client, range: KeyRange): KeyRange => {
-  const rights = guard?.rightsOf(caller) ?? null
+  const rights = guard?.permissionsOf(caller) ?? null
   if (rights === null || rights.allowsAll("look", "")) return range
   const prefix = prefixOf(range)
   const parent = splitKey(prefix)?.[0]
@@ -22,7 +22,7 @@ export const authorizeRange = ({ guard }: Backend, { caller }: Client, range: Ke
     ? rights.allows("look", prefix) || ofParent.length > 0 || range.session !== undefined
     : rights.allowsAll("look", prefix) || (queueLockOf(range) !== null && ofParent.length > 0)
   if (!isAllowed) {
-    const refusal = guard!.refusalOf(caller, "get", isSingle ? prefix : queueLockOf(range) ?? `${prefix}*`)
+    const refusal = guard!.authorize(caller, "get", isSingle ? prefix : queueLockOf(range) ?? `${prefix}*`)
     throw refusal === null ? hiddenLock() : fromProblem(refusal)
   }
   const own = isSingle ? [prefix].filter((name) => rights.allows("look", name)) : rights.within("look", prefix)
@@ -30,4 +30,4 @@ export const authorizeRange = ({ guard }: Backend, { caller }: Client, range: Ke
 }
 
 export const mayAcquire = ({ guard }: Backend, { caller }: Client, lock: string): boolean =>
-  guard?.rightsOf(caller)?.allows("acquire", lock) ?? true
+  guard?.permissionsOf(caller)?.allows("acquire", lock) ?? true

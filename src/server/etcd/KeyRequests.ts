@@ -15,7 +15,7 @@ import type {
   KeyValue
 } from "../../lock/keys/KeySchema.ts"
 import { contains } from "../../lock/keys/KeyView.ts"
-import { bytesIn, textFor } from "../cluster/ValueBytes.ts"
+import { decodeValue, encodeValue } from "../cluster/ValueBytes.ts"
 import { type Backend, type Client, leaseSession } from "./Backend.ts"
 import { invalid, unsupported } from "./Errors.ts"
 import { authorizeRange, mayAcquire } from "./KeyPermissions.ts"
@@ -68,7 +68,7 @@ const toCompare = (backend: Backend, client: Client, compare: Messages.Compare):
   const [target, result] = [targets[compare.target], results[compare.result]]
   if (target === undefined || result === undefined) throw invalid("The comparison has an unknown target or result.")
   const operand = target === "value"
-    ? textFor(compare.value)
+    ? encodeValue(compare.value)
     : target === "lease"
     ? String(compare.lease)
     : Number(compare[target])
@@ -122,7 +122,7 @@ const toPut = (backend: Backend, client: Client, put: Messages.PutRequest): KeyO
   if (put.lease === 0n && !put.ignoreLease) {
     return { _tag: "Unsupported", message: "Holdfast stores locks, not data: give the key a lease." }
   }
-  const value = put.ignoreValue ? undefined : { value: textFor(put.value) }
+  const value = put.ignoreValue ? undefined : { value: encodeValue(put.value) }
   const [parent, segment = ""] = splitKey(range.start) ?? []
   // Only the request's own lease makes a key a queue key. Any other key names a lock, whatever it looks like.
   const isQueued = put.lease !== 0n && parseLease(segment) === put.lease
@@ -158,7 +158,7 @@ export const toKeyValue = (kv: KeyValue): Messages.KeyValue => ({
   createRevision: BigInt(kv.createRevision),
   modRevision: BigInt(kv.modRevision),
   version: kv.version,
-  value: bytesIn(kv.value),
+  value: decodeValue(kv.value),
   lease: BigInt(kv.lease)
 })
 

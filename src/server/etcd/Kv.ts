@@ -28,7 +28,7 @@ export const txn = Effect.fnUntraced(function*(
   onQueued?: OnQueued
 ): Effect.fn.Return<Messages.TxnResponse, GrpcError> {
   const keyTxn = yield* validate(() => toKeyTxn(backend, client, request))
-  const limited = createsKey(keyTxn) ? backend.guard?.tooFast(client.caller) : null
+  const limited = createsKey(keyTxn) ? backend.guard?.checkRate(client.caller) : null
   if (limited) return yield* Effect.fail(fromProblem(limited))
   const done = yield* evaluate(backend, client, keyTxn)
   if (done === null) return yield* LegacyKv.txn(backend, client, request)
@@ -126,7 +126,7 @@ const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effe
       if (result._tag === "Done") return Effect.succeed(result)
       if (result.reason === "legacy-claim") return Effect.succeed(null)
       const refusal = result.reason === "may-not-acquire"
-        ? backend.guard?.refusalOf(client.caller, "Acquire", result.detail)
+        ? backend.guard?.authorize(client.caller, "Acquire", result.detail)
         : null
       return Effect.fail(refusal ? fromProblem(refusal) : fromRejection(result))
     }

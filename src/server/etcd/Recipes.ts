@@ -3,7 +3,7 @@
  * services, so both kinds of client share one queue and see the same keys.
  */
 import { Effect, Exit, Schedule } from "effect"
-import { untilRefused } from "../access/Guard.ts"
+import { failWhenDenied } from "../access/Guard.ts"
 import type { Client } from "./Backend.ts"
 import { fromProblem, leaseNotFound, validate } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
@@ -128,9 +128,9 @@ const whileAllowed = <A>(
   lock: string,
   effect: Effect.Effect<A, GrpcError>
 ): Effect.Effect<A, GrpcError> =>
-  guard === null || guard.letsPass(caller)
+  guard === null || guard.isExempt(caller)
     ? effect
-    : Effect.raceFirst(effect, Effect.mapError(untilRefused(guard, caller, "Acquire", lock), fromProblem))
+    : Effect.raceFirst(effect, Effect.mapError(failWhenDenied(guard, caller, "Acquire", lock), fromProblem))
 
 /** Removes a waiter of the client-side recipe from its queue when its account loses the permission to acquire. */
 export const superviseWaiter = (

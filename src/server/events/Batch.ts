@@ -5,7 +5,7 @@
 import type { WatchEvent } from "../../api/Events.ts"
 import type { LockEvent } from "../../lock/LockEvent.ts"
 import type { Numbered, Position } from "../../node/EventLog.ts"
-import { eventInOldWords } from "../../older/server/OldWords.ts"
+import { toLegacyEvent } from "../../older/server/OldWords.ts"
 import { wallTime } from "../WallTime.ts"
 
 /** One event with its cached encodings. Watchers with different views may share it. */
@@ -27,7 +27,7 @@ export class SharedEvent {
   /** The event for a client of the first release; null if it has no equivalent. */
   get legacy(): SharedEvent | null {
     if (this.#legacy !== undefined) return this.#legacy
-    const [event] = eventInOldWords(this.event)
+    const [event] = toLegacyEvent(this.event)
     return this.#legacy = event === undefined ? null : event === this.event ? this : new SharedEvent(event)
   }
 }

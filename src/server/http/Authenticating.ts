@@ -11,7 +11,7 @@ import { provenBy } from "../../net/Proven.ts"
 import { CurrentCaller, makeCallerOf, PlainHttp } from "../access/Caller.ts"
 import { Guard } from "../access/Guard.ts"
 import { Logins } from "../access/Logins.ts"
-import * as Words from "../access/Words.ts"
+import * as DenialMessages from "../access/Words.ts"
 
 const makeAuthenticate = Effect.gen(function*() {
   const plainHttp = yield* PlainHttp
@@ -26,7 +26,7 @@ const makeAuthenticate = Effect.gen(function*() {
     Effect.flatMap(logins.keyOf(cookie), (key) =>
       // The key may be so new that this node does not know it yet.
       key === null
-        ? Effect.andThen(guard.meet({ ...unknown, key: cookie }), logins.keyOf(cookie))
+        ? Effect.andThen(guard.catchUpFor({ ...unknown, key: cookie }), logins.keyOf(cookie))
         : Effect.succeed(key))
   return <A, E, R>(handle: Effect.Effect<A, E, R>) =>
     Effect.gen(function*() {
@@ -40,7 +40,7 @@ const makeAuthenticate = Effect.gen(function*() {
       const base = callerOf(identity, key, protocol === "plain" || (protocol === "unknown" && plainHttp === "strict"))
       if (protocol === "unknown" && plainHttp === "loopback" && base.isPrivate) yield* warnOfProxy
       const caller = key === null ? { ...base, ...(authorization ? messagesFor(authorization) : noKeyMessages) } : base
-      yield* guard.meet(caller)
+      yield* guard.catchUpFor(caller)
       return yield* Effect.provideService(handle, CurrentCaller, caller)
     })
 })
@@ -51,13 +51,16 @@ const keyIn = (authorization: string): string | null => hashIn(/^Bearer +(\S+)$/
 
 const hashIn = (text: string): string | null => Result.match(parse(text), { onSuccess: hashOf, onFailure: () => null })
 
-const noKeyMessages = { needsKey: Words.noHeader, needsAdminKey: Words.noAdminHeader }
+const noKeyMessages = { needsKey: DenialMessages.noHeader, needsAdminKey: DenialMessages.noAdminHeader }
 
 /** Explains a header that resembles a key. Users often drop a character or add quotes. */
 const messagesFor = (authorization: string) => {
   const [text] = /hfk_[^\s"']*/.exec(authorization) ?? []
   if (text === undefined) return noKeyMessages
-  const message = Result.match(parse(text), { onSuccess: () => Words.misplacedKey, onFailure: Words.malformedKey })
+  const message = Result.match(parse(text), {
+    onSuccess: () => DenialMessages.misplacedKey,
+    onFailure: DenialMessages.malformedKey
+  })
   return { needsKey: message, needsAdminKey: message }
 }
 

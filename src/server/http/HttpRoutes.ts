@@ -14,10 +14,10 @@ import { DevControl } from "../dev/DevControl.ts"
 import * as DevRoutes from "../dev/DevRoutes.ts"
 import { Events } from "../Events.ts"
 import { Locks } from "../Locks.ts"
-import * as Authenticating from "./Authenticating.ts"
+import * as AuthMiddleware from "./Authenticating.ts"
 import * as BrowserFile from "./BrowserFile.ts"
 import * as Dashboard from "./Dashboard.ts"
-import * as Gate from "./Gate.ts"
+import * as RootMiddleware from "./Gate.ts"
 import { HttpConnections } from "./HttpServerNode.ts"
 import * as Learn from "./Learn.ts"
 import * as Handlers from "./LockHandlers.ts"
@@ -31,7 +31,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
   const api = makeApi(yield* Limits)
   const endpoints = HttpApiBuilder.layer(api).pipe(
     Layer.provide(Handlers.layer(api)),
-    Layer.provide([RequestCheck.layer, Authenticating.layer])
+    Layer.provide([RequestCheck.layer, AuthMiddleware.layer])
   )
   // Generating this blocks the event loop long enough to trigger an election, so it is done at startup.
   const description = BrowserFile.make("json", JSON.stringify(OpenApi.fromApi(api)))
@@ -51,7 +51,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
     Dashboard.layer,
     Learn.layer,
     ProblemPages.layer,
-    Gate.layer(paths)
+    RootMiddleware.layer(paths)
   )
 }))
 

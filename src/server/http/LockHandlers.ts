@@ -14,7 +14,7 @@ import { Unauthenticated } from "../../api/LaterProblems.ts"
 import type { History } from "../../api/LockInsight.ts"
 import type { SearchOptions } from "../../api/LockSearch.ts"
 import { NoLeader } from "../../api/Problems.ts"
-import { historyInOldWords } from "../../older/server/OldWords.ts"
+import { toLegacyHistory } from "../../older/server/OldWords.ts"
 import { AccessAdmin } from "../access/AccessAdmin.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import { loginMillis, Logins } from "../access/Logins.ts"
@@ -22,7 +22,7 @@ import { ClusterAdmin } from "../ClusterAdmin.ts"
 import { ClusterStatus } from "../ClusterStatus.ts"
 import { ClusterView } from "../ClusterView.ts"
 import { Events } from "../Events.ts"
-import * as InSession from "../InSession.ts"
+import * as SessionApi from "../InSession.ts"
 import { Locks } from "../Locks.ts"
 import { Metrics } from "../Metrics.ts"
 
@@ -41,7 +41,7 @@ const lockHandlers = (api: Api) =>
     Effect.map(Locks, (locks) =>
       handlers.handleAll({
         acquire: ({ params, payload }) => locks.acquire(params.name, payload),
-        release: ({ params, payload }) => InSession.release(locks, params.name, payload),
+        release: ({ params, payload }) => SessionApi.release(locks, params.name, payload),
         free: ({ params, payload }) => locks.free(params.name, payload),
         check: ({ params, payload }) => Effect.map(locks.check(params.name, payload.token), (valid) => ({ valid })),
         get: ({ params, query }) => locks.get(params.name, query.consistency),
@@ -49,7 +49,7 @@ const lockHandlers = (api: Api) =>
         history: ({ params, query }) => forClient(query, locks.history(params.name, query.consistency)),
         list: ({ query }) => isSearch(query) ? locks.search(query) : locks.list(query),
         acquireNamed: ({ payload: { name, ...acquire } }) => locks.acquire(name, acquire),
-        releaseNamed: ({ payload: { name, ...release } }) => InSession.release(locks, name, release),
+        releaseNamed: ({ payload: { name, ...release } }) => SessionApi.release(locks, name, release),
         freeNamed: ({ payload: { name, ...free } }) => locks.free(name, free),
         checkNamed: ({ payload: { name, token } }) => Effect.map(locks.check(name, token), (valid) => ({ valid })),
         getNamed: ({ query: { consistency, name } }) => locks.get(name, consistency),
@@ -60,17 +60,17 @@ const lockHandlers = (api: Api) =>
 const isSearch = ({ contains, holder, order }: SearchOptions): boolean => (contains ?? holder ?? order) !== undefined
 
 const forClient = <E>({ words }: { readonly words?: "2" }, history: Effect.Effect<History, E>) =>
-  words === undefined ? Effect.map(history, historyInOldWords) : history
+  words === undefined ? Effect.map(history, toLegacyHistory) : history
 
 const sessionHandlers = (api: Api) =>
   HttpApiBuilder.group(api, "sessions", (handlers) =>
     Effect.map(Locks, (locks) =>
       handlers.handleAll({
         open: ({ payload }) => locks.openSession(payload),
-        renewGiven: ({ payload }) => InSession.renewAs(locks, payload),
-        endGiven: ({ payload }) => InSession.end(locks, payload.session),
-        renew: ({ params }) => InSession.renew(locks, params.session),
-        end: ({ params }) => InSession.end(locks, params.session),
+        renewGiven: ({ payload }) => SessionApi.renewAs(locks, payload),
+        endGiven: ({ payload }) => SessionApi.end(locks, payload.session),
+        renew: ({ params }) => SessionApi.renew(locks, params.session),
+        end: ({ params }) => SessionApi.end(locks, params.session),
         list: ({ query }) => locks.sessions(query)
       })))
 

@@ -17,7 +17,7 @@ import * as Api from "../../api/Api.ts"
 import { makeSentences } from "../../api/Fields.ts"
 import { Limits } from "../../api/Limits.ts"
 import { InternalError, InvalidRequest, TooLarge, type Unreadable, UnsupportedMediaType } from "../../api/Problems.ts"
-import { strangersBytesMax } from "../access/Caller.ts"
+import { unauthenticatedBytesMax } from "../access/Caller.ts"
 import { allowed, Guard } from "../access/Guard.ts"
 import { Authenticate } from "./Authenticating.ts"
 import { encodingFault, syntaxFault, withoutUnsetIn } from "./BodyText.ts"
@@ -80,7 +80,7 @@ const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sente
     Effect.gen(function*() {
       const request = yield* HttpServerRequest.HttpServerRequest
       // A large body is read only after the caller has been authenticated.
-      if (Number(request.headers["content-length"] ?? Infinity) > strangersBytesMax) yield* requireAuthentication
+      if (Number(request.headers["content-length"] ?? Infinity) > unauthenticatedBytesMax) yield* requireAuthentication
       if (!isPlain(request.headers["content-encoding"])) return yield* compressed
       if (!isJson(request.headers["content-type"])) return yield* new UnsupportedMediaType()
       const bytes = yield* request.arrayBuffer.pipe(

@@ -2,7 +2,7 @@
  * Collects the metrics of the ports, the TLS files and the process for a scrape.
  */
 import type { FileState } from "../../node/keys/Watched.ts"
-import type { Ending } from "../Expiring.ts"
+import type { Expiry } from "../Expiring.ts"
 import { permissionNames } from "../PublicNames.ts"
 import type { Exposition } from "./Exposition.ts"
 import type { RuntimeReading } from "./RuntimeProbe.ts"
@@ -51,13 +51,13 @@ const collectEtcd = (to: Exposition, { etcdCalls, etcdConnections, etcdRefusals 
 export const collectFiles = (
   to: Exposition,
   files: ReadonlyMap<string, FileState>,
-  endings: ReadonlyArray<Ending>
+  expiries: ReadonlyArray<Expiry>
 ): void => {
   for (const [what, { isRefused }] of files) {
     const description = "1 while the TLS files on disk are invalid and the node uses the previous ones."
     to.gauge("tls_files_refused", description, Number(isRefused), { what })
   }
-  for (const { endsAtMillis, what } of endings) {
+  for (const { endsAtMillis, what } of expiries) {
     const description = "When your own certificate or the last key of an account expires, in Unix time."
     to.gauge("expiry_timestamp_seconds", description, endsAtMillis / 1000, { what })
   }

@@ -4,7 +4,7 @@
  */
 import { Context, Layer } from "effect"
 import { Histogram } from "../../node/metrics/Histogram.ts"
-import type { Right } from "../access/Required.ts"
+import type { Requirement } from "../access/Required.ts"
 
 export interface RouteTraffic {
   readonly method: string
@@ -18,7 +18,7 @@ export interface RouteTraffic {
 export type RefusalReason = "no-key" | "bad-key" | "no-right"
 
 interface Refusals {
-  readonly right: Right
+  readonly right: Requirement
   readonly reason: RefusalReason
   count: number
 }
@@ -58,7 +58,7 @@ export const makeTraffic = (): Traffic => ({
   refusals: new Map()
 })
 
-export const countDenial = ({ refusals }: Traffic, right: Right, reason: RefusalReason): void => {
+export const countDenial = ({ refusals }: Traffic, right: Requirement, reason: RefusalReason): void => {
   const key = `${right} ${reason}`
   const counts = refusals.get(key) ?? { right, reason, count: 0 }
   counts.count += 1

@@ -3,7 +3,7 @@
  * only the label derived from it reaches a lock.
  */
 import type { Address } from "../../node/Transport.ts"
-import { type Caller, nobody } from "../access/Caller.ts"
+import { type Caller, noCredentials } from "../access/Caller.ts"
 import { RedisError } from "./Reply.ts"
 import type { Protocol } from "./Resp.ts"
 
@@ -20,7 +20,7 @@ export interface Client {
   version: string
 }
 
-export const makeClient = (id: number, local: Address, caller: Caller = nobody): Client => ({
+export const makeClient = (id: number, local: Address, caller: Caller = noCredentials): Client => ({
   id,
   local,
   caller,

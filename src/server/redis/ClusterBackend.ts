@@ -19,8 +19,8 @@ import type { HolderInside } from "../../lock/LockView.ts"
 import { commitInSteps, readInSteps } from "../../older/server/RedisWithoutTransact.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import type { SessionOperation } from "../cluster/Performing.ts"
-import { isOpenTo } from "../cluster/SessionIds.ts"
-import { bytesIn, textFor } from "../cluster/ValueBytes.ts"
+import { isUsableBy } from "../cluster/SessionIds.ts"
+import { decodeValue, encodeValue } from "../cluster/ValueBytes.ts"
 import { LocalNode } from "../LocalNode.ts"
 import { Locks } from "../Locks.ts"
 import { portMessage } from "../Rejections.ts"
@@ -139,11 +139,11 @@ class ClusterBackend implements Backend {
   #held(holder: HolderInside, deadline: number | undefined): KeyState {
     const { account, expires, expiresInMs, label, session, token, value = "" } = holder
     const isRedis = isRedisSession(session)
-    const isOwn = isRedis && isOpenTo(account, this.#deps.node.sessionAccount(this.#client.caller)?.account)
+    const isOwn = isRedis && isUsableBy(account, this.#deps.node.sessionAccount(this.#client.caller)?.account)
     return {
       _tag: "Held",
       grant: { token, session, deadline, label, isOwn },
-      value: isRedis ? bytesIn(value).toString("latin1") : `holdfast:${token}`,
+      value: isRedis ? decodeValue(value).toString("latin1") : `holdfast:${token}`,
       ttlMs: expires === "never" ? null : expiresInMs
     }
   }
@@ -320,7 +320,7 @@ class ClusterBackend implements Backend {
 
 const free: KeyState = { _tag: "Free", lastToken: 0 }
 
-const storedValue = (bytes: string): string => textFor(Buffer.from(bytes, "latin1"))
+const storedValue = (bytes: string): string => encodeValue(Buffer.from(bytes, "latin1"))
 
 const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && error._tag === "NodeTooOld"
 

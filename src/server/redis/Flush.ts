@@ -31,7 +31,7 @@ export const makeFlush = Effect.gen(function*() {
 
   const flush = Effect.fnUntraced(function*(client: Client, database: number | null) {
     const prefix = databasePrefix(database ?? 0)
-    const denied = guard.refusalOf(client.caller, "free", `${prefix}*`)
+    const denied = guard.authorize(client.caller, "free", `${prefix}*`)
     if (denied !== null) return yield* Effect.fail(denied)
     let cursor: string | null = null
     do {

@@ -65,7 +65,7 @@ const makeShared = Effect.gen(function*() {
     authenticateClient: yield* makeAuthenticate,
     logRejection: yield* makeRejectionLog("Redis", traffic.redisRefusals),
     makeBackend: yield* ClusterBackend.make(({ caller }, { grant: { label, token }, name }) =>
-      guard.tell(caller, { does: "Release", to: { lock: name, token, holder: label }, outcome: "done" })
+      guard.audit(caller, { does: "Release", to: { lock: name, token, holder: label }, outcome: "done" })
     )
   }
 })
@@ -78,7 +78,7 @@ const serve = Effect.fnUntraced(
     const pull = yield* readSocket(socket)
     const local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 }
     const client = makeClient(id, local, callerOf(provenBy(socket), null))
-    yield* guard.meet(client.caller)
+    yield* guard.catchUpFor(client.caller)
     const first = yield* places.silent.during(socket, pull)
     const { connection, dispatcher: { subscriptions } } = makeConnection(shared, places, socket, client)
     const unlisten = failover.listen({
@@ -114,7 +114,7 @@ const makeConnection = (shared: Shared, places: Places, socket: Socket, client: 
     backend: shared.makeBackend(client),
     authenticate: (key) => shared.authenticateClient(client, socket, key),
     needsAuthentication: () => {
-      const isDenied = shared.guard.refusalOf(client.caller, "whoAmI") !== null
+      const isDenied = shared.guard.authorize(client.caller, "whoAmI") !== null
       places.setStranger(socket, isDenied)
       return isDenied
     }
@@ -138,10 +138,10 @@ const makeAuthenticate = Effect.gen(function*() {
     const key = Result.getOrUndefined(AccessKey.parse(password))
     const caller = callerOf(provenBy(socket), key === undefined ? null : AccessKey.hashOf(key))
     if (key !== undefined) {
-      yield* Effect.mapError(guard.meet(caller), ({ _tag, detail }) => new Rejection("CLUSTERDOWN", _tag, detail))
+      yield* Effect.mapError(guard.catchUpFor(caller), ({ _tag, detail }) => new Rejection("CLUSTERDOWN", _tag, detail))
     }
     // While authentication is optional, any other password is accepted, so that programs can keep their old one.
-    const denied = guard.refusalOf(caller, "whoAmI")
+    const denied = guard.authorize(caller, "whoAmI")
     if (denied === null) return void (client.caller = caller)
     return yield* Effect.fail(new Rejection("WRONGPASS", denied._tag, key === undefined ? notAKey : denied.detail))
   })

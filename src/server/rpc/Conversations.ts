@@ -13,7 +13,7 @@ import type { ConversationVersion } from "../../api/rpc/Wire.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import * as Beat from "../../node/time/Beat.ts"
 import { Tracing } from "../../node/tracing/Tracing.ts"
-import { type Caller, CurrentCaller, itself, nobody } from "../access/Caller.ts"
+import { type Caller, CurrentCaller, internalCaller, noCredentials } from "../access/Caller.ts"
 import { ClusterStatus } from "../ClusterStatus.ts"
 import { Locks } from "../Locks.ts"
 import { aroundPerform } from "../tracing/ServerSpans.ts"
@@ -62,7 +62,7 @@ const make = Effect.gen(function*() {
   const leaderAddress = yield* watchLeader(status, leaderSubscribers)
 
   const open = Effect.fnUntraced(function*(connection: StreamConnection, version: ConversationVersion = 2) {
-    const { caller = nobody } = connection
+    const { caller = noCredentials } = connection
     const { waitMillisMax } = limits
     const onOutcomes = () => scheduleFlush(stream)
     const stream: ClientStream = new ClientStream({ version, caller, locks, waitMillisMax, fork, onOutcomes })
@@ -98,7 +98,10 @@ const traced = (locks: Locks["Service"], tracing: Tracing | null): Locks["Servic
   tracing === null ? locks : { ...locks, perform: aroundPerform(tracing, locks.perform) }
 
 /** A scheduled flush runs at the end of the node's turn or in the next microtask, whichever comes first. */
-const makeFlusher = (streams: ReadonlyMap<ClientStream, StreamConnection>, locks: Pick<Locks["Service"], "onTold">) => {
+const makeFlusher = (
+  streams: ReadonlyMap<ClientStream, StreamConnection>,
+  locks: Pick<Locks["Service"], "onSettled">
+) => {
   const pending = new Set<ClientStream>()
   let unsubscribe = () => {}
   const flush = () => {
@@ -111,7 +114,7 @@ const makeFlusher = (streams: ReadonlyMap<ClientStream, StreamConnection>, locks
   }
   const scheduleFlush = (stream: ClientStream) => {
     if (pending.size === 0) {
-      unsubscribe = locks.onTold(flush)
+      unsubscribe = locks.onSettled(flush)
       // An application's tests may have replaced `queueMicrotask` with a fake.
       void Promise.resolve().then(flush)
     }
@@ -161,7 +164,7 @@ const watchLeader = Effect.fnUntraced(function*(
   subscribers: ReadonlySet<ClientStream>
 ) {
   const readAddress = Effect.map(
-    Effect.provideService(status, CurrentCaller, itself),
+    Effect.provideService(status, CurrentCaller, internalCaller),
     ({ leaderId, members }) => members.find(({ nodeId }) => nodeId === leaderId)?.rpc ?? null
   )
   let address = yield* readAddress

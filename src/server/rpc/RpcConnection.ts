@@ -12,7 +12,7 @@ import { type ConversationVersion, frameBodies, framed, keepAliveFrame } from ".
 import type { FramingError } from "../../net/Framing.ts"
 import { end } from "../../net/Places.ts"
 import { type Proven, provenBy } from "../../net/Proven.ts"
-import { type Caller, callerOf, strangersBytesMax } from "../access/Caller.ts"
+import { type Caller, callerOf, unauthenticatedBytesMax } from "../access/Caller.ts"
 import type { Traffic } from "../metrics/Traffic.ts"
 import type { Conversations, StartBatch } from "./Conversations.ts"
 import type { CheckedGroup } from "./OperationCheck.ts"
@@ -77,7 +77,7 @@ export class RpcConnection {
       open({ caller: this.caller, tell, ended: () => this.close() }, version),
       (start) =>
         bytes.pipe(
-          frameBodies(this.#isUnauthorized ? strangersBytesMax : frameBytesMax),
+          frameBodies(this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax),
           Stream.mapEffect((body) => this.#isKeepAlive(body) ? noOperations : decode(body)),
           Stream.runForEach((batch) => this.#startFairly(batch, start))
         )
@@ -178,7 +178,7 @@ export class RpcConnection {
       const messages = this.#parser.decode(chunk) as ReadonlyArray<Request>
       this.#isActive ||= messages.length > 0
       this.#partialBytes = messages.length === 0 ? this.#partialBytes + chunk.length : 0
-      const isOversized = this.#isUnauthorized && this.#partialBytes > strangersBytesMax
+      const isOversized = this.#isUnauthorized && this.#partialBytes > unauthenticatedBytesMax
       return isOversized ? Effect.fail(new ProtocolViolation()) : Effect.succeed(messages)
     } catch {
       return Effect.fail(new ProtocolViolation())

@@ -10,8 +10,8 @@ import { Limits } from "../../api/Limits.ts"
 import { AdminRpcs, NodeRpcs, ReadRpcs, RpcAuthentication, WatchRpcs } from "../../api/rpc/NodeRpcs.ts"
 import { layerSerialization } from "../../api/rpc/Wire.ts"
 import { wordsOf } from "../../older/api/KnownWords.ts"
-import { historyInOldWords } from "../../older/server/OldWords.ts"
-import { makeSpeechless } from "../../older/server/Speechless.ts"
+import { toLegacyHistory } from "../../older/server/OldWords.ts"
+import { makeLegacyRejection } from "../../older/server/Speechless.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import { ClusterAdmin } from "../ClusterAdmin.ts"
 import { ClusterStatus } from "../ClusterStatus.ts"
@@ -47,7 +47,7 @@ const authentication = Layer.effect(
   RpcAuthentication,
   Effect.gen(function*() {
     const { callerOf, disconnect } = yield* RpcTcp.RpcPort
-    const forLegacyClient = makeSpeechless()
+    const forLegacyClient = makeLegacyRejection()
     return (handler, { client: { id }, headers, rpc: { _tag: operation } }) => {
       const caller = callerOf(id)
       const handled = Effect.provideService(handler, CurrentCaller, caller)
@@ -80,7 +80,7 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
     explainLock: ({ consistency, name }) => locks.explain(name, consistency),
     lockHistory: ({ consistency, name }, request) => {
       const history = locks.history(name, consistency)
-      return wordsOf(request) === 2 ? history : Effect.map(history, historyInOldWords)
+      return wordsOf(request) === 2 ? history : Effect.map(history, toLegacyHistory)
     },
     listLocks: ({ limit, ...options }) => locks.list({ ...options, limit: Math.min(limit, pageLengthMax) }),
     listSessions: ({ limit, ...options }) => locks.sessions({ ...options, limit: Math.min(limit, pageLengthMax) })

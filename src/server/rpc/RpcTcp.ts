@@ -12,8 +12,8 @@ import { FrameReader } from "../../net/Framing.ts"
 import type { Places } from "../../net/Places.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import * as Turns from "../../net/Turns.ts"
-import { type Caller, nobody } from "../access/Caller.ts"
-import { Guard, untilRefused } from "../access/Guard.ts"
+import { type Caller, noCredentials } from "../access/Caller.ts"
+import { failWhenDenied, Guard } from "../access/Guard.ts"
 import { Traffic } from "../metrics/Traffic.ts"
 import * as Port from "../Port.ts"
 import { Conversations } from "./Conversations.ts"
@@ -59,7 +59,7 @@ export const layer = (options: Options) =>
         places.letGo(isIdle, options.drainMillisMax ?? 2000),
         Effect.sync(() => connections.forEach((connection) => connection.close()))
       ),
-      callerOf: (id) => connections.get(id)?.caller ?? nobody,
+      callerOf: (id) => connections.get(id)?.caller ?? noCredentials,
       disconnect: (id) => Effect.sync(() => connections.get(id)?.close())
     }))
   }))
@@ -122,8 +122,8 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   const key = Wire.decodeKey(yield* places.silent.during(net, reader.next(Wire.keyPreambleFormat)))
   if (key !== null) connection.setKeyHash(AccessKey.hashOf(yield* Effect.fromResult(AccessKey.parse(key))))
   const { caller } = connection
-  yield* guard.meet(caller)
-  const isUnauthorized = guard.refusalOf(caller, "whoAmI") !== null
+  yield* guard.catchUpFor(caller)
+  const isUnauthorized = guard.authorize(caller, "whoAmI") !== null
   if (isUnauthorized) connection.markUnauthorized()
   places.setStranger(net, isUnauthorized)
   const streamVersion = Wire.decodeStreamVersion(yield* reader.next(Wire.streamPreambleFormat))
@@ -132,7 +132,7 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
     ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
     : connection.serveStream(reader.remaining, streamVersion, listener.streams)
   // A caller without any permission stays connected and gets an error for each call. It would reconnect immediately.
-  yield* Effect.raceFirst(served, isUnauthorized ? Effect.never : untilRefused(guard, caller, "whoAmI"))
+  yield* Effect.raceFirst(served, isUnauthorized ? Effect.never : failWhenDenied(guard, caller, "whoAmI"))
 })
 
 /** The connection is closed with the scope, and stays registered until its socket has closed. */

@@ -3,23 +3,23 @@ import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { type Caller, CurrentCaller, nobody } from "../../../src/server/access/Caller.ts"
+import { type Caller, CurrentCaller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
 
-export const live = Layer.merge(LocksCluster.layer, Guard.layer).pipe(
+export const live = Layer.merge(ClusterLocks.layer, Guard.layer).pipe(
   Layer.provideMerge(MemoryNode.layer),
   Layer.provideMerge(serverDefaults),
   Layer.provide(SecureRandom.layerWebCrypto)
 )
 
-type Asked = { [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request"> }[
+type Case = { [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request"> }[
   AccessCommand["_tag"]
 ]
 
-export const change = (asked: Asked) =>
+export const change = (asked: Case) =>
   Effect.flatMap(
     RaftNode,
     (node) => node.changeAccess((request) => ({ ...asked, request, by: "operator", from: "" }) as AccessCommand)
@@ -28,9 +28,9 @@ export const change = (asked: Asked) =>
 export const accountWith = (account: string, ...may: ReadonlyArray<string>) =>
   change({ _tag: "MakeKey", account, may, hash: account, endsAt: null })
 
-export const withKey = (key: string): Caller => ({ ...nobody, key, isPrivate: true })
+export const withKey = (key: string): Caller => ({ ...noCredentials, key, isPrivate: true })
 
-export const operator: Caller = { ...nobody, isOperator: true }
+export const operator: Caller = { ...noCredentials, isOperator: true }
 
 export const as = (caller: Caller) => <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.provideService(effect, CurrentCaller, caller)
@@ -42,4 +42,4 @@ export const tagOf = <A, E extends { readonly _tag: string }, R>(effect: Effect.
 export { make as guarded } from "../../../src/server/access/GuardedLocks.ts"
 
 /** An exclusive acquire that does not wait. */
-export const wish = { owner: "", mode: "exclusive", permits: 1, waitMs: 0, lockDelayMs: 0 } as const
+export const noWait = { owner: "", mode: "exclusive", permits: 1, waitMs: 0, lockDelayMs: 0 } as const

@@ -5,25 +5,25 @@ import { SecureRandom } from "effect/crypto"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
-import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
-import * as Guarded from "../../../src/server/access/Guarded.ts"
+import * as GuardedServices from "../../../src/server/access/Guarded.ts"
 import { ClusterAdmin } from "../../../src/server/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
 import { ClusterView } from "../../../src/server/ClusterView.ts"
 import { Events, makeEvents } from "../../../src/server/Events.ts"
 import { Locks } from "../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
 import { Metrics } from "../../../src/server/Metrics.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { makeAdmin, makeAdminRecorder } from "../FakeAdmin.ts"
-import { accountWith, as, change, wish, withKey } from "./Accounts.ts"
+import { accountWith, as, change, noWait, withKey } from "./Accounts.ts"
 
 const unasked = Effect.die("nobody asks")
 
-const live = Guarded.layer.pipe(
-  Layer.provide([LocksCluster.layer, AccessAdmin.layer, Layer.effect(Events, makeEvents(new EventLog(10, 0)))]),
+const live = GuardedServices.layer.pipe(
+  Layer.provide([ClusterLocks.layer, AccessAdmin.layer, Layer.effect(Events, makeEvents(new EventLog(10, 0)))]),
   Layer.provide([
     Layer.sync(ClusterAdmin, () => makeAdmin(makeAdminRecorder())),
     Layer.succeed(ClusterStatus, { age: unasked, status: unasked, unready: unasked, goesBackTo: unasked }),
@@ -68,7 +68,7 @@ describe("The audit log", () => {
         yield* annOf("admin")
         yield* accountWith("worker", "acquire:jobs/*")
         const [access, admin, locks] = [yield* AccessAdmin, yield* ClusterAdmin, yield* Locks]
-        const { token } = yield* as(withKey("worker"))(locks.acquire("jobs/a", { ...wish, ttlMs: 60_000, label: "" }))
+        const { token } = yield* as(withKey("worker"))(locks.acquire("jobs/a", { ...noWait, ttlMs: 60_000, label: "" }))
         yield* as(ann)(Effect.gen(function*() {
           secrets.push((yield* access.makeKey({ account: "bob", may: ["look:*"] })).key)
           const free = { token, withinMs: 0, reason: "stuck", label: "", scope: "lock" } as const
@@ -101,7 +101,7 @@ describe("The audit log", () => {
         const inSession = {
           ...locks.sessionOf((yield* as(ann)(locks.openSession({ ttlMs: 9_000, label: "" }))).session, ann)
         }
-        const asked = { _tag: "Acquire", lock: "jobs/a", ...wish } as const
+        const asked = { _tag: "Acquire", lock: "jobs/a", ...noWait } as const
         for (const more of [{}, { takeBackMs: 5_000 }, { takeBackMs: 5_000, waitMs: 1 }]) {
           locks.perform({ ...asked, ...more }, { ...inSession, seqDone: undefined, caller: ann }, () => {})
         }
@@ -131,7 +131,7 @@ describe("The audit log", () => {
       const work = Effect.gen(function*() {
         yield* annOf("operate")
         yield* as(ann)((yield* ClusterAdmin).takeSnapshot)
-        yield* Effect.flip(as({ ...nobody, from })((yield* ClusterAdmin).takeSnapshot))
+        yield* Effect.flip(as({ ...noCredentials, from })((yield* ClusterAdmin).takeSnapshot))
       })
       assert.lengthOf(yield* linesOf(work, "Error"), 2)
       assert.lengthOf(yield* linesOf(work, "None"), 0)

@@ -11,27 +11,27 @@ import { newKey } from "../../../src/cli/NewKey.ts"
 import { type Credentials, CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import { type ApiClient, makeApiClient } from "../../../src/client/transport/HttpOperations.ts"
 import { format } from "../../../src/net/ClusterKey.ts"
-import type { Operation, Right } from "../../../src/server/access/Required.ts"
+import type { Operation, Requirement } from "../../../src/server/access/Required.ts"
 import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { rights } from "./Enough.ts"
 
-export interface Answer {
+export interface Result {
   readonly refusal: "Unauthenticated" | "Forbidden" | null
   /** The node's complete response. */
   readonly said: string
 }
 
 /** One request at one port of the node. */
-export interface Question {
+export interface Probe {
   /** The operation; null if it is public. */
   readonly does: Operation | null
-  readonly ask: (key: string | null) => Effect.Effect<Answer>
+  readonly ask: (key: string | null) => Effect.Effect<Result>
 }
 
-export type Questions = Readonly<Record<string, Question>>
+export type Probes = Readonly<Record<string, Probe>>
 
-export const answerTo = ([refusal, said]: readonly [tag: unknown, said: string]): Answer => ({
+export const toResult = ([refusal, said]: readonly [tag: unknown, said: string]): Result => ({
   refusal: refusal === "Unauthenticated" || refusal === "Forbidden" ? refusal : null,
   said
 })
@@ -72,9 +72,9 @@ const make = Effect.gen(function*() {
   const holder = yield* clientWith({ key: yield* keyFor("unseen-account", "acquire:*"), own: null })
   const { session } = yield* holder.sessions.open({ payload: { ttlMs: 60_000, label: "unseen-label" } })
   for (const name of ["jobs/a", "unseen-lock"]) {
-    const wish = { session, value: "unseen-value", owner: "unseen-owner" } as const
+    const noWait = { session, value: "unseen-value", owner: "unseen-owner" } as const
     const more = { mode: "exclusive", permits: 1, waitMs: 0, lockDelayMs: 0 } as const
-    yield* holder.locks.acquireNamed({ payload: { name, ...wish, ...more } })
+    yield* holder.locks.acquireNamed({ payload: { name, ...noWait, ...more } })
   }
   const needed = new Set<string>(
     Object.values<readonly [string, string]>(rights).flat().filter((right) => right !== "")
@@ -103,7 +103,7 @@ export const proofsBy = ({ pin }: ClosedNode["Service"], key: string | null) =>
 
 /** Each kind of key, for an operation that requires the given permission. Undefined if no such key can exist. */
 export const kinds: Readonly<
-  Record<string, (node: ClosedNode["Service"], right: Right) => string | null | undefined>
+  Record<string, (node: ClosedNode["Service"], right: Requirement) => string | null | undefined>
 > = {
   "no key": () => null,
   "a wrong key": ({ wrongKey }) => wrongKey,

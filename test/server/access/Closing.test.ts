@@ -6,7 +6,7 @@ import { AccessTable } from "../../../src/access/AccessTable.ts"
 import type { KeyHolder } from "../../../src/node/peers/KeyHolders.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { close } from "../../../src/server/access/Closing.ts"
+import { enableAuthentication } from "../../../src/server/access/Closing.ts"
 
 const member = (id: string, more: Partial<KeyHolder> = {}): KeyHolder => ({
   nodeId: NodeId.make(id),
@@ -21,7 +21,7 @@ const member = (id: string, more: Partial<KeyHolder> = {}): KeyHolder => ({
 const closing = Effect.fnUntraced(function*(members: () => ReadonlyArray<KeyHolder>, hasKey = true) {
   const done: Array<string> = []
   const status = Effect.succeed({ nodeId: "a", lastApplied: LogIndex.make(7) } as never)
-  const closed = close(
+  const closed = enableAuthentication(
     { access: () => new AccessTable(), keyHolders: members, status },
     hasKey,
     (step) =>

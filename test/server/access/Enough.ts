@@ -1,8 +1,8 @@
 /** For each required permission: a permission that suffices for the lock `jobs/a`, and one that does not. */
-import type { Right } from "../../../src/server/access/Required.ts"
+import type { Requirement } from "../../../src/server/access/Required.ts"
 
 /** The second is the next lower permission, or empty if every key suffices. */
-export const rights: Readonly<Record<Right, readonly [enough: string, tooLittle: string]>> = {
+export const rights: Readonly<Record<Requirement, readonly [enough: string, tooLittle: string]>> = {
   "look": ["look:jobs/*", "look:job"],
   "acquire": ["acquire:jobs/a", "look:*"],
   "free": ["free:jobs/*", "acquire:*"],

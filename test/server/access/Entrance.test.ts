@@ -6,11 +6,11 @@ import { TestClock } from "effect/testing"
 import { SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { LockReply } from "../../../src/lock/LockReply.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
-import type { Forget, SessionOperation } from "../../../src/server/cluster/Performing.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
+import type { SessionOperation, Unsubscribe } from "../../../src/server/cluster/Performing.ts"
 import type { Locks } from "../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
-import { accountWith, as, change, guarded, live, wish, withKey } from "./Accounts.ts"
+import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
+import { accountWith, as, change, guarded, live, noWait, withKey } from "./Accounts.ts"
 
 const worker = withKey("worker")
 const session = SessionHash.make("chosen by the port")
@@ -46,7 +46,7 @@ describe("A port that chooses its session hashes", () => {
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:jobs/*")
-      yield* locks.acquire("jobs/a", { ...wish, ttlMs: 60_000, label: "" })
+      yield* locks.acquire("jobs/a", { ...noWait, ttlMs: 60_000, label: "" })
       assert.strictEqual(yield* tagOf(locks, worker, acquire), "LockHeld")
       assert.strictEqual(yield* tagOf(locks, worker, { ...acquire, lock: "deploy" }), "Forbidden")
       assert.strictEqual(yield* tagOf(locks, worker, { _tag: "RenewSession" }), "SessionExpired")
@@ -56,7 +56,7 @@ describe("A port that chooses its session hashes", () => {
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
-      assert.strictEqual(yield* tagOf(locks, nobody, { _tag: "OpenSession", ...mint }), "Unauthenticated")
+      assert.strictEqual(yield* tagOf(locks, noCredentials, { _tag: "OpenSession", ...mint }), "Unauthenticated")
       yield* accountWith("worker", "acquire:jobs/*")
       assert.strictEqual(yield* tagOf(locks, worker, { _tag: "OpenSession", ...mint }), "SessionOpened")
       for (const lock of ["jobs/a", "jobs/b"]) {
@@ -84,10 +84,10 @@ describe("A long poll that ends", () => {
           forget()
         }
       }
-      const counted = Layer.provideMerge(LocksCluster.layer, Layer.succeed(RaftNode, { ...node, propose }))
+      const counted = Layer.provideMerge(ClusterLocks.layer, Layer.succeed(RaftNode, { ...node, propose }))
       const locks = yield* Effect.provide(guarded, counted, { local: true })
-      yield* locks.acquire("jobs/a", { ...wish, ttlMs: 60_000, label: "" })
-      const asked = locks.acquire("jobs/a", { ...wish, ...mint, waitMs: 30_000, pollMs: 1_000 })
+      yield* locks.acquire("jobs/a", { ...noWait, ttlMs: 60_000, label: "" })
+      const asked = locks.acquire("jobs/a", { ...noWait, ...mint, waitMs: 30_000, pollMs: 1_000 })
       const waiting = yield* Effect.forkChild(Effect.flip(asked))
       yield* TestClock.adjust("500 millis")
       assert.strictEqual(open.size, 1)
@@ -105,10 +105,10 @@ describe("An acquire that force-releases a lock", () => {
       Effect.gen(function*() {
         const locks = yield* guarded
         yield* accountWith("worker", "free:jobs/*")
-        yield* locks.acquire("jobs/a", { ...wish, ttlMs: 60_000, label: "" })
+        yield* locks.acquire("jobs/a", { ...noWait, ttlMs: 60_000, label: "" })
         const answers: Array<string> = []
-        const taking = { ...wish, waitMs: 60_000, takeBackMs: 30_000 }
-        let forget: Forget = () => {}
+        const taking = { ...noWait, waitMs: 60_000, takeBackMs: 30_000 }
+        let forget: Unsubscribe = () => {}
         if (how === "over HTTP") {
           const acquired = as(worker)(locks.acquire("jobs/a", { ...taking, ...mint }))
           yield* Effect.forkChild(Effect.tapError(acquired, ({ _tag }) => Effect.sync(() => answers.push(_tag))))

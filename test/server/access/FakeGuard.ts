@@ -5,13 +5,13 @@ import { Guard } from "../../../src/server/access/Guard.ts"
 
 export const layer = (refuses: NotAllowed | null = null) =>
   Layer.succeed(Guard, {
-    refusalOf: () => refuses,
-    letsPass: () => refuses === null,
-    rightsOf: () => null,
-    tooFast: () => null,
-    tell: () => {},
+    authorize: () => refuses,
+    isExempt: () => refuses === null,
+    permissionsOf: () => null,
+    checkRate: () => null,
+    audit: () => {},
     lastUseOf: () => null,
     strangers: () => null,
-    onRefused: () => () => {},
-    meet: () => Effect.void
+    watchPermission: () => () => {},
+    catchUpFor: () => Effect.void
   })

@@ -9,21 +9,21 @@ import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import { Forbidden } from "../../../src/api/LaterProblems.ts"
 import { errorOf } from "../../../src/client/engine/CallErrors.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
-import { type Operation, required, type Right } from "../../../src/server/access/Required.ts"
+import { type Operation, required, type Requirement } from "../../../src/server/access/Required.ts"
 import { makeTraffic, Traffic } from "../../../src/server/metrics/Traffic.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { rights } from "./Enough.ts"
 
-type Asked = { [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request"> }[
+type Case = { [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request"> }[
   AccessCommand["_tag"]
 ]
 
 const live = Layer.provideMerge(Guard.layer, [MemoryNode.layer, serverDefaults])
 
-const change = (asked: Asked) =>
+const change = (asked: Case) =>
   Effect.flatMap(
     RaftNode,
     (node) => node.changeAccess((request) => ({ ...asked, request, by: "ann", from: "" }) as AccessCommand)
@@ -32,15 +32,15 @@ const change = (asked: Asked) =>
 const accountWith = (account: string, ...may: ReadonlyArray<string>) =>
   change({ _tag: "MakeKey", account, may, hash: account, endsAt: null })
 
-const withKey = (key: string): Caller => ({ ...nobody, key, isPrivate: true })
+const withKey = (key: string): Caller => ({ ...noCredentials, key, isPrivate: true })
 
-const operations = Object.entries(required) as ReadonlyArray<[Operation, Right]>
+const operations = Object.entries(required) as ReadonlyArray<[Operation, Requirement]>
 
 const isForAdministrators = (operation: Operation) =>
   ["accounts", "makeKey", "setRights", "revoke", "closeAccess", "openAccess", "strangers", "acts"].includes(operation)
 
 const tagOf = (guard: Guard["Service"], caller: Caller, operation: Operation) =>
-  guard.refusalOf(caller, operation, "jobs/a")?._tag ?? "allowed"
+  guard.authorize(caller, operation, "jobs/a")?._tag ?? "allowed"
 
 describe("With authentication enabled", () => {
   it.effect.each(operations)("%s requires the permission %s", ([operation, right]) =>
@@ -51,9 +51,8 @@ describe("With authentication enabled", () => {
       yield* accountWith("can", enough)
       if (tooLittle !== "") yield* accountWith("cannot", tooLittle)
       assert.deepStrictEqual(
-        [nobody, withKey("other"), withKey("cannot"), withKey("can"), { ...nobody, isOperator: true }].map((caller) =>
-          tagOf(guard, caller, operation)
-        ),
+        [noCredentials, withKey("other"), withKey("cannot"), withKey("can"), { ...noCredentials, isOperator: true }]
+          .map((caller) => tagOf(guard, caller, operation)),
         [
           "Unauthenticated",
           "Unauthenticated",
@@ -69,12 +68,12 @@ describe("With authentication disabled", () => {
   it.effect.each(operations)("%s needs no key, unless it administers access", ([operation]) =>
     Effect.gen(function*() {
       const expected = isForAdministrators(operation) ? "Unauthenticated" : "allowed"
-      assert.strictEqual(tagOf(yield* Guard, nobody, operation), expected)
+      assert.strictEqual(tagOf(yield* Guard, noCredentials, operation), expected)
     }).pipe(Effect.provide(live)))
 })
 
 const detailOf = (guard: Guard["Service"], caller: Caller, operation: Operation, name?: string) =>
-  guard.refusalOf(caller, operation, name)?.detail
+  guard.authorize(caller, operation, name)?.detail
 
 describe("A denial", () => {
   it.effect("gives the remedy", () =>
@@ -83,7 +82,7 @@ describe("A denial", () => {
       yield* accountWith("worker", "acquire:jobs/*")
       yield* change({ _tag: "Close" })
       assert.strictEqual(
-        detailOf(guard, nobody, "Acquire", "a"),
+        detailOf(guard, noCredentials, "Acquire", "a"),
         "the cluster requires a key: set HOLDFAST_KEY or HOLDFAST_KEY_FILE. An operator can create one with: " +
           "holdfast key new NAME --allow 'acquire:jobs/*'"
       )
@@ -127,7 +126,7 @@ describe("A denial", () => {
       const guard = yield* Guard
       yield* change({ _tag: "MakeKey", account: "old", may: ["see"], hash: "old", endsAt: -1 })
       assert.match(detailOf(guard, withKey("old"), "status") ?? "", /^this key of old expired on 1969-12-31/)
-      assert.match(detailOf(guard, { ...nobody, key: "old" }, "status") ?? "", /must be replaced/)
+      assert.match(detailOf(guard, { ...noCredentials, key: "old" }, "status") ?? "", /must be replaced/)
     }).pipe(Effect.provide(live)))
 
   it.effect("reports expiry by the node's clock, which never affects keys without an expiry", () =>
@@ -157,9 +156,9 @@ describe("Denials", () => {
       yield* accountWith("worker", "look:*")
       yield* change({ _tag: "Close" })
       const ask = Effect.gen(function*() {
-        for (const caller of [nobody, withKey("worker"), withKey("other"), withKey("another")]) {
-          guard.refusalOf(caller, "Acquire", "a")
-          guard.refusalOf(caller, "Acquire", "b")
+        for (const caller of [noCredentials, withKey("worker"), withKey("other"), withKey("another")]) {
+          guard.authorize(caller, "Acquire", "a")
+          guard.authorize(caller, "Acquire", "b")
         }
         yield* Effect.yieldNow
       })

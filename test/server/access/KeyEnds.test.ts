@@ -4,7 +4,7 @@ import { Clock, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
-import { CurrentCaller, itself } from "../../../src/server/access/Caller.ts"
+import { CurrentCaller, internalCaller } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
@@ -36,7 +36,7 @@ it.effect.each([30_000, 1_000 * 24 * hour, -5 * hour])(
       assert.strictEqual(made.endsAt, new Date(keys[0]!.endsAt!).toISOString())
       assert.strictEqual((yield* admin.makeKey({ account: "a" })).endsAt, null)
     }).pipe(
-      Effect.provideService(CurrentCaller, itself),
+      Effect.provideService(CurrentCaller, internalCaller),
       Effect.provide(
         AccessAdmin.layer.pipe(
           Layer.provide(clockAt(10 * hour + ahead)),

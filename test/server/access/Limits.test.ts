@@ -2,9 +2,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { Rates } from "../../../src/server/access/Rates.ts"
-import * as InSession from "../../../src/server/InSession.ts"
-import { accountWith, as, change, guarded, live, tagOf, wish, withKey } from "./Accounts.ts"
+import { RateLimiter } from "../../../src/server/access/Rates.ts"
+import * as SessionApi from "../../../src/server/InSession.ts"
+import { accountWith, as, change, guarded, live, noWait, tagOf, withKey } from "./Accounts.ts"
 
 const worker = withKey("worker")
 const session = { ttlMs: 10_000, label: "" }
@@ -22,27 +22,27 @@ describe("An account's quota", () => {
       const locks = yield* guarded
       yield* accountWith("worker", "free:*")
       yield* change({ ...rights, limits: { sessions: 2, locks: 3, waiters: 1 } })
-      yield* locks.acquire("held", { ...wish, ...session })
+      yield* locks.acquire("held", { ...noWait, ...session })
       const { session: id } = yield* as(worker)(locks.openSession(session))
-      const acquire = (name: string, waitMs = 0) => as(worker)(locks.acquire(name, { ...wish, session: id, waitMs }))
+      const acquire = (name: string, waitMs = 0) => as(worker)(locks.acquire(name, { ...noWait, session: id, waitMs }))
       const { token } = yield* acquire("a")
       const waiting = yield* Effect.forkChild(acquire("held", 5_000), { startImmediately: true })
       assert.strictEqual(yield* detailOf(acquire("held2", 5_000)), "done")
       assert.strictEqual(yield* detailOf(acquire("c")), "worker has reached its limit of locks: 3")
       // Acquiring a lock that it already holds does not count.
       assert.strictEqual(yield* detailOf(acquire("a")), "done")
-      yield* as(worker)(InSession.release(locks, "a", { session: id, token }))
-      yield* locks.acquire("other", { ...wish, ...session })
+      yield* as(worker)(SessionApi.release(locks, "a", { session: id, token }))
+      yield* locks.acquire("other", { ...noWait, ...session })
       assert.strictEqual(yield* detailOf(acquire("other", 5_000)), "worker has reached its limit of waiters: 1")
       assert.strictEqual(yield* detailOf(acquire("c")), "done")
 
       yield* as(worker)(locks.openSession(session))
       const tooMany = "worker has reached its limit of sessions: 2"
       assert.strictEqual(yield* as(worker)(detailOf(locks.openSession(session))), tooMany)
-      assert.strictEqual(yield* as(worker)(detailOf(locks.acquire("d", { ...wish, ...session }))), tooMany)
+      assert.strictEqual(yield* as(worker)(detailOf(locks.acquire("d", { ...noWait, ...session }))), tooMany)
       assert.strictEqual(yield* detailOf(locks.openSession(session)), "done")
-      yield* as(worker)(InSession.renew(locks, id))
-      yield* as(worker)(InSession.end(locks, id))
+      yield* as(worker)(SessionApi.renew(locks, id))
+      yield* as(worker)(SessionApi.end(locks, id))
       assert.strictEqual(yield* as(worker)(detailOf(locks.openSession(session))), "done")
       yield* Fiber.interrupt(waiting)
       yield* change({ ...rights, limits: { sessions: 0 } })
@@ -54,18 +54,18 @@ describe("An account's quota", () => {
       const locks = yield* guarded
       yield* accountWith("worker", "free:*")
       yield* change({ ...rights, limits: { rate: 2 } })
-      const acquire = detailOf(as(worker)(locks.acquire("a", { ...wish, ...session })))
-      const tooFast = "worker has reached its rate limit of 2 acquires per second on each node"
+      const acquire = detailOf(as(worker)(locks.acquire("a", { ...noWait, ...session })))
+      const checkRate = "worker has reached its rate limit of 2 acquires per second on each node"
       const answers = yield* Effect.all([acquire, acquire, acquire])
-      assert.deepStrictEqual(answers.map((answer) => answer === tooFast), [false, false, true])
+      assert.deepStrictEqual(answers.map((answer) => answer === checkRate), [false, false, true])
       yield* TestClock.adjust("500 millis")
-      assert.notStrictEqual(yield* acquire, tooFast)
-      assert.strictEqual(yield* acquire, tooFast)
+      assert.notStrictEqual(yield* acquire, checkRate)
+      assert.strictEqual(yield* acquire, checkRate)
     }).pipe(Effect.provide(live)))
 
   it("allows a burst of at most one second's worth of acquires", () => {
     let now = 0
-    const rates = new Rates(() => now)
+    const rates = new RateLimiter(() => now)
     const account = { name: "a", madeAt: 0, may: [], keys: [], limits: { rate: 3 } }
     const taken = () => Array.from({ length: 9 }, () => rates.take(account)).filter((one) => one === null).length
     assert.strictEqual(taken(), 3)
@@ -81,9 +81,9 @@ describe("A revoked account", () => {
     const locks = yield* guarded
     yield* accountWith("worker", "free:*")
     yield* accountWith("other", "free:*")
-    const { token } = yield* as(worker)(locks.acquire("a", { ...wish, ...session }))
-    const { token: kept } = yield* as(withKey("other"))(locks.acquire("b", { ...wish, ...session }))
-    const waiter = as(worker)(tagOf(locks.acquire("b", { ...wish, ...session, waitMs: 60_000 })))
+    const { token } = yield* as(worker)(locks.acquire("a", { ...noWait, ...session }))
+    const { token: kept } = yield* as(withKey("other"))(locks.acquire("b", { ...noWait, ...session }))
+    const waiter = as(worker)(tagOf(locks.acquire("b", { ...noWait, ...session, waitMs: 60_000 })))
     const waiting = yield* Effect.forkChild(waiter, { startImmediately: true })
     return { locks, token, kept, waiting }
   })
@@ -115,7 +115,7 @@ describe("A revoked account", () => {
       yield* change({ _tag: "MakeKey", account: "worker", may: null, hash: "ffffffff", endsAt: null })
       const { session: id } = yield* as(withKey("ffffffff"))(locks.openSession(session))
       yield* change({ _tag: "Revoke", account: "worker", key: "worker" })
-      yield* as(withKey("ffffffff"))(InSession.renew(locks, id))
+      yield* as(withKey("ffffffff"))(SessionApi.renew(locks, id))
       yield* change({ _tag: "Revoke", account: "worker", key: "ffffffff", now: true })
       assert.isFalse(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))

@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
 import { Unauthenticated } from "../../../src/api/LaterProblems.ts"
-import { nobody } from "../../../src/server/access/Caller.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
 import { makeRevocationWatcher } from "../../../src/server/access/Lookout.ts"
 
 const asked = { request: "n1/1/1", by: "operator", from: "" }
@@ -14,10 +14,10 @@ describe("An operation in progress", () => {
     Effect.gen(function*() {
       const table = new AccessTable()
       const refusalOf = () => table.isClosed ? new Unauthenticated({ detail: "closed" }) : null
-      const onRefused = yield* makeRevocationWatcher(() => table, refusalOf)
+      const watchPermission = yield* makeRevocationWatcher(() => table, refusalOf)
       for (const _ of [1, 2]) {
         const told: Array<string> = []
-        onRefused(nobody, "watch", "jobs/*", ({ _tag }) => told.push(_tag))
+        watchPermission(noCredentials, "watch", "jobs/*", ({ _tag }) => told.push(_tag))
         yield* TestClock.adjust("10 seconds")
         assert.deepStrictEqual(told, [])
         table.apply({ _tag: "Close", ...asked }, 0)

@@ -2,10 +2,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { nobody } from "../../../src/server/access/Caller.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
 import { allowed, allowedStream, Guard } from "../../../src/server/access/Guard.ts"
-import * as InSession from "../../../src/server/InSession.ts"
-import { accountWith, as, change, guarded, live, operator, tagOf, wish, withKey } from "./Accounts.ts"
+import * as SessionApi from "../../../src/server/InSession.ts"
+import { accountWith, as, change, guarded, live, noWait, operator, tagOf, withKey } from "./Accounts.ts"
 
 const worker = withKey("worker")
 const session = { ttlMs: 10_000, label: "" }
@@ -14,7 +14,7 @@ const hold = Effect.gen(function*() {
   const locks = yield* guarded
   yield* accountWith("worker", "acquire:jobs/*")
   const { session: id } = yield* as(worker)(locks.openSession(session))
-  const acquire = (name: string) => as(worker)(locks.acquire(name, { ...wish, session: id }))
+  const acquire = (name: string) => as(worker)(locks.acquire(name, { ...noWait, session: id }))
   const { token } = yield* acquire("jobs/a")
   return { locks, id, token, acquire }
 })
@@ -27,12 +27,12 @@ describe("An account that loses its permission", () => {
       const { acquire, id, locks, token } = yield* hold
       yield* lose
       yield* TestClock.adjust("8 seconds")
-      assert.strictEqual(yield* as(worker)(tagOf(InSession.renew(locks, id))), "done")
+      assert.strictEqual(yield* as(worker)(tagOf(SessionApi.renew(locks, id))), "done")
       yield* TestClock.adjust("8 seconds")
       assert.isTrue(yield* as(worker)(locks.check("jobs/a", token)))
       for (const name of ["jobs/a", "jobs/b"]) assert.strictEqual(yield* tagOf(acquire(name)), "Forbidden")
-      assert.strictEqual(yield* as(worker)(tagOf(InSession.release(locks, "jobs/a", { session: id, token }))), "done")
-      assert.strictEqual(yield* as(worker)(tagOf(InSession.end(locks, id))), "done")
+      assert.strictEqual(yield* as(worker)(tagOf(SessionApi.release(locks, "jobs/a", { session: id, token }))), "done")
+      assert.strictEqual(yield* as(worker)(tagOf(SessionApi.end(locks, id))), "done")
     }).pipe(Effect.provide(live)))
 
   it.effect.each([true, false])(
@@ -40,10 +40,10 @@ describe("An account that loses its permission", () => {
     (isThere) =>
       Effect.gen(function*() {
         const { id, locks } = yield* hold
-        yield* locks.acquire("jobs/b", { ...wish, ...session, ttlMs: 60_000 })
+        yield* locks.acquire("jobs/b", { ...noWait, ...session, ttlMs: 60_000 })
         const answers: Array<string> = []
         const inSession = { ...locks.sessionOf(id, worker), caller: worker, seqDone: undefined }
-        const waits = { _tag: "Acquire", lock: "jobs/b", ...wish, waitMs: 60_000 } as const
+        const waits = { _tag: "Acquire", lock: "jobs/b", ...noWait, waitMs: 60_000 } as const
         const forget = locks.perform(waits, inSession, ({ _tag }) => answers.push(_tag))
         if (!isThere) forget()
         yield* TestClock.adjust("1 second")
@@ -60,11 +60,11 @@ describe("An account that loses its permission", () => {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:*"] })
-      yield* as(operator)(locks.acquire("jobs/a", { ...wish, ...session, ttlMs: 60_000 }))
+      yield* as(operator)(locks.acquire("jobs/a", { ...noWait, ...session, ttlMs: 60_000 }))
       const { session: id } = yield* locks.openSession(session)
       const answers: Array<string> = []
-      const inSession = { ...locks.sessionOf(id, nobody), caller: nobody, seqDone: undefined }
-      const waits = { _tag: "Acquire", lock: "jobs/a", ...wish, waitMs: 60_000 } as const
+      const inSession = { ...locks.sessionOf(id, noCredentials), caller: noCredentials, seqDone: undefined }
+      const waits = { _tag: "Acquire", lock: "jobs/a", ...noWait, waitMs: 60_000 } as const
       locks.perform(waits, inSession, ({ _tag }) => answers.push(_tag))
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["look:*"] })
       yield* TestClock.adjust("1 second")

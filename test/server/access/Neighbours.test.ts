@@ -3,10 +3,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
-import { accountWith, as, change, guarded, live, tagOf, wish, withKey } from "./Accounts.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
+import { accountWith, as, change, guarded, live, noWait, tagOf, withKey } from "./Accounts.ts"
 
-const own = { ...wish, ttlMs: 60_000, label: "" }
+const own = { ...noWait, ttlMs: 60_000, label: "" }
 
 /**
  * `victim` holds `jobs/shared` and waits for `other/db`. The liar waits for `jobs/shared`, and claims to hold
@@ -35,7 +35,7 @@ describe("The `holding` field", () => {
       yield* accountWith("worker", "acquire:jobs/*")
       yield* accountWith("victim", "acquire:*")
       yield* accountWith("other", "acquire:other/*")
-      assert.strictEqual(yield* victimBeside(key === "no key" ? nobody : withKey(key)), "WaitTimeout")
+      assert.strictEqual(yield* victimBeside(key === "no key" ? noCredentials : withKey(key)), "WaitTimeout")
     }).pipe(Effect.provide(live)))
 
   it.effect.each(["closed", "open"])(
@@ -62,7 +62,7 @@ describe("The limits of anonymous", () => {
       const { session } = yield* locks.openSession({ ttlMs: 60_000, label: "" })
       assert.deepStrictEqual(yield* Effect.replicateEffect(open, 3), ["done", "done", "Overloaded"])
       const acquire = (name: string) =>
-        Effect.match(locks.acquire(`pub/${name}`, { ...wish, session }), {
+        Effect.match(locks.acquire(`pub/${name}`, { ...noWait, session }), {
           onSuccess: () => "granted",
           onFailure: (problem) => "detail" in problem ? String(problem.detail) : problem._tag
         })
@@ -73,6 +73,6 @@ describe("The limits of anonymous", () => {
       // The session remains valid after the limits are removed.
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:pub/*"], limits: { locks: 0, rate: 0 } })
       assert.strictEqual(yield* acquire("f"), "granted")
-      assert.isTrue((yield* RaftNode).hasSession(locks.sessionOf(session, nobody).session))
+      assert.isTrue((yield* RaftNode).hasSession(locks.sessionOf(session, noCredentials).session))
     }).pipe(Effect.provide(live)))
 })

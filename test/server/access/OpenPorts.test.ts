@@ -7,7 +7,7 @@ import { AccessTable } from "../../../src/access/AccessTable.ts"
 import { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
 import { NodeConfig } from "../../../src/node/NodeConfig.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import * as OpenPorts from "../../../src/server/access/OpenPorts.ts"
+import * as NoAuthWarning from "../../../src/server/access/OpenPorts.ts"
 import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
 
 /** A node that listens on this host. A test can change its access state and its readiness. */
@@ -24,7 +24,7 @@ const makeNode = Effect.fnUntraced(function*(host: string) {
     Layer.succeed(ClusterKeys, Effect.succeed([])),
     Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
   )
-  yield* Layer.build(Layer.provide(OpenPorts.layer, ground))
+  yield* Layer.build(Layer.provide(NoAuthWarning.layer, ground))
   const warnings = Effect.map(TestClock.adjust("1 minute"), () => lines.length)
   return { lines, now, warnings }
 })

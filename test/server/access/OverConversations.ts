@@ -5,14 +5,14 @@ import type * as Conversation from "../../../src/api/rpc/Conversation.ts"
 import type { ConversationVersion } from "../../../src/api/rpc/Wire.ts"
 import { open } from "../../../src/client/transport/ConversationLink.ts"
 import type { Operation } from "../../../src/server/access/Required.ts"
-import { answerTo, type ClosedNode, proofsBy, type Questions } from "./ClosedNode.ts"
+import { type ClosedNode, type Probes, proofsBy, toResult } from "./ClosedNode.ts"
 
-type Asked<Tag> = readonly [does: Operation | null, Omit<Extract<Conversation.Operation, { _tag: Tag }>, "_tag" | "id">]
+type Case<Tag> = readonly [does: Operation | null, Omit<Extract<Conversation.Operation, { _tag: Tag }>, "_tag" | "id">]
 
 const lock = "jobs/a"
 const inSession = { lock, owner: "", seq: 1 }
 
-const operations: { readonly [Tag in Conversation.Operation["_tag"]]: Asked<Tag> } = {
+const operations: { readonly [Tag in Conversation.Operation["_tag"]]: Case<Tag> } = {
   Ping: [null, {}],
   OpenSession: ["OpenSession", { ttlMs: 5_000, label: "" }],
   RenewSession: ["RenewSession", {}],
@@ -24,7 +24,7 @@ const operations: { readonly [Tag in Conversation.Operation["_tag"]]: Asked<Tag>
   Free: ["free", { lock, token: 999, withinMs: 0, label: "", scope: "lock" }]
 }
 
-export const overConversations = (node: ClosedNode["Service"], version: ConversationVersion = 2): Questions =>
+export const overConversations = (node: ClosedNode["Service"], version: ConversationVersion = 2): Probes =>
   Object.fromEntries(
     Object.entries(operations).map(([tag, [does, fields]]) => {
       const operation = { _tag: tag, id: 1, ...fields } as Conversation.Operation
@@ -39,7 +39,7 @@ export const overConversations = (node: ClosedNode["Service"], version: Conversa
         yield* ready
         yield* send([{ session: Redacted.make(node.session) as SessionId, operations: [operation] }])
         const answer = yield* Effect.raceFirst(Deferred.await(answered), ended)
-        return answerTo([answer._tag === "Failed" ? answer.problem._tag : answer._tag, JSON.stringify(heard)])
+        return toResult([answer._tag === "Failed" ? answer.problem._tag : answer._tag, JSON.stringify(heard)])
       })
       return [tag, { does, ask: (key) => Effect.orDie(Effect.scoped(proofsBy(node, key)(asked))) }]
     })

@@ -5,7 +5,7 @@ import { statuses } from "../../../src/server/etcd/grpc/GrpcError.ts"
 import type { Message } from "../../../src/server/etcd/grpc/Message.ts"
 import * as Messages from "../../../src/server/etcd/Messages.ts"
 import { open } from "../etcd/support/RawEtcd.ts"
-import { answerTo, type ClosedNode, type Questions } from "./ClosedNode.ts"
+import { type ClosedNode, type Probes, toResult } from "./ClosedNode.ts"
 
 /** A lease that nobody has. */
 const id = 1n << 62n
@@ -45,7 +45,7 @@ const calls: Readonly<Record<string, Call>> = {
   LeaseRevoke: ["EndSession", "Lease/LeaseRevoke", Messages.LeaseRequest.encode({ id }), Messages.HeaderResponse]
 }
 
-export const overEtcd = ({ at }: ClosedNode["Service"]): Questions =>
+export const overEtcd = ({ at }: ClosedNode["Service"]): Probes =>
   Object.fromEntries(
     Object.entries(calls).map(([name, [does, path, said, answer]]) => {
       const ask = Effect.fnUntraced(
@@ -60,7 +60,7 @@ export const overEtcd = ({ at }: ClosedNode["Service"]): Questions =>
             key === null ? {} : { token: key }
           )
           const shown = JSON.stringify(heard, (_, value) => typeof value === "bigint" ? String(value) : value)
-          return answerTo([refusals.get(heard.status), shown])
+          return toResult([refusals.get(heard.status), shown])
         },
         Effect.scoped,
         Effect.orDie

@@ -3,12 +3,12 @@ import { Effect } from "effect"
 import { Api } from "../../../src/api/Api.ts"
 import type { ApiClient } from "../../../src/client/transport/HttpOperations.ts"
 import type { Operation } from "../../../src/server/access/Required.ts"
-import { answerTo, type ClosedNode, type Questions } from "./ClosedNode.ts"
+import { type ClosedNode, type Probes, toResult } from "./ClosedNode.ts"
 
 type Endpoint = { [Group in keyof ApiClient]: `${Group}.${keyof ApiClient[Group] & string}` }[keyof ApiClient]
 
 /** The operation, and the request's query or body. */
-type Asked = readonly [does: Operation | null, sent?: string | object]
+type Case = readonly [does: Operation | null, sent?: string | object]
 
 const named = "?name=jobs%2Fa"
 const name = "jobs/a"
@@ -21,7 +21,7 @@ const parameters: Readonly<Record<string, string>> = {
   id: "absent"
 }
 
-const endpointsWith = (session: string): Readonly<Record<Endpoint, Asked>> => ({
+const endpointsWith = (session: string): Readonly<Record<Endpoint, Case>> => ({
   "sessions.open": ["OpenSession", alone],
   "sessions.renewGiven": ["RenewSession", { session }],
   "sessions.endGiven": ["EndSession", { session }],
@@ -80,9 +80,9 @@ const routes = Object.values(Api.groups).flatMap(({ endpoints, identifier }) =>
 )
 
 /** This query turns a list into a search. */
-const searched: Asked = ["search", "?prefix=jobs/&contains=a"]
+const searched: Case = ["search", "?prefix=jobs/&contains=a"]
 
-export const overHttp = ({ at, session }: ClosedNode["Service"]): Questions => {
+export const overHttp = ({ at, session }: ClosedNode["Service"]): Probes => {
   const all = routes.flatMap(([endpoint, route]) => {
     const usual = [endpoint, route, endpointsWith(session)[endpoint]] as const
     return endpoint === "locks.list" ? [usual, [`${endpoint}, searched`, route, searched] as const] : [usual]
@@ -99,7 +99,7 @@ export const overHttp = ({ at, session }: ClosedNode["Service"]): Questions => {
       const isEndless = answer.headers.get("content-type")?.startsWith("text/event-stream")
       const text = isEndless ? await answer.body?.cancel() : await answer.text()
       const tag = status === 401 ? "Unauthenticated" : status === 403 ? "Forbidden" : status
-      return answerTo([tag, JSON.stringify([status, ...answer.headers, text])])
+      return toResult([tag, JSON.stringify([status, ...answer.headers, text])])
     }
     return [endpoint, { does, ask: (key) => Effect.promise(() => ask(key)) }]
   }))

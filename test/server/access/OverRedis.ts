@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import type { Operation } from "../../../src/server/access/Required.ts"
 import { open } from "../redis/support/RawRedis.ts"
-import { answerTo, type ClosedNode, type Questions } from "./ClosedNode.ts"
+import { type ClosedNode, type Probes, toResult } from "./ClosedNode.ts"
 
 const release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
 
@@ -17,7 +17,7 @@ const commands: Readonly<Record<string, readonly [does: Operation, ...command: R
   EVAL: ["get", "EVAL", release, "1", "jobs/a", "v"]
 }
 
-export const overRedis = ({ at }: ClosedNode["Service"]): Questions =>
+export const overRedis = ({ at }: ClosedNode["Service"]): Probes =>
   Object.fromEntries(
     Object.entries(commands).map(([name, [does, ...command]]) => {
       const ask = Effect.fnUntraced(function*(key: string | null) {
@@ -25,7 +25,7 @@ export const overRedis = ({ at }: ClosedNode["Service"]): Questions =>
         const login = key === null ? "" : yield* client.ask("AUTH", "any", key)
         const said = JSON.stringify(String(login).startsWith("-") ? login : yield* client.ask(...command))
         const kind = /^"-(\w+)/.exec(said)?.[1] ?? ""
-        return answerTo([refusals[kind], said])
+        return toResult([refusals[kind], said])
       }, Effect.scoped)
       return [name, { does, ask }]
     })

@@ -4,17 +4,17 @@ import { RpcClient, type RpcGroup, RpcMiddleware } from "effect/rpc"
 import { NodeRpcs, RpcAuthentication } from "../../../src/api/rpc/NodeRpcs.ts"
 import { protocolTo, type RpcNode } from "../../../src/client/RpcNode.ts"
 import type { Operation } from "../../../src/server/access/Required.ts"
-import { answerTo, type ClosedNode, proofsBy, type Questions } from "./ClosedNode.ts"
+import { type ClosedNode, type Probes, proofsBy, toResult } from "./ClosedNode.ts"
 
 type Call = RpcGroup.Rpcs<typeof NodeRpcs>["_tag"]
 
-type Asked = readonly [does: Operation, ask: (node: RpcNode["rpc"]) => Effect.Effect<unknown, unknown>]
+type Case = readonly [does: Operation, ask: (node: RpcNode["rpc"]) => Effect.Effect<unknown, unknown>]
 
 const absent = { nodeId: "absent" } as never
 const lock = { name: "jobs/a", consistency: "linearizable" } as const
 const page = { limit: 10, consistency: "linearizable" } as const
 
-const calls: Readonly<Record<Call, Asked>> = {
+const calls: Readonly<Record<Call, Case>> = {
   status: ["status", (node) => node.status()],
   goesBackTo: ["goesBackTo", (node) => node.goesBackTo()],
   members: ["members", (node) => node.members()],
@@ -33,7 +33,7 @@ const calls: Readonly<Record<Call, Asked>> = {
 /** A client of release 0.1.0, which does not send the `words` header. */
 export const old = RpcMiddleware.layerClient(RpcAuthentication, ({ next, request }) => next(request))
 
-export const overRpc = (node: ClosedNode["Service"], identified = RpcAuthentication.layerClient): Questions =>
+export const overRpc = (node: ClosedNode["Service"], identified = RpcAuthentication.layerClient): Probes =>
   Object.fromEntries(
     Object.entries(calls).map(([call, [does, ask]]) => {
       const asked = Effect.gen(function*() {
@@ -42,7 +42,7 @@ export const overRpc = (node: ClosedNode["Service"], identified = RpcAuthenticat
       }).pipe(Effect.provide([identified, protocolTo(node.rpc)]), Effect.scoped, Effect.exit)
       const answer = Effect.map(asked, (exit) => {
         const said = Exit.isSuccess(exit) ? exit.value : Cause.squash(exit.cause)
-        return answerTo([Object(said)._tag, JSON.stringify(said) ?? ""])
+        return toResult([Object(said)._tag, JSON.stringify(said) ?? ""])
       })
       return [call, { does, ask: (key) => proofsBy(node, key)(answer) }]
     })

@@ -8,7 +8,7 @@ import { type Operation, required } from "../../../src/server/access/Required.ts
 import * as Dashboard from "../../../src/server/http/Dashboard.ts"
 import * as Learn from "../../../src/server/http/Learn.ts"
 import * as ProblemPages from "../../../src/server/http/ProblemPages.ts"
-import { type Answer, ClosedNode, kinds, type Question } from "./ClosedNode.ts"
+import { ClosedNode, kinds, type Probe, type Result } from "./ClosedNode.ts"
 import { overConversations } from "./OverConversations.ts"
 import { overEtcd } from "./OverEtcd.ts"
 import { overHttp } from "./OverHttp.ts"
@@ -23,7 +23,7 @@ const ports = {
   "etcd": overEtcd
 }
 
-const expected = (kind: string, does: Operation | null): Answer["refusal"] => {
+const expected = (kind: string, does: Operation | null): Result["refusal"] => {
   if (does === null || kind === "the right key") return null
   return kind === "a key without the right" ? "Forbidden" : "Unauthenticated"
 }
@@ -39,24 +39,24 @@ const secretsFor = (
   return does !== null && ["look", "acquire", "free"].includes(required[does]) ? [session, "unseen-lock"] : [session]
 }
 
-const toldTo = (node: ClosedNode["Service"], kind: string, does: Operation | null, said: string) =>
+const leakedSecrets = (node: ClosedNode["Service"], kind: string, does: Operation | null, said: string) =>
   secretsFor(node, kind, does).filter((secret) => said.includes(secret))
 
 layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With authentication enabled", (it) => {
-  for (const [port, questionsOf] of Object.entries(ports)) {
+  for (const [port, probesOf] of Object.entries(ports)) {
     for (const [kind, keyFor] of Object.entries(kinds)) {
       it.effect(`${kind} over ${port} opens what it may, and tells nothing else`, () =>
         Effect.gen(function*() {
           const node = yield* ClosedNode
-          const ask = Effect.fnUntraced(function*([name, { ask, does }]: readonly [string, Question]) {
+          const ask = Effect.fnUntraced(function*([name, { ask, does }]: readonly [string, Probe]) {
             const key = keyFor(node, does === null ? "known" : required[does])
             if (key === undefined) return []
             const { refusal, said } = yield* ask(key)
-            return [[name, refusal, toldTo(node, kind, does, said), expected(kind, does)] as const]
+            return [[name, refusal, leakedSecrets(node, kind, does, said), expected(kind, does)] as const]
           })
           // Unknown keys are looked up only ten times per second, with one query for all waiting requests.
           const concurrency = kind === "the right key" ? 1 : "unbounded"
-          const answers = (yield* Effect.forEach(Object.entries(questionsOf(node)), ask, { concurrency })).flat()
+          const answers = (yield* Effect.forEach(Object.entries(probesOf(node)), ask, { concurrency })).flat()
           assert.isAbove(answers.length, 3)
           assert.deepStrictEqual(
             answers.map(([name, refusal, told]) => [name, refusal, told]),
@@ -75,7 +75,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With au
       ] as const
       for (const [questions, word] of refusals) {
         const guarded = Object.entries(questions).filter(([, { does }]) => does !== null)
-        const ask = ([name, { ask }]: readonly [string, Question]) =>
+        const ask = ([name, { ask }]: readonly [string, Probe]) =>
           Effect.map(ask(null), ({ refusal, said }) => [name, refusal, said.includes(word) ? word : said])
         const answers = yield* Effect.forEach(guarded, ask, { concurrency: "unbounded" })
         assert.deepStrictEqual(answers, guarded.map(([name]) => [name, null, word]))
@@ -98,7 +98,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With au
       for (const path of [...paths, ...wrong]) {
         const answer = yield* Effect.promise(() => fetch(`http://${node.at.http}${path}`))
         const said = JSON.stringify([...answer.headers]) + (yield* Effect.promise(() => answer.text()))
-        assert.deepStrictEqual([path, toldTo(node, "no key", null, said)], [path, []])
+        assert.deepStrictEqual([path, leakedSecrets(node, "no key", null, said)], [path, []])
       }
     }))
 

@@ -7,12 +7,12 @@ import { newKey } from "../../../src/cli/NewKey.ts"
 import { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import { Logins } from "../../../src/server/access/Logins.ts"
-import { Rates } from "../../../src/server/access/Rates.ts"
+import { RateLimiter } from "../../../src/server/access/Rates.ts"
 import { renew } from "../../../src/server/InSession.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { accountWith, as, change, guarded, live, tagOf, wish, withKey } from "./Accounts.ts"
+import { accountWith, as, change, guarded, live, noWait, tagOf, withKey } from "./Accounts.ts"
 
-const alone = { ...wish, ttlMs: 60_000, label: "" }
+const alone = { ...noWait, ttlMs: 60_000, label: "" }
 const worker = withKey("worker")
 
 describe("An account", () => {
@@ -22,7 +22,7 @@ describe("An account", () => {
       yield* accountWith("other", "acquire:*")
       for (const name of ["a", "b", "c"]) yield* as(withKey("other"))(locks.acquire(name, alone))
       const { session } = yield* locks.openSession({ ttlMs: 60_000, label: "" })
-      const waitFor = (name: string) => tagOf(locks.acquire(name, { ...wish, session, waitMs: 5_000 }))
+      const waitFor = (name: string) => tagOf(locks.acquire(name, { ...noWait, session, waitMs: 5_000 }))
       yield* Effect.forkChild(waitFor("a"))
       yield* TestClock.adjust("10 millis")
       const limits = { waiters: 1 }
@@ -55,7 +55,7 @@ describe("An account", () => {
   it("is rate-limited for at most one second after the clock is set back", () => {
     const account: Account = { name: "worker", madeAt: 0, may: [], keys: [], limits: { rate: 1 } }
     let now = 3_600_000
-    const rates = new Rates(() => now)
+    const rates = new RateLimiter(() => now)
     assert.isNull(rates.take(account))
     now = 0
     assert.isNotNull(rates.take(account))
@@ -70,7 +70,7 @@ describe("An operation in progress", () => {
       const guard = yield* Guard
       yield* change({ _tag: "MakeKey", account: "worker", may: ["look:*"], hash: "worker", endsAt: 2_000 })
       const told: Array<string> = []
-      guard.onRefused(worker, "watch", "jobs/*", ({ _tag }) => told.push(_tag))
+      guard.watchPermission(worker, "watch", "jobs/*", ({ _tag }) => told.push(_tag))
       yield* TestClock.adjust("1900 millis")
       assert.deepStrictEqual(told, [])
       yield* TestClock.adjust("600 millis")

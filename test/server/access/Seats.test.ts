@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import { guardEvents } from "../../../src/server/access/Guarded.ts"
 import type { Audience } from "../../../src/server/Events.ts"
@@ -32,7 +32,7 @@ describe("A watcher", () => {
       assert.deepStrictEqual(yield* quotaOf(withKey("worker")), { account: "worker", mayUseReserve: false })
       assert.deepStrictEqual(yield* quotaOf(withKey("boss")), { account: "boss", mayUseReserve: true })
       assert.deepStrictEqual(yield* quotaOf(operator), { account: "operator", mayUseReserve: true })
-      assert.deepStrictEqual(yield* quotaOf({ ...nobody, from: "127.0.0.1" }), {
+      assert.deepStrictEqual(yield* quotaOf({ ...noCredentials, from: "127.0.0.1" }), {
         account: "anonymous",
         mayUseReserve: false
       })
@@ -40,7 +40,13 @@ describe("A watcher", () => {
 
   it.effect("without a key has no account while authentication is disabled, and may use the reserve if local", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual(yield* quotaOf({ ...nobody, from: "10.0.0.7" }), { account: null, mayUseReserve: false })
-      assert.deepStrictEqual(yield* quotaOf({ ...nobody, from: "127.0.0.1" }), { account: null, mayUseReserve: true })
+      assert.deepStrictEqual(yield* quotaOf({ ...noCredentials, from: "10.0.0.7" }), {
+        account: null,
+        mayUseReserve: false
+      })
+      assert.deepStrictEqual(yield* quotaOf({ ...noCredentials, from: "127.0.0.1" }), {
+        account: null,
+        mayUseReserve: true
+      })
     }).pipe(Effect.provide(live)))
 })

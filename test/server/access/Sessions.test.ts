@@ -9,16 +9,16 @@ import { TestClock } from "effect/testing"
 import type { SessionId } from "../../../src/api/Fields.ts"
 import type { Acquire, Free } from "../../../src/api/Locks.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { nobody } from "../../../src/server/access/Caller.ts"
-import * as InSession from "../../../src/server/InSession.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
+import * as SessionApi from "../../../src/server/InSession.ts"
 import { Locks } from "../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
-import { accountWith, as, live, operator, tagOf, wish, withKey } from "./Accounts.ts"
+import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
+import { accountWith, as, live, noWait, operator, tagOf, withKey } from "./Accounts.ts"
 
 const [ann, bob] = [withKey("ann"), withKey("bob")]
 const makeAccounts = Effect.andThen(accountWith("ann", "free:*"), accountWith("bob", "free:*"))
 
-const inSession = (session: SessionId): Acquire => ({ ...wish, session })
+const inSession = (session: SessionId): Acquire => ({ ...noWait, session })
 const free: Free = { withinMs: 1_000, label: "says ann", scope: "lock" }
 
 describe("A session", () => {
@@ -29,19 +29,19 @@ describe("A session", () => {
       const { session } = yield* as(ann)(locks.openSession({ ttlMs: 10_000, label: "a" }))
       const { token } = yield* as(ann)(locks.acquire("held", inSession(session)))
       const forged = Redacted.make(`ann\0${Redacted.value(session)}`) as SessionId
-      const others = [[bob, session], [nobody, session], [operator, session], [nobody, forged]] as const
+      const others = [[bob, session], [noCredentials, session], [operator, session], [noCredentials, forged]] as const
       for (const [caller, session] of others) {
         const tags = yield* as(caller)(Effect.all([
-          tagOf(InSession.renew(locks, session)),
+          tagOf(SessionApi.renew(locks, session)),
           tagOf(locks.acquire("other", inSession(session))),
-          tagOf(InSession.release(locks, "held", { session, token })),
-          tagOf(InSession.end(locks, session))
+          tagOf(SessionApi.release(locks, "held", { session, token })),
+          tagOf(SessionApi.end(locks, session))
         ]))
         assert.deepStrictEqual(tags, ["SessionExpired", "SessionExpired", "NotHolder", "done"])
       }
       assert.isTrue(yield* locks.check("held", token))
-      assert.strictEqual(yield* as(ann)(tagOf(InSession.renew(locks, session))), "done")
-      yield* as(ann)(InSession.end(locks, session))
+      assert.strictEqual(yield* as(ann)(tagOf(SessionApi.renew(locks, session))), "done")
+      yield* as(ann)(SessionApi.end(locks, session))
       assert.isFalse(yield* locks.check("held", token))
     }).pipe(Effect.provide(live)))
 
@@ -52,27 +52,27 @@ describe("A session", () => {
       const { token } = yield* locks.acquire("held", inSession(session))
       yield* makeAccounts
       assert.notProperty((yield* locks.get("held", "stale")).holders[0], "account")
-      yield* as(ann)(InSession.renew(locks, session))
+      yield* as(ann)(SessionApi.renew(locks, session))
       // It now counts as authenticated, so it does not delay enabling authentication.
       assert.propertyVal((yield* locks.get("held", "stale")).holders[0], "account", "ann")
       yield* as(ann)(locks.acquire("more", inSession(session)))
-      yield* as(ann)(InSession.release(locks, "held", { session, token }))
-      yield* as(ann)(InSession.end(locks, session))
-      assert.strictEqual(yield* tagOf(InSession.renew(locks, session)), "SessionExpired")
+      yield* as(ann)(SessionApi.release(locks, "held", { session, token }))
+      yield* as(ann)(SessionApi.end(locks, session))
+      assert.strictEqual(yield* tagOf(SessionApi.renew(locks, session)), "SessionExpired")
     }).pipe(Effect.provide(live)))
 
   it.effect("opened without a key stays usable on a node that has not applied it yet", () =>
     Effect.gen(function*() {
       const node = yield* RaftNode
       const behind = Layer.succeed(RaftNode, { ...node, hasSession: () => false })
-      const locks = yield* Effect.provide(Locks, Layer.provide(LocksCluster.layer, behind), { local: true })
+      const locks = yield* Effect.provide(Locks, Layer.provide(ClusterLocks.layer, behind), { local: true })
       const { session } = yield* locks.openSession({ ttlMs: 10_000, label: "a" })
       yield* makeAccounts
-      yield* as(ann)(InSession.renew(locks, session))
+      yield* as(ann)(SessionApi.renew(locks, session))
       const { token } = yield* as(ann)(locks.acquire("held", inSession(session)))
-      yield* as(ann)(InSession.release(locks, "held", { session, token }))
-      yield* as(ann)(InSession.end(locks, session))
-      assert.strictEqual(yield* as(ann)(tagOf(InSession.renew(locks, session))), "SessionExpired")
+      yield* as(ann)(SessionApi.release(locks, "held", { session, token }))
+      yield* as(ann)(SessionApi.end(locks, session))
+      assert.strictEqual(yield* as(ann)(tagOf(SessionApi.renew(locks, session))), "SessionExpired")
     }).pipe(Effect.provide(live), Effect.provide(SecureRandom.layerWebCrypto)))
 })
 
@@ -82,8 +82,8 @@ describe("A client's account", () => {
       const locks = yield* Locks
       yield* makeAccounts
       const label = "says bob"
-      yield* as(ann)(locks.acquire("a", { ...wish, ttlMs: 10_000, label }))
-      const waiter = { ...wish, ttlMs: 10_000, label: "b", waitMs: 60_000 }
+      yield* as(ann)(locks.acquire("a", { ...noWait, ttlMs: 10_000, label }))
+      const waiter = { ...noWait, ttlMs: 10_000, label: "b", waitMs: 60_000 }
       yield* Effect.forkChild(as(bob)(locks.acquire("a", waiter)), { startImmediately: true })
       const account = "ann"
       const { holders, queue } = yield* locks.explain("a", "linearizable")
@@ -105,7 +105,7 @@ describe("A client's account", () => {
   it.effect("is omitted in a cluster without keys", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
-      yield* as(operator)(locks.acquire("a", { ...wish, ttlMs: 10_000, label: "a" }))
+      yield* as(operator)(locks.acquire("a", { ...noWait, ttlMs: 10_000, label: "a" }))
       assert.notProperty((yield* locks.get("a", "stale")).holders[0], "account")
       assert.notProperty((yield* locks.sessions({ consistency: "stale", limit: 9 })).sessions[0], "account")
     }).pipe(Effect.provide(live)))

@@ -4,21 +4,21 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Stream } from "effect"
-import { Rights } from "../../../src/access/Rights.ts"
+import { Permissions } from "../../../src/access/Rights.ts"
 import type { LockPage } from "../../../src/api/Locks.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { nobody } from "../../../src/server/access/Caller.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import { guardEvents } from "../../../src/server/access/Guarded.ts"
 import { eventsIn, makeEvents } from "../../../src/server/Events.ts"
-import { accountWith, as, guarded, live, tagOf, wish, withKey } from "./Accounts.ts"
+import { accountWith, as, guarded, live, noWait, tagOf, withKey } from "./Accounts.ts"
 
 const worker = withKey("worker")
 const session = { ttlMs: 60_000, label: "says nothing" }
 
 describe("Permissions within a prefix", () => {
   it("are reduced to disjoint names and prefixes", () => {
-    const rights = new Rights(["look:b/*", "acquire:b/c/*", "look:a", "free:b/x", "look:b/*", "look:c*", "see"])
+    const rights = new Permissions(["look:b/*", "acquire:b/c/*", "look:a", "free:b/x", "look:b/*", "look:c*", "see"])
     assert.deepStrictEqual(rights.within("look", "").toSorted(), ["a", "b/*", "c*"])
     assert.deepStrictEqual(rights.within("look", "b/c"), ["b/c*"])
     assert.deepStrictEqual(rights.within("acquire", "b").toSorted(), ["b/c/*", "b/x"])
@@ -32,7 +32,7 @@ describe("An account with several prefixes", () => {
       const locks = yield* guarded
       yield* accountWith("worker", "look:c/*", "look:a/*", "look:b", "look:a/b/*", "look:z")
       const held = ["a/1", "a/2", "a/b/3", "b", "b2", "c", "c/4", "c/5", "d"]
-      for (const name of held) yield* locks.acquire(name, { ...wish, ...session })
+      for (const name of held) yield* locks.acquire(name, { ...noWait, ...session })
       for (let limit = 1; limit <= 8; limit++) {
         for (const list of [locks.list, locks.search]) {
           const names: Array<string> = []
@@ -56,10 +56,10 @@ describe("An account with several prefixes", () => {
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "look:c/*", "look:a")
-      for (const name of ["b", "c/1", "c/2"]) yield* locks.acquire(name, { ...wish, ...session })
+      for (const name of ["b", "c/1", "c/2"]) yield* locks.acquire(name, { ...noWait, ...session })
       const { session: id } = yield* locks.openSession(session)
-      yield* locks.acquire("a", { ...wish, session: id })
-      const waiting = { ...wish, waitMs: 60_000 }
+      yield* locks.acquire("a", { ...noWait, session: id })
+      const waiting = { ...noWait, waitMs: 60_000 }
       yield* Effect.forkChild(locks.acquire("b", { ...waiting, session: id }), { startImmediately: true })
       yield* Effect.forkChild(locks.acquire("c/2", { ...waiting, ...session }), { startImmediately: true })
       const search = (order: "name" | "held" | "waiting", more = {}) =>
@@ -83,7 +83,7 @@ describe("An account with several prefixes", () => {
       const events = guardEvents(yield* Guard, node.access, yield* makeEvents(node.events))
       yield* accountWith("worker", "look:c/*", "look:a")
       const watched = yield* as(worker)(events.watch({ prefix: "", after: "0.0", words: 2 }))
-      for (const name of ["b", "a", "ab", "c/1"]) yield* locks.acquire(name, { ...wish, ...session })
+      for (const name of ["b", "a", "ab", "c/1"]) yield* locks.acquire(name, { ...noWait, ...session })
       const told = yield* eventsIn(watched).pipe(
         Stream.flatMap(({ data }) => "name" in data ? Stream.make(data.name) : Stream.empty),
         Stream.take(2),
@@ -99,7 +99,7 @@ describe("A force-release", () => {
   const holdBoth = Effect.gen(function*() {
     const locks = yield* guarded
     const { session: id } = yield* locks.openSession(session)
-    for (const name of ["a", "b"]) yield* locks.acquire(name, { ...wish, session: id })
+    for (const name of ["a", "b"]) yield* locks.acquire(name, { ...noWait, session: id })
     return locks
   })
   const free = { label: "", withinMs: 1_000, scope: "lock" } as const
@@ -110,7 +110,7 @@ describe("A force-release", () => {
       yield* accountWith("worker", "free:a")
       assert.deepStrictEqual((yield* as(worker)(locks.free("a", { ...free, dryRun: true }))).alsoEnds, [null])
       assert.strictEqual(yield* as(worker)(tagOf(locks.free("a", free))), "Forbidden")
-      const acquire = { ...wish, ...session, waitMs: 5_000, takeBackMs: 1_000 }
+      const acquire = { ...noWait, ...session, waitMs: 5_000, takeBackMs: 1_000 }
       assert.strictEqual(yield* as(worker)(tagOf(locks.acquire("a", acquire))), "Forbidden")
       const { session: id } = yield* as(worker)(locks.openSession(session))
       const answer = yield* Effect.callback<string>((resume) => {
@@ -131,10 +131,10 @@ describe("A wait-for cycle", () => {
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:a", "look:c")
-      const waiting = { ...wish, waitMs: 60_000 }
+      const waiting = { ...noWait, waitMs: 60_000 }
       const { session: mine } = yield* as(worker)(locks.openSession(session))
-      const a = yield* as(worker)(locks.acquire("a", { ...wish, session: mine }))
-      const b = yield* as(nobody)(locks.acquire("b", { ...wish, ...session }))
+      const a = yield* as(worker)(locks.acquire("a", { ...noWait, session: mine }))
+      const b = yield* as(noCredentials)(locks.acquire("b", { ...noWait, ...session }))
       const other = { ...waiting, ...session, holding: [{ name: "b", token: b.token }] }
       yield* Effect.forkChild(locks.acquire("a", other), { startImmediately: true })
       yield* accountWith("more", "acquire:b")

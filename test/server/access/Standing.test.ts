@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { newKey } from "../../../src/cli/NewKey.ts"
 import { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
-import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import type { Operation } from "../../../src/server/access/Required.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
@@ -19,11 +19,11 @@ const callers: ReadonlyArray<readonly [who: string, Caller, ...open: ReadonlyArr
   ["has a valid access key", withKey("worker"), true, false, false],
   ["has a key that has ended", withKey("old"), false, false, false],
   ["has a key that is unknown", withKey("other"), false, false, false],
-  ["has sent its key where others can read it", { ...nobody, key: "worker" }, false, false, false]
+  ["has sent its key where others can read it", { ...noCredentials, key: "worker" }, false, false, false]
 ]
 
 const mayEach = (caller: Caller) =>
-  Effect.map(Guard, ({ refusalOf }) => asked.map(([operation, name]) => refusalOf(caller, operation, name) === null))
+  Effect.map(Guard, ({ authorize }) => asked.map(([operation, name]) => authorize(caller, operation, name) === null))
 
 const accounts = Effect.andThen(
   accountWith("worker", "acquire:jobs/*"),
@@ -44,25 +44,25 @@ describe("A caller that", () => {
 
   it.effect("has no key may do all but administer keys, or with authentication only what `anonymous` may", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual(yield* mayEach(nobody), [true, true, false])
+      assert.deepStrictEqual(yield* mayEach(noCredentials), [true, true, false])
       yield* change({ _tag: "Close" })
-      assert.deepStrictEqual(yield* mayEach(nobody), [false, false, false])
+      assert.deepStrictEqual(yield* mayEach(noCredentials), [false, false, false])
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:jobs/*"] })
-      assert.deepStrictEqual(yield* mayEach(nobody), [true, false, false])
+      assert.deepStrictEqual(yield* mayEach(noCredentials), [true, false, false])
     }).pipe(Effect.provide(live)))
 })
 
 describe("The guard's fast path", () => {
-  const passes = Effect.map(Guard, ({ letsPass }) => [
-    letsPass(nobody),
-    letsPass(withKey("worker"))
+  const passes = Effect.map(Guard, ({ isExempt }) => [
+    isExempt(noCredentials),
+    isExempt(withKey("worker"))
   ])
 
   it.effect("applies to callers without a key on a node without a cluster key", () =>
     Effect.gen(function*() {
       yield* accounts
       assert.deepStrictEqual(yield* passes, [true, false])
-      assert.isNotNull((yield* Guard).refusalOf(nobody, "makeKey"))
+      assert.isNotNull((yield* Guard).authorize(noCredentials, "makeKey"))
       yield* change({ _tag: "Close" })
       assert.deepStrictEqual(yield* passes, [false, false])
     }).pipe(Effect.provide(live)))

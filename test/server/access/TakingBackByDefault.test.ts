@@ -5,10 +5,10 @@ import * as LockTable from "../../../src/lock/LockTable.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import type { Caller } from "../../../src/server/access/Caller.ts"
 import { acquire, open } from "../../lock/support/commands.ts"
-import { accountWith, as, guarded, live, tagOf, wish, withKey } from "./Accounts.ts"
+import { accountWith, as, guarded, live, noWait, tagOf, withKey } from "./Accounts.ts"
 
 const session = { ttlMs: 60_000, label: "" }
-const unset = { ...wish, takeBackMs: 0 }
+const unset = { ...noWait, takeBackMs: 0 }
 
 /** Acquires over client RPC, as the client library of release 0.1.0 does. */
 const perform = Effect.fnUntraced(function*(caller: Caller, waitMs: number) {

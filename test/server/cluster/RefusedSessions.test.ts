@@ -3,8 +3,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { SessionExpired } from "../../../src/api/Problems.ts"
-import * as InSession from "../../../src/server/InSession.ts"
-import { guarded, live, wish } from "../access/Accounts.ts"
+import * as SessionApi from "../../../src/server/InSession.ts"
+import { guarded, live, noWait } from "../access/Accounts.ts"
 
 const detailOf = (effect: Effect.Effect<unknown, unknown>) =>
   Effect.map(Effect.flip(effect), (error) => error instanceof SessionExpired ? error.detail : error)
@@ -13,8 +13,8 @@ describe("`SessionExpired` for a live session", () => {
   it.effect("explains that an implicit session is valid for one lock only", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
-      const { session, token } = yield* locks.acquire("a", { ...wish, ttlMs: 60_000, label: "" })
-      const detail = yield* detailOf(locks.acquire("b", { ...wish, session }))
+      const { session, token } = yield* locks.acquire("a", { ...noWait, ttlMs: 60_000, label: "" })
+      const detail = yield* detailOf(locks.acquire("b", { ...noWait, session }))
       assert.match(String(detail), /^This session was opened implicitly by an acquire.* It is still alive/)
       assert.isTrue(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))
@@ -23,15 +23,15 @@ describe("`SessionExpired` for a live session", () => {
     Effect.gen(function*() {
       const locks = yield* guarded
       const { session } = yield* locks.openSession({ ttlMs: 60_000, label: "" })
-      const { token } = yield* locks.acquire("a", { ...wish, session })
+      const { token } = yield* locks.acquire("a", { ...noWait, session })
       yield* locks.free("a", { label: "", withinMs: 1_000, scope: "session" })
       yield* TestClock.adjust("2 seconds")
-      for (const refused of [InSession.renew(locks, session), locks.acquire("b", { ...wish, session })]) {
+      for (const refused of [SessionApi.renew(locks, session), locks.acquire("b", { ...noWait, session })]) {
         assert.match(String(yield* detailOf(refused)), /^This session has been revoked/)
       }
       assert.isTrue(yield* locks.check("a", token))
       yield* TestClock.adjust("60 seconds")
-      assert.strictEqual(yield* detailOf(InSession.renew(locks, session)), new SessionExpired({}).detail)
+      assert.strictEqual(yield* detailOf(SessionApi.renew(locks, session)), new SessionExpired({}).detail)
     }).pipe(Effect.provide(live)))
 })
 

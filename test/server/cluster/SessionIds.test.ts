@@ -3,12 +3,15 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
-import { nobody } from "../../../src/server/access/Caller.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
 import { makeNewSession } from "../../../src/server/cluster/SessionIds.ts"
 
 const idOf = (...first: ReadonlyArray<number>) => {
   const random = SecureRandom.make((size) => Uint8Array.from({ length: size }, (_, at) => first[at] ?? 0))
-  return Effect.map(makeNewSession({ access: () => new AccessTable() }, random)(nobody), ({ id }) => Redacted.value(id))
+  return Effect.map(
+    makeNewSession({ access: () => new AccessTable() }, random)(noCredentials),
+    ({ id }) => Redacted.value(id)
+  )
 }
 
 describe("A session ID", () => {

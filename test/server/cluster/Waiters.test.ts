@@ -10,7 +10,7 @@ import type { RaftNode } from "../../../src/node/RaftNode.ts"
 import type { Outcome } from "../../../src/node/requests/Requests.ts"
 import { makeAcquire } from "../../../src/server/cluster/Acquiring.ts"
 import { unavailable } from "../../../src/server/cluster/Answers.ts"
-import { answered, propose as proposeCommand } from "../../../src/server/cluster/Changing.ts"
+import { awaitReply, propose as proposeCommand } from "../../../src/server/cluster/Changing.ts"
 import { Draining } from "../../../src/server/cluster/Draining.ts"
 import { makePerform, type Perform } from "../../../src/server/cluster/Performing.ts"
 import { makeNewSession } from "../../../src/server/cluster/SessionIds.ts"
@@ -95,7 +95,7 @@ describe("A completed operation", () => {
         const command = (request: RequestId) =>
           ({ _tag: "Release", request, lock: "door" as never, session, token: FencingToken.make(1) }) as const
         const changed = yield* Effect.forkChild(
-          answered<"Released">((settle) => proposeCommand(node, draining, command, 0, settle, undefined)),
+          awaitReply<"Released">((settle) => proposeCommand(node, draining, command, 0, settle, undefined)),
           { startImmediately: true }
         )
         settleAll()

@@ -9,7 +9,7 @@ import { statuses } from "../../../src/server/etcd/grpc/GrpcError.ts"
 import * as Messages from "../../../src/server/etcd/Messages.ts"
 import { LocalNode } from "../../../src/server/LocalNode.ts"
 import { Locks } from "../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { freePorts } from "../../e2e/harness/FreePorts.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
@@ -22,7 +22,7 @@ it.live("Connections of unauthenticated clients are evicted near the connection 
     const ports = EtcdPort.layer({ host: "127.0.0.1", port, connectionsMax: 10 })
     yield* Layer.build(ports.pipe(
       Layer.provide(Layer.effect(Locks, GuardedLocks.make)),
-      Layer.provide(LocksCluster.layer),
+      Layer.provide(ClusterLocks.layer),
       Layer.provide(FakeGuard.layer(new Unauthenticated({ detail: "no key" }))),
       Layer.provide(LocalNode.layer),
       Layer.provide(MemoryNode.layer),

@@ -9,7 +9,12 @@ import type { Problem } from "../../../src/api/rpc/Conversation.ts"
 import { FencingToken, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { LockReply } from "../../../src/lock/LockReply.ts"
 import type { Settle } from "../../../src/server/cluster/Changing.ts"
-import type { AcquireOperation, Forget, Perform, SessionOperation } from "../../../src/server/cluster/Performing.ts"
+import type {
+  AcquireOperation,
+  Perform,
+  SessionOperation,
+  Unsubscribe
+} from "../../../src/server/cluster/Performing.ts"
 import { hashOf } from "../../../src/server/cluster/SessionIds.ts"
 import * as Locks from "../../../src/server/Locks.ts"
 
@@ -145,7 +150,7 @@ const hold = {
 /** Waiters stay pending until the fake is drained. */
 const makeWaiting = (recorder: Recorder) => {
   const waiters = new Set<Settle>()
-  const wait = (settle: Settle): Forget => {
+  const wait = (settle: Settle): Unsubscribe => {
     recorder.waiting++
     waiters.add(settle)
     return (then) => {
@@ -162,8 +167,8 @@ const makeWaiting = (recorder: Recorder) => {
   return { wait, end }
 }
 
-const makePerform = (recorder: Recorder, wait: (settle: Settle) => Forget): Perform => {
-  const acquire = (operation: AcquireOperation, settle: Settle): Forget => {
+const makePerform = (recorder: Recorder, wait: (settle: Settle) => Unsubscribe): Perform => {
+  const acquire = (operation: AcquireOperation, settle: Settle): Unsubscribe => {
     const { _tag, lock, mint, ...request } = operation
     recorder.calls.push(["acquire", lock, mint === undefined ? { ...request, session: knownId } : request])
     if (lock === "defect") throw new Error("the fake is broken")
@@ -192,7 +197,7 @@ export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
     const { end, wait } = makeWaiting(recorder)
     const perform = makePerform(recorder, wait)
     return Locks.makeLocks({
-      onTold: () => () => {},
+      onSettled: () => () => {},
       onNotice: () => () => {},
       claim: () => Effect.succeed(null),
       session: () => Effect.succeed(null),

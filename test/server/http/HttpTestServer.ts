@@ -12,7 +12,7 @@ import type { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
 import type { Guard } from "../../../src/server/access/Guard.ts"
-import * as Guarded from "../../../src/server/access/Guarded.ts"
+import * as GuardedServices from "../../../src/server/access/Guarded.ts"
 import { ClusterAdmin } from "../../../src/server/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
 import { ClusterView } from "../../../src/server/ClusterView.ts"
@@ -107,7 +107,7 @@ export const layer = (
 ) =>
   HttpRoutes.layer.pipe(
     Layer.provideMerge(HttpServerNode.layer({ host: "127.0.0.1", port: 0, ...options })),
-    Layer.provide(Guarded.layer),
+    Layer.provide(GuardedServices.layer),
     Layer.provide(locks ?? Layer.effect(Locks, makeLocks(recorder, stubborn))),
     Layer.provide(Layer.effect(Events, makeEvents(eventLog))),
     Layer.provide(Layer.succeed(ClusterView, {

@@ -6,7 +6,7 @@ import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../src/api/Limits.ts"
 import { LocalNode } from "../../../src/server/LocalNode.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
 import * as RedisPort from "../../../src/server/redis/RedisPort.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { freePorts } from "../../e2e/harness/FreePorts.ts"
@@ -42,7 +42,7 @@ const withStatus = Layer.effect(LocalNode, Effect.map(LocalNode, (node) => ({ ..
 
 const full = Effect.fnUntraced(function*(port: number) {
   const served = RedisPort.layer({ host: "127.0.0.1", port, connectionsMax: 4 }).pipe(
-    Layer.provide([LocksCluster.layer, Layer.provide(withStatus, LocalNode.layer)]),
+    Layer.provide([ClusterLocks.layer, Layer.provide(withStatus, LocalNode.layer)]),
     Layer.provide([FakeGuard.layer(), Layer.succeed(Limits, defaults)]),
     Layer.provide(MemoryNode.layer),
     Layer.provide([SecureRandom.layerWebCrypto, serverDefaults])

@@ -9,7 +9,7 @@ import { RaftNode } from "../../../src/node/RaftNode.ts"
 import type { Outcome } from "../../../src/node/requests/Requests.ts"
 import { LocalNode } from "../../../src/server/LocalNode.ts"
 import { Locks } from "../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
 import { makeFlush } from "../../../src/server/redis/Flush.ts"
 import * as FakeGuard from "../access/FakeGuard.ts"
 import { cluster, connect, release } from "./support/MemoryPort.ts"
@@ -86,7 +86,7 @@ describe("A Redis lock", () => {
         pending.push(settle)
         return node.propose(commandOf, waitMillis, () => {})
       }
-      const unsure = yield* Effect.provideService(Layer.build(Layer.fresh(LocksCluster.layer)), RaftNode, {
+      const unsure = yield* Effect.provideService(Layer.build(Layer.fresh(ClusterLocks.layer)), RaftNode, {
         ...node,
         propose
       })

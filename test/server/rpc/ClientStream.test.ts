@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Redacted } from "effect"
 import { SessionId } from "../../../src/api/Fields.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/Conversation.ts"
-import { nobody } from "../../../src/server/access/Caller.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
 import type { Locks } from "../../../src/server/Locks.ts"
 import { ClientStream } from "../../../src/server/rpc/ClientStream.ts"
 
@@ -34,7 +34,7 @@ const makeStream = () => {
   } as unknown as Locks["Service"]
   const stream = new ClientStream({
     version: 2,
-    caller: nobody,
+    caller: noCredentials,
     locks,
     waitMillisMax: 3_600_000,
     fork: () => {},

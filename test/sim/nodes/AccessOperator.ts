@@ -9,7 +9,7 @@
 import { Effect } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
-import { close } from "../../../src/server/access/Closing.ts"
+import { enableAuthentication } from "../../../src/server/access/Closing.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import { isDriftBounded, type Scenario } from "../../../src/sim/Scenario.ts"
@@ -80,16 +80,18 @@ export class AccessOperator {
     if (keyless !== undefined) return this.#makeKey(running, keyless)
     if (this.#outdated !== undefined) return this.#revoke(running, this.#outdated)
     if (onlyKeysChange(scenario) || rng.chance(0.25)) return this.#makeKey(running, rng.pick(accounts))
-    return rng.chance(0.1) ? this.#close(running) : this.#submit(running, this.#drawFor(rng.pick(accounts)))
+    return rng.chance(0.1)
+      ? this.#enableAuthentication(running)
+      : this.#submit(running, this.#drawFor(rng.pick(accounts)))
   }
 
-  #close({ node }: Running): Effect.Effect<void> {
+  #enableAuthentication({ node }: Running): Effect.Effect<void> {
     const change = (step: object) =>
       Effect.flatMap(
         node.changeAccess((request) => ({ ...step, request, by: "operator", from: "" }) as AccessCommand),
         ({ _tag }) => _tag === "AccessChanged" ? Effect.void : Effect.fail(_tag)
       )
-    return this.#context.cluster.background(Effect.ignoreCause(close(node, true, change)))
+    return this.#context.cluster.background(Effect.ignoreCause(enableAuthentication(node, true, change)))
   }
 
   #makeKey(running: Running, account: string): Effect.Effect<void> {

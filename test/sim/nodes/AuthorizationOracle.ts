@@ -7,7 +7,7 @@
  */
 import { Clock, Effect } from "effect"
 import { isNotAllowed } from "../../../src/api/LaterProblems.ts"
-import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { type Locks, makeLocks } from "../../../src/server/Locks.ts"
 import type { AccountModel } from "./AccountModel.ts"
 import type { NodeStats } from "./NodeStats.ts"
@@ -55,7 +55,7 @@ export const watched = (deps: OracleDeps, locks: Locks["Service"]) =>
         ...locks,
         perform: (operation, inSession, settle) => {
           if (operation._tag !== "Acquire") return locks.perform(operation, inSession, settle)
-          const request = begin(inSession.caller ?? nobody, operation.lock, operation.takeBackMs)
+          const request = begin(inSession.caller ?? noCredentials, operation.lock, operation.takeBackMs)
           return locks.perform(operation, inSession, (answer) => {
             if (answer._tag === "Granted" || isNotAllowed(answer)) check(request, answer._tag !== "Granted")
             settle(answer)

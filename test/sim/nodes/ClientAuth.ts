@@ -5,7 +5,7 @@
 import { Context, Effect, Exit, Layer } from "effect"
 import { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { type Caller, nobody } from "../../../src/server/access/Caller.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import { Locks } from "../../../src/server/Locks.ts"
@@ -60,7 +60,7 @@ export const guarded = ({ id, oracle: { accountModel }, violations, stats }: Gua
       const authenticate = (caller: Caller) =>
         caller.key !== null && !hasKey
           ? Effect.succeed(false)
-          : withTimeout(Effect.map(Effect.exit(guard.meet(caller)), Exit.isSuccess))
+          : withTimeout(Effect.map(Effect.exit(guard.catchUpFor(caller)), Exit.isSuccess))
       return { locks, guard, authenticate }
     })
   ).pipe(Layer.provide(Guard.layer))
@@ -81,7 +81,7 @@ export const callerOf = (
   { account, name }: { readonly account: string | null; readonly name: string }
 ) =>
   ({
-    ...nobody,
+    ...noCredentials,
     key: account === null ? null : keyring.get(account) ?? null,
     isPrivate: true,
     from: name

@@ -7,7 +7,7 @@ import type * as Conversation from "../../../src/api/rpc/Conversation.ts"
 import * as Packed from "../../../src/api/rpc/Packed.ts"
 import { NoAnswer } from "../../../src/client/ClientErrors.ts"
 import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
-import { untilRefused } from "../../../src/server/access/Guard.ts"
+import { failWhenDenied } from "../../../src/server/access/Guard.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
@@ -131,8 +131,8 @@ export class ClientLinks {
         Effect.forkScoped({ startImmediately: true })
       )
       const { guard } = running.auth
-      if (guard !== null && guard.refusalOf(caller, "whoAmI") === null) {
-        yield* Effect.forkScoped(Effect.andThen(Effect.exit(untilRefused(guard, caller, "whoAmI")), end))
+      if (guard !== null && guard.authorize(caller, "whoAmI") === null) {
+        yield* Effect.forkScoped(Effect.andThen(Effect.exit(failWhenDenied(guard, caller, "whoAmI")), end))
       }
       const send = (groups: ReadonlyArray<Conversation.Group>) => {
         if (host.running !== running) return Effect.never

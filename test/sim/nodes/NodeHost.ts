@@ -17,7 +17,7 @@ import type { Member, NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import { ClusterStatus } from "../../../src/server/ClusterStatus.ts"
 import { Locks } from "../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
 import { layerTraffic } from "../../../src/server/metrics/Traffic.ts"
 import { Conversations } from "../../../src/server/rpc/Conversations.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
@@ -174,7 +174,7 @@ export class NodeHost implements ObservedNode {
         Layer.effect(Locks, Effect.map(ClientAuth, ({ locks }) => locks))
       ]),
       Layer.provideMerge(entry),
-      Layer.provideMerge(LocksCluster.layer),
+      Layer.provideMerge(ClusterLocks.layer),
       Layer.provideMerge(RaftNode.layer),
       Layer.provide([
         Layer.succeed(Limits, limits),

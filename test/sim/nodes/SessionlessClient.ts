@@ -6,7 +6,7 @@
 import { Clock, Effect, Option } from "effect"
 import type { Grant } from "../../../src/api/Locks.ts"
 import { CurrentCaller } from "../../../src/server/access/Caller.ts"
-import * as InSession from "../../../src/server/InSession.ts"
+import * as SessionApi from "../../../src/server/InSession.ts"
 import { type AcquireSpec, drawAcquire, drawTtl } from "../../../src/sim/core/Workload.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Holding } from "../../../src/sim/Holdings.ts"
@@ -93,8 +93,8 @@ const hold = Effect.fnUntraced(
     const { locks } = node.auth
     const { session, token } = grant
     const over: Effect.Effect<unknown, unknown> = leavesLockHeld(context, token)
-      ? InSession.renewAs(locks, { session, ttlMs: clients.ttlMillis, leaves: true })
-      : InSession.release(locks, params.lock, { session, token })
+      ? SessionApi.renewAs(locks, { session, ttlMs: clients.ttlMillis, leaves: true })
+      : SessionApi.release(locks, params.lock, { session, token })
     yield* Effect.timeoutOption(Effect.option(over), 3000)
   }
 )
@@ -121,7 +121,7 @@ const renew = Effect.fnUntraced(function*(context: SessionlessContext, { session
   }
   const { locks } = node.auth
   const renewed = Effect.exit<unknown, unknown, never>(
-    ttlMs === undefined ? InSession.renew(locks, session) : InSession.renewAs(locks, { session, ttlMs })
+    ttlMs === undefined ? SessionApi.renew(locks, session) : SessionApi.renewAs(locks, { session, ttlMs })
   )
   const answer = Option.getOrUndefined(yield* Effect.timeoutOption(renewed, context.scenario.clients.patienceMillis))
   if (answer === undefined) return
@@ -166,8 +166,8 @@ const useLeakedSession = (
   if (foreign.length === 0) return Effect.void
   const { account, lock, session, token } = pickAt(foreign, rng.next())
   const used: Effect.Effect<unknown, unknown> = rng.chance(0.5)
-    ? InSession.renew(locks, session)
-    : InSession.release(locks, lock, { session, token })
+    ? SessionApi.renew(locks, session)
+    : SessionApi.release(locks, lock, { session, token })
   stats.foreignUses += 1
   const checked = Effect.map(
     used,

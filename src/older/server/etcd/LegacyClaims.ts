@@ -12,7 +12,7 @@ import type { Holder } from "../../../api/Problems.ts"
 import type { SessionHash } from "../../../lock/Identifiers.ts"
 import type { OwnClaim } from "../../../lock/LockView.ts"
 import type { EventLog } from "../../../node/EventLog.ts"
-import { bytesIn } from "../../../server/cluster/ValueBytes.ts"
+import { decodeValue } from "../../../server/cluster/ValueBytes.ts"
 import { asClient, type Backend, type Client, leaseSession } from "../../../server/etcd/Backend.ts"
 import { fromProblem, leaseNotFound } from "../../../server/etcd/Errors.ts"
 import type { GrpcError } from "../../../server/etcd/grpc/GrpcError.ts"
@@ -55,7 +55,7 @@ export const keyValue = (key: Buffer, createRevision: bigint, value: Buffer, lea
 }
 
 export const ofHolder = (key: Buffer, { token, value = "" }: Pick<Holder, "token" | "value">): KeyValue =>
-  keyValue(key, BigInt(token), bytesIn(value), 0n)
+  keyValue(key, BigInt(token), decodeValue(value), 0n)
 
 export interface Claim {
   readonly lock: string
@@ -89,7 +89,7 @@ export const readKey = (backend: Backend, client: Client, bytes: Buffer): Effect
   }
   return Effect.map(readClaim(backend, client, claimOf(backend, client, key.lock, key.lease)), (own) => {
     if (own === null || (key._tag === "Before" && own.token !== null)) return null
-    return keyValue(bytes, own.token === null ? key.lease : BigInt(own.token), bytesIn(own.value ?? ""), key.lease)
+    return keyValue(bytes, own.token === null ? key.lease : BigInt(own.token), decodeValue(own.value ?? ""), key.lease)
   })
 }
 

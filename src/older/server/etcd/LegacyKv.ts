@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { LockHeld, NotHolder } from "../../../api/Problems.ts"
 import { isOwnAccount } from "../../../lock/keys/KeyView.ts"
-import { textFor } from "../../../server/cluster/ValueBytes.ts"
+import { encodeValue } from "../../../server/cluster/ValueBytes.ts"
 import { asClient, type Backend, type Client, leaseSession, perform } from "../../../server/etcd/Backend.ts"
 import { fromProblem, fromRejection, leaseNotFound, unsupported } from "../../../server/etcd/Errors.ts"
 import { GrpcError } from "../../../server/etcd/grpc/GrpcError.ts"
@@ -88,7 +88,7 @@ export const range = Effect.fnUntraced(function*(
 
 /** The response would omit them. An account without a permission under the prefix cannot have created any. */
 export const rejectNestedLocks = (backend: Backend, client: Client, lock: string): Effect.Effect<void, GrpcError> =>
-  backend.guard?.rightsOf(client.caller)?.within("look", `${lock}/`).length === 0
+  backend.guard?.permissionsOf(client.caller)?.within("look", `${lock}/`).length === 0
     ? Effect.void
     : asClient(client, backend.locks.list({ prefix: `${lock}/`, limit: 1, consistency: "linearizable" })).pipe(
       Effect.mapError(fromProblem),
@@ -215,7 +215,7 @@ const acquire = (backend: Backend, client: Client, { lock, owner, session }: Cla
     lock,
     owner,
     waitMs,
-    ...(value?.length ? { value: textFor(value) } : {})
+    ...(value?.length ? { value: encodeValue(value) } : {})
   } as const
   return Effect.map(perform<"Granted">(backend, client, session, operation), ({ token }) => BigInt(token))
 }
@@ -303,6 +303,6 @@ const update = Effect.fnUntraced(function*({ backend, client }: View, kv: KeyVal
   if (key._tag !== "Claim" || put.lease !== key.lease) return yield* Effect.fail(needsUpgrade())
   const claim = claimOf(backend, client, key.lock, key.lease)
   const token = kv.createRevision < leaseMin ? Number(kv.createRevision) : yield* awaitGrant(backend, client, claim)
-  const operation = { _tag: "SetValue", lock: key.lock, token, value: textFor(put.value) } as const
+  const operation = { _tag: "SetValue", lock: key.lock, token, value: encodeValue(put.value) } as const
   return yield* orNotHolder(Effect.as(perform(backend, client, claim.session, operation), true))
 })

@@ -3,7 +3,7 @@ import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults } from "../../../../src/api/Limits.ts"
 import * as Turns from "../../../../src/net/Turns.ts"
-import { nobody } from "../../../../src/server/access/Caller.ts"
+import { noCredentials } from "../../../../src/server/access/Caller.ts"
 import { type Client, makeBackend } from "../../../../src/server/etcd/Backend.ts"
 import type { Encodable } from "../../../../src/server/etcd/grpc/Message.ts"
 import * as Kv from "../../../../src/server/etcd/Kv.ts"
@@ -12,18 +12,18 @@ import { DeleteRangeRequest, RangeRequest, TxnRequest } from "../../../../src/se
 import { WatchHub } from "../../../../src/server/etcd/WatchHub.ts"
 import { LocalNode } from "../../../../src/server/LocalNode.ts"
 import { Locks } from "../../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../../src/server/LocksCluster.ts"
 import * as MemoryNode from "../../../../src/testing/MemoryNode.ts"
 import { serverDefaults } from "../../../support/ServerDefaults.ts"
 
-export const memoryCluster = Layer.merge(LocksCluster.layer, LocalNode.layer).pipe(
+export const memoryCluster = Layer.merge(ClusterLocks.layer, LocalNode.layer).pipe(
   Layer.provideMerge(serverDefaults),
   Layer.provideMerge(MemoryNode.layer),
   Layer.provideMerge(SecureRandom.layerWebCrypto)
 )
 
 export const client: Client = {
-  caller: nobody,
+  caller: noCredentials,
   label: "",
   timeoutMillis: Infinity,
   isEncrypted: false,

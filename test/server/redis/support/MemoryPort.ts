@@ -4,11 +4,11 @@
 import { type Cause, Effect, Fiber, Layer, Queue } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../../src/api/Limits.ts"
-import { nobody } from "../../../../src/server/access/Caller.ts"
+import { noCredentials } from "../../../../src/server/access/Caller.ts"
 import type { SessionOperation } from "../../../../src/server/cluster/Performing.ts"
 import { LocalNode } from "../../../../src/server/LocalNode.ts"
 import { Locks, makeLocks } from "../../../../src/server/Locks.ts"
-import * as LocksCluster from "../../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../../src/server/LocksCluster.ts"
 import { makeClient } from "../../../../src/server/redis/Client.ts"
 import { ClientMemory } from "../../../../src/server/redis/ClientMemory.ts"
 import * as ClusterBackend from "../../../../src/server/redis/ClusterBackend.ts"
@@ -20,7 +20,7 @@ import { ScriptCache } from "../../../../src/server/redis/Scripts.ts"
 import * as MemoryNode from "../../../../src/testing/MemoryNode.ts"
 import { decode, encode, type WireReply } from "./RawRedis.ts"
 
-export const cluster = Layer.merge(LocksCluster.layer, LocalNode.layer).pipe(
+export const cluster = Layer.merge(ClusterLocks.layer, LocalNode.layer).pipe(
   Layer.provideMerge(MemoryNode.layer),
   Layer.provideMerge(SecureRandom.layerWebCrypto),
   Layer.provideMerge(Layer.succeed(Limits, defaults))
@@ -41,7 +41,7 @@ export const connect = Effect.fnUntraced(function*(options: Options = {}) {
   const real = yield* Locks
   const { locks, operations, pause, resume } = pausable({ ...real, ...options.locks?.(real) })
   const makeBackend = yield* Effect.provideService(ClusterBackend.make(options.onForeignRelease), Locks, locks)
-  const client = makeClient(1, { host: "10.0.0.1", port: 6379 }, { ...nobody, from: options.from ?? "10.0.0.7" })
+  const client = makeClient(1, { host: "10.0.0.1", port: 6379 }, { ...noCredentials, from: options.from ?? "10.0.0.7" })
   const rejections: Array<string> = []
   const pacer = options.pacer ?? new Pacer((go) => go())
   const dispatcher = new CommandDispatcher({
