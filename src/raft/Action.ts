@@ -1,8 +1,8 @@
 /**
- * Everything that the core can ask of the shell, as imperatives. The shell does the actions in this order.
+ * The actions that the core asks the shell to perform, in order.
  *
- * `Send` may leave at once. `SendAfterSync` leaves only when every `Persist` and `InstallSnapshot` before it is on
- *   disk (figure 2: "respond to RPCs after updating on stable storage").
+ * `Send` may go out at once. `SendAfterSync` goes out only when every earlier `Persist` and `InstallSnapshot` is on
+ * disk (figure 2: "respond to RPCs after updating on stable storage").
  */
 import { Data } from "effect"
 import type { Entry, LogIndex, Term } from "./Entry.ts"
@@ -25,13 +25,13 @@ export type Action = Data.TaggedEnum<{
   /** Send this message together with the bytes of the snapshot. If that fails, the shell reports `SnapshotFailed`. */
   SendSnapshot: { readonly to: NodeId; readonly message: Extract<RaftMessage, { _tag: "InstallSnapshot" }> }
   /**
-   * Make the received snapshot this node's own, durably, and load its state. Without `keepsLog` the whole log is
-   * deleted, and starts anew after the snapshot. If the node crashes between the two, the next start completes it.
+   * Durably adopt the received snapshot and load its state. Without `keepsLog` the whole log is deleted and restarts
+   * after the snapshot. If the node crashes between these steps, the next start completes the installation.
    */
   InstallSnapshot: { readonly snapshot: Snapshot; readonly keepsLog: boolean }
   /** Delete the entries up to `to`: a snapshot of this node covers them. */
   CompactLog: { readonly to: LogIndex }
-  /** Start the election timer anew: a full random timeout, or the short delay after a lost leader or a split vote. */
+  /** Restart the election timer: a full random timeout, or the short delay after a lost leader or a split vote. */
   ArmElectionTimer: { readonly arming: number; readonly after: "timeout" | "lost-leader" }
   /** Entries up to `index` are committed: apply those that are not applied yet. */
   Commit: { readonly index: LogIndex }

@@ -1,6 +1,6 @@
 /**
- * When the membership may change, and how far: one server at a time, by the corrected rule (dissertation §4.1 and its
- * correction of 2015). A change is refused if the remaining reachable voters could not commit.
+ * The conditions for a membership change: one server at a time, with the 2015 correction to dissertation §4.1. A change
+ * is rejected if the remaining reachable voters could not commit.
  *
  * Any majority of one membership then shares a voter with any majority of the next.
  */
@@ -15,7 +15,7 @@ import type { Leading } from "./RaftState.ts"
 export const isOpen = ({ commitIndex, configs, role }: Leading): boolean =>
   (configs.at(-1)?.index ?? Infinity) <= commitIndex && role.opening <= commitIndex && role.transfer === null
 
-/** Whether a majority of these voters is recorded and reachable, even without the node `besides`. */
+/** Whether a majority of these voters has a recorded store and is reachable, not counting the node `besides`. */
 export const keepsMajority = (state: Leading, members: ReadonlyArray<Member>, besides?: NodeId): boolean => {
   const voters = members.filter(({ voter }) => voter)
   const sure = voters.filter((member) => member.nodeId !== besides && isReachable(state, member))

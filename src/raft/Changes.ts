@@ -1,6 +1,6 @@
 /**
- * The changes of the membership that an operator can ask for: add a node as a learner, which later becomes a voter by
- * itself (`Promotion`), or remove a node, including the leader.
+ * The membership changes that an operator can request: add a node as a learner, which `Promotion` later makes a voter,
+ * or remove a node, including the leader.
  */
 import { Schema } from "effect"
 import * as ChangeRule from "./ChangeRule.ts"
@@ -17,8 +17,8 @@ export type Change = typeof Change.Type
 export type Refusal = "not-leader" | "in-progress" | "no-such-member" | "already-member" | "last-voter"
 
 /**
- * Why this change cannot be made now; null if it can. `in-progress` passes by itself. `last-voter`: without this node
- * the recorded and reachable voters would be no majority, and nothing could ever be committed again.
+ * Why this change cannot be made now, or null if it can. `in-progress` is temporary. `last-voter` means that without
+ * this node the recorded and reachable voters would not form a quorum, so nothing could be committed again.
  */
 export const refusal = (state: RaftState, change: Change): Refusal | null => {
   if (!isLeading(state)) return "not-leader"

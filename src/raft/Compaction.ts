@@ -1,6 +1,6 @@
 /**
- * What a node does with a new snapshot of its own: it deletes entries that the snapshot covers (§7), but not all of
- * them at once. So a follower that is a little behind gets entries instead of one snapshot after the other.
+ * Log compaction (§7). After a snapshot, a node deletes the entries that the snapshot covers but retains the latest
+ * ones, so that a follower that lags slightly receives entries instead of repeated snapshots.
  *
  * Only entries that a durable snapshot covers are ever deleted.
  */
@@ -31,14 +31,14 @@ export const adopt = (state: RaftState, snapshot: Snapshot): Step => {
 }
 
 /**
- * The entry with the snapshot's membership is committed, so earlier memberships cannot come back. A few are kept to
- * know former members: whether this node was removed, or a node that asks to join.
+ * The snapshot's membership is committed, so no earlier membership can become current again. A few are retained to
+ * recognize former members: this node after its removal, or a node that asks to join.
  */
 const pastConfigsMax = 16
 
 /**
- * Always keeps `retainedEntries`: a follower may be down, and another node may lead when it is back. Keeps more for
- * connected followers that need it now, but never more than `retainedBytes`.
+ * Always retains `retainedEntries`, because a follower may be down and return under another leader. Retains more for
+ * connected followers that need them, but never more than `retainedBytes`.
  */
 const compactableTo = (state: RaftState, covered: LogIndex): LogIndex => {
   const { retainedBytes, retainedEntries } = state.settings
@@ -47,7 +47,7 @@ const compactableTo = (state: RaftState, covered: LogIndex): LogIndex => {
 }
 
 /**
- * For each connected follower, up to where it has the log, or will have it once the snapshot on its way is installed.
+ * The last index that each connected follower has, or will have once the snapshot in flight is installed.
  */
 const neededBy = (state: RaftState): ReadonlyArray<LogIndex> =>
   isLeading(state)

@@ -1,8 +1,8 @@
 /**
  * Elections: pre-vote, vote, and when to start one (§5.2, §5.4.1; dissertation §4.2.3, §9.6).
  *
- * A voter has its vote on disk before it answers. It votes once in a term, and never for a candidate whose log is
- * older than its own.
+ * A voter persists its vote before it responds. It votes once per term, and never for a candidate whose log is older
+ * than its own.
  */
 import { Action } from "./Action.ts"
 import { Term } from "./Entry.ts"
@@ -20,7 +20,7 @@ type RequestVote = Extract<RaftMessage, { _tag: "RequestVote" }>
 type TimeoutNow = Extract<RaftMessage, { _tag: "TimeoutNow" }>
 type Vote = Extract<RaftMessage, { _tag: "Vote" }>
 
-/** The leader was silent for the shortest election timeout: from now on this node grants votes against it. */
+/** The leader has sent nothing for the minimum election timeout, so this node may now vote for another. */
 export const leaderSilent = (state: RaftState): Step =>
   nothing(state.role._tag === "Follower" ? { ...state, role: { ...state.role, leaderHeard: false } } : state)
 
@@ -40,8 +40,8 @@ const preCampaign = (state: RaftState): Step =>
   )
 
 /**
- * The leader transfers leadership to this node: campaigns at once. A pre-vote would fail, because all nodes still
- * hear the leader (dissertation §3.10).
+ * Campaigns at once when the leader transfers leadership to this node. A pre-vote would fail, because all nodes are
+ * still in contact with the leader (dissertation §3.10).
  */
 export const onTimeoutNow = (state: RaftState, { term }: TimeoutNow): Step =>
   andThen(
@@ -64,15 +64,15 @@ const campaign = (state: RaftState, occasion: Occasion): Step => {
 }
 
 /**
- * The votes that a candidate begins with. A candidate that is no voter needs a majority of the others (dissertation
+ * The votes that a candidate starts with. A candidate that is not a voter needs a majority of the others (dissertation
  * §4.2.2).
  */
 const ownVote = (state: RaftState): Votes =>
   new Map(countsVote(state, state.self, state.storeId) ? [[state.self, state.storeId]] : [])
 
 /**
- * With a majority of votes a pre-candidate starts its campaign, and a candidate becomes leader. The first leader of a
- * cluster needs more.
+ * With a quorum of votes, a pre-candidate starts its campaign and a candidate becomes leader. Bootstrapping a cluster
+ * needs all listed nodes.
  */
 const decide = (state: RaftState): Step => {
   const { role } = state
@@ -98,15 +98,15 @@ const requestVotes = (state: RaftState, occasion: Occasion): ReadonlyArray<Actio
 }
 
 /**
- * Whether this node may stand for election. It must be a voter whose store the log has recorded; with an empty log, a
- * configured voter. A voter that the latest membership removes may still stand until that is committed (dissertation
- * §4.2.2).
+ * Whether this node may campaign. It must be a voter whose store is recorded in the log or, if the log is empty, a
+ * configured voter. A voter that the latest membership removes may campaign until that membership is committed
+ * (dissertation §4.2.2).
  */
 const mayCampaign = (state: RaftState): boolean => countsVote(state, state.self, state.storeId) || isLeaving(state)
 
 /**
- * Perhaps only this node has the entry that removes it. Then only this node can win the election and commit that
- * entry.
+ * This node may be the only one that has the entry that removes it. In that case no other node can win the election
+ * and commit the entry.
  */
 const isLeaving = (state: RaftState): boolean =>
   (state.configs.at(-1)?.index ?? 0) > state.commitIndex &&
@@ -122,13 +122,13 @@ const countsVote = (state: RaftState, voter: NodeId, storeId: StoreId): boolean 
 
 export const onRequestVote = (state: RaftState, from: NodeId, message: RequestVote): Step => {
   if (message.preVote) return [state, [answerPreVote(state, from, message)]]
-  // While a follower hears its leader, it ignores the request altogether, including its term, unless the leader
-  // itself has asked for the election (dissertation §4.2.3).
+  // A follower that is in contact with its leader ignores the request and its term, unless the leader itself asked for
+  // the election (dissertation §4.2.3).
   if (message.term > state.term && !message.transfer && isLeaderHeard(state)) return nothing(state)
   return andThen(adoptTerm(state, message.term), (s) => answerVote(s, from, message))
 }
 
-// A leader does not count as heard by itself: if a candidate asks it for a vote, a majority has lost contact with it.
+// This never applies to a leader: if a candidate asks for its vote, a majority has already lost contact with it.
 const isLeaderHeard = ({ role }: RaftState): boolean => role._tag === "Follower" && role.leaderHeard
 
 const answerPreVote = (state: RaftState, to: NodeId, message: RequestVote): Action => {
@@ -154,21 +154,21 @@ const answerVote = (state: RaftState, from: NodeId, message: RequestVote): Step 
 }
 
 /**
- * The election restriction (§5.4.1). A voter with an empty disk votes like any other: the candidate knows which
- * stores its log has recorded, and counts only those. A candidate with an empty log founds a cluster, which takes more.
+ * The election restriction (§5.4.1). A voter with an empty disk votes like any other, because the candidate counts only
+ * the stores that its log records. A candidate with an empty log would bootstrap a cluster, which has stricter rules.
  */
 const mayWin = (state: RaftState, from: NodeId, { lastLogIndex, lastLogTerm }: RequestVote): boolean =>
   RaftLog.isUpToDate(state.log, lastLogTerm, lastLogIndex) && (lastLogIndex > 0 || Founding.mayFound(state, from))
 
 export const onVote = (state: RaftState, from: NodeId, message: Vote): Step => {
-  // Only a refusal carries the voter's own term. A granted pre-vote repeats the term asked for, in which no node is
-  // yet.
+  // Only a rejection carries the voter's own term. A granted pre-vote echoes the requested term, which no node has
+  // entered yet.
   if (!message.granted) return andThen(adoptTerm(state, message.term), (s) => noteRefusal(s, from, message))
   const { role } = state
   if (role._tag !== "PreCandidate" && role._tag !== "Candidate") return nothing(state)
   const asked = role._tag === "PreCandidate" ? state.term + 1 : state.term
   const isAnswer = message.preVote === (role._tag === "PreCandidate") && message.term === asked
-  // Without a link the vote names no store. It could come from a disk that was replaced since.
+  // Without a link the vote's store is unknown. It could come from a disk that has since been replaced.
   const storeId = state.links.get(from)?.storeId
   if (!isAnswer || storeId === undefined || !countsVote(state, from, storeId)) return nothing(state)
   return andThen(decide({ ...state, role: { ...role, votes: new Map([...role.votes, [from, storeId]]) } }), tryAgain)
@@ -181,8 +181,8 @@ const noteRefusal = (state: RaftState, from: NodeId, { preVote, term }: Vote): S
 }
 
 /**
- * All reachable voters have answered, and none has a majority: the vote was split. No further votes will come, so the
- * candidate does not wait for the timeout. It starts a pre-vote, which disturbs no other node (§9.6).
+ * Detects a split vote: all reachable voters have responded without giving this node a majority. No more votes will
+ * arrive, so the candidate skips the timeout. It starts a pre-vote, which disrupts no other node (§9.6).
  */
 const tryAgain = (state: RaftState): Step => {
   const { links, role, self } = state

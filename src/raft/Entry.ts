@@ -11,13 +11,13 @@ import { Membership } from "./Membership.ts"
 export const Term = Schema.Natural.pipe(Schema.brand("raft/Term"))
 export type Term = typeof Term.Type
 
-/** The position of an entry; the first is 1, and 0 stands before it. */
+/** The position of an entry. The first entry has index 1. */
 export const LogIndex = Schema.Natural.pipe(Schema.brand("raft/LogIndex"))
 export type LogIndex = typeof LogIndex.Type
 
 /** Makes the same check as `LogIndex.make` in a tenth of the time: the core makes several indexes for each message. */
 export const logIndex = (index: number): LogIndex => {
-  if (!Number.isSafeInteger(index) || index < 0) throw new Error(`${index} is no place in a log`)
+  if (!Number.isSafeInteger(index) || index < 0) throw new Error(`${index} is not a valid log index`)
   return index as LogIndex
 }
 
@@ -34,13 +34,13 @@ export type Payload = typeof Payload.Type
 export const Entry = Schema.Struct({
   index: LogIndex,
   term: Term,
-  /** The replicated clock in milliseconds, stamped by the leader. It never falls along the log. */
+  /** The replicated clock in milliseconds, set by the leader. It never decreases along the log. */
   time: Schema.Natural,
   payload: Payload
 })
 export type Entry = typeof Entry.Type
 
-/** A place in the log: of an entry, or the one just before the first entry that is still there (§7). */
+/** The position of an entry, or of the last compacted entry (§7). */
 export type Position = Pick<Entry, "index" | "term" | "time">
 
 /** The approximate size of an entry in a message or a batch, good enough to bound both. */

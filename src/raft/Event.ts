@@ -1,6 +1,6 @@
 /**
- * Everything that can happen to a node, as the core sees it. Events are past participles: a message was received, a
- * timer has fired, a write was synced. Nothing else changes the core's state.
+ * The inputs of the core: a message was received, a timer fired, a write was synced. Only events change the core's
+ * state.
  */
 import { Data } from "effect"
 import type { Change } from "./Changes.ts"
@@ -12,24 +12,24 @@ import type { Snapshot } from "./Snapshot.ts"
 export type Event = Data.TaggedEnum<{
   Received: { readonly from: NodeId; readonly message: RaftMessage }
   /**
-   * The leader was silent for the shortest election timeout. From now on this node may vote against it (dissertation
+   * The leader has sent nothing for the minimum election timeout, so this node may now vote for another (dissertation
    * §4.2.3).
    */
   LeaderSilent: { readonly arming: number }
   /** This node's own randomized timeout has passed (§5.2). If a newer timer was armed since, this one is stale. */
   ElectionTimedOut: { readonly arming: number }
   HeartbeatDue: { readonly term: Term }
-  /** An election timeout has passed since the last check: has a majority answered in it? (dissertation §6.2) */
+  /** An election timeout has passed since the last check that a quorum responds (dissertation §6.2). */
   QuorumCheckDue: { readonly term: Term }
-  /** A batch of commands to become one entry, stamped with the replicated clock. */
+  /** A batch of commands to append as one entry, with the time of the replicated clock. */
   Proposed: { readonly bytes: Uint8Array<ArrayBuffer>; readonly time: number }
-  /** Moves the replicated clock by an entry without other content. */
+  /** Advances the replicated clock with an entry that has no other content. */
   ClockMoved: { readonly bytes: Uint8Array<ArrayBuffer>; readonly time: number }
-  /** The leader should transfer leadership to this voter; with null, to the one that lacks the fewest entries. */
+  /** The leader should transfer leadership to this voter or, if `to` is null, to the most up-to-date one. */
   TransferRequested: { readonly to: NodeId | null }
   /** An operator wants to change the membership. */
   ChangeRequested: { readonly change: Change }
-  /** A client wants to read. `read` is a number that the shell counts up. */
+  /** A client requests a read. `read` is a sequence number that the shell assigns. */
   ReadRequested: { readonly read: number }
   /** Everything up to `index`, appended in `term`, is on this node's own disk. */
   Persisted: { readonly term: Term; readonly index: LogIndex }
@@ -38,8 +38,8 @@ export type Event = Data.TaggedEnum<{
   /** The snapshot up to `index` could not be sent to the peer. */
   SnapshotFailed: { readonly peer: NodeId; readonly index: LogIndex }
   /**
-   * There is a link to the peer, in both directions. `hasEntries` says whether its log has any entries. After this
-   * event no message may arrive that another store sent in the peer's name.
+   * A two-way link to the peer is established. After this event, no message may arrive that another store sent under
+   * the peer's name.
    */
   PeerConnected: {
     readonly peer: NodeId

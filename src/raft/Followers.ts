@@ -1,6 +1,6 @@
 /**
- * The nodes that a leader replicates to: all other members, and each removed node until it can know of its removal.
- * Then it stops, instead of asking for votes for ever (dissertation §4.2.3).
+ * The nodes that a leader replicates to: all other members, and each removed node until it has learned of its removal.
+ * The removed node then stops, instead of requesting votes forever (dissertation §4.2.3).
  */
 import type { LogIndex } from "./Entry.ts"
 import type { NodeId } from "./Membership.ts"
@@ -29,7 +29,7 @@ export const lost = (state: Leading, peer: NodeId): Leading => {
 }
 
 /**
- * The removed follower has the membership without it. Tells it that this membership is committed, and stops
+ * Once a removed follower has the membership that excludes it, notifies it that this membership is committed and stops
  * replicating to it.
  */
 export const dismiss = (state: Leading, peer: NodeId): Step => {

@@ -1,16 +1,16 @@
 /**
- * The first election of a cluster takes the votes of all, and not of a majority. So no cluster is founded while a node
- * that is named in its founder's list has entries, whether that node can be reached or not.
+ * Cluster bootstrap. The first election needs the votes of all listed nodes, not just a majority. So no second cluster
+ * can be bootstrapped while a listed node has entries, even if that node is unreachable.
  *
- * Two nodes vote for each other only if they list the same nodes. A node that asks to join a cluster founds none: the
- * others need not have its vote, but they must see that its disk is empty. No time-out takes the place of a vote.
+ * Two nodes vote for each other only if they list the same nodes. A node that asks to join never bootstraps a cluster:
+ * the others do not need its vote, but must see that its disk is empty. No timeout replaces a vote.
  */
 import type { NodeId } from "./Membership.ts"
 import { type Link, memberOf, type RaftState, type Votes } from "./RaftState.ts"
 
 /**
- * The listed nodes without which this one begins no cluster. Those of a node with entries are none, unless a backup
- * was restored on its disk.
+ * The listed nodes that this node still needs in order to bootstrap. A node with entries needs none, unless a backup
+ * was restored to its disk.
  */
 export const awaited = (state: RaftState, votes: Votes): ReadonlyArray<NodeId> => {
   const isFirst = state.log.lastIndex === 0
@@ -22,19 +22,19 @@ export const awaited = (state: RaftState, votes: Votes): ReadonlyArray<NodeId> =
 const nobody: ReadonlyArray<NodeId> = []
 
 /**
- * The disk has a restored backup and not one entry, and nobody has voted on it. Any other node that is alone in its
- * membership has voted for itself, or still has the entry that removed the others.
+ * Whether the disk holds a restored backup, no entries and no vote. Any other node that is its cluster's only member
+ * has voted for itself, or still has the entry that removed the others.
  */
 const isRestored = ({ configs, log, snapshot, votedFor }: RaftState): boolean =>
   log.start.index === log.lastIndex && snapshot?.configIndex === log.lastIndex && votedFor === null &&
   configs.at(-1)?.membership.members.length === 1
 
-/** The node is linked and empty, and asks to join no other cluster than this one. */
+/** Whether the peer is connected, has an empty log, and asks to join this cluster and no other. */
 const isFree = (state: RaftState, link: Link | undefined): boolean =>
   link !== undefined && !link.hasEntries && link.joins !== null &&
   (link.listed ?? []).every((id) => state.initialMembers.some(({ nodeId }) => nodeId === id))
 
-/** Whether this node, which is empty, helps the candidate to found a cluster. A released node names no list. */
+/** Whether this empty node votes for the candidate to bootstrap a cluster. Older releases report no list. */
 export const mayFound = (state: RaftState, candidate: NodeId): boolean => {
   const listed = state.links.get(candidate)?.listed ?? null
   return memberOf(state, state.self)?.voter === true && (listed === null || isSameList(state, listed))

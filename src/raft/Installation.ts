@@ -1,8 +1,8 @@
 /**
- * The follower's side of InstallSnapshot (§7, figure 13). When the core gets the message, all bytes of the snapshot
- * are here and verified. What is left is to decide what to do with it.
+ * The follower's side of InstallSnapshot (§7, figure 13). The core receives the message only after the whole snapshot
+ * has been fetched and verified, and decides what to do with it.
  *
- * It never loses a committed entry, and it is acknowledged only when it is durable.
+ * Installation never loses a committed entry, and is acknowledged only when it is durable.
  */
 import { Action } from "./Action.ts"
 import * as Compaction from "./Compaction.ts"
@@ -30,7 +30,7 @@ export const onInstallSnapshot = (state: RaftState, from: NodeId, message: Insta
 }
 
 /**
- * If everything that the snapshot covers is committed here already (§5.4.3), it came late: it is acknowledged, and
+ * A snapshot that covers only entries that are already committed here is stale (§5.4.3). It is acknowledged and
  * changes nothing.
  */
 const install = (state: RaftState, snapshot: Snapshot): Step => {

@@ -1,6 +1,6 @@
 /**
- * The leader: it opens its term, appends proposals, handles answers, commits, and steps down if it loses contact with
- * the majority (§5.3, §5.4.2, §8; dissertation §6.2).
+ * The leader: it opens its term, appends proposals, handles responses, commits, and steps down if it loses its quorum
+ * (§5.3, §5.4.2, §8; dissertation §6.2).
  */
 import * as ChangeRule from "./ChangeRule.ts"
 import * as Changes from "./Changes.ts"
@@ -47,9 +47,9 @@ export const begin = (state: RaftState, votes: Votes): Step => {
 }
 
 /**
- * The very first entry founds the cluster: it has the cluster's id, and the stores of the nodes that elected the
- * leader. The stores of other linked members are recorded too, so that the loss of one voter of this election blocks
- * nothing.
+ * The first entry bootstraps the cluster. It records the cluster ID and the stores of the nodes that elected the
+ * leader. It also records the stores of other connected members, so that the cluster survives the loss of one voter of
+ * this election.
  */
 const openingPayload = (state: RaftState, votes: Votes): Payload => {
   if (state.log.lastIndex > 0) return { _tag: "Noop" }
@@ -58,13 +58,13 @@ const openingPayload = (state: RaftState, votes: Votes): Payload => {
   return { _tag: "Config", membership: { clusterId: state.clusterIdToMint, members } }
 }
 
-/** A batch of commands becomes one entry. A node that does not lead, or that transfers leadership, appends none. */
+/** Appends a batch of commands as one entry. Does nothing on a non-leader or during a leadership transfer. */
 export const propose = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: number): Step =>
   isLeading(state) && !Transfer.isRunning(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
 
 /**
- * The clock also moves while leadership is transferred. If the target does not take over, no lease gets longer than
- * by the time between two entries of an idle leader.
+ * The clock also advances during a leadership transfer. If the transfer fails, leases are then extended by no more than
+ * the interval between two entries of an idle leader.
  */
 export const moveClock = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: number): Step =>
   isLeading(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
@@ -121,8 +121,8 @@ export const snapshotFailed = (state: RaftState, peer: NodeId, index: LogIndex):
   isLeading(state) ? SnapshotTransfer.failed(state, peer, index) : nothing(state)
 
 /**
- * An answer of this term counts for the quorum check and for its round, and updates the follower's progress. The
- * leader may then send, confirm or commit more. Answers of older terms change nothing.
+ * A response in the current term counts for the quorum check and for its read round, and updates the follower's
+ * progress. The leader may then send, confirm or commit more. Responses from older terms are ignored.
  */
 const hear = (
   state: RaftState,
@@ -140,13 +140,13 @@ const hear = (
   return heard.role.transfer === null && memberOf(heard, from) ? step : andThen(step, (s) => answered(s, from))
 }
 
-/** What else an answer may allow: to complete a transfer of leadership, or to drop a removed follower. */
+/** A response may also complete a leadership transfer, or allow the leader to drop a removed follower. */
 const answered = (state: RaftState, from: NodeId): Step =>
   isLeading(state) ? andThen(Followers.dismiss(state, from), Transfer.handOver) : nothing(state)
 
 /** Commits what a majority has, if the entry is of this term (§5.4.2, figure 8). */
 const advanceCommit = (state: RaftState): Step => {
-  // If all is committed, as after most heartbeats, there is nothing to count.
+  // After most heartbeats everything is already committed.
   if (!isLeading(state) || state.commitIndex === state.log.lastIndex) return nothing(state)
   const { role } = state
   const index = logIndex(
@@ -156,7 +156,7 @@ const advanceCommit = (state: RaftState): Step => {
   const uncommittedBytes = role.uncommittedBytes - bytesBetween(state, state.commitIndex, index)
   const committed: Leading = { ...state, commitIndex: index, role: { ...role, uncommittedBytes } }
   const step: Step = [committed, [{ _tag: "Commit", index }]]
-  // As long as one of these was not committed, the next change had to wait: see `ChangeRule.isOpen`.
+  // The next membership change waits until both of these entries are committed: see `ChangeRule.isOpen`.
   const awaited = Math.max(role.opening, state.configs.at(-1)?.index ?? 0)
   return state.commitIndex < awaited && awaited <= index ? andThen(step, changeMembers) : step
 }
@@ -173,7 +173,7 @@ export const changeMembers = (state: RaftState): Step => {
   return ChangeRule.isOpen(state) ? appendMembers(state, StoreRecords.due(state) ?? Joiners.due(state)) : nothing(state)
 }
 
-/** Makes the change that an operator asks for. A refused change does nothing. */
+/** Applies a membership change that an operator requested. A rejected change has no effect. */
 export const changeRequested = (state: RaftState, change: Changes.Change): Step =>
   isLeading(state) && Changes.refusal(state, change) === null
     ? appendMembers(state, Changes.changed(state, change))
@@ -188,12 +188,12 @@ const hasLeft = (state: Leading): boolean =>
   memberOf(state, state.self) === undefined && (state.configs.at(-1)?.index ?? Infinity) <= state.commitIndex
 
 /**
- * A leader that removes itself goes on leading until that entry is committed, without counting itself. Then it steps
- * down, and tells another voter to campaign at once (dissertation §4.2.2).
+ * A leader that removes itself remains leader, without counting itself, until that entry is committed. It then steps
+ * down and asks another voter to campaign at once (dissertation §4.2.2).
  */
 const resign = (state: Leading): Step => andThen(andThen(Replication.beat(state), Transfer.appoint), stepDown)
 
-/** A leader steps down if no majority has answered it for an election timeout (dissertation §6.2). */
+/** A leader steps down if no quorum has responded within an election timeout (dissertation §6.2). */
 export const checkQuorum = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
   const { role } = state

@@ -1,6 +1,6 @@
 /**
- * What the core does when a link connects or breaks: a leader starts replication to that follower anew, and a
- * follower that loses the link to its leader need not wait for the timeout.
+ * How the core reacts when a peer connects or disconnects. A leader restarts replication to that follower, and a
+ * follower that loses the connection to its leader does not wait for the election timeout.
  */
 import * as Followers from "./Followers.ts"
 import * as Leadership from "./Leadership.ts"
@@ -18,7 +18,7 @@ export const connected = (state: RaftState, peer: NodeId, link: Link): Step => {
   const one = isLeading(linked) ? linked.role.progress.get(peer) : undefined
   if (!isLeading(linked)) return nothing(linked)
   if (!one) return Leadership.changeMembers(linked)
-  // The follower has another disk than before, which has nothing of what the old one acknowledged.
+  // If the follower has a different disk, it no longer has what the old disk acknowledged.
   const fresh = one.storeId === link.storeId
     ? SnapshotTransfer.afresh(linked, one)
     : Progress.initial(linked.log.lastIndex, link.storeId)
@@ -34,8 +34,8 @@ export const disconnected = (state: RaftState, peer: NodeId): Step => {
     const leading = Followers.lost(unlinked, peer)
     return nothing(leading.role.transfer?.to === peer ? Transfer.giveUp(leading) : leading)
   }
-  // The leader may have died: this node campaigns soon, and grants votes to others. If the leader lives, the other
-  // nodes still hear it and refuse.
+  // The leader may have failed, so this node campaigns soon and grants votes to others. If the leader is alive, the
+  // other nodes are still in contact with it and reject the pre-vote.
   return leaderOf(unlinked) === peer
     ? arm({ ...unlinked, role: followerOf(null) }, "lost-leader")
     : nothing(unlinked)

@@ -1,8 +1,8 @@
 /**
  * The members of the cluster, with the cluster's id. Each member has the store with which it was first seen.
  *
- * An entry of the log records a member's store id. Before that the member gets entries, but neither its votes nor its
- * acknowledgements count. So a wiped disk cannot forget a promise and still count.
+ * A log entry records each member's store ID. Until then the member receives entries, but neither its votes nor its
+ * acknowledgements count. So a node whose disk was wiped cannot count after losing its votes and entries.
  */
 import { Schema } from "effect"
 
@@ -13,7 +13,7 @@ export const NodeId = Schema.String.pipe(
 )
 export type NodeId = typeof NodeId.Type
 
-/** Chosen at random when a data directory is created. So another disk is another store. */
+/** Chosen at random when a data directory is created, so that each disk has a different ID. */
 export const StoreId = Schema.String.pipe(Schema.check(Schema.isBetweenLength(1, 64)), Schema.brand("raft/StoreId"))
 export type StoreId = typeof StoreId.Type
 

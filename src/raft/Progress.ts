@@ -1,9 +1,9 @@
 /**
- * One follower as its leader sees it: what it certainly has, what to send next, and what is on its way.
+ * The leader's view of one follower: which entries it has, which to send next, and which are in flight.
  *
  * Until the leader knows where the logs agree, it probes with one message at a time. Then it replicates without
- * waiting for answers, within a bound of messages and bytes. If the follower needs entries that were compacted away,
- * it gets a snapshot, and nothing else until that is installed.
+ * waiting for responses, within a limit on messages and bytes. A follower that needs compacted entries receives a
+ * snapshot, and no entries until the snapshot is installed.
  */
 import { type LogIndex, logIndex } from "./Entry.ts"
 import type { StoreId } from "./Membership.ts"
@@ -20,18 +20,18 @@ export interface Progress {
   readonly storeId: StoreId | null
   readonly matchIndex: LogIndex
   readonly nextIndex: LogIndex
-  /** In Probe: a message was sent. The leader waits for its answer or for the next heartbeat. */
+  /** In Probe: a message was sent. The leader waits for the response or for the next heartbeat. */
   readonly probing: boolean
-  /** In Replicate: the messages without an answer, oldest first. */
+  /** In Replicate: the unacknowledged messages, oldest first. */
   readonly inflight: ReadonlyArray<Inflight>
   readonly inflightBytes: number
   /**
    * In Snapshot: the snapshot that was sent. `nextIndex` is after it, so that heartbeats ask whether it is installed.
    */
   readonly snapshot: Snapshot | null
-  /** The latest round of confirmation that the follower has answered. */
+  /** The latest read round that the follower has acknowledged. */
   readonly round: number
-  /** Whether the follower has answered since the last quorum check. */
+  /** Whether the follower has responded since the last quorum check. */
   readonly active: boolean
 }
 
@@ -59,7 +59,7 @@ export const probeFrom = (self: Progress, nextIndex: LogIndex): Progress => ({
   snapshot: null
 })
 
-/** The connection broke. What was on its way may be lost; what was acknowledged is not. */
+/** The connection broke. Messages in flight may be lost, but acknowledged entries are not. */
 export const disconnected = (self: Progress): Progress =>
   probeFrom(self, self.matchIndex > 0 ? logIndex(self.matchIndex + 1) : self.nextIndex)
 
@@ -80,15 +80,15 @@ export const snapshotSent = (self: Progress, snapshot: Snapshot): Progress => ({
 })
 
 /**
- * The snapshot did not arrive. The next heartbeat asks the follower again. That is soon enough, because the transfer
- * may fail again.
+ * The snapshot transfer failed. The leader waits for the next heartbeat before it probes again, because an immediate
+ * retry would probably fail too.
  */
 export const snapshotFailed = (self: Progress, lastIndex: LogIndex): Progress => ({
   ...probeFrom(self, logIndex(lastIndex + 1)),
   probing: true
 })
 
-/** The follower's log equals the leader's up to `index`. An answer without news frees no message. */
+/** The follower's log matches the leader's up to `index`. A stale acknowledgement frees no in-flight slot. */
 export const acknowledged = (self: Progress, index: LogIndex): Progress => {
   const matchIndex = logIndex(Math.max(self.matchIndex, index))
   if (self.snapshot !== null && matchIndex < self.snapshot.index) return { ...self, matchIndex }
@@ -107,9 +107,9 @@ export const acknowledged = (self: Progress, index: LogIndex): Progress => {
 }
 
 /**
- * Whether a rejection of `prevLogIndex` answers the latest probe, and not an older message (§5.3). What was
- * acknowledged since cannot be rejected: to react to that would repeat the same question for ever. While a snapshot
- * is on its way, the follower rejects everything, and that is no news.
+ * Whether a rejection of `prevLogIndex` responds to the latest probe rather than to an older message (§5.3). A
+ * rejection of entries that were acknowledged since is stale, and acting on it would repeat the same probe forever.
+ * While a snapshot is in flight, the follower is expected to reject everything.
  */
 export const isCurrentRejection = (self: Progress, prevLogIndex: LogIndex): boolean =>
   prevLogIndex > self.matchIndex && self.mode !== "Snapshot" &&

@@ -1,13 +1,13 @@
 /**
- * A learner becomes a voter by itself once it has caught up. So a new server never delays commits (dissertation
- * §4.2.1).
+ * A learner is promoted to voter automatically once it has caught up, so a new server never delays commits
+ * (dissertation §4.2.1).
  *
  * A learner has caught up if it now has everything that the leader had at the last quorum check: then its last round
  * took less than an election timeout. It must also have the latest membership: a node that was removed and added
  * again may otherwise still believe that it is removed.
  *
- * The present voters must be a majority without it. Otherwise new nodes that die at once, one after the other, could
- * take the majority away from healthy ones. A single voter has no such choice.
+ * The current voters must form a quorum without the learner. Otherwise a series of new nodes that fail right after
+ * promotion could leave the healthy nodes without a quorum. A cluster with a single voter is exempt.
  */
 import * as ChangeRule from "./ChangeRule.ts"
 import type { LogIndex } from "./Entry.ts"

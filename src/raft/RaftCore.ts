@@ -1,6 +1,6 @@
 /**
- * Raft as one pure function: `step(state, event)` returns the next state and the actions that the shell has to do, in
- * order.
+ * Raft as one pure function: `step(state, event)` returns the next state and the actions that the shell must perform,
+ * in order.
  *
  * It reads no clock, draws no random number, logs nothing and does no IO. The same state and the same event always
  * give the same step.
@@ -78,8 +78,8 @@ export const steps = (before: RaftState, events: Iterable<Event>): Step => {
 const isOutdatedAcknowledgement = (state: RaftState, action: Action): boolean =>
   action._tag === "SendAfterSync" && action.message._tag === "Appended" && action.message.term < state.term
 
-// As a rule a message from a node that is no member changes nothing, above all not the term: otherwise one such node
-// could stop the whole cluster.
+// A message from a non-member normally changes nothing, least of all the term. Otherwise a single removed node could
+// disrupt the whole cluster.
 const receive = (state: RaftState, from: NodeId, message: RaftMessage): Step => {
   if (!memberOf(state, from) && !Strangers.isHeard(state, from, message)) return nothing(state)
   switch (message._tag) {

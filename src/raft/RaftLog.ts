@@ -18,7 +18,7 @@ export interface RaftLog {
   readonly lastIndex: LogIndex
 }
 
-/** The place before the very first entry. */
+/** The position before the first entry. */
 export const origin: Position = { index: logIndex(0), term: Term.make(0), time: 0 }
 
 export const empty = (start: Position = origin): RaftLog => ({ buffer: [], start, lastIndex: start.index })
@@ -29,7 +29,7 @@ export const fromEntries = (entries: ReadonlyArray<Entry>, start: Position = ori
 
 export const lastTerm = (log: RaftLog): Term => last(log).term
 
-/** The largest stamp of the replicated clock in the log. It is the last one, because stamps never fall. */
+/** The latest replicated time in the log. That is the last entry's, because entry times never decrease. */
 export const lastTime = (log: RaftLog): number => last(log).time
 
 /** Undefined for compacted entries, and past the end. */
@@ -42,7 +42,7 @@ export const positionAt = (log: RaftLog, index: LogIndex): Position | undefined 
 
 export const termAt = (log: RaftLog, index: LogIndex): Term | undefined => positionAt(log, index)?.term
 
-/** The entries must follow the last one without a gap. Their terms and times must not fall. */
+/** The entries must follow the last one without a gap. Their terms and times must not decrease. */
 export const append = (log: RaftLog, entries: ReadonlyArray<Entry>): RaftLog => {
   const length = log.lastIndex - log.start.index
   const buffer = log.buffer.length === length ? log.buffer : log.buffer.slice(0, length)
@@ -126,7 +126,7 @@ export const firstNew = (log: RaftLog, entries: ReadonlyArray<Entry>): number =>
 
 /**
  * The largest index up to `index` whose term is at most `term`; undefined if it is before the start of the log.
- * Leader and follower both use it to skip a whole term of conflicts in one exchange (§5.3, end). Terms never fall
+ * Leader and follower both use it to skip a whole term of conflicts in one exchange (§5.3, end). Terms never decrease
  * along the log, so this is a binary search.
  */
 export const lastIndexWithTermAtMost = (log: RaftLog, index: LogIndex, term: Term): LogIndex | undefined => {

@@ -21,7 +21,7 @@ export const RaftMessage = Schema.TaggedUnion({
     lastLogTerm: Term
   },
   /**
-   * Answers `RequestVote`. A granted pre-vote repeats the term asked for; any other answer has the voter's own term.
+   * The response to `RequestVote`. A granted pre-vote echoes the requested term; any other carries the voter's term.
    */
   Vote: { term: Term, preVote: Schema.Boolean, granted: Schema.Boolean },
   /** Replicates entries, announces the commit index, and keeps followers from campaigning. */
@@ -31,7 +31,7 @@ export const RaftMessage = Schema.TaggedUnion({
     prevLogTerm: Term,
     entries: Schema.Array(Entry),
     leaderCommit: LogIndex,
-    /** Counts the leader's rounds of confirmation. The answer repeats it. */
+    /** The leader's read round. The response echoes it. */
     round: Schema.Natural
   },
   /** The follower's synced log equals the leader's up to `matchIndex`. */
@@ -51,7 +51,7 @@ export const RaftMessage = Schema.TaggedUnion({
   TimeoutNow: { term: Term },
   /**
    * Replaces the entries up to the snapshot's index (figure 13). The bytes of the snapshot are sent separately, in
-   * pieces. The core gets the message when all of them have arrived and are verified. The answer is `Appended`.
+   * chunks. The core receives the message once all chunks have arrived and are verified. The response is `Appended`.
    */
   InstallSnapshot: { term: Term, snapshot: Snapshot, round: Schema.Natural }
 })

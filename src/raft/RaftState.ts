@@ -11,12 +11,12 @@ import type { Snapshot } from "./Snapshot.ts"
 import { violated } from "./Step.ts"
 
 export interface Settings {
-  /** The most bytes of entries in one AppendEntries. */
+  /** The maximum size of the entries in one AppendEntries. */
   readonly entriesBytesMax: number
-  /** The most AppendEntries on their way to one peer, by count and by bytes. */
+  /** The limits on AppendEntries in flight to one peer, by count and by bytes. */
   readonly inflightMax: number
   readonly inflightBytesMax: number
-  /** The most bytes of entries that a leader appends in its term before they are committed. */
+  /** The maximum size of the uncommitted entries that a leader appends in its term. */
   readonly uncommittedBytesMax: number
   /**
    * Entries kept although a snapshot covers them: the last `retainedEntries`, more for connected followers, never more
@@ -56,18 +56,18 @@ export interface PreCandidate {
 export interface Candidate {
   readonly _tag: "Candidate"
   readonly votes: Votes
-  /** The voters that have refused. */
+  /** The voters that have rejected the request. */
   readonly refusals: ReadonlySet<NodeId>
 }
 
-/** A read that waits until a majority has answered its round. */
+/** A read that waits until a quorum has acknowledged its round. */
 export interface PendingRead {
   readonly read: number
   readonly index: LogIndex
   readonly round: number
 }
 
-/** A transfer of leadership that is under way (dissertation §3.10). */
+/** A leadership transfer in progress (dissertation §3.10). */
 export interface Transfer {
   readonly to: NodeId
   /** How many quorum checks have passed since the transfer began. */
@@ -80,7 +80,7 @@ export interface Leader {
   readonly progress: ReadonlyMap<NodeId, Progress>
   /** The entry that opened this term. No entry before it is committed by counting (§5.4.2). */
   readonly opening: LogIndex
-  /** Up to where the log is on the leader's own disk (dissertation §10.2.1). */
+  /** The last index that is on the leader's own disk (dissertation §10.2.1). */
   readonly persisted: LogIndex
   readonly round: number
   readonly reads: ReadonlyArray<PendingRead>
@@ -121,7 +121,7 @@ export interface RaftState {
   readonly votedFor: NodeId | null
   readonly role: Role
   readonly log: RaftLog.RaftLog
-  /** The newest durable snapshot of this node, which it sends to followers when it leads (§7). */
+  /** This node's newest durable snapshot. As leader, the node sends it to followers (§7). */
   readonly snapshot: Snapshot | null
   /**
    * The membership of the snapshot and every later one in the log, oldest first. If the log is truncated, the one
@@ -135,7 +135,7 @@ export interface RaftState {
   readonly links: ReadonlyMap<NodeId, Link>
 }
 
-/** The state of a node that leads. */
+/** The state of a leader. */
 export type Leading = RaftState & { readonly role: Leader }
 
 export const isLeading = (state: RaftState): state is Leading => state.role._tag === "Leader"
@@ -188,7 +188,7 @@ const recoveredConfigs = ({ entries, snapshot }: InitialOptions): ReadonlyArray<
   return [{ index: configIndex, membership }, ...configsOf(entries).filter(({ index }) => index > configIndex)]
 }
 
-/** A follower without a known leader has heard none. */
+/** A follower is in contact with its leader only if it knows one. */
 export const followerOf = (leader: NodeId | null): Follower => ({
   _tag: "Follower",
   leader,
@@ -246,7 +246,7 @@ export const appendEntries = (state: RaftState, entries: ReadonlyArray<Entry>): 
   }
 }
 
-/** The same state if the log ends there already. */
+/** Returns the same state if the log already ends at `index`. */
 export const truncateAfter = (state: RaftState, index: LogIndex): RaftState =>
   index >= state.log.lastIndex ? state : {
     ...state,

@@ -1,9 +1,8 @@
 /**
  * Linearizable reads without a log entry (dissertation §6.4).
  *
- * A read gets the commit index of the moment at which it arrives. It is confirmed when a majority has answered a
- * round of heartbeats that began after that. Then no newer leader can have committed anything before the read
- * arrived.
+ * A read records the commit index when it arrives. It is confirmed when a quorum has acknowledged a round of heartbeats
+ * that began afterward, which proves that no newer leader had committed anything before the read arrived.
  */
 import { Action } from "./Action.ts"
 import { logIndex } from "./Entry.ts"
@@ -12,7 +11,7 @@ import { isLeading, type Leading, type RaftState } from "./RaftState.ts"
 import * as Replication from "./Replication.ts"
 import { andThen, nothing, type Step } from "./Step.ts"
 
-/** Only a leader handles reads. On other nodes the shell answers, which knows the caller. */
+/** Only a leader handles reads. On other nodes the shell responds, because it knows the caller. */
 export const request = (state: RaftState, read: number): Step => {
   if (!isLeading(state)) return nothing(state)
   const { role } = state
@@ -24,7 +23,7 @@ export const request = (state: RaftState, read: number): Step => {
   return andThen(Replication.beat(asking), confirm)
 }
 
-/** Confirms the reads whose round a majority has answered. */
+/** Confirms the reads whose round a quorum has acknowledged. */
 export const confirm = (state: RaftState): Step => {
   if (!isLeading(state) || state.role.reads.length === 0) return nothing(state)
   const { role } = state

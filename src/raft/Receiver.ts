@@ -1,8 +1,8 @@
 /**
  * The follower's side of replication: AppendEntries (figure 2, §5.3).
  *
- * Matching entries stay, conflicting ones are deleted, and committed ones cannot conflict. An acknowledgement leaves
- * only when the acknowledged entries are on disk.
+ * Matching entries stay, conflicting entries are deleted, and committed entries cannot conflict. An acknowledgement is
+ * sent only when its entries are on disk.
  */
 import { Action } from "./Action.ts"
 import { type Entry, type LogIndex, logIndex, type Term } from "./Entry.ts"
@@ -16,8 +16,8 @@ import { adoptTerm, arm } from "./TermRule.ts"
 type AppendEntries = Extract<RaftMessage, { _tag: "AppendEntries" }>
 
 export const onAppendEntries = (state: RaftState, from: NodeId, message: AppendEntries): Step => {
-  // The term in the answer makes a deposed leader step down. The answer repeats no round: the sender may lead the
-  // newer term by now, and would take the round of its older term for one of this term.
+  // The term in the response makes a deposed leader step down. The response echoes no round: the sender may be leader
+  // of the newer term by now, and would mistake a round of its older term for a current one.
   if (message.term < state.term) return [state, [reject(state, from, { ...message, round: 0 })]]
   return andThen(follow(state, from, message), (s) =>
     RaftLog.matches(s.log, message.prevLogIndex, message.prevLogTerm)
@@ -25,7 +25,7 @@ export const onAppendEntries = (state: RaftState, from: NodeId, message: AppendE
       : [s, [reject(s, from, message)]])
 }
 
-/** The sender leads this term: follows it, and starts the election timeout anew. */
+/** Follows the sender as leader of this term, and restarts the election timer. */
 export const follow = (state: RaftState, from: NodeId, { term }: { readonly term: Term }): Step => {
   if (state.role._tag === "Leader" && term === state.term) {
     return violated(`election safety (§5.2): ${from} and ${state.self} both lead term ${term}`)
@@ -40,8 +40,8 @@ const isFollowing = ({ role }: RaftState, leader: NodeId): boolean =>
 const accept = (state: RaftState, from: NodeId, message: AppendEntries): Step => {
   const fresh = message.entries.slice(RaftLog.firstNew(state.log, message.entries))
   const matchIndex = logIndex(message.prevLogIndex + message.entries.length)
-  // An object literal: there is one for every message of a leader, and the check in `make` takes longer than making
-  // it.
+  // An object literal, because this runs for every AppendEntries and the validation in `make` costs more than the
+  // allocation.
   const acknowledge: Action = {
     _tag: "SendAfterSync",
     to: from,
@@ -66,7 +66,7 @@ const store = (state: RaftState, entries: ReadonlyArray<Entry>): Step => {
 const commitTo = (state: RaftState, index: LogIndex): Step =>
   index <= state.commitIndex ? nothing(state) : [{ ...state, commitIndex: index }, [{ _tag: "Commit", index }]]
 
-/** Says where the logs may agree, so that a whole term of conflicts costs one exchange (§5.3, end). */
+/** Includes a hint where the logs may agree, so that a whole term of conflicts costs one exchange (§5.3, end). */
 export const reject = (
   state: RaftState,
   to: NodeId,

@@ -14,9 +14,9 @@ import type { Step } from "./Step.ts"
 /** Sends every follower the entries that it lacks, as far as its bounds allow. */
 export const replicate = (state: Leading): Step => replicateTo(state, [...state.role.progress.keys()])
 
-/** The same for some followers. One that is not connected gets nothing. */
+/** Like `replicate`, for the given followers. Disconnected followers are skipped. */
 export const replicateTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step => {
-  // Copied only when something changes: after most answers there is nothing to send.
+  // Copied only on a change, because most responses leave nothing to send.
   let changed: Map<NodeId, Progress.Progress> | undefined
   const actions: Array<Action> = []
   for (const to of peers) {
@@ -24,7 +24,7 @@ export const replicateTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step 
     if (!known || !state.links.has(to)) continue
     let one = known
     const isNeeded = SnapshotTransfer.isNeeded(state, one)
-    // Do not send a snapshot just to say "you were removed". Drop the follower; any node it dials later will tell it.
+    // A removed follower is dropped rather than sent a snapshot. It learns of its removal from the next node it dials.
     if (isNeeded && !memberOf(state, to)) {
       changed ??= new Map(state.role.progress)
       changed.delete(to)
@@ -59,7 +59,7 @@ const hasRoom = (state: Leading, one: Progress.Progress): boolean => {
  */
 export const beat = (state: Leading): Step => beatTo(state, [...state.role.progress.keys()])
 
-/** The same for some followers. */
+/** Sends a heartbeat to the given followers. */
 export const beatTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step => [
   state,
   peers.flatMap((to) => {
@@ -69,9 +69,9 @@ export const beatTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step => [
 ]
 
 /**
- * Entries need not wait for the leader's own disk (dissertation §10.2.1), but its term and vote must be there. As a
- * rule they are, because a candidate asks for votes only after that. Only a sole voter elects itself in the same step
- * in which the term begins; after a crash it could lead the same term again. So its messages wait for the disk.
+ * Entries need not wait for the leader's own disk (dissertation §10.2.1), but its term and vote must be durable. They
+ * usually are, because a candidate persists them before it requests votes. The exception is a sole voter, which is
+ * elected in the step that starts the term and could lead the same term again after a crash. Its messages wait.
  */
 const send = (state: Leading, to: NodeId, message: RaftMessage): Action =>
   state.role.persisted < state.role.opening && quorumOf(state) === 1

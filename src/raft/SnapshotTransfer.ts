@@ -1,8 +1,8 @@
 /**
  * The leader's side of InstallSnapshot (§7): which followers get a snapshot, and what they are sent meanwhile.
  *
- * A follower gets a snapshot only if the next entry that it needs is no longer in the log. While the snapshot is on
- * its way, the follower gets heartbeats, but no entries.
+ * A follower receives a snapshot only if the next entry that it needs is no longer in the log. While the snapshot is in
+ * flight, the follower receives heartbeats but no entries.
  */
 import { Action } from "./Action.ts"
 import { type LogIndex, logIndex } from "./Entry.ts"

@@ -14,7 +14,7 @@ export const andThen = ([state, actions]: Step, next: (state: RaftState) => Step
   return [after, actions.length === 0 ? more : more.length === 0 ? actions : [...actions, ...more]]
 }
 
-/** A rule of Raft was broken. The node must stop, because going on could spread the damage. */
+/** A Raft invariant was violated. The node must stop, because continuing could spread the corruption. */
 export const violated = (invariant: string): never => {
   throw new Error(`broken invariant: ${invariant}`)
 }

@@ -1,7 +1,7 @@
 /**
- * Which stores the log still has to record. A member's store is recorded when it first connects. From then on no
- * other disk can act under that member's name. If it comes to join, its address is recorded too: an operator who added
- * it in advance may have made a slip.
+ * Records members' stores in the log. A store is recorded when its member first connects, and from then on no other
+ * disk can act under that member's name. A joining member's address is recorded too, because an operator who added the
+ * member in advance may have mistyped it.
  */
 import type { Membership } from "./Membership.ts"
 import type { Leading } from "./RaftState.ts"

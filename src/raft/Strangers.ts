@@ -1,10 +1,10 @@
 /**
- * Which messages count although this node's membership does not name their sender. That membership may be an old one:
- * a server follows a leader, and votes for a candidate, that is not part of its own membership (dissertation §4.1).
+ * Which messages from non-members are processed. This node's membership may be outdated, so a server follows a leader
+ * and votes for a candidate that its membership does not list (dissertation §4.1).
  *
- * The sender must be linked, so the transport has checked that it is of this cluster. It never counts for a majority.
- * If its log is no newer than this node's, it can be no member of a newer membership, and does not even raise the
- * term.
+ * The sender must be connected, so the transport has verified that it belongs to this cluster. It never counts toward
+ * a quorum. If its log is not newer than this node's, it cannot belong to a newer membership, and it does not even
+ * raise the term.
  */
 import type { NodeId } from "./Membership.ts"
 import * as RaftLog from "./RaftLog.ts"

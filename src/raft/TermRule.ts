@@ -7,17 +7,17 @@ import type { Term } from "./Entry.ts"
 import { followerOf, hardStateOf, type RaftState } from "./RaftState.ts"
 import { andThen, nothing, type Step } from "./Step.ts"
 
-/** Starts the election timer anew. Timers of earlier armings are stale. */
+/** Restarts the election timer, which makes earlier timers stale. */
 export const arm = (state: RaftState, after: "timeout" | "lost-leader"): Step => {
   const arming = state.arming + 1
   return [{ ...state, arming }, [{ _tag: "ArmElectionTimer", arming, after }]]
 }
 
 /**
- * Enters a newer term as a follower without a leader. The term is durable before any answer in it leaves.
+ * Enters a newer term as a follower without a leader. The term is durable before any response in it is sent.
  *
  * Only a leader starts the election timer here, because it had none. A candidate that cannot win must not keep others
- * from campaigning by raising the term (figure 2: the timer starts anew for a leader or a granted vote).
+ * from campaigning by raising the term (figure 2: the timer restarts only for a leader or a granted vote).
  */
 export const adoptTerm = (state: RaftState, term: Term): Step => {
   if (term <= state.term) return nothing(state)
@@ -26,5 +26,5 @@ export const adoptTerm = (state: RaftState, term: Term): Step => {
   return state.role._tag === "Leader" ? andThen(persist, (s) => arm(s, "timeout")) : persist
 }
 
-/** Steps down within the term. The vote stays given (§5.2), and the election timer starts again. */
+/** Steps down within the term. The vote is kept (§5.2), and the election timer restarts. */
 export const stepDown = (state: RaftState): Step => arm({ ...state, role: followerOf(null) }, "timeout")

@@ -1,9 +1,9 @@
 /**
  * Leadership transfer (dissertation §3.10): the leader accepts no more proposals, waits until the target has the
- * whole log, and tells it to campaign at once.
+ * whole log, and asks it to campaign at once.
  *
- * The target is elected like any other candidate, so a failed transfer costs time but never safety. If the leader
- * still leads at the second quorum check, it gives the transfer up and accepts proposals again.
+ * The target is elected like any other candidate, so a failed transfer costs time but never safety. If the leader is
+ * still leader at the second quorum check, it aborts the transfer and accepts proposals again.
  */
 import { Action } from "./Action.ts"
 import type { NodeId } from "./Membership.ts"
@@ -14,7 +14,7 @@ import { nothing, type Step } from "./Step.ts"
 
 export type Refusal = "not-leader" | "in-progress" | "no-such-member" | "not-a-voter" | "unreachable"
 
-/** Why leadership cannot be transferred to this node, or with null to any node; null if it can. */
+/** Why leadership cannot be transferred to `to`, or to any node if `to` is null. Returns null if it can. */
 export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => {
   if (!isLeading(state)) return "not-leader"
   if (isRunning(state)) return "in-progress"
@@ -25,7 +25,7 @@ export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => 
   return to === state.self || mayTakeOver(state, to) ? null : "unreachable"
 }
 
-/** While a transfer is under way the leader accepts no proposals, because every entry would delay it. */
+/** During a transfer the leader accepts no proposals, because every new entry would delay it. */
 export const isRunning = (state: RaftState): boolean => isLeading(state) && state.role.transfer !== null
 
 /** A transfer to the leader itself does nothing. */
@@ -36,8 +36,8 @@ export const request = (state: RaftState, wanted: NodeId | null): Step => {
 }
 
 /**
- * Tells the target to campaign once it has the whole log. If the target answers again and this node still leads, it
- * is told again, because the first message may be lost.
+ * Sends TimeoutNow once the target has the whole log. The message may be lost, so it is repeated for each further
+ * response from the target while this node is still leader.
  */
 export const handOver = (state: RaftState): Step => {
   const to = isLeading(state) ? state.role.transfer?.to : undefined
@@ -46,7 +46,7 @@ export const handOver = (state: RaftState): Step => {
   return [state, [tell(state, to)]]
 }
 
-/** A leader that steps down by itself tells the voter that lacks the fewest entries to campaign. */
+/** A leader that steps down voluntarily asks the most up-to-date voter to campaign. */
 export const appoint = (state: RaftState): Step => {
   const to = isLeading(state) ? nearest(state) : null
   return to === null ? nothing(state) : [state, [tell(state, to)]]
@@ -55,7 +55,7 @@ export const appoint = (state: RaftState): Step => {
 const tell = ({ term }: RaftState, to: NodeId): Action =>
   Action.Send({ to, message: RaftMessage.cases.TimeoutNow.make({ term }) })
 
-/** Called after each quorum check, once in the shortest election timeout. */
+/** Called after each quorum check, which runs once per minimum election timeout. */
 export const checked = (state: Leading): Leading => {
   const { transfer } = state.role
   if (transfer === null) return state
@@ -72,7 +72,7 @@ const withTransfer = (state: Leading, transfer: Leading["role"]["transfer"]): Le
   role: { ...state.role, transfer }
 })
 
-/** The voter that lacks the fewest entries. */
+/** The most up-to-date voter. */
 const nearest = (state: Leading): NodeId | null => {
   const matchOf = (id: NodeId) => state.role.progress.get(id)?.matchIndex ?? 0
   const [first] = membersOf(state)

@@ -54,7 +54,7 @@ describe("An index of a log", () => {
   it("is a whole number from 0 on, and nothing else", () => {
     assert.strictEqual(logIndex(0) as number, 0)
     assert.strictEqual(logIndex(2 ** 53 - 1) as number, 2 ** 53 - 1)
-    for (const index of [-1, 0.5, NaN, Infinity, 2 ** 53]) assert.throws(() => logIndex(index), /no place in a log/)
+    for (const index of [-1, 0.5, NaN, Infinity, 2 ** 53]) assert.throws(() => logIndex(index), /not a valid log index/)
   })
 })
 
