@@ -1,6 +1,6 @@
 /**
- * `npm run bench [-- PART]`: everything that is measured on real processes. Without a part it measures throughput.
- * `npm run bench -- --help` names the parts, and `npm run bench -- PART --help` says what each of them can be told.
+ * `npm run bench [-- COMMAND]` runs benchmarks against real processes. Without a command, it measures throughput. `npm
+ * run bench -- --help` lists the commands, and `npm run bench -- COMMAND --help` their flags.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
@@ -11,7 +11,6 @@ import { chaos } from "./chaos/Command.ts"
 import { check } from "./check/Command.ts"
 import { encrypted } from "./encrypted/Command.ts"
 import { failover } from "./failover/Command.ts"
-import { floor } from "./floor/Command.ts"
 import { full } from "./full/Command.ts"
 import { http } from "./http/Command.ts"
 import { page } from "./page/Command.ts"
@@ -25,9 +24,9 @@ import { watching } from "./watching/Command.ts"
 
 throughput.pipe(
   Command.withSubcommands([
-    { group: "Compare", commands: [check, encrypted, floor, http, peers, watching] },
-    { group: "Look closer", commands: [page, profile, scale, snapshot, sweep] },
-    { group: "Make trouble", commands: [chaos, failover, full] },
+    { group: "Compare", commands: [check, encrypted, http, peers, watching] },
+    { group: "Analyze", commands: [page, profile, scale, snapshot, sweep] },
+    { group: "Inject faults", commands: [chaos, failover, full] },
     { group: "Write docs/performance/report.md", commands: [all, report] }
   ]),
   Command.run({ version: "1" }),
