@@ -1,5 +1,5 @@
 /**
- * How often each function of `src/` was called in some processes, as V8 has counted it.
+ * Collects V8's call counts for the functions of `src/` in a set of processes.
  */
 import { Effect } from "effect"
 import { readdirSync, readFileSync, rmSync } from "node:fs"
@@ -8,10 +8,10 @@ import { pathToFileURL } from "node:url"
 import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
 import { until } from "../../test/e2e/harness/Until.ts"
 
-/** By file, and in it by where the function begins. */
+/** Call counts by file and by the start offset of the function. */
 export type Calls = ReadonlyMap<string, ReadonlyMap<number, number>>
 
-/** How many functions a request passes in each file. */
+/** The number of functions on a request's code path, by file. */
 export type Way = ReadonlyMap<string, number>
 
 interface Report {
@@ -24,11 +24,11 @@ interface Report {
 }
 
 export interface Counter {
-  /** The environment of a process that is to be counted. */
+  /** The environment that enables counting in a process. */
   readonly env: Readonly<Record<string, string>>
-  /** The calls in these processes since they were last asked. */
+  /** The calls in these processes since the previous query. */
   readonly take: (pids: ReadonlyArray<number>) => Effect.Effect<Calls>
-  /** The calls in a process that has ended, since it was last asked. */
+  /** The calls in an exited process since the previous query. */
   readonly takeEnded: (pid: number) => Calls
 }
 
@@ -48,11 +48,11 @@ export const makeCounter = Effect.map(tempDir, (directory): Counter => {
   const takeOne = (pid: number) =>
     Effect.andThen(
       Effect.sync(() => {
-        // A node becomes a new process of the same id when it starts, and the former one has left a report.
+        // A node re-executes itself at startup under the same process ID, which leaves a stale report.
         for (const name of reportsOf(pid)) rmSync(join(directory, name))
         process.kill(pid, "SIGUSR2")
       }),
-      // While it is written, it is no JSON.
+      // A partially written report is invalid JSON, so parsing is retried.
       Effect.orDie(until("a report of V8", Effect.try(() => read(pid))))
     )
   return {
@@ -80,12 +80,12 @@ const sum = (all: ReadonlyArray<Calls>): Calls => {
   return total
 }
 
-/** V8 counts the loading of a file as a call of a function at its beginning. */
+/** V8 counts loading a file as a call of a function at offset 0. */
 const loading = 0
 
 /**
- * What was called at least so often, and clearly more often than in the same time without requests: by that, a timer of
- * the node is not on the way, although it may ring often while a slow machine answers.
+ * The functions called at least `atLeast` times, and clearly more often than in an idle interval of the same length.
+ * That excludes timers, which may fire often while a slow machine responds.
  */
 export const wayOf = (calls: Calls, atLeast = 1, idle: Calls = new Map()): Way => {
   const isOnWay = (file: string, place: number, count: number) =>

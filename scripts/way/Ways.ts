@@ -1,6 +1,6 @@
 /**
- * The ways that are measured, each in real processes that run `src/`. A function is on the way of a request if it was
- * called for at least half of many such requests, and clearly less often in the same time without them.
+ * The measured code paths, each in real processes that run `src/`. A function is on a request's path if it is called
+ * for at least half of the requests, and clearly less often while idle.
  */
 import { Effect } from "effect"
 import * as Child from "../../bench/lib/Child.ts"
@@ -11,16 +11,16 @@ import { type Counter, makeCounter, wayOf } from "./Calls.ts"
 
 const acquires = 100
 const renewals = 15
-/** The client library renews a lease of a second so often. */
+/** The client library's renewal interval for a one-second TTL. */
 const renewalMillis = 333
 
-/** A leader is seldom heard while nothing is asked, and no busy machine causes an election. */
+/** Infrequent heartbeats, and election timeouts that a busy machine does not trigger. */
 const quiet = ["--heartbeat-millis=500", "--election-millis-min=3000", "--election-millis-max=5000"]
 
 const startNodes = Effect.fnUntraced(function*({ env }: Counter, size: number) {
   const within = ["env", ...Object.entries(env).map(([name, value]) => `${name}=${value}`)]
   const nodes = yield* makeNodes(size, quiet, () => within)
-  // One by one, because it takes a node long to start when V8 counts.
+  // One at a time, because coverage counting slows down startup.
   yield* Effect.forEach(nodes, ({ start }) => start, { discard: true })
   return { nodes, ...yield* settled(nodes) }
 })
@@ -32,11 +32,11 @@ const acquire = ({ httpPort }: TestNode, name: string) =>
       headers: { "content-type": "application/json" },
       body: JSON.stringify({ ttlMs: 600_000 })
     })
-    if (response.status !== 200) throw new Error(`an acquire was answered ${response.status}: ${await response.text()}`)
+    if (response.status !== 200) throw new Error(`an acquire returned ${response.status}: ${await response.text()}`)
     await response.text()
   })
 
-/** An acquire over HTTP, at a node that does not lead if there is one, through all nodes. */
+/** An HTTP acquire, sent to a follower if there is one, counted on all nodes. */
 const acquireAt = (size: number) =>
   Effect.gen(function*() {
     const counter = yield* makeCounter
@@ -67,14 +67,14 @@ const renewal = Effect.gen(function*() {
   return wayOf(yield* during, renewals / 2, idle)
 }).pipe(Effect.scoped)
 
-/** The whole process, from its start to its end. */
+/** The whole process, from start to exit. */
 const run = Effect.gen(function*() {
   const counter = yield* makeCounter
   const { leader } = yield* startNodes(counter, 1)
   const args = ["run", `--nodes=127.0.0.1:${leader.rpcPort}`, "way", "--", "true"]
   const holdfast = yield* Holdfast.run(args, counter)
   const { code } = yield* holdfast.ended
-  if (code !== 0) return yield* Effect.die(new Error(`holdfast run has ended with ${code}: ${holdfast.stderr()}`))
+  if (code !== 0) return yield* Effect.die(new Error(`holdfast run exited with ${code}: ${holdfast.stderr()}`))
   return wayOf(counter.takeEnded(holdfast.pid))
 }).pipe(Effect.scoped)
 

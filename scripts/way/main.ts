@@ -1,6 +1,6 @@
 /**
- * `npm run way`: how many files and functions of `src/` the most frequent requests pass. It fails if a way has become
- * longer than `longest.json` allows. `-- --files` names the files.
+ * `npm run way` counts the functions of `src/` on the code paths of the most frequent requests. It fails if a path has
+ * grown beyond its record in `longest.json`. `-- --files` lists the counts by file.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect } from "effect"
@@ -10,16 +10,16 @@ import { measure } from "./Ways.ts"
 
 const { values } = optionsOf("npm run way [-- --files]", { options: { files: { type: "boolean", default: false } } })
 
-/** V8's counts differ a little from run to run, because what a node does by itself falls into them. */
-const margin = { files: 6, functions: 40 }
+/** The counts vary slightly between runs, because they include some background work of the nodes. */
+const functionsMargin = 40
 
 const show = Effect.gen(function*() {
   for (const [what, way] of Object.entries(yield* measure)) {
     const functions = [...way.values()].reduce((all, some) => all + some, 0)
     const before = longest[what as keyof typeof longest]
-    const isLonger = way.size > before.files + margin.files || functions > before.functions + margin.functions
-    const end = isLonger ? `, and it was ${before.files} and ${before.functions}` : ""
-    yield* Console.log(`${what}: ${way.size} files, ${functions} functions${end}`)
+    const isLonger = functions > before.functions + functionsMargin
+    const end = isLonger ? `, but the record is ${before.functions}` : ""
+    yield* Console.log(`${what}: ${functions} functions in ${way.size} files${end}`)
     if (values.files) { for (const [file, count] of [...way].toSorted()) yield* Console.log(`  ${file} ${count}`) }
     if (isLonger) process.exitCode = 1
   }

@@ -1,6 +1,6 @@
 /**
- * A program that holds a lock with the client library. Its lease is the shortest, which is renewed most often. Its
- * argument is a node. It takes the lock when it is told to, and says so.
+ * A program that holds a lock through the client library, with the shortest TTL so that it renews most often. Its
+ * argument is a node address. It acquires the lock when it receives a message, and then replies.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect } from "effect"

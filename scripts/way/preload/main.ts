@@ -1,6 +1,6 @@
 /**
- * Loaded into each process that is counted. V8 counts the calls of its functions (`NODE_V8_COVERAGE`), and for each
- * SIGUSR2 Node writes down those since the last time.
+ * Preloaded into each counted process. V8 counts function calls (`NODE_V8_COVERAGE`), and on each SIGUSR2 Node writes
+ * the counts since the previous one.
  */
 import { takeCoverage } from "node:v8"
 
