@@ -1,6 +1,10 @@
-/** Three nodes by the package's own command, asked as their users ask them. */
+/**
+ * Starts nodes with the installed package's CLI, and checks them over HTTP.
+ */
 import { Effect } from "effect"
+import { spawn } from "node:child_process"
 import { join } from "node:path"
+import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { type DevJson, makePlace, readDevJson, startDev } from "../../test/e2e/harness/DevCluster.ts"
 import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
@@ -8,7 +12,7 @@ import type { Nodes } from "./uses.ts"
 
 type Work = (addresses: Nodes, nodes: DevJson["nodes"]) => Promise<void>
 
-/** Runs them in a project that has the package, with the Node on the path, for as long as the work takes. */
+/** Runs three nodes in a project that has the package, with the Node on the PATH, until `work` completes. */
 export const withCluster = (project: string, work: Work): Promise<void> =>
   Effect.gen(function*() {
     const place = yield* makePlace(3)
@@ -24,13 +28,39 @@ export const withCluster = (project: string, work: Work): Promise<void> =>
     const worked = Effect.promise(() => Promise.all(found.http.map(ask)).then(() => work(found, nodes)))
     yield* Effect.onError(
       worked,
-      () => Effect.sync(() => console.error(`The nodes said:\n${dev.stdout()}${dev.stderr()}`))
+      () => Effect.sync(() => console.error(`Output of the nodes:\n${dev.stdout()}${dev.stderr()}`))
     )
+  }).pipe(Effect.scoped, Effect.runPromise)
+
+/**
+ * Starts one node with the given Node binary, configured only by environment variables. `holdfast start` re-executes
+ * itself to set the heap limit, and Node 22.19 drops the environment in that call unless it is passed explicitly.
+ */
+export const startFromEnvironment = (project: string, runtime: string): Promise<void> =>
+  Effect.gen(function*() {
+    const [http, raft, rpc] = yield* freePorts(3)
+    // Nothing is inherited, because a heap limit in NODE_OPTIONS would skip the re-execution.
+    const env = {
+      HOLDFAST_NODE_ID: "from-environment",
+      HOLDFAST_PEERS: `from-environment@127.0.0.1:${raft}`,
+      HOLDFAST_HTTP_PORT: `${http}`,
+      HOLDFAST_RAFT_PORT: `${raft}`,
+      HOLDFAST_RPC_PORT: `${rpc}`,
+      HOLDFAST_DATA_DIR: join(project, "data")
+    }
+    const args = ["node_modules/holdfast/bin/holdfast.js", "start"]
+    const child = spawn(join(project, runtime), args, { cwd: project, env, stdio: ["ignore", "ignore", "pipe"] })
+    const stderr = text(child.stderr)
+    yield* Effect.addFinalizer(() => Effect.promise(() => (child.kill("SIGKILL"), stderr)))
+    const exited = Effect.promise(async () => {
+      throw new Error(`a node configured by its environment exited on ${runtime}:\n${await stderr}`)
+    })
+    yield* Effect.raceFirst(Effect.promise(() => ask(`127.0.0.1:${http}`)), exited)
   }).pipe(Effect.scoped, Effect.runPromise)
 
 const startMillisMax = 60_000
 
-/** Whether it is ready, what it measures, its page, and a lock. */
+/** Checks readiness, metrics, the dashboard, the API page, and an acquire. */
 const ask = async (address: string): Promise<void> => {
   const url = `http://${address}`
   await ready(`${url}/readyz`)
@@ -40,7 +70,7 @@ const ask = async (address: string): Promise<void> => {
   await answered(`${url}/v1/locks/${encodeURIComponent(address)}/acquire`, { method: "POST", headers, body })
 }
 
-/** A node that has just been started listens soon, and is ready when there is a leader. */
+/** Polls until the node is listening and has a leader. */
 const ready = async (url: string, until = performance.now() + startMillisMax): Promise<void> => {
   try {
     await answered(url)
@@ -55,8 +85,8 @@ const answerMillisMax = 10_000
 
 const answered = async (url: string, request: RequestInit = {}): Promise<void> => {
   const response = await fetch(url, { ...request, signal: AbortSignal.timeout(answerMillisMax) }).catch((error) => {
-    throw new Error(`${url} does not answer: ${error}`)
+    throw new Error(`${url} does not respond: ${error}`)
   })
-  const text = await response.text()
-  if (!response.ok) throw new Error(`${url} answers ${response.status}: ${text}`)
+  const body = await response.text()
+  if (!response.ok) throw new Error(`${url} returns ${response.status}: ${body}`)
 }

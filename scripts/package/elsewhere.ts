@@ -1,13 +1,13 @@
 /**
- * The package with what its users have beside it: each supported Node, Bun, Deno, and three bundlers that put it into
- * files of their own. All of it is installed into one project, which has no `effect`; so are the test runners.
+ * Tests the package with each supported Node version, with Bun and Deno, and with three bundlers. These and the test
+ * runners are installed into one project, which has no `effect`.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { install, type Project } from "./projects.ts"
 import type { Nodes } from "./uses.ts"
 
-/** Each build of Node is a package, for each kind of machine another one. */
+/** Each Node build is published as a platform-specific npm package. */
 const nodeOf = (name: string, version: string) => `${name}@npm:node-${process.platform}-${process.arch}@${version}`
 
 const tools = [
@@ -26,8 +26,10 @@ const tools = [
 
 export const installElsewhere = (directory: string, file: string): Project => install(directory, file, ...tools)
 
+export const oldestNode = "node_modules/oldest/bin/node"
+
 const runtimes: ReadonlyArray<readonly [command: string, ...args: ReadonlyArray<string>]> = [
-  ["node_modules/oldest/bin/node"],
+  [oldestNode],
   ["node"],
   ["node_modules/newest/bin/node"],
   ["node_modules/.bin/bun"],
@@ -42,7 +44,7 @@ const work = ({ rpc }: Nodes) => `
   })
 `
 
-/** By `import` and by `require`. */
+/** Loads the package with both `import` and `require` on each runtime. */
 export const runElsewhere = (project: Project, nodes: Nodes): void => {
   writeFileSync(join(project.directory, "module.mjs"), `import { createClient } from "holdfast/promise"${work(nodes)}`)
   writeFileSync(
@@ -56,12 +58,12 @@ export const runElsewhere = (project: Project, nodes: Nodes): void => {
 
 const expectToken = ({ run }: Project, command: string, ...args: ReadonlyArray<string>): void => {
   const said = run(command, ...args)
-  if (!/^token \d+\n$/.test(said)) throw new Error(`${command} ${args.join(" ")} said: ${said}`)
+  if (!/^token \d+\n$/.test(said)) throw new Error(`${command} ${args.join(" ")} printed: ${said}`)
 }
 
 const endings = { es: "mjs", cjs: "cjs" } as const
 
-/** A program that bundlers turn into modules and into CommonJS, and that runs then without the package. */
+/** Bundles a program as ES modules and as CommonJS, and runs the bundles. */
 export const bundleElsewhere = (project: Project): void => {
   writeFileSync(join(project.directory, "vite.config.mjs"), viteConfig)
   for (const format of ["es", "cjs"] as const) {
@@ -77,7 +79,7 @@ export const bundleElsewhere = (project: Project): void => {
   }
 }
 
-/** The mode is the format. Vite bundles no packages for a server unless it is told to. */
+/** The mode selects the format. By default, Vite does not bundle dependencies for a server. */
 const viteConfig = `
   const endings = ${JSON.stringify(endings)}
   export default ({ mode: format }) => {

@@ -1,18 +1,18 @@
 /**
- * The package in the world of today: packed as npm would publish it, looked at by publint and attw, installed without a
- * lock file in every way that its users have, and used there. What others have released since counts, so it also runs
- * where nothing has changed here.
+ * `npm run check -- package` tests the package as users get it: packed as npm would publish it, checked by publint and
+ * attw, then installed without a lock file and used in every supported way. New releases of other tools can break it,
+ * so this check is useful even when nothing here has changed.
  *
- * publint, attw and what the projects need are fetched for this and are no dependencies. Run it with `npm run check --
- * package`, or `-- --node FILE` for what users have with another Node; it ends with 1 when anything is wrong.
+ * publint, attw and the projects' dependencies are downloaded on demand. `--node FILE` runs the projects with another
+ * Node binary. The check exits with 1 on any failure.
  */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, dirname, join, resolve } from "node:path"
 import { optionsOf } from "../CommandLine.ts"
-import { withCluster } from "./cluster.ts"
+import { startFromEnvironment, withCluster } from "./cluster.ts"
 import { runIn } from "./Command.ts"
-import { bundleElsewhere, installElsewhere, runElsewhere } from "./elsewhere.ts"
+import { bundleElsewhere, installElsewhere, oldestNode, runElsewhere } from "./elsewhere.ts"
 import { assertAdvice, assertAlone, effectOldest, install, repositoryOf, useAlone, useWithEffect } from "./projects.ts"
 import { testElsewhere } from "./runners.ts"
 import { compileEffects, compilePromises } from "./types.ts"
@@ -20,7 +20,7 @@ import { compileEffects, compilePromises } from "./types.ts"
 const { values: { node = process.execPath } } = optionsOf("npm run check -- package [--node FILE]", {
   options: { node: { type: "string" } }
 })
-// What the projects start is found there. The build has a Node of its own.
+// The projects find Node on the PATH. The build uses its own.
 process.env["PATH"] = [dirname(resolve(node)), process.env["PATH"]].join(delimiter)
 
 /** `.ci/run` packs once for all its checks. */
@@ -33,7 +33,7 @@ const directory = mkdtempSync(join(tmpdir(), "holdfast-package-"))
 const at = (name: string) => join(directory, name)
 const run = runIn(root)
 
-/** Says what is done, and how long it took. */
+/** Runs a step, and prints its name and duration. */
 const step = async <A>(name: string, work: () => A | Promise<A>): Promise<A> => {
   const begun = performance.now()
   const result = await work()
@@ -52,8 +52,9 @@ try {
   assertAdvice(alone)
   await withCluster(alone.directory, async (nodes) => {
     await step("alone", () => useAlone(alone, nodes))
-    const elsewhere = await step("with all tools", () => installElsewhere(at("elsewhere"), file))
+    const elsewhere = await step("install runtimes and tools", () => installElsewhere(at("elsewhere"), file))
     await step("with each Node, Bun and Deno", () => runElsewhere(elsewhere, nodes))
+    await step("start a node on the oldest Node", () => startFromEnvironment(elsewhere.directory, oldestNode))
     await step("in bundles", () => bundleElsewhere(elsewhere))
     await step("with each TypeScript", () => compilePromises(elsewhere))
     await step("with Jest and Vitest", () => testElsewhere(elsewhere))
@@ -62,15 +63,15 @@ try {
       useWithEffect(project, nodes)
       return project
     }
-    await step(`beside ${effectOldest}`, () => beside(effectOldest))
-    const newest = await step("beside the newest effect 4", () => beside("effect@4"))
-    await step("with each TypeScript beside effect 4", () => compileEffects(newest, elsewhere))
-    await step("beside effect 3", () => {
+    await step(`with ${effectOldest}`, () => beside(effectOldest))
+    const newest = await step("with the newest effect 4", () => beside("effect@4"))
+    await step("with each TypeScript and effect 4", () => compileEffects(newest, elsewhere))
+    await step("with effect 3", () => {
       const older = install(at("effect-3"), file, "effect@3")
       assertAdvice(older)
       useAlone(older, nodes)
     })
-    // Else it would have what `npm pack` has built, and need no build of its own.
+    // Otherwise the next install would reuse the output of `npm pack` instead of building.
     rmSync(join(root, "dist"), { recursive: true, force: true })
     await step("from a folder", () => useAlone(install(at("folder"), root), nodes))
     await step("from a git URL", () => useAlone(install(at("git"), repositoryOf(at("repository"))), nodes))

@@ -1,6 +1,6 @@
 /**
- * Projects as users have them: empty, without a lock file, with the package from a file, a git URL or a folder, alone
- * or beside an `effect` of their own. They share one cluster.
+ * Creates user projects: empty and without a lock file, with the package installed from a tarball, a git URL or a
+ * directory, with or without their own `effect`. All projects share one cluster.
  */
 import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
@@ -17,7 +17,7 @@ export interface Project {
   readonly run: Run
 }
 
-/** Installs these into a new project, as npm does it there today. */
+/** Installs these packages into a new project. */
 export const install = (directory: string, ...packages: ReadonlyArray<string>): Project => {
   mkdirSync(directory)
   writeFileSync(join(directory, "package.json"), JSON.stringify({ private: true, type: "module" }))
@@ -26,34 +26,34 @@ export const install = (directory: string, ...packages: ReadonlyArray<string>): 
   return { directory, run }
 }
 
-/** Nothing but the package comes with it. */
+/** Checks that the package installs no dependencies. */
 export const assertAlone = ({ directory }: Project): void => {
   const installed = readdirSync(join(directory, "node_modules")).filter((name) => !name.startsWith("."))
-  if (installed.join() !== "holdfast") throw new Error(`the package brings others: ${installed.join(", ")}`)
+  if (installed.join() !== "holdfast") throw new Error(`the package installs dependencies: ${installed.join(", ")}`)
 }
 
-/** Who imports what needs `effect` 4, and has none, is told what to import. */
+/** Checks that importing the Effect entry without `effect` 4 suggests `holdfast/promise`. */
 export const assertAdvice = ({ run }: Project): void => {
   const said = run("node", "-e", `import("holdfast").catch(({ message }) => console.log(message))`)
-  if (!said.includes("else-import-holdfast/promise")) throw new Error(`without effect 4 it says: ${said}`)
+  if (!said.includes("else-import-holdfast/promise")) throw new Error(`unexpected error without effect 4: ${said}`)
 }
 
-/** The command line, and both kinds of import of what needs no `effect`. */
+/** Exercises the CLI, and the entries that need no `effect` through both `import` and `require`. */
 export const useAlone = ({ directory, run }: Project, nodes: Nodes): void => {
   const holdfast = join("node_modules/.bin/holdfast")
   const said = run(holdfast, "run", "package", "--nodes", nodes.rpc.join(), "--", "echo", "under the lock")
-  if (said !== "under the lock\n") throw new Error(`holdfast run said: ${said}`)
+  if (said !== "under the lock\n") throw new Error(`holdfast run printed: ${said}`)
   run(holdfast, "status", "--nodes", nodes.rpc.join())
   const loaded = run("node", "--input-type=commonjs", "-p", `typeof require("holdfast/promise").createClient`)
-  if (loaded !== "function\n") throw new Error(`require gives ${loaded}`)
+  if (loaded !== "function\n") throw new Error(`require returned ${loaded}`)
   const compilerOptions = { ...tsconfig.compilerOptions, lib: ["es2022", "esnext.disposable", "dom"], types: [] }
-  // Beside an `effect` of other types than ours, the declarations of `holdfast/fencing` need `skipLibCheck`.
+  // With an incompatible `effect` installed, the declarations of `holdfast/fencing` need `skipLibCheck`.
   const hasEffect = existsSync(join(directory, "node_modules/effect"))
   const uses = promiseUses(root, nodes).filter(({ name }) => name !== "fencing" || !hasEffect)
   use({ directory, run }, uses, [], { ...compilerOptions, skipLibCheck: false })
 }
 
-/** Both faces, and every example of the reference. */
+/** Exercises the Effect and Promise APIs, and every example of the API reference. */
 export const useWithEffect = (project: Project, nodes: Nodes): void => {
   const imported = project.run("node", "-e", importAll)
   if (imported !== "true\n") throw new Error(`an entry point exports nothing: ${imported}`)
@@ -72,14 +72,14 @@ const use = (
   run("node", tsc)
   for (const { name, ...use } of uses) {
     const said = run("node", join("out", `${name}.js`))
-    if (!hasSaid({ name, ...use }, said)) throw new Error(`${name} should have said: ${use.says}\nIt said: ${said}`)
+    if (!hasSaid({ name, ...use }, said)) throw new Error(`${name} should print: ${use.says}\nIt printed: ${said}`)
   }
 }
 
 /** The oldest `effect` 4 that the package allows. */
 export const effectOldest = `effect@${/\^(4\.\S+)/.exec(packageJson.peerDependencies.effect)?.[1]}`
 
-/** A repository with the files as they are now, committed or not. */
+/** Creates a git repository from the work tree, including uncommitted files. */
 export const repositoryOf = (directory: string): string => {
   mkdirSync(directory)
   const files = runIn(root)("git", "ls-files", "--cached", "--others", "--exclude-standard", "-z").split("\0")

@@ -1,6 +1,6 @@
 /**
- * The example of a program with its tests, run as its users run theirs: by Vitest as it stands, and by Jest as CommonJS
- * and as modules, which a compiler has made of it.
+ * Runs the example program's tests as users would: with Vitest unchanged, and with Jest after compiling them to
+ * CommonJS and to ES modules.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -9,7 +9,7 @@ import type { Project } from "./projects.ts"
 const examples = join(import.meta.dirname, "../../examples")
 const files = ["report.ts", "report.test.ts"]
 
-/** The test itself says what its first import is for Jest. */
+/** The test file itself documents the import to use with Jest. */
 const forJest = (code: string): string => {
   const [, line = ""] = /^ \* {5}(import .* from "@jest\/globals")$/m.exec(code) ?? []
   return code.replace(/^import .* from "vitest"$/m, line)

@@ -1,12 +1,12 @@
 /**
- * Whether compilers find the declarations: TypeScript 5 and 7, with each `module` that projects have, and so with each
- * way to find a package. A program that gets no types would get `any`, which the lines marked as errors find out.
+ * Checks that TypeScript 5 and 7 find the declarations with each common `module` setting, and therefore each resolution
+ * mode. Missing types would become `any`, which the `@ts-expect-error` lines detect.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { type Project, tsc } from "./projects.ts"
 
-/** With the older `commonjs` TypeScript 5 looks for files and not at `exports`. */
+/** With the older `commonjs` setting, TypeScript 5 ignores `exports` and looks for files. */
 const modules = ["commonjs", "node16", "node18", "nodenext", "preserve"]
 
 const options = { noEmit: true, strict: true, target: "es2022", lib: ["es2022", "dom"], types: [] }
@@ -44,7 +44,7 @@ export const compilePromises = (project: Project): void => {
   for (const compiler of [typescript5, tsc]) compile(project, compiler, files, modules, options)
 }
 
-/** `effect` declares modules alone, which need `skipLibCheck`. TypeScript 7 has compiled more there already. */
+/** `effect` ships only ES modules, and needs `skipLibCheck`. TypeScript 7 is already covered in that project. */
 export const compileEffects = (project: Project, { directory }: Project): void =>
   compile(project, join(directory, typescript5), { "types.mts": effects }, ["node16"], {
     ...options,

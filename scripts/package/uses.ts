@@ -1,6 +1,6 @@
 /**
- * What a project of a user does with the package: programs for each of its entry points, the first example of the
- * README as printed, and the examples of the API reference. Whoever has such a project compiles and runs them.
+ * The programs that the user projects compile and run: one for each entry point, the first example of the README as
+ * printed, and the examples of the API reference.
  */
 import { randomUUID } from "node:crypto"
 import { readFileSync } from "node:fs"
@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { examplesOf, programsOfManual } from "../reference/examples.ts"
 import { entries, publicNamesOf } from "../reference/PublicName.ts"
 
-/** One node, or each of them: where its RPC and its HTTP listen, `host:port`. */
+/** The `host:port` addresses of the nodes, by protocol. */
 export interface Nodes {
   readonly rpc: ReadonlyArray<string>
   readonly http: ReadonlyArray<string>
@@ -17,10 +17,10 @@ export interface Nodes {
 }
 
 export interface Use {
-  /** Of its file, without the ending. */
+  /** The file name, without extension. */
   readonly name: string
   readonly code: string
-  /** What it prints. */
+  /** The expected output. */
   readonly says: string
 }
 
@@ -42,13 +42,13 @@ export const tsconfig = {
 const readme = (root: string, nodes: Nodes): Use => {
   const [, code = "", says = ""] = /```ts\n([\s\S]*?holdfast\/promise[\s\S]*?)```[\s\S]*?\n\n```\n([\s\S]*?)```/
     .exec(readFileSync(join(root, "README.md"), "utf8")) ?? []
-  if (!code.includes("withLock")) throw new Error("the README has no example of `withLock` any more")
-  // Its lock may stay taken after the program, and each project runs it once.
+  if (!code.includes("withLock")) throw new Error("the README has no example of `withLock`")
+  // The program may leave its lock held, and each project runs it once.
   const own = code.replace(/withLock\("[^"]+/, `$& ${randomUUID()}`)
   return { name: "readme", code: at(nodes)(own), says }
 }
 
-/** A program with the addresses of `npm start` in it, for the nodes that there are. */
+/** Replaces the addresses of `npm start` in a program with those of the test cluster. */
 const at = ({ http, rpc }: Nodes) => (code: string): string => {
   const http1 = http[0] ?? ""
   return code.replaceAll(/(?:"127\.0\.0\.1:708\d"(?:, )?)+/g, rpc.map((address) => JSON.stringify(address)).join(", "))
@@ -74,7 +74,7 @@ const effectFace = (nodes: Nodes): Use => ({
   `
 })
 
-/** `nodes` are addresses of RPC, or URLs of HTTP. */
+/** `nodes` are RPC addresses or HTTP URLs. */
 const promiseFace = (name: string, nodes: ReadonlyArray<string>): Use => ({
   name,
   says: "LockHeld 1 true\n",
@@ -89,7 +89,7 @@ const promiseFace = (name: string, nodes: ReadonlyArray<string>): Use => ({
   `
 })
 
-/** What everybody tries first. */
+/** The first thing that a new user tries. */
 const obvious = (nodes: Nodes): Use => ({
   name: "obvious",
   says: "done\n",
@@ -118,7 +118,7 @@ const fencing: Use = {
   `
 }
 
-/** What each entry refuses with, imported and required, is an instance of the class of that name from every other. */
+/** Checks that an error from any entry, imported or required, is an instance of that class from every other entry. */
 const errors = (nodes: Nodes): Use => ({
   name: "errors",
   says: Object.keys(entries).flatMap((entry) => [`import ${entry}: true\n`, `require ${entry}: true\n`]).join(""),
@@ -165,7 +165,7 @@ const errors = (nodes: Nodes): Use => ({
   `
 })
 
-/** All in one program, one after the other: what they print is theirs. */
+/** Runs all examples in sequence in one program. Their own output is ignored. */
 const reference = (root: string, nodes: Nodes): ReadonlyArray<Use> => {
   const examples = examplesOf(publicNamesOf(root)).map(({ code, name }) => ({ name, code: at(nodes)(code), says: "" }))
   const imports = examples.map(({ name }) => `await import(${JSON.stringify(`./${name}.js`)})`)
@@ -175,7 +175,7 @@ const reference = (root: string, nodes: Nodes): ReadonlyArray<Use> => {
   ]
 }
 
-/** Of the face that needs no `effect`, over both protocols. */
+/** The programs for the Promise API, over both protocols. */
 export const promiseUses = (root: string, nodes: Nodes): ReadonlyArray<Use> => [
   readme(root, nodes),
   promiseFace("promise", nodes.rpc),
@@ -183,7 +183,7 @@ export const promiseUses = (root: string, nodes: Nodes): ReadonlyArray<Use> => [
   fencing
 ]
 
-/** Those that are run, and those that are compiled alone or needed by others. */
+/** The programs to run, and the files that are only compiled or imported. */
 export const usesOf = (
   root: string,
   nodes: Nodes
@@ -196,12 +196,12 @@ export const usesOf = (
   }
 }
 
-/** Whether it has said what it should have; a token is another each time, and examples may say something first. */
+/** Whether the output is as expected, ignoring tokens and any earlier output of examples. */
 export const hasSaid = ({ says }: Use, said: string): boolean => withoutToken(said).endsWith(withoutToken(says))
 
 const withoutToken = (said: string) => said.replace(/(?<=fencing token )\d+/, "TOKEN")
 
-/** For Node's \`-e\`: each entry point can be imported, also from where there is no file. */
+/** A script for `node -e` that imports every entry point, without being a file itself. */
 export const importAll = `Promise.all(${
   JSON.stringify(Object.keys(entries))
 }.map((entry) => import(entry))).then((all) => console.log(all.every((one) => Object.keys(one).length > 0)))`
