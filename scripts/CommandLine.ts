@@ -1,6 +1,6 @@
 /**
- * How our scripts read their arguments. After a wrong call a script says what is wrong and how to call it, and ends
- * with 64 before it has done anything.
+ * Argument parsing for the project's scripts. On a usage error, a script prints the error and its usage, and exits with
+ * 64 before doing anything.
  */
 import { parseArgs, type ParseArgsConfig } from "node:util"
 
@@ -12,7 +12,7 @@ export const optionsOf = <const Config extends ParseArgsConfig>(usage: string, c
   }
 }
 
-/** Its type stands apart so that the compiler knows that nothing comes after it. */
+/** The explicit type annotation lets the compiler treat code after a call as unreachable. */
 export const calledWrongly: (usage: string, why?: string) => never = (usage, why) => {
   if (why !== undefined) console.error(why)
   console.error(`usage: ${usage}`)

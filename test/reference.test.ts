@@ -1,6 +1,6 @@
 /**
- * What can be imported is explained: each public name says what it is and shows it at work, and so do its fields and
- * methods in a sentence. That the examples compile and run is what `npm run check -- package` finds out.
+ * Checks that every public export has a description and an example, and that its fields and methods are documented.
+ * `npm run check -- package` compiles and runs the examples.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { join } from "node:path"
@@ -9,7 +9,7 @@ import { entries, type PublicName, publicNamesOf } from "../scripts/reference/Pu
 
 const names = publicNamesOf(join(import.meta.dirname, ".."))
 
-/** What is missing; a `message` or a `detail` is what it is called. */
+/** The missing documentation. Fields named `message` or `detail` are self-explanatory. */
 const missing = ({ comment, members, name }: PublicName): ReadonlyArray<string> => {
   const examples = codeIn(comment)
   const uses = new RegExp(`\\b${name}\\b`)
@@ -27,7 +27,7 @@ const missing = ({ comment, members, name }: PublicName): ReadonlyArray<string> 
 }
 
 describe("The API reference", () => {
-  it("was read, entry by entry", () => {
+  it("covers every entry point", () => {
     for (const entry of Object.keys(entries)) assert.isNotEmpty(names.filter((name) => name.entry === entry), entry)
     for (const name of ["LockClient", "createClient", "TestCluster", "makeFence"]) {
       assert.isTrue(names.some((one) => one.name === name), name)
@@ -36,12 +36,12 @@ describe("The API reference", () => {
     assert.includeMembers(lock!.members.map(({ name }) => name), ["token", "release"])
   })
 
-  it("says of every public name what it is, with an example, and a sentence for each of its parts", () => {
+  it("has a description and an example for every export, and a description for every member", () => {
     const found = names.map((one) => ({ name: `${one.entry}: ${one.name}`, missing: missing(one) }))
     assert.deepStrictEqual(found.filter(({ missing }) => missing.length > 0), [])
   })
 
-  it("would be found out", () => {
+  it("check detects missing descriptions and examples", () => {
     const bare = { entry: "holdfast", path: "src/index.ts", members: [] }
     const example = (code: string) => `What it is.\n\n@example\n\`\`\`ts\n${code}\n\`\`\``
     assert.deepStrictEqual(missing({ ...bare, name: "Lock", comment: "" }), [

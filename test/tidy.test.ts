@@ -1,6 +1,6 @@
 /**
- * `npm run check` reads our sources and finds what is not tidy. A rule that finds nothing may be blind, so here each is
- * shown what it must find and what it must let pass.
+ * Tests the source rules and the linter configuration of `npm run check`. A rule that reports nothing may be broken, so
+ * each is given examples that it must reject and examples that it must accept.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
@@ -13,7 +13,7 @@ import { parse } from "../scripts/tidy/Source.ts"
 
 const project = readProject(join(import.meta.dirname, ".."))
 
-it("The check of tidiness reads all our sources", () => {
+it("The tidy check reads all source files", () => {
   const paths = project.map(({ path }) => path)
   for (const path of ["bin/holdfast.js", "scripts/tidy/rules.ts", "test/tidy.test.ts", "vitest.config.ts"]) {
     assert.include(paths, path)
@@ -92,23 +92,23 @@ const title = (text: string) => {
   return rest.length === 0 ? `\`${first.slice(0, 60)}\`` : `\`${first}\` and ${rest.length} lines`
 }
 
-describe("the rules", () => {
-  it("all have an example that they must find", () => {
+describe("the tidy rules", () => {
+  it("each have an example that they must reject", () => {
     const shown = examples.filter(({ bad }) => bad.length > 0).map(({ rule }) => rule)
     assert.sameMembers(shown, rules.map(({ name }) => name))
   })
 
   for (const { bad, good, path, rule } of examples) {
     for (const text of bad) {
-      it(`${rule}: finds ${title(text)} in ${path}`, () => assert.isNotEmpty(complaints(rule, path, text)))
+      it(`${rule}: rejects ${title(text)} in ${path}`, () => assert.isNotEmpty(complaints(rule, path, text)))
     }
     for (const text of good) {
-      it(`${rule}: lets ${title(text)} pass in ${path}`, () => assert.isEmpty(complaints(rule, path, text)))
+      it(`${rule}: accepts ${title(text)} in ${path}`, () => assert.isEmpty(complaints(rule, path, text)))
     }
   }
 })
 
-/** What the linter must find in a file, by the rule, and what it must let pass. */
+/** Snippets that the linter must reject with a given rule, or accept. */
 const linted: ReadonlyArray<readonly [path: string, rule: string | null, texts: ReadonlyArray<string>]> = [
   ["test", "max-lines", [lines(601, "f()")]],
   ["test", null, [lines(600, "f()")]],
@@ -184,7 +184,7 @@ describe("the linter", () => {
 
   for (const [path, rule, texts] of linted) {
     for (const [at, text] of texts.entries()) {
-      it(`${rule === null ? "lets" : "finds"} ${title(text)} ${rule === null ? "pass " : ""}in ${path}`, () => {
+      it(`${rule === null ? "accepts" : "rejects"} ${title(text)} in ${path}`, () => {
         const codes = (found.get(nameOf(path, rule, at)) ?? []).filter((code) => ours.test(code))
         if (rule === null) assert.isEmpty(codes)
         else assert.include(codes.join(), `(${rule})`)

@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- all`: takes every figure of `docs/performance/report.md`, one part after the other. It writes the
- * figures, the plots and the tables into `docs/`, and the baseline of `npm run bench -- check`. On an idle machine it
- * takes some twenty minutes. If a part fails, that is reported, and its old figures stay.
+ * `npm run bench -- all` runs the benchmarks behind the generated sections of `docs/performance/report.md`, one after
+ * another. It writes the figures, plots and tables into `docs/`, and the baseline for `npm run bench -- check`. It
+ * takes about twenty minutes on an idle machine. A part that fails is reported and keeps its previous figures.
  */
 import { Cause, Console, Effect, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -23,13 +23,13 @@ import * as Figures from "./Figures.ts"
 
 const flags = {
   part: Flag.Literals("part", Figures.parts).pipe(
-    Flag.withDescription("Only this part; may be given several times (default all). The others stay as they were"),
+    Flag.withDescription("Run only this part and keep the other figures; repeatable (default all)"),
     Flag.atLeast(0)
   ),
-  percent: Flags.percent("of `scale`"),
+  percent: Flags.percent("of the `scale` part"),
   runs: Flags.runs(5),
   directory: Flag.String("directory").pipe(
-    Flag.withDescription("Where to leave the profiles (default .bench-profiles)"),
+    Flag.withDescription("Directory for the CPU profiles (default .bench-profiles)"),
     Flag.withDefault(".bench-profiles")
   )
 }
@@ -41,14 +41,14 @@ interface Options {
 }
 
 interface Measurement<P extends Figures.Part> {
-  /** Takes the figures of this part alone. */
+  /** The command that measures this part alone. */
   readonly command: string
-  /** How long each run is measured. */
+  /** The measured duration of each run. */
   readonly seconds: number
   readonly measure: (options: Options, seconds: number) => Effect.Effect<Figures.Results[P], NoAnswer, Scope.Scope>
 }
 
-/** The crowds of clients that come back at once need more cores than their nodes. */
+/** Excludes the reconnect storms, whose clients need more cores than the nodes. */
 const sizes = Scale.parts.filter((part) => !part.startsWith("crowd"))
 
 const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
@@ -104,7 +104,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, option
   const since = performance.now()
   yield* Console.error(`\n${part}: ${command}`)
   const results = yield* Effect.scoped(measure(options, seconds))
-  yield* Console.error(`${part} has taken ${((performance.now() - since) / 1000).toFixed(0)} s`)
+  yield* Console.error(`${part} took ${((performance.now() - since) / 1000).toFixed(0)} s`)
   const taken: Figures.Taken<Figures.Results[P]> = {
     command: `${command}${runs === 5 ? "" : ` --runs ${runs}`}${
       part !== "scale" || percent === 100 ? "" : ` --percent ${percent}`
@@ -116,7 +116,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, option
     seconds,
     results
   }
-  // After each part: a later one may fail, and all of this took long.
+  // Save after each part, so that a later failure does not lose it.
   Figures.write({ ...Figures.read(), [part]: taken })
   yield* Effect.sync(() => Page.write(Figures.read()))
   execFileSync(process.execPath, [
@@ -128,7 +128,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, option
 
 const failed = (part: Figures.Part, cause: Cause.Cause<unknown>) => {
   process.exitCode = 1
-  return Console.error(`${part} has failed: ${Cause.pretty(cause)}`)
+  return Console.error(`${part} failed: ${Cause.pretty(cause)}`)
 }
 
 export const all = Command.make("all", flags, ({ part, ...options }) =>
@@ -136,8 +136,8 @@ export const all = Command.make("all", flags, ({ part, ...options }) =>
     part.length === 0 ? Figures.parts : part,
     (each) => Effect.catchCause(take(each, options), (cause) => failed(each, cause)),
     { discard: true }
-  )).pipe(Command.withDescription("Take every figure of docs/performance/report.md, and write them there"))
+  )).pipe(Command.withDescription("Measure and regenerate the tables and plots of the report"))
 
 export const report = Command.make("report", {}, () => Effect.sync(() => Page.write(Figures.read()))).pipe(
-  Command.withDescription("Write the tables and plots anew from the figures that were taken")
+  Command.withDescription("Regenerate the tables and plots from the stored figures")
 )

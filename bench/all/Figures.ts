@@ -1,6 +1,6 @@
 /**
- * All figures that the documentation shows, as they were measured: each part with the command that takes it, the
- * machine, its load before and after, and every single run.
+ * The raw figures behind the performance pages. Each part is stored with its command, the machine, the load average
+ * before and after, and every run.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import type * as Http from "../http/Http.ts"
@@ -11,7 +11,7 @@ import type * as Scale from "../scale/Scale.ts"
 import type { Point } from "../sweep/Sweep.ts"
 import type { Beside } from "../throughput/Targets.ts"
 
-/** What was measured, by the name of the part. */
+/** The results by part. */
 export interface Results {
   readonly throughput: ReadonlyArray<{ readonly load: string } & Beside>
   readonly http: Http.Results
@@ -27,7 +27,7 @@ export type Part = typeof parts[number]
 export interface Taken<Result> {
   readonly command: string
   readonly machine: Machine
-  /** The average of the last minute. */
+  /** The one-minute load average. */
   readonly load: { readonly before: number; readonly after: number }
   readonly at: string
   readonly commit: string
@@ -37,12 +37,12 @@ export interface Taken<Result> {
 
 export type Figures = { readonly [P in Part]?: Taken<Results[P]> }
 
-/** Where they are kept, and the plots beside them. */
+/** The directory of the figures and plots. */
 export const folder = new URL("../../docs/performance/", import.meta.url)
 
 const file = new URL("figures.json", folder)
 
-/** What is not there has not been measured. */
+/** Parts that have not been measured are absent. */
 export const read = (): Figures => {
   try {
     return JSON.parse(readFileSync(file, "utf8"))
@@ -52,7 +52,7 @@ export const read = (): Figures => {
   }
 }
 
-/** Five digits of a figure are more than anything measured here has. */
+/** Rounds to five significant digits, which exceeds the precision of any measurement. */
 export const write = (figures: Figures): void => {
   const rounded = (_: string, value: unknown) => typeof value === "number" ? Number(value.toPrecision(5)) : value
   mkdirSync(folder, { recursive: true })

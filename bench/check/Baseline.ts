@@ -1,5 +1,5 @@
 /**
- * The ratios to the floor that a commit had, and which of those of today are worse by more than what runs differ by.
+ * The stored baseline of ratios to the floor, and the comparison that detects regressions beyond normal variation.
  */
 import { Schema } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
@@ -7,7 +7,7 @@ import type { Machine } from "../lib/Machine.ts"
 import type { Verdict } from "../lib/Verdict.ts"
 
 export const Baseline = Schema.Struct({
-  /** The machine on which it was taken, for readers. */
+  /** The machine that measured the baseline. Informational only. */
   machine: Schema.String,
   ratios: Schema.Record(Schema.String, Schema.Number)
 })
@@ -24,7 +24,7 @@ const decode = Schema.decodeUnknownSync(Schema.fromJsonString(Baseline))
 
 export const read = (): Baseline => decode(readFileSync(file, "utf8"))
 
-/** Best of what a quiet machine has measured. */
+/** The baseline should be measured on an idle machine. */
 export const write = ({ cores, cpu, node }: Machine, verdicts: ReadonlyArray<Verdict>): void =>
   writeFileSync(file, `${JSON.stringify(baselineOf(`${cores} cores of ${cpu}, Node ${node}`, verdicts), null, 2)}\n`)
 
@@ -35,10 +35,10 @@ export interface Compared {
   readonly isWorse: boolean
 }
 
-/** Runs on a machine that does other things as well differ by this much. */
+/** The variation between runs on a machine with other load. */
 const tolerance = 0.25
 
-/** What has no ratio in the baseline is not worse. */
+/** A ratio that the baseline lacks is never a regression. */
 export const compare = (before: Baseline, verdicts: ReadonlyArray<Verdict>): ReadonlyArray<Compared> =>
   verdicts.map(({ bound, ratio: { median: now }, what }) => {
     const known = before.ratios[what]

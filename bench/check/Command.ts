@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- check`: whether this commit is slower than the one whose ratios to the floor are in
- * `bench/check/baseline.json`. With `--write` it writes that file instead: best on a quiet machine.
+ * `npm run bench -- check` fails if the ratios to the floor are worse than those in `bench/check/baseline.json`. With
+ * `--write`, it updates that file instead, which should be done on an idle machine.
  */
 import { Console, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -15,7 +15,7 @@ const flags = {
   seconds: Flags.seconds(3),
   runs: Flags.runs(3),
   write: Flag.Boolean("write").pipe(
-    Flag.withDescription("Make what is measured now the baseline"),
+    Flag.withDescription("Save the results as the new baseline"),
     Flag.withDefault(false)
   )
 }

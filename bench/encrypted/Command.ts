@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- encrypted`: cycles and latencies of a cluster with a cluster key, beside one without.
+ * `npm run bench -- encrypted` compares throughput and latency with and without a cluster key, and thus TLS.
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
@@ -33,4 +33,4 @@ export const encrypted = Command.make("encrypted", flags, ({ json, ...options })
   Effect.gen(function*() {
     const points = yield* measure(options)
     yield* tell(json, textOf(points), { seconds: options.seconds, points, targets: verdicts(points) })
-  })).pipe(Command.withDescription("Measure what it costs that nodes and clients speak encrypted"))
+  })).pipe(Command.withDescription("Measure the overhead of TLS"))

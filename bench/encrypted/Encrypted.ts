@@ -1,6 +1,6 @@
 /**
- * What a cluster key costs: a cluster that has one, whose clients speak encrypted too, by turns with one that has none.
- * Both run all the time, so that neither is colder than the other.
+ * Measures TLS overhead by interleaving runs on two clusters: one with a cluster key, whose clients also use TLS, and
+ * one without. Both stay up throughout, so that they are equally warm.
  */
 import { Console, Effect } from "effect"
 import { writeFileSync } from "node:fs"
@@ -19,7 +19,7 @@ export interface Options {
   readonly runs: number
 }
 
-/** All runs with so many workers, each beside one of the other cluster. */
+/** The paired runs for one number of workers. */
 export interface Point {
   readonly workers: number
   readonly plain: ReadonlyArray<Workload.Run>
@@ -64,9 +64,9 @@ const told = ({ p50Ms, perSecond }: Workload.Run) => `${perSecond.toFixed(0)}/s 
 export const verdicts = (points: ReadonlyArray<Point>): ReadonlyArray<Verdict> =>
   points.map(({ encrypted, plain, workers }) =>
     workers === 1
-      ? judge("milliseconds more for an acquire, p50, one worker", more(plain, encrypted), { atMost: 0.15 })
+      ? judge("1 worker: p50 acquire latency added by TLS, in ms", more(plain, encrypted), { atMost: 0.15 })
       : judge(
-        `cycles of ${workers} workers to those without the key`,
+        `${workers} workers: throughput with TLS / without`,
         ratio(encrypted.map(({ perSecond }) => perSecond), plain.map(({ perSecond }) => perSecond)),
         { atLeast: 0.85 }
       )

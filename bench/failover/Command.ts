@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- failover`: how long a cluster of three takes no writes when its leader is killed, frozen or cut
- * off, or hands over. It starts clusters of its own, ends no process but its own, and fails if a bound is missed.
+ * `npm run bench -- failover` measures how long a three-node cluster is unavailable for writes when its leader is
+ * killed, frozen or partitioned, or transfers leadership. It starts its own clusters, signals only its own processes,
+ * and fails if a bound is exceeded.
  */
 import { Console, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -14,26 +15,26 @@ import * as Trial from "./Trial.ts"
 
 const times = (name: string, count: number, what: string) =>
   Flag.Int(name).pipe(
-    Flag.filter((count) => count >= 0, () => "a number from 0 on"),
-    Flag.withDescription(`${what} (default ${count} times; 0 leaves it out)`),
+    Flag.filter((count) => count >= 0, () => "a non-negative integer"),
+    Flag.withDescription(`${what} (default ${count} times; 0 skips it)`),
     Flag.withDefault(count)
   )
 
 const flags = {
   kills: times("kills", 100, "Kill the leader with SIGKILL"),
   freezes: times("freezes", 20, "Stop the leader with SIGSTOP"),
-  cuts: times("cuts", 20, "Cut the leader's network; needs Linux, root and ip"),
-  transfers: times("transfers", 20, "Hand over leadership"),
-  json: Flag.Boolean("json").pipe(Flag.withDescription("All figures as JSON"), Flag.withDefault(false))
+  cuts: times("cuts", 20, "Partition the leader; requires Linux, root and ip"),
+  transfers: times("transfers", 20, "Transfer leadership"),
+  json: Flag.Boolean("json").pipe(Flag.withDescription("Print all figures as JSON"), Flag.withDefault(false))
 }
 
-const killBound: Bound = { of: "p99", millis: 150, why: "the goal" }
+const killBound: Bound = { of: "p99", millis: 150, why: "the target" }
 
-/** The longest silence before a follower stands for election, by default. */
+/** The default maximum election timeout. */
 const electionMillisMax = 600
 const silenceBound: Bound = { of: "max", millis: 2 * electionMillisMax, why: "twice electionMillisMax" }
 
-/** So many trials of one kind on a fresh cluster of their own. */
+/** Runs `count` trials of one fault on a new cluster. */
 const measure = Effect.fnUntraced(function*(strike: Strike.Strike, count: number) {
   const nodes = yield* BenchCluster.make(strike.sites)
   const before = Machine.load()
@@ -63,15 +64,15 @@ export const failover = Command.make(
       const results: Array<Result> = []
       if (kills > 0) results.push(yield* measure(Strike.kill, kills))
       if (freezes > 0) results.push(yield* measure(Strike.freeze, freezes))
-      const obstacleToCuts = cuts > 0 ? obstacle() : "not asked for"
+      const obstacleToCuts = cuts > 0 ? obstacle() : "not requested"
       if (obstacleToCuts === null) results.push(yield* measureCuts(cuts))
       const handovers = transfers > 0 ? [yield* Handover.measure(transfers)] : []
       const texts = [...results.map(format), ...handovers.map(Handover.format)]
       yield* Console.log(json ? JSON.stringify([...results, ...handovers], null, 2) : texts.join("\n\n\n"))
-      if (obstacleToCuts !== null) yield* Console.error(`\nNo network was cut: ${obstacleToCuts}.`)
+      if (obstacleToCuts !== null) yield* Console.error(`\nNo partition was tested: ${obstacleToCuts}.`)
       if ([...results, ...handovers].some(({ kept }) => !kept)) process.exitCode = 1
     })
-).pipe(Command.withDescription("Measure how long a lost leader stops writes"))
+).pipe(Command.withDescription("Measure how long writes are unavailable after a leader failure"))
 
 const progress = (number: number, count: number, { firstMillis, goneMillis, next, stages, struck }: Trial.Trial) => {
   const { asked, candidacies, led, noticed } = stages

@@ -1,7 +1,7 @@
 /**
- * Leadership that is handed over on request while clients write: how long nothing is acknowledged. What is measured is
- * the longest time between two acknowledged writes from just before the request until every node has acknowledged one
- * that was sent after its answer. Beside it stands the longest such time of an equal stretch without a transfer.
+ * Measures the write pause during a leadership transfer: the longest gap between two acknowledged writes, from just
+ * before the request until every node has acknowledged a write sent after the response. The reference is the longest
+ * gap in a preceding interval without a transfer.
  */
 import { Effect } from "effect"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
@@ -16,11 +16,11 @@ export interface Handover {
   readonly from: string
   readonly to: string
   readonly pauseMillis: number
-  /** The same measure just before, when nothing was handed over. */
+  /** The longest gap just before the transfer. */
   readonly usualMillis: number
-  /** Until the request had its answer. */
+  /** The latency of the transfer request. */
   readonly answeredMillis: number
-  /** How writes ended that did not end with 200. */
+  /** The status of each write that did not return 200. */
   readonly failed: ReadonlyArray<number>
 }
 
@@ -37,7 +37,7 @@ export interface Handovers {
 const boundMillis = 20
 const stretchMillis = 300
 
-/** So many of them on a cluster of their own. */
+/** Runs `count` transfers on a new cluster. */
 export const measure = Effect.fnUntraced(function*(count: number) {
   const nodes = yield* BenchCluster.make(Array.from({ length: 3 }, () => BenchCluster.loopback))
   const before = Machine.load()
@@ -72,7 +72,7 @@ const handOver = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const askedAt = nowMillis()
   const { body, status } = yield* Effect.orDie(leader.request("POST", "/cluster/leader/transfer", {}))
   const answeredAt = nowMillis()
-  if (status !== 200) return yield* Effect.die(new Error(`a transfer was answered ${status}: ${JSON.stringify(body)}`))
+  if (status !== 200) return yield* Effect.die(new Error(`a transfer returned ${status}: ${JSON.stringify(body)}`))
   const served = yield* until("every node acknowledges writes", Effect.sync(() => servedAt(writers, nodes, answeredAt)))
   return {
     from: leader.nodeId,
@@ -85,7 +85,7 @@ const handOver = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   } satisfies Handover as Handover
 })
 
-/** When the last of these nodes acknowledged its first write that was sent after a moment; null if one has not. */
+/** When the last of these nodes acknowledged its first write sent after `after`, or null if one has not yet. */
 const servedAt = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number): number | null => {
   const firsts = nodes.map(({ nodeId }) =>
     writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.answeredAt ??
@@ -105,24 +105,24 @@ const longestPause = ({ writes }: Writers.Writers, from: number, to: number): nu
 export const format = ({ kept, load, machine, pause, trials, usual }: Handovers): string => {
   const failed = trials.flatMap((trial) => trial.failed)
   return [
-    `${trials.length} times POST /cluster/leader/transfer; three nodes at default settings and their clients on one ` +
+    `${trials.length} runs of POST /cluster/leader/transfer; three nodes at default settings and their clients on one ` +
     "machine:",
     `${machine.cores} cores (${machine.cpu}), ${machine.memoryGiB} GiB, Node ${machine.node}; ` +
     `load average ${load.before.toFixed(2)} before, ${load.after.toFixed(2)} after`,
     "",
-    "The longest time between two acknowledged writes of three clients,",
-    line("while leadership is handed over", pause),
-    line("in the 300 ms before that", usual),
+    "Longest gap between two acknowledged writes of three clients,",
+    line("during the transfer", pause),
+    line("in the 300 ms before it", usual),
     "",
     ...histogram(trials.map(({ pauseMillis }) => pauseMillis), bars),
     "",
     failed.length === 0
-      ? "Every write ended with 200."
-      : `Writes ended with ${failed.join(", ")}, and all others with 200.`,
-    `${kept ? "Kept" : "MISSED"}: p90 ${
+      ? "Every write returned 200."
+      : `Some writes returned ${failed.join(", ")}; all others returned 200.`,
+    `${kept ? "Met" : "MISSED"}: p90 ${
       formatMillis(pause.p90)
-    }, at most ${boundMillis} ms (the goal), or what it is on ` +
-    "this machine without"
+    }, at most ${boundMillis} ms (the target), or the gap on ` +
+    "this machine without a transfer"
   ].join("\n")
 }
 

@@ -8,18 +8,18 @@ import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { nowMillis } from "../lib/Now.ts"
 
 export interface Parting {
-  /** When the connection ended; null while it stands. */
+  /** When the connection closed, or null while it is open. */
   readonly at: () => number | null
 }
 
-/** Holds a connection to the node, which says nothing, until the scope closes. */
+/** Holds an idle connection to the node until the scope closes. */
 export const watch = ({ host = "127.0.0.1", httpPort }: TestNode) =>
   Effect.map(
     Effect.acquireRelease(
       Effect.sync(() => {
         const watched: { at: number | null } = { at: null }
         const socket = connect(httpPort, host)
-        // A reset is an end like any other, and `close` tells of both.
+        // `close` is emitted for a reset as well.
         socket.on("error", () => {}).on("close", () => watched.at ??= nowMillis()).resume()
         return { socket, watched }
       }),

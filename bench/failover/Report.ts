@@ -1,6 +1,5 @@
 /**
- * The trials as a reader wants them: what was done and measured, the distribution, where the time went, and
- * whether the bound was kept.
+ * Formats the failover trials: the setup, the distribution, the stages of the election, and whether the bound was met.
  */
 import { type Distribution, distribution, formatMillis, histogram } from "../lib/Distribution.ts"
 import type { Machine } from "../lib/Machine.ts"
@@ -38,20 +37,20 @@ export const summarize = (options: Omit<Result, "kept" | "first" | "every">): Re
 export const format = (result: Result): string => {
   const { bound, first, kept, load, machine, says, trials } = result
   return [
-    `${trials.length} times ${says}; three nodes at default settings and their clients on one machine:`,
+    `${trials.length} runs of ${says}; three nodes at default settings and their clients on one machine:`,
     `${machine.cores} cores (${machine.cpu}), ${machine.memoryGiB} GiB, Node ${machine.node}; ` +
     `load average ${load.before.toFixed(2)} before, ${load.after.toFixed(2)} after`,
     "",
-    "From the strike to the whole answer 200 to a write that was sent after it,",
-    line("by the first node that is left", first),
-    line("by every node that is left", result.every),
+    "Time from the fault until a write sent after it returns 200,",
+    line("on the first surviving node", first),
+    line("on every surviving node", result.every),
     "",
     ...histogram(trials.map(({ firstMillis }) => firstMillis), bounds(bound)),
     "",
     ...whereTimeWent(trials),
     ...circumstances(trials),
     "",
-    `${kept ? "Kept" : "MISSED"}: ${bound.of} ${
+    `${kept ? "Met" : "MISSED"}: ${bound.of} ${
       formatMillis(first[bound.of])
     }, at most ${bound.millis} ms (${bound.why})`
   ].join("\n")
@@ -64,17 +63,17 @@ const line = (what: string, { max, min, p50, p90, p99 }: Distribution): string =
 const bounds = ({ millis }: Bound): ReadonlyArray<number> =>
   Array.from({ length: 12 }, (_, position) => Math.round((position + 1) * millis / 10))
 
-/** A process that is killed frees its memory first and closes its connections then: all before that is the kernel's. */
+/** The kernel frees a killed process's memory before it closes its connections, which accounts for the first stage. */
 const whereTimeWent = (trials: ReadonlyArray<Trial>): ReadonlyArray<string> => {
   const rows = [
-    ["its connections closed by the kernel", ({ goneMillis }: Trial) => goneMillis],
+    ["connections closed by the kernel", ({ goneMillis }: Trial) => goneMillis],
     ["link to the leader lost", ({ stages }: Trial) => stages.noticed],
-    ["first asks whether it could win", ({ stages }: Trial) => stages.asked],
+    ["first pre-vote", ({ stages }: Trial) => stages.asked],
     ["elected", ({ stages }: Trial) => stages.led],
     ["first write acknowledged", ({ firstMillis }: Trial) => firstMillis]
   ] as const
   return [
-    "Since the strike, by what the nodes log (whole milliseconds):",
+    "Time since the fault, from the nodes' logs (millisecond resolution):",
     ...rows.flatMap(([what, of]) => {
       const known = trials.map(of).filter((millis) => millis !== null)
       return known.length === 0 ? [] : [line(what, distribution(known))]
@@ -90,10 +89,10 @@ const circumstances = (trials: ReadonlyArray<Trial>): ReadonlyArray<string> => {
   const writes = distribution(trials.map(({ writesPerSecond }) => writesPerSecond))
   const busy = distribution(trials.map(({ busyBefore }) => 100 * busyBefore))
   return [
-    `More than one candidacy: ${repeated} of ${trials.length}. Writes in flight at the strike: ${acknowledged} ` +
+    `More than one election: ${repeated} of ${trials.length}. Writes in flight at the fault: ${acknowledged} ` +
     `acknowledged after it, ${unknown} not.`,
-    `Before a strike: ${writes.p50} writes/s (p50); the younger node left ran for ${age.min.toFixed(1)} s or more ` +
-    `(p50 ${age.p50.toFixed(1)} s); processors ${busy.p50.toFixed(0)} % busy with other things (p50; max ` +
+    `Before the fault: ${writes.p50} writes/s (p50); the younger survivor was up for ${age.min.toFixed(1)} s or more ` +
+    `(p50 ${age.p50.toFixed(1)} s); CPUs ${busy.p50.toFixed(0)} % busy with other work (p50; max ` +
     `${busy.max.toFixed(0)} %).`
   ]
 }

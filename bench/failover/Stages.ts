@@ -1,19 +1,18 @@
 /**
- * Where the time of an election goes, from what the nodes that are left have logged: they noticed, one
- * asked, one led. Log lines carry the wall clock in whole milliseconds, so these are rounded; the
- * measurement itself does not use them.
+ * Extracts the stages of an election from the logs of the surviving nodes. Log timestamps are wall time with
+ * millisecond resolution, so the failover measurement itself does not use them.
  */
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 
-/** Milliseconds from the strike; null for what was not logged. */
+/** Milliseconds since the fault, or null for a stage that was not logged. */
 export interface Stages {
-  /** When the first remaining node had lost its link to the leader. The link to a frozen leader is not lost. */
+  /** The first survivor lost its link to the leader. The link to a frozen leader stays up. */
   readonly noticed: number | null
-  /** The first of them asked whether it could win. */
+  /** The first pre-vote started. */
   readonly asked: number | null
-  /** The next leader had been elected. */
+  /** The next leader was elected. */
   readonly led: number | null
-  /** How many times a node asked for votes: more than once means a split vote or a refusal. */
+  /** The number of elections started. More than one indicates a split or rejected vote. */
   readonly candidacies: number
 }
 
@@ -22,7 +21,7 @@ interface Line {
   readonly message: string
 }
 
-/** All that these nodes have logged from a moment on. */
+/** The log lines of these nodes since a given time. */
 const linesSince = (nodes: ReadonlyArray<Pick<TestNode, "said">>, since: number): ReadonlyArray<Line> =>
   nodes
     .flatMap((node) => node.said().split("\n").slice(-linesMax))

@@ -1,6 +1,6 @@
 /**
- * The three ways in which a leader is lost: its process dies, it stands still, or its cable is pulled. A
- * strike is one synchronous call, so that the moment of it can be told to the microsecond.
+ * The three leader faults: a kill, a freeze, and a partition. Each is injected by one synchronous call, so that its
+ * time is known to the microsecond.
  */
 import { Effect, type Scope } from "effect"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
@@ -12,7 +12,7 @@ export interface Strike {
   readonly says: string
   readonly sites: ReadonlyArray<Site>
   readonly hit: (leader: TestNode) => void
-  /** Gives the cluster its node back. */
+  /** Returns the node to the cluster. */
   readonly mend: (leader: TestNode) => Effect.Effect<void>
 }
 
@@ -34,16 +34,16 @@ export const freeze: Strike = {
   mend: (leader) => leader.kill("SIGCONT")
 }
 
-/** Needs networks of its own, which are gone with the scope. */
+/** Needs network namespaces, which are removed when the scope closes. */
 export const cut: Effect.Effect<Strike, never, Scope.Scope> = Effect.map(Namespaces.make(3), (cables) => {
   const cableOf = ({ host }: TestNode) => {
     const cable = cables.find(({ site }) => site.host === host)
-    if (cable === undefined) throw new Error(`no cable leads to ${host}`)
+    if (cable === undefined) throw new Error(`no network link for ${host}`)
     return cable
   }
   return {
     name: "cut",
-    says: "the leader's network cut",
+    says: "a partition of the leader",
     sites: cables.map(({ site }) => site),
     hit: (leader) => cableOf(leader).pull(),
     mend: (leader) => Effect.sync(() => cableOf(leader).plug())

@@ -1,7 +1,6 @@
 /**
- * One leader lost. What is measured: the time from just before the strike until a client of a node that is
- * left has the whole answer 200 to a write that was *sent after* the strike, so that no answer of the old
- * leader can be taken for one of the new.
+ * One failover trial. It measures the time from just before the fault until a client of a surviving node receives a
+ * complete 200 response to a write sent *after* the fault, so that a response of the old leader cannot count.
  */
 import { Effect, Random } from "effect"
 import { type Roles, settled } from "../../test/e2e/harness/TestCluster.ts"
@@ -19,15 +18,15 @@ export interface Trial {
   readonly struck: string
   readonly next: string
   readonly terms: readonly [before: number, after: number]
-  /** Until the first acknowledged write, and until every node that is left has acknowledged one. */
+  /** The time until the first acknowledged write, and until every survivor has acknowledged one. */
   readonly firstMillis: number
   readonly everyMillis: number
-  /** What became of the writes that were on their way at the strike. */
+  /** The outcomes of the writes that were in flight at the fault. */
   readonly inFlight: { readonly acknowledged: number; readonly unknown: number }
   readonly stages: Stages
-  /** Until the kernel had closed the leader's connections; null while they stand. */
+  /** The time until the kernel closed the leader's connections, or null if they stayed open. */
   readonly goneMillis: number | null
-  /** How long the youngest node that is left had run, and how busy the machine was before the clients began. */
+  /** The uptime of the youngest survivor, and the CPU utilization before the clients started. */
   readonly youngestMillis: number
   readonly busyBefore: number
   readonly writesPerSecond: number
@@ -37,7 +36,7 @@ const writingMillisMin = 500
 const writingMillisMax = 1_000
 const answerMillisMax = 30_000
 
-/** Waits until the cluster is whole and the machine quiet, strikes, measures, and mends. */
+/** Waits for a healthy cluster and an idle machine, then injects the fault, measures, and heals it. */
 export const run = (nodes: ReadonlyArray<TestNode>, strike: Strike) =>
   Effect.gen(function*() {
     const roles = yield* caughtUp(nodes)
@@ -49,7 +48,7 @@ export const run = (nodes: ReadonlyArray<TestNode>, strike: Strike) =>
 
 const measure = Effect.fnUntraced(function*({ followers, leader, term }: Roles, strike: Strike, busyBefore: number) {
   const [one, ...others] = followers
-  if (one === undefined) return yield* Effect.die(new Error("nobody would be left"))
+  if (one === undefined) return yield* Effect.die(new Error("no node would survive"))
   const writers = yield* Writers.make([one, ...others])
   const parting = yield* Parting.watch(leader)
   yield* Effect.forEach(followers, writers.start)
@@ -81,7 +80,7 @@ const measure = Effect.fnUntraced(function*({ followers, leader, term }: Roles, 
   } satisfies Trial
 })
 
-/** When each of these first acknowledged a write that was sent after a moment; Infinity if it has not. */
+/** When each node first acknowledged a write sent after `after`, or Infinity if it has not. */
 const firstAnswers = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number) =>
   nodes.map(({ nodeId }) =>
     writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.answeredAt ??
@@ -90,7 +89,7 @@ const firstAnswers = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode
 
 const untilAcknowledged = (writers: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number) =>
   Effect.orDie(until(
-    "every node that is left has acknowledged a write",
+    "every surviving node has acknowledged a write",
     Effect.sync(() => {
       const last = Math.max(...firstAnswers(writers, nodes, after))
       return last === Infinity ? null : last

@@ -1,7 +1,6 @@
 /**
- * Clients that write without pause: each asks one node, over a connection that is kept, for one lock after
- * another and gives each back. Every acquire and every release is a write of its own, timed from the call
- * to the whole answer.
+ * Clients that write continuously. Each acquires and releases one lock after another on one node, over a keep-alive
+ * connection. Every acquire and release is a write, timed until its response is complete.
  */
 import { Effect } from "effect"
 import type { Reply } from "../../test/e2e/harness/Http.ts"
@@ -10,30 +9,30 @@ import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import * as KeepAlive from "../lib/KeepAlive.ts"
 import { nowMillis } from "../lib/Now.ts"
 
-/** Times are of the monotonic clock, in milliseconds. */
+/** Times are milliseconds on the monotonic clock. */
 export interface Write {
   readonly node: string
   readonly sentAt: number
   readonly answeredAt: number
-  /** 200: a majority has it on disk. Anything else is no acknowledgement. */
+  /** Only 200 acknowledges that a quorum has the write on disk. */
   readonly status: number
 }
 
 export interface Writers {
-  /** One more client of a node; it stops with the scope. */
+  /** Starts another client of the node. It stops when the scope closes. */
   readonly start: (node: TestNode) => Effect.Effect<void>
-  /** All writes that have been answered, in that order. */
+  /** All completed writes, in order of completion. */
   readonly writes: ReadonlyArray<Write>
-  /** When the writes were sent that have no answer yet. */
+  /** The send times of the writes in flight. */
   readonly open: () => ReadonlyArray<number>
 }
 
 const sessionTtlMs = 600_000
 
-/** Clients that have stopped may hold a lock still. */
+/** Keeps lock names unique, because stopped clients may still hold locks. */
 let generations = 0
 
-/** Clients of these nodes under a session of their own. */
+/** Creates clients for these nodes, in a new session. */
 export const make = Effect.fnUntraced(function*(nodes: readonly [TestNode, ...ReadonlyArray<TestNode>]) {
   const session = yield* openSession(nodes[0], sessionTtlMs, "bench")
   const clients = new Map<string, KeepAlive.KeepAlive>()

@@ -1,6 +1,7 @@
 /**
- * The floor: what three Node processes on this machine can do at best when each operation is on the disks of a majority
- * before it is answered, without any logic. Holdfast is compared with it, since it moves with the machine.
+ * The floor: the best that three Node processes on this machine can do when every operation must be synced by a
+ * majority before it is acknowledged, without any other logic. It is the reference for Holdfast's figures, because it
+ * varies with the machine in the same way.
  */
 import { Effect } from "effect"
 import { join } from "node:path"
@@ -10,13 +11,13 @@ import * as Child from "../lib/Child.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import type { Measured } from "../lib/Measured.ts"
 
-/** What the leader's process is asked. */
+/** The request to the leader process. */
 export interface Asked {
   readonly workers: number
   readonly seconds: number
 }
 
-/** What it answers; times of an operation in milliseconds. */
+/** Its response. Latencies are in milliseconds. */
 export interface Figures {
   readonly operations: number
   readonly seconds: number
@@ -31,7 +32,7 @@ export interface Floor {
   readonly run: (asked: Asked) => Effect.Effect<Measured>
 }
 
-/** Its processes and files are gone with the scope. */
+/** The processes and files are removed when the scope closes. */
 export const make = Effect.gen(function*() {
   const directory = yield* tempDir
   const [one = 0, two = 0] = yield* freePorts(2)

@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- full --minutes 10`: a program without limits takes locks with the longest names and values from a
- * node with a small heap, all the time. The node is killed twice meanwhile and started again. Whoever held a lock
- * before must keep it, and once the program has gone there must be room again. Fails if not, or if the node ends.
+ * `npm run bench -- full --minutes 10` tests a node at its memory quota. A client without limits keeps acquiring locks
+ * with long names and values on a node with a small heap, which is killed and restarted twice. The test fails if an
+ * earlier holder loses its lock, if capacity does not return after the client exits, or if the node exits.
  */
 import { Console, Effect, Fiber } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -14,12 +14,12 @@ import { metric, residentBytes } from "../scale/Inside.ts"
 const flags = {
   minutes: Flag.Finite("minutes").pipe(
     Flag.filter((minutes) => minutes > 0, () => "a number above 0"),
-    Flag.withDescription("How long (default 10)"),
+    Flag.withDescription("Duration in minutes (default 10)"),
     Flag.withDefault(10)
   ),
   heap: Flag.Int("heap").pipe(
     Flag.filter((megabytes) => megabytes >= 200, () => "at least 200"),
-    Flag.withDescription("What the heap of the node may grow to, in MB (default 400)"),
+    Flag.withDescription("The node's heap limit, in MB (default 400)"),
     Flag.withDefault(400)
   )
 }
@@ -41,11 +41,11 @@ type Client = Effect.Success<ReturnType<typeof clientOf>>
 interface Taken {
   held: number
   refused: number
-  /** A client that is closed refuses at once, so nobody may ask it again. */
+  /** Stops the retries, which a closed client would reject in a busy loop. */
   isOver: boolean
 }
 
-/** Asks again whenever it is refused. */
+/** Keeps acquiring locks, even after rejections. */
 const lane = Effect.fnUntraced(function*(client: Client, taken: Taken, number: number) {
   for (let at = 0; !taken.isOver; at++) {
     const name = `jobs/${number}/${at}/${"n".repeat(400)}`
@@ -77,20 +77,20 @@ const fill = Effect.fnUntraced(function*(minutes: number, heap: number) {
   return { ...taken, ...seen, lost }
 }, Effect.scoped)
 
-/** Starts the node anew after each third, and dies if it ends by itself. */
+/** Restarts the node after each third of the run, and dies if the node exits by itself. */
 const watch = Effect.fnUntraced(function*(node: TestNode, minutes: number, taken: Taken) {
   const since = nowMillis()
   let [restarts, residentMax, fullest] = [0, 0, 0]
   for (let share = 0; share < 1; share = (nowMillis() - since) / (minutes * 60_000)) {
     yield* Effect.sleep("1 second")
-    if (!node.isRunning()) return yield* Effect.die(new Error(`the node has ended:\n${node.said().slice(-2_000)}`))
+    if (!node.isRunning()) return yield* Effect.die(new Error(`the node exited:\n${node.said().slice(-2_000)}`))
     residentMax = Math.max(residentMax, residentBytes(node))
     if (share * 3 < restarts + 1) continue
     restarts++
     const [used, max] = yield* Effect.all([metric(node, "state_bytes"), metric(node, "state_max_bytes")])
     fullest = Math.max(fullest, used / max)
     yield* Console.error(
-      `${taken.held} locks, ${(100 * used / max).toFixed(0)} % full: kills the node and starts it again`
+      `${taken.held} locks, ${(100 * used / max).toFixed(0)} % full: killing and restarting the node`
     )
     yield* node.kill("SIGKILL")
     yield* node.start
@@ -102,11 +102,11 @@ export const full = Command.make("full", flags, ({ heap, minutes }) =>
   Effect.gen(function*() {
     const { fullest, held, lost, refused, residentMax } = yield* fill(minutes, heap)
     yield* Console.log([
-      `${minutes} minutes, a node with a heap of ${heap} MB, killed and started again twice`,
-      `locks taken by the program without limits: ${held}; refused: ${refused}`,
-      `largest resident memory of the node: ${(residentMax / 2 ** 20).toFixed(0)} MB`,
-      `locks that earlier holders lost: ${lost} of ${oldHolders}`
+      `${minutes} minutes, a node with a heap of ${heap} MB, killed and restarted twice`,
+      `locks acquired by the client without limits: ${held}; rejected: ${refused}`,
+      `peak resident memory of the node: ${(residentMax / 2 ** 20).toFixed(0)} MB`,
+      `locks lost by earlier holders: ${lost} of ${oldHolders}`
     ].join("\n"))
-    if (fullest < 0.95) yield* Console.log("The node was never full: take more minutes")
+    if (fullest < 0.95) yield* Console.log("The node was never full: increase --minutes")
     if (lost > 0 || fullest < 0.95) process.exitCode = 1
-  })).pipe(Command.withDescription("Fill a node until it refuses, and see whether it goes on serving"))
+  })).pipe(Command.withDescription("Fill a node to its memory quota, and check that it keeps serving"))

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- http`: how many requests a second a cluster answers over HTTP, by turns with a bare echo of the
- * same HTTP library on the same machine, each under connections that are kept.
+ * `npm run bench -- http` measures HTTP requests per second over keep-alive connections, interleaved with a bare echo
+ * server on the same HTTP library.
  */
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -12,8 +12,8 @@ import { loads, measure, type Results, verdict } from "./Http.ts"
 
 const flags = {
   connections: Flag.Int("connections").pipe(
-    Flag.filter((count) => count >= 1 && count <= 10_000, () => "a whole number from 1 to 10000"),
-    Flag.withDescription("How many connections are kept, each with one request at a time (default 32)"),
+    Flag.filter((count) => count >= 1 && count <= 10_000, () => "an integer from 1 to 10000"),
+    Flag.withDescription("Keep-alive connections, each with one request in flight (default 32)"),
     Flag.withDefault(32)
   ),
   seconds: Flags.seconds(3),
@@ -23,8 +23,8 @@ const flags = {
 
 const textOf = (results: Results): string =>
   [
-    "Requests a second; half of them acquire a lock and half give it back. The echo has no lock, no log and no peer.",
-    "CPU is that of all nodes for a request.",
+    "Requests per second, half acquires and half releases. The echo server has no locks, log or peers.",
+    "CPU is the total of all nodes per request.",
     "",
     Table.table([Table.head, ...loads.map((name) => Table.row(name, summarize(results[name])))]),
     "",
@@ -35,4 +35,4 @@ export const http = Command.make("http", flags, ({ connections, json, runs, seco
   Effect.gen(function*() {
     const results = yield* measure({ connections, seconds, runs })
     yield* tell(json, textOf(results), { connections, seconds, results, target: verdict(results) })
-  })).pipe(Command.withDescription("Measure HTTP, by turns with a bare echo"))
+  })).pipe(Command.withDescription("Measure HTTP throughput against a bare echo server"))

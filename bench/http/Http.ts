@@ -1,6 +1,6 @@
 /**
- * HTTP of a cluster by turns with a bare echo on the same machine, under the same load: what all of Holdfast costs a
- * request, beside what `HttpApi` costs it.
+ * Runs the same HTTP load against a cluster and a bare echo server, interleaved, to separate the cost of Holdfast from
+ * that of `HttpApi`.
  */
 import { Console, Effect } from "effect"
 import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
@@ -10,10 +10,10 @@ import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import { type Measured, ratio } from "../lib/Measured.ts"
 import { judge, type Verdict } from "../lib/Verdict.ts"
 
-/** What the process of the load is asked. */
+/** The request to the load generator process. */
 export interface Asked {
   readonly kind: "echo" | "locks"
-  /** Connections go to them in turn. */
+  /** Connections are assigned to these round-robin. */
   readonly ports: ReadonlyArray<number>
   readonly connections: number
   readonly seconds: number
@@ -31,7 +31,7 @@ export const loads = ["echo", "leader", "all nodes"] as const
 
 export type Results = { readonly [Load in typeof loads[number]]: Array<Measured> }
 
-/** Runs of each, one beside the other. A unit is one request. */
+/** Interleaves the runs of all loads. Figures are per request. */
 export const measure = Effect.fnUntraced(function*({ connections, runs, seconds }: Options) {
   const [echoPort = 0] = yield* freePorts(1)
   const echo = yield* Child.make(new URL("echo/main.ts", import.meta.url), [`${echoPort}`])
@@ -46,7 +46,7 @@ export const measure = Effect.fnUntraced(function*({ connections, runs, seconds 
     const before = cpuMicrosOf(name === "echo" ? [echo.pid] : pids)
     const figures = yield* load.ask<Figures>(asked)
     const after = cpuMicrosOf(name === "echo" ? [echo.pid] : pids)
-    // With the warm-up of the load, which does as much.
+    // Includes the warm-up second, which has the same rate.
     const requests = figures.perSecond * (seconds + 1)
     return { ...figures, cpuMicros: before === null || after === null ? null : (after - before) / requests }
   })
@@ -66,10 +66,10 @@ const portOf = ({ httpPort }: { readonly httpPort: number }) => httpPort
 
 const warmUpSeconds = 4
 
-/** Of requests to the leader: one process that serves, as the echo is one. */
+/** Compares the leader with the echo server, because each is a single serving process. */
 export const verdict = ({ echo, leader }: Results): Verdict =>
   judge(
-    "requests over HTTP, 32 connections, to those of a bare echo",
+    "HTTP, 32 connections: throughput / bare echo server",
     ratio(leader.map(({ perSecond }) => perSecond), echo.map(({ perSecond }) => perSecond)),
     { atLeast: 0.4 }
   )

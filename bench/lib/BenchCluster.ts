@@ -1,6 +1,6 @@
 /**
- * A cluster of real processes for a measurement: started by the launcher that users run, at default
- * settings, in a temporary directory and on free ports. Its processes and files are gone with the scope.
+ * A benchmark cluster of real processes, started by the regular launcher with default settings, in a temporary
+ * directory and on free ports. Its processes and files are removed when the scope closes.
  */
 import { Array, Effect } from "effect"
 import { join } from "node:path"
@@ -9,24 +9,24 @@ import { settled, tempDir } from "../../test/e2e/harness/TestCluster.ts"
 import * as TestNode from "../../test/e2e/harness/TestNode.ts"
 import { until } from "../../test/e2e/harness/Until.ts"
 
-/** Where a node runs: on this machine's loopback, or in a network of its own. */
+/** Where a node runs: on the loopback interface, or in its own network namespace. */
 export interface Site {
   readonly host: string
-  /** The command that starts a process there, before the process's own. */
+  /** The command prefix that starts a process there. */
   readonly within: ReadonlyArray<string>
-  /** Settings of this node alone. */
+  /** Flags for this node only. */
   readonly flags?: ReadonlyArray<string>
 }
 
 export const loopback: Site = { host: "127.0.0.1", within: [] }
 
-/** A port of a node for clients of another system. */
+/** The address of a node's Redis or etcd compatibility port. */
 export interface Door {
   readonly host: string
   readonly port: number
 }
 
-/** The same sites, whose nodes let clients of Redis and etcd in, and where. */
+/** Enables the Redis and etcd ports on these sites, and returns their addresses. */
 export const withDoors = Effect.fnUntraced(function*(sites: ReadonlyArray<Site>) {
   const ports = yield* freePorts(2 * sites.length)
   const doorsFrom = (first: number) => sites.map(({ host }, at): Door => ({ host, port: ports[first + at]! }))
@@ -35,7 +35,7 @@ export const withDoors = Effect.fnUntraced(function*(sites: ReadonlyArray<Site>)
   return { sites: sites.map((site, at): Site => ({ ...site, flags: flagsAt(at) })), redis, etcd }
 })
 
-/** `flags` are settings of all nodes other than the default ones. */
+/** `flags` apply to all nodes. */
 export const make = Effect.fnUntraced(function*(sites: ReadonlyArray<Site>, flags: ReadonlyArray<string> = []) {
   const directory = yield* tempDir
   const ports = yield* freePorts(3 * sites.length)
@@ -61,7 +61,7 @@ export const addressesOf = (nodes: ReadonlyArray<TestNode.TestNode>): ReadonlyAr
 export const pidsOf = (nodes: ReadonlyArray<TestNode.TestNode>): ReadonlyArray<number> =>
   nodes.map((node) => node.process().pid)
 
-/** Waits until all agree on a leader and have applied what it had committed then. */
+/** Waits until all nodes agree on a leader and have applied what it had committed at that time. */
 export const caughtUp = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode.TestNode>) {
   const roles = yield* settled(nodes)
   const { commitIndex } = yield* roles.leader.status

@@ -1,6 +1,5 @@
 /**
- * A Node process of a measurement that is asked over its channel and answers one thing at a time. It ends with the
- * scope.
+ * A Node child process that handles one request at a time over its IPC channel. It is killed when the scope closes.
  */
 import { Effect } from "effect"
 import { type ChildProcess, fork } from "node:child_process"
@@ -8,11 +7,11 @@ import { fileURLToPath } from "node:url"
 
 export interface Child {
   readonly pid: number
-  /** Sends what is asked and waits for the answer, which has to be what the caller says it is. */
+  /** Sends a request and waits for the response. The response type is not validated. */
   readonly ask: <Answer>(what: object) => Effect.Effect<Answer>
 }
 
-/** Waits for its first word, which says that it is ready. */
+/** Starts the process and waits for its first message, which signals that it is ready. */
 export const make = Effect.fnUntraced(function*(
   module: URL,
   args: ReadonlyArray<string>,
@@ -39,7 +38,7 @@ const answerOf = (child: ChildProcess): Effect.Effect<unknown> =>
       child.off("exit", ended)
       resume(Effect.succeed(answer))
     }
-    const ended = () => resume(Effect.die(new Error("a process of the measurement has ended by itself")))
+    const ended = () => resume(Effect.die(new Error("a benchmark process exited unexpectedly")))
     child.once("message", answered)
     child.once("exit", ended)
   })

@@ -1,14 +1,14 @@
 /**
- * The processor time that processes have used, from Linux's /proc: what an operation costs, which other programs on the
- * machine disturb much less than how long it takes.
+ * Reads the CPU time of processes from Linux's /proc. CPU time per operation is much less sensitive to other load than
+ * latency is.
  */
 import { readFileSync } from "node:fs"
 import { cpus } from "node:os"
 
-/** User and system time so far, in microseconds; null where there is no /proc, or the process has ended. */
+/** User plus system time in microseconds, or null if there is no /proc or the process has exited. */
 const cpuMicros = (pid: number): number | null => {
   try {
-    // The name in brackets may hold spaces: fields are counted after it, and the 14th and 15th of all are the times.
+    // The parenthesized name may contain spaces, so fields are counted after it. The times are fields 14 and 15.
     const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)?.split(" ") ?? []
     return (Number(fields[11]) + Number(fields[12])) * microsPerTick
   } catch {
@@ -16,14 +16,14 @@ const cpuMicros = (pid: number): number | null => {
   }
 }
 
-/** A tick is a hundredth of a second in whatever Linux tells programs. */
+/** Linux always reports times to user space in ticks of 10 ms. */
 const microsPerTick = 10_000
 
-/** How long the cores of this machine have been busy, all together. A core that waits for a disk is not. */
+/** The total busy time of all cores, excluding I/O wait. */
 export const busyMicros = (): number =>
   cpus().reduce((sum, { times: { irq, nice, sys, user } }) => sum + 1000 * (irq + nice + sys + user), 0)
 
-/** Together; null if one of them is not known. */
+/** The total for these processes, or null if any is unknown. */
 export const cpuMicrosOf = (pids: ReadonlyArray<number>): number | null => {
   let sum = 0
   for (const pid of pids) {

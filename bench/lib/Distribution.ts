@@ -1,6 +1,6 @@
 /**
- * What a row of measured figures looks like as a whole. A percentile is one of the figures themselves, by
- * the nearest rank: of 100 figures p99 is the second largest, and none is made up between two.
+ * Percentiles and histograms. Percentiles use the nearest-rank method without interpolation: the p99 of 100 values is
+ * the second largest.
  */
 
 export interface Distribution {
@@ -29,7 +29,7 @@ export const distribution = (values: ReadonlyArray<number>): Distribution => {
 
 export const formatMillis = (millis: number): string => `${millis.toFixed(1)} ms`
 
-/** Bars for how many values lie below each bound and not below the one before; the last bar is of the rest. */
+/** A text histogram. Each bucket includes its lower bound, and the last bucket is unbounded. */
 export const histogram = (values: ReadonlyArray<number>, bounds: ReadonlyArray<number>): ReadonlyArray<string> => {
   const edges = [0, ...bounds, Infinity]
   const rows = edges.slice(1).map((to, position) => {

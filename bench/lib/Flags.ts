@@ -1,35 +1,35 @@
 /**
- * What all measurements of a load are told in the same words.
+ * The command-line flags that several benchmarks share.
  */
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 
 const whole = (name: string, most: number) =>
-  Flag.Int(name).pipe(Flag.filter((value) => value >= 1 && value <= most, () => `a whole number from 1 to ${most}`))
+  Flag.Int(name).pipe(Flag.filter((value) => value >= 1 && value <= most, () => `an integer from 1 to ${most}`))
 
 export const seconds = (byDefault: number) =>
   whole("seconds", 3600).pipe(
-    Flag.withDescription(`How long each run is measured (default ${byDefault})`),
+    Flag.withDescription(`Measured duration of each run (default ${byDefault})`),
     Flag.withDefault(byDefault)
   )
 
-/** Smaller sizes than those that count, to see whether a measurement works. */
+/** Scales a benchmark down for a quick check. */
 export const percent = (of: string) =>
   whole("percent", 100).pipe(
-    Flag.withDescription(`Of the sizes ${of}, to see whether it works (default 100)`),
+    Flag.withDescription(`Percentage of the full size ${of}, for a quick check (default 100)`),
     Flag.withDefault(100)
   )
 
 export const runs = (byDefault: number) =>
   whole("runs", 100).pipe(
-    Flag.withDescription(`How often each load is run, by turns (default ${byDefault})`),
+    Flag.withDescription(`Number of interleaved runs of each load (default ${byDefault})`),
     Flag.withDefault(byDefault)
   )
 
 /** A list such as `1,32,256`. */
 const list = (name: string, most: number, byDefault: ReadonlyArray<number>, description: string) =>
   Flag.String(name).pipe(
-    Flag.filterMap((text) => listOf(text, most), () => `whole numbers from 1 to ${most} with commas between them`),
+    Flag.filterMap((text) => listOf(text, most), () => `comma-separated integers from 1 to ${most}`),
     Flag.withDescription(`${description} (default ${byDefault})`),
     Flag.withDefault(byDefault)
   )
@@ -42,19 +42,19 @@ const listOf = (text: string, most: number): Option.Option<ReadonlyArray<number>
 }
 
 export const workers = (byDefault: ReadonlyArray<number>) =>
-  list("workers", 100_000, byDefault, "How many workers at a time")
+  list("workers", 100_000, byDefault, "Numbers of concurrent workers")
 
 export const nodeCounts = (byDefault: ReadonlyArray<number>) =>
-  list("nodes", 9, byDefault, "Clusters of how many nodes")
+  list("nodes", 9, byDefault, "Cluster sizes")
 
 export const percents = (byDefault: ReadonlyArray<number>) =>
-  list("open", 200, byDefault, "At which shares of the highest rate cycles begin by a schedule, in percent")
+  list("open", 200, byDefault, "Open-loop rates, in percent of the peak closed-loop throughput")
 
 export const json = Flag.Boolean("json").pipe(
-  Flag.withDescription("All figures of all runs as JSON"),
+  Flag.withDescription("Print the figures of all runs as JSON"),
   Flag.withDefault(false)
 )
 
-/** Does something so many times, one after the other. */
+/** Runs an effect `count` times in sequence. */
 export const times = <A, E, R>(count: number, what: (run: number) => Effect.Effect<A, E, R>) =>
   Effect.forEach(Array.from({ length: count }, (_, at) => at + 1), what)

@@ -1,6 +1,6 @@
 /**
- * HTTP as a busy client speaks it: one node, connections that are kept, any number of requests at a time.
- * A request that gets no answer fails and is not sent again here: whoever asks knows best what that means.
+ * An HTTP client for one node, with keep-alive connections and unlimited concurrency. A request without a response
+ * fails; retries are left to the caller.
  */
 import { Effect } from "effect"
 import { Agent, type IncomingMessage, request as send } from "node:http"
@@ -10,7 +10,7 @@ export interface KeepAlive {
   readonly call: (method: string, path: string, body?: object) => Effect.Effect<Reply, NoAnswer>
 }
 
-/** Its connections are closed with the scope. */
+/** The connections are closed when the scope closes. */
 export const make = (host: string, port: number, answerMillisMax = 15_000) =>
   Effect.map(
     Effect.acquireRelease(
@@ -44,7 +44,7 @@ const call = (target: Target, body: object | undefined): Effect.Effect<Reply, No
       collect(response, (answer) => resume(Effect.succeed({ status: response.statusCode ?? 0, body: parse(answer) })))
     })
     outgoing.on("error", fail)
-    outgoing.on("timeout", () => outgoing.destroy(new Error(`no answer within ${target.timeout} ms`)))
+    outgoing.on("timeout", () => outgoing.destroy(new Error(`no response within ${target.timeout} ms`)))
     outgoing.end(text)
     return Effect.sync(() => outgoing.destroy())
   })

@@ -1,6 +1,6 @@
 /**
- * How busy this machine is, from the counters of its processors. A measurement says under what load it was
- * taken; it waits for a quiet moment, but not for ever, and tells when there was none.
+ * Describes the machine and its CPU utilization, so that each measurement can report its conditions. A benchmark can
+ * wait a limited time for the machine to become idle.
  */
 import { Effect } from "effect"
 import { cpus, loadavg, totalmem } from "node:os"
@@ -19,7 +19,7 @@ export const machine = (): Machine => ({
   node: process.version
 })
 
-/** The load average of the last minute. */
+/** The one-minute load average. */
 export const load = (): number => loadavg()[0] ?? Number.NaN
 
 interface Counters {
@@ -36,7 +36,7 @@ const counters = (): Counters => {
   return { idle: sum(({ idle }) => idle), total: sum(({ total }) => total) }
 }
 
-/** Which share of all processors was busy during an effect's time: 0 to 1. */
+/** The utilization of all CPUs over the next `millis`, from 0 to 1. */
 const busyDuring = (millis: number): Effect.Effect<number> =>
   Effect.gen(function*() {
     const before = counters()
@@ -50,7 +50,7 @@ const windowMillis = 250
 const quietShare = 0.35
 const patienceMillis = 2_000
 
-/** Waits for a quiet window and returns the share that was busy in the last one, quiet or not. */
+/** Waits for an idle window, up to a timeout, and returns the utilization of the last window. */
 export const quiet: Effect.Effect<number> = Effect.gen(function*() {
   let busy = 1
   for (let waited = 0; waited < patienceMillis && busy > quietShare; waited += windowMillis) {

@@ -1,6 +1,5 @@
 /**
- * What one run of a load has measured, and what several runs of it come to: of each figure the median, and the least
- * and the greatest of the runs.
+ * The result of one run, and the summary of several runs: the median, minimum and maximum of each figure.
  */
 import { distribution } from "./Distribution.ts"
 
@@ -9,7 +8,7 @@ export interface Measured {
   readonly p50Ms: number
   readonly p99Ms: number
   readonly p999Ms: number
-  /** Of all processes of the system that is measured, for one unit of work; null where it is not known. */
+  /** CPU time of all processes of the system under test, per unit of work. Null if unknown. */
   readonly cpuMicros: number | null
   readonly errors: number
 }
@@ -37,6 +36,6 @@ export const spread = (values: ReadonlyArray<number>): Spread => {
   return { median: p50, min, max }
 }
 
-/** Of two loads run by turns: the ratio of each pair of runs, which a machine that is busy now and then moves less. */
+/** The ratios of paired runs of two interleaved loads, which cancel out much of the machine's varying load. */
 export const ratio = (of: ReadonlyArray<number>, to: ReadonlyArray<number>): Spread =>
   spread(of.map((value, run) => value / (to[run] ?? Number.NaN)))

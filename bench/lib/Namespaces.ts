@@ -1,6 +1,6 @@
 /**
- * A network of its own for each node, joined by a bridge, so that one can be cut off as by a pulled cable:
- * packets are lost in both directions and no connection is closed. It takes Linux, root and `ip`.
+ * Gives each node its own network namespace, connected by a bridge, so that it can be partitioned as if unplugged:
+ * packets are dropped in both directions and no connection is closed. Requires Linux, root and `ip`.
  */
 import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
@@ -10,27 +10,30 @@ export interface Cable {
   readonly site: Site
   readonly pull: () => void
   readonly plug: () => void
-  /** Loses all packets that it sends to this address, and none that come from there. No sender is told. */
+  /** Silently drops all packets sent to this address, but not those received from it. */
   readonly block: (host: string) => void
   readonly unblock: (host: string) => void
 }
 
 const ip = (...args: ReadonlyArray<string>): string => execFileSync("ip", args, { encoding: "utf8", stdio: "pipe" })
 
-/** Why there can be no such networks here; null if there can. */
+/** The reason why namespaces are unavailable, or null if they are available. */
 export const obstacle = (): string | null => {
-  if (process.platform !== "linux") return "network namespaces are Linux's"
-  if (process.getuid?.() !== 0) return "network namespaces are made by root only"
+  if (process.platform !== "linux") return "network namespaces require Linux"
+  if (process.getuid?.() !== 0) return "network namespaces require root"
   try {
     ip("netns", "list")
     execFileSync("nsenter", ["--version"], { stdio: "pipe" })
     return null
   } catch (error) {
-    return `ip (iproute2) and nsenter (util-linux) do not run: ${String(error)}`
+    return `cannot run ip (iproute2) or nsenter (util-linux): ${String(error)}`
   }
 }
 
-/** Addresses from 10.209.N.0/24, N of this process, with the machine itself at .254. All is gone with the scope. */
+/**
+ * Uses 10.209.N.0/24, where N derives from the process ID, with the host at .254. Everything is removed when the scope
+ * closes.
+ */
 export const make = Effect.fnUntraced(function*(count: number) {
   const net = process.pid % 250
   const bridge = `hf${net}br`

@@ -1,5 +1,5 @@
 /**
- * The monotonic clock of this machine, in milliseconds, for all measurements here.
+ * The machine's monotonic clock in milliseconds, which all benchmarks share.
  */
 
 export const nowMillis = (): number => Number(process.hrtime.bigint()) / 1e6

@@ -1,10 +1,10 @@
 /**
- * Redis's own protocol, and no more of it than locks need, so that no client library is in the way of a measurement:
- * commands go out once a turn, and answers, of a line each, come in their order.
+ * A minimal RESP client, so that no client library affects the measurement. Commands are pipelined once per event loop
+ * iteration, and only single-line replies are supported.
  */
 import type { Socket } from "node:net"
 
-/** As the protocol writes it, such as `+OK` or `:1`. A text comes without its length; no answer is empty. */
+/** A raw reply, such as `+OK` or `:1`. A bulk string omits its length. An empty string means that no reply arrived. */
 export type Answer = string
 
 export const nothing: Answer = "$-1"

@@ -1,10 +1,10 @@
 /**
- * Measured figures for people: columns that line up, medians with the least and the greatest of the runs.
+ * Formats results as aligned text tables, with the median, minimum and maximum of the runs.
  */
 import type { Spread, Summary } from "./Measured.ts"
 import type { Verdict } from "./Verdict.ts"
 
-/** Columns as wide as what is in them; the first is to the left. */
+/** Sizes each column to its content. Only the first is left-aligned. */
 export const table = (rows: ReadonlyArray<ReadonlyArray<string>>): string => {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? "").length)))
   const line = (row: ReadonlyArray<string>) =>
@@ -14,7 +14,7 @@ export const table = (rows: ReadonlyArray<ReadonlyArray<string>>): string => {
 
 export const head = ["load", "per second", "(min to max)", "p50 ms", "p99 ms", "p99.9 ms", "CPU µs", "errors"]
 
-/** What one load has come to over its runs. */
+/** The summary row of one load. */
 export const row = (name: string, { cpuMicros, errors, p50Ms, p999Ms, p99Ms, perSecond }: Summary) => [
   name,
   figure(perSecond, 0),
@@ -28,6 +28,6 @@ export const row = (name: string, { cpuMicros, errors, p50Ms, p999Ms, p99Ms, per
 
 const figure = (spread: Spread | null, digits: number): string => spread?.median.toFixed(digits) ?? "-"
 
-/** A line for what is aimed at. */
+/** One line that says whether a target was met. */
 export const verdict = ({ bound, isMet, ratio: { max, median, min }, what }: Verdict): string =>
   `${isMet ? "met   " : "missed"} ${what}: ${median.toFixed(2)} (${min.toFixed(2)} to ${max.toFixed(2)}), ${bound}`

@@ -1,5 +1,5 @@
 /**
- * A measurement as its reader wants it: tables, or all figures of all runs as JSON, and the machine beside either.
+ * Prints the results of a benchmark as text or as JSON, together with a description of the machine.
  */
 import { Console, Effect } from "effect"
 import * as Machine from "./Machine.ts"

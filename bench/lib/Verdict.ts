@@ -1,5 +1,5 @@
 /**
- * Whether a measured ratio is what is aimed at. The median decides; the least and the greatest of the runs are told.
+ * Compares a measured ratio with its target. The median decides; the minimum and maximum are reported.
  */
 import type { Spread } from "./Measured.ts"
 

@@ -1,7 +1,7 @@
 /**
- * Clients of a load that lock as those of etcd do: each attempt has a lease, creates its key in the queue of a lock,
- * and waits until nobody is before it. Each has connections to two nodes and asks either, so one node gives back what
- * another has granted. A request is sent once.
+ * Chaos clients that lock like etcd clients: each attempt gets a lease, creates its key in the lock's queue, and waits
+ * until no key precedes it. A client uses either of two nodes at random, so one node may release what another granted.
+ * Requests are not retried.
  */
 import { Effect, Random } from "effect"
 import type { Message } from "../../src/server/etcd/grpc/Message.ts"
@@ -22,13 +22,13 @@ const byCreation = { sortTarget: Messages.sortTargets.create, sortOrder: Message
 
 export const etcdWorker = Effect.fnUntraced(function*(ground: Ground, client: string, doors: ReadonlyArray<Door>) {
   while (!ground.isOver) {
-    // A node that is down or frozen takes no connection. Then the next attempt may find others.
+    // A node that is down or frozen accepts no connection. The next attempt picks other nodes.
     yield* Effect.flatMap(dial(doors), (ask) => holdOnce(ground, ask, client)).pipe(Effect.scoped, Effect.ignore)
     yield* Effect.sleep(yield* Random.nextIntBetween(0, holdMillisMax))
   }
 })
 
-/** Without an answer nobody can say what became of the request. */
+/** Returns null if there is no response, in which case the outcome is unknown. */
 type Ask = <A, S>(
   path: string,
   ask: Message<unknown, S>,
@@ -52,7 +52,7 @@ const dial = Effect.fnUntraced(function*(doors: ReadonlyArray<Door>) {
 
 interface Lease {
   readonly id: bigint
-  /** It ends no earlier than its TTL after this, in nanoseconds. */
+  /** The lease lasts at least its TTL from this time, in nanoseconds. */
   renewedAt: number
 }
 
@@ -76,13 +76,13 @@ const leases = "/etcdserverpb.Lease/"
 
 type Who = Pick<Operation, "client" | "name" | "owner">
 
-/** Returns the token; null if the client gives up or cannot know. */
+/** Returns the token, or null if the client gave up or the outcome is unknown. */
 const acquire = Effect.fnUntraced(function*({ recorder }: Ground, ask: Ask, who: Who, lease: Lease) {
   const start = recorder.now()
   const token = yield* enter(ask, who.name, lease.id)
   const end = recorder.now()
   const asked = { ...who, op: "acquire", token, start, end } as const
-  // Who gives up may have been granted the lock in that moment.
+  // A client that gives up may have been granted the lock at that very moment.
   recorder.note(
     token === null ? { ...asked, result: "unknown" } : { ...asked, result: "ok", leaseMs: leftOf(lease, end) }
   )
@@ -109,10 +109,10 @@ const enter = Effect.fnUntraced(function*(ask: Ask, name: string, lease: bigint)
 
 const keyOf = (name: string, lease: bigint): Buffer => Buffer.from(`${name}/${lease.toString(16)}`)
 
-/** What a comparison is about. */
+/** The target of a comparison. */
 const createRevision = 1
 
-/** Now and then it stands still for longer than its lease, and then acts as if it had not. */
+/** Occasionally stalls past its lease, then continues as if the lease were still valid. */
 const use = Effect.fnUntraced(function*({ recorder }: Ground, ask: Ask, client: string, held: Grant, lease: Lease) {
   yield* Effect.sleep(yield* Random.nextIntBetween(0, (yield* within(0.02)) ? 2e3 * ttlSeconds : holdMillisMax))
   if (yield* within(0.5)) {

@@ -1,6 +1,6 @@
 /**
- * A client of the HTTP API that never gives up a question: the same request goes to one node after another until an
- * answer is certain. It asks one thing at a time and counts its `seq` up, so that what was sent twice happens once.
+ * An HTTP API client that retries each request on random nodes until its outcome is certain. It sends one request at a
+ * time with an increasing `seq`, so that a duplicate takes effect only once.
  */
 import { Effect, Random } from "effect"
 import type { Reply } from "../../test/e2e/harness/Http.ts"
@@ -15,14 +15,14 @@ export interface Ground {
   isOver: boolean
 }
 
-/** A session as its client knows it. */
+/** The client's view of a session. */
 export interface Session {
   readonly client: string
   readonly id: string
   readonly ttlMillis: number
   seq: number
   owners: number
-  /** Until when it surely lives, on the recorder's clock: a renewal that was answered counts from its sending. */
+  /** The earliest possible expiry, on the recorder's clock. A successful renewal counts from when it was sent. */
   livesUntil: number
   isLost: boolean
 }
@@ -38,7 +38,7 @@ export const open = Effect.fnUntraced(function*(ground: Ground, client: string, 
   return session
 })
 
-/** A renewal is recorded as one of the grant that its client holds; if it holds none, no history can tell of it. */
+/** A renewal is recorded against the grant that the client holds. Without a grant, it is not part of the history. */
 export const renew = (ground: Ground, session: Session, held?: Grant) =>
   Effect.map(
     ask(ground, "POST", `/v1/sessions/${session.id}/renew`, {}),
@@ -56,7 +56,7 @@ export const acquire = (ground: Ground, session: Session, name: string, waitMs: 
     )
   })
 
-/** Asks for a lock and hangs up before it can know whether it has it. Its session is of no use then, and is ended. */
+/** Requests a lock and disconnects before the response. The session's state is then unknown, so it is ended. */
 export const hangUp = Effect.fnUntraced(function*(ground: Ground, session: Session, name: string, afterMillis: number) {
   const { recorder } = ground
   const owner = `${session.client}/${session.id.slice(0, 6)}/hangs up`
@@ -90,13 +90,13 @@ export const look = (ground: Ground, session: Session, name: string) =>
 
 const pathOf = (name: string) => `/v1/locks/${encodeURIComponent(name)}`
 
-/** One request at a time has a `seq`: when the next one is made, all before it have their answers. */
+/** Requests are sequential, so all earlier ones are complete when the next one is numbered. */
 const nextSeq = (session: Session) => {
   session.seq += 1
   return { seq: session.seq, seqDone: session.seq - 1 }
 }
 
-/** Every fault of a run is over long before. */
+/** Much longer than any injected fault. */
 const patienceNanos = 60e9
 const noReply: Reply = { status: 0, body: {} }
 
@@ -120,5 +120,5 @@ const someNode = Effect.fnUntraced(function*({ nodes }: Ground) {
   return node ?? (yield* Effect.die(new Error("there are no nodes")))
 })
 
-/** Overloaded, no leader, nobody can say, or no answer at all: the same request is sent again. */
+/** Overload, no leader, an unknown outcome and a missing response all lead to a retry. */
 const isCertain = ({ status }: Reply): boolean => ![0, 429, 503, 504].includes(status)

@@ -1,6 +1,6 @@
 /**
- * What an answer says, as lines of a history. A request that was sent again leaves more than one: an acquire whose
- * client hung up may have been granted and withdrawn before the attempt that was answered.
+ * Translates responses into history operations. A retried request produces several: an earlier attempt of an acquire
+ * may have been granted and then withdrawn when its client disconnected.
  */
 import type { Reply } from "../../test/e2e/harness/Http.ts"
 import type { Operation } from "../../test/spec/history/Operation.ts"
@@ -14,7 +14,7 @@ export interface Grant {
   readonly token: number
 }
 
-/** The last answer to a request, and when it was sent, each time. */
+/** The final response to a request, and the send time of each attempt. */
 export interface Asked {
   readonly reply: Reply
   readonly attempts: ReadonlyArray<number>
@@ -29,16 +29,16 @@ export type Question =
   | { readonly op: "release"; readonly held: Grant }
   | { readonly op: "get"; readonly name: string }
 
-/** Records what came of it. Returns the grant of an acquire that was done, or the one that a read showed. */
+/** Records the outcome. Returns the grant of a successful acquire, or the grant that a read returned. */
 export const judge = (recorder: Recorder, session: Session, question: Question, asked: Asked): Grant | undefined => {
   const { isCertain, reply } = asked
   const problem = problemOf(reply)
-  if (!isCertain) recorder.fault("unanswered request", `${say(session, question)}: the last answer was ${reply.status}`)
+  if (!isCertain) recorder.fault("unanswered request", `${say(session, question)}: the last status was ${reply.status}`)
   else if (problem !== undefined && !expected[question.op].includes(problem)) {
     recorder.fault("unexpected answer", `${say(session, question)}: ${reply.status} ${JSON.stringify(reply.body)}`)
   }
   if (problem === "session-expired") noteLost(recorder, session, asked)
-  // If the outcome is unknown, the client cannot know what its session holds, and begins with a new one.
+  // After an unknown outcome, the client cannot know what its session holds, so it opens a new one.
   if (!isCertain || problem === "session-expired") session.isLost = true
   switch (question.op) {
     case "open":
@@ -62,16 +62,16 @@ const expected: Readonly<Record<Question["op"], ReadonlyArray<string>>> = {
   get: []
 }
 
-/** Undefined if it was done. */
+/** Undefined on success. */
 const problemOf = ({ body, status }: Reply): string | undefined =>
   status >= 200 && status < 300 ? undefined : String(body["type"]).replace("/problems/", "")
 
 const say = ({ client }: Session, question: Question): string => `${question.op} by ${client}`
 
-/** No session ends before its TTL has run since a renewal that was answered. */
+/** A session must not expire within its TTL of a successful renewal. */
 const noteLost = (recorder: Recorder, session: Session, { end }: Asked): void => {
   const early = (session.livesUntil - end) / 1e6
-  if (early > 0) recorder.fault("lost session", `${session.client}'s ended ${early.toFixed(1)} ms early`)
+  if (early > 0) recorder.fault("lost session", `${session.client}'s session ended ${early.toFixed(1)} ms early`)
 }
 
 const renewed = (
@@ -103,18 +103,18 @@ const acquired = (
   if (isCertain && problem === undefined) {
     const token = Number(reply.body["token"])
     const leaseMs = Number(reply.body["expiresInMs"])
-    // It may have been granted to an earlier attempt whose answer was lost.
+    // The grant may belong to an earlier attempt whose response was lost.
     recorder.note({ ...line, token, result: "ok", start: attempts[0]!, leaseMs })
     return { name, owner, token }
   }
   const isHeld = problem === "lock-held" || problem === "wait-timeout"
   const result = isCertain ? (isHeld ? "held" : "fail") : "unknown"
-  // If the request was repeated, it is unknown since when the answered attempt had waited.
+  // For a retried request, the start of the wait is unknown.
   recorder.note({ ...line, token: null, result, start: last, ...(attempts.length === 1 && isHeld && { waitMs }) })
   return undefined
 }
 
-/** Sent again, "not holder" may mean that the first one was done, and that its session has ended since. */
+/** On a retry, "not holder" may mean that the first attempt succeeded and the session has since ended. */
 const released = (recorder: Recorder, { client }: Session, held: Grant, { attempts, end, isCertain, reply }: Asked) => {
   const isDone = isCertain && problemOf(reply) === undefined
   const result: Operation["result"] = isDone ? "ok" : isCertain && attempts.length === 1 ? "not_holder" : "unknown"
@@ -144,6 +144,6 @@ const holderOf = (holder: unknown): Omit<Grant, "name"> | undefined => {
   if (typeof holder !== "object" || holder === null) return undefined
   const { owner, token, value }: { readonly owner?: unknown; readonly token?: unknown; readonly value?: unknown } =
     holder
-  // Clients of Redis have no owner, and a value of their own for each grant.
+  // Redis clients have no owner, but a unique value for each grant.
   return { owner: String(owner === "" ? value : owner), token: Number(token) }
 }

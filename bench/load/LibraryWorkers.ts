@@ -1,6 +1,6 @@
 /**
- * Clients of a load that use the client library, over client RPC, as a program does. What they record is what the
- * library promises: while it says that a lock is held, the cluster lets nobody else have it.
+ * Chaos clients that use the client library over RPC. They record the library's guarantee: while it reports a lock as
+ * held, the cluster grants it to no one else.
  */
 import { Context, Effect, Exit, Layer, Random, Scope } from "effect"
 import { type Lock, LockClient } from "../../src/index.ts"
@@ -45,7 +45,7 @@ const holdOnce = Effect.fnUntraced(function*(ground: Ground, locks: LockClient["
   const lock = yield* acquire.pipe(Scope.provide(scope), Effect.orElseSucceed((error): Refused => ({ refused: error })))
   const end = recorder.now()
   const asked = { ...who, op: "acquire", token: null, start, end } as const
-  // Before that, the library may have been granted the lock in sessions that it had to give up: one in a lease.
+  // The library may first have been granted the lock in sessions that it had to abandon, at most one per lease.
   const givenUp = 1 + Math.floor((end - start) / (0.9 * ttlMillis * 1e6))
   for (let session = 0; session < givenUp; session += 1) recorder.note({ ...asked, result: "unknown" })
   if ("refused" in lock) {
@@ -53,16 +53,16 @@ const holdOnce = Effect.fnUntraced(function*(ground: Ground, locks: LockClient["
     return
   }
   const token = yield* Effect.orElseSucceed(lock.token, () => null)
-  // Lost already, and nobody can say any more with which token it was granted: that is one of the unknown.
+  // Without a token, the lock is already lost, and the grant counts as one of the unknown outcomes.
   if (token !== null) {
-    // How long it lasts is the library's business: what it says, it says whenever it is asked.
+    // The library does not expose the lease, so each check is recorded with a lease of 0.
     recorder.note({ ...asked, token, result: "ok", leaseMs: 0 })
     yield* use(ground, lock, { ...who, token })
   }
   const releasing = recorder.now()
   yield* Scope.close(scope, Exit.void)
   if (token !== null) {
-    // It never says whether there was still something to release.
+    // The library does not report whether the lock was still held at release.
     recorder.note({ ...who, op: "release", token, result: "unknown", start: releasing, end: recorder.now() })
   }
 })
@@ -71,7 +71,7 @@ interface Refused {
   readonly refused: Effect.Error<ReturnType<LockClient["Service"]["acquire"]>>
 }
 
-/** Asks again and again whether it is held. Now and then it holds on for longer than its lease, which is renewed. */
+/** Repeatedly checks that the lock is held. Occasionally holds it for longer than the TTL, to exercise renewals. */
 const use = Effect.fnUntraced(function*({ recorder }: Ground, lock: Lock, held: Who & { readonly token: number }) {
   const looks = (yield* within(0.03)) ? 80 : yield* Random.nextIntBetween(0, 3)
   for (let look = 0; look <= looks; look += 1) {

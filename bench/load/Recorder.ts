@@ -1,12 +1,12 @@
 /**
- * Records what the clients of a load asked and were told: the lines of a history that can be checked afterwards, and
- * those faults that need no search. It knows the contract and nothing of what the cluster did.
+ * Records the requests and responses of the chaos clients as a history for the linearizability checker, along with
+ * violations that need no search. It sees only what clients see.
  */
 import type { Operation } from "../../test/spec/history/Operation.ts"
 
-/** What no client should ever see. */
+/** A violation that clients can detect directly. */
 export interface Fault {
-  readonly rule: "lost session" | "unanswered request" | "unexpected answer" | "hollow run" | "node ended by itself"
+  readonly rule: "lost session" | "unanswered request" | "unexpected answer" | "vacuous run" | "node ended by itself"
   readonly message: string
 }
 
@@ -18,7 +18,7 @@ export class Recorder {
   sessions = 0
   readonly #startedAt = process.hrtime.bigint()
 
-  /** Nanoseconds since the recorder was made. */
+  /** Nanoseconds since the recorder was created. */
   now(): number {
     return Number(process.hrtime.bigint() - this.#startedAt)
   }
@@ -35,8 +35,8 @@ export class Recorder {
 const grantsPerMinuteMin = 50
 
 /**
- * A history in which hardly anything happened shows nothing, however clean it is. Nor does one in which a kind of
- * client, which is its name without a number, asked for locks and never got any.
+ * Detects a vacuous run, which proves nothing: one with too few grants, or one in which some kind of client (its name
+ * without the number) never got a lock.
  */
 export const hollow = (operations: ReadonlyArray<Operation>, minutes: number): ReadonlyArray<Fault> => {
   const kindsOf = (some: ReadonlyArray<Operation>) => new Set(some.map(({ client }) => client.replace(/\d+$/, "")))
@@ -45,8 +45,8 @@ export const hollow = (operations: ReadonlyArray<Operation>, minutes: number): R
   const granted = kindsOf(grants)
   const least = Math.ceil(grantsPerMinuteMin * minutes)
   const messages = [
-    ...(grants.length >= least ? [] : [`${grants.length} grants, and ${least} are the least`]),
+    ...(grants.length >= least ? [] : [`${grants.length} grants, but at least ${least} are required`]),
     ...[...kindsOf(acquires)].filter((kind) => !granted.has(kind)).map((kind) => `no ${kind} was granted a lock`)
   ]
-  return messages.map((message) => ({ rule: "hollow run", message }))
+  return messages.map((message) => ({ rule: "vacuous run", message }))
 }

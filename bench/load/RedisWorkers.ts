@@ -1,6 +1,6 @@
 /**
- * Clients of a load that lock as clients of Redis do: `SET NX PX`, and scripts that compare before they extend or
- * delete. A command is sent once. If it has no answer, its outcome is unknown, and the next one goes to another node.
+ * Chaos clients that lock like Redis clients, with `SET NX PX` and compare-then-extend or compare-then-delete scripts.
+ * Commands are not retried: without a reply the outcome is unknown, and the next command goes to another node.
  */
 import { Effect, Random } from "effect"
 import * as Net from "node:net"
@@ -33,12 +33,12 @@ export const redisWorker = Effect.fnUntraced(function*(ground: Ground, client: s
   }
 }, Effect.scoped)
 
-/** Each command goes to the same node as the one before, if that was answered. */
+/** Stays on one node for as long as it replies. */
 const dial = Effect.fnUntraced(function*(doors: ReadonlyArray<Door>) {
   let at = yield* Random.nextIntBetween(0, doors.length - 1)
   const connect = () => {
     at = (at + 1) % doors.length
-    // Whoever waits for an answer hears of the end, which follows each error.
+    // Every error is followed by `close`, which completes the pending commands.
     const socket = Net.connect({ ...doors[at]!, noDelay: true }).on("error", () => {})
     return { socket, connection: new RedisConnection(socket) }
   }
@@ -55,15 +55,15 @@ const dial = Effect.fnUntraced(function*(doors: ReadonlyArray<Door>) {
   return ask
 })
 
-/** A refusal with a reason, such as that there is no leader, may come after the deed. */
+/** An error reply, such as "no leader", may arrive after the command has taken effect. */
 const isCertain = (answer: Answer): boolean => answer !== "" && !answer.startsWith("-")
 
-/** How much of its time a lock has left for sure when the answer comes: a client counts from its question. */
+/** The guaranteed remaining lease when the reply arrives, measured from when the command was sent. */
 const leaseOf = (start: number, end: number): number => Math.max(0, ttlMillis - (end - start) / 1e6)
 
 type Who = Pick<Operation, "client" | "name" | "owner">
 
-/** Returns the token; null if the client does not have the lock, or cannot know. */
+/** Returns the token, or null if the lock was not acquired or the outcome is unknown. */
 const acquire = Effect.fnUntraced(function*({ recorder }: Ground, ask: Ask, who: Who) {
   const { name, owner } = who
   const start = recorder.now()
@@ -88,7 +88,7 @@ const acquire = Effect.fnUntraced(function*({ recorder }: Ground, ask: Ask, who:
   return null
 })
 
-/** Now and then it stands still for longer than its lease, and then acts as if it had not. */
+/** Occasionally stalls past its lease, then continues as if the lease were still valid. */
 const use = Effect.fnUntraced(function*({ recorder }: Ground, ask: Ask, client: string, held: Grant) {
   const tell = Effect.fnUntraced(function*(op: "release" | "renew", ...command: ReadonlyArray<string>) {
     const start = recorder.now()

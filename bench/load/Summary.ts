@@ -1,5 +1,5 @@
 /**
- * What was asked in a run and what came of it, as lines for a reader.
+ * Formats the request counts, results and latencies of a chaos run.
  */
 import type { Kind, Operation } from "../../test/spec/history/Operation.ts"
 import { distribution, formatMillis } from "../lib/Distribution.ts"
@@ -9,7 +9,7 @@ export const requests = ({ operations, sentAgain, sessions }: Recorder): Readonl
   const kinds: ReadonlyArray<Kind> = ["acquire", "release", "renew", "get"]
   const clients = new Set(operations.map(({ client }) => client)).size
   return [
-    `${operations.length} requests by ${clients} clients in ${sessions} sessions, ${sentAgain} of them sent again:`,
+    `${operations.length} requests by ${clients} clients in ${sessions} sessions, ${sentAgain} of them retried:`,
     ...kinds.map((kind) => `  ${kind.padEnd(8)} ${byResult(operations.filter(({ op }) => op === kind))}`)
   ]
 }

@@ -1,6 +1,6 @@
 /**
- * What is found in a run when it is over: by its clients at once, by the search for an order of their history, and by
- * whoever watched the nodes. What is found is kept, with all that a search for the cause starts from.
+ * Collects the violations of a finished chaos run from the clients, the linearizability checker and the node monitor,
+ * and saves the evidence needed to debug them.
  */
 import { Console, Effect } from "effect"
 import { mkdtempSync, writeFileSync } from "node:fs"
@@ -32,7 +32,9 @@ export const judge = (recorder: Recorder, others: ReadonlyArray<Finding>, minute
 export const writeHistory = (file: string, operations: ReadonlyArray<Operation>): Effect.Effect<void> =>
   Effect.sync(() => writeFileSync(file, operations.map((operation) => `${JSON.stringify(operation)}\n`).join("")))
 
-/** In a directory of its own: `npm run check -- history` reads the history again. */
+/**
+ * Saves the findings, the history and the logs in a new directory. `npm run check -- history` can recheck the history.
+ */
 export const keepEvidence = (
   run: string,
   { operations }: Recorder,

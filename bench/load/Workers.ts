@@ -1,6 +1,6 @@
 /**
- * The clients of a load. Workers contend for a few locks, hold each for a moment and give it back; keepers hold one
- * through many faults and renew it; some hang up, and some stand still for longer than their lease lasts. Readers look.
+ * The HTTP clients of a chaos run. Workers contend for a few locks and hold each briefly; some disconnect, and some
+ * stall past their lease. Keepers hold and renew one lock across many faults. Readers only read.
  */
 import { Effect, Random } from "effect"
 import * as Http from "./HttpClient.ts"
@@ -22,7 +22,7 @@ export const within = (share: number) => Effect.map(Random.next, (drawn) => draw
 export const oneOf = <A>(all: ReadonlyArray<A>): Effect.Effect<A> =>
   Effect.map(Random.nextIntBetween(0, all.length - 1), (at) => all[at]!)
 
-/** One client, one session after another, until the run is over. */
+/** Runs one client until the run ends, opening a new session whenever one is lost. */
 const live = (
   ground: Ground,
   client: string,
@@ -39,7 +39,7 @@ const live = (
     }
   })
 
-/** Renewed when a quarter of its TTL has run: one that meets a frozen node costs no lease. */
+/** Renews after a quarter of the TTL, so that one renewal sent to a frozen node does not cost the lease. */
 const isDue = ({ recorder }: Ground, { livesUntil, ttlMillis }: Http.Session): boolean =>
   livesUntil - recorder.now() < 0.75 * ttlMillis * 1e6
 
@@ -65,13 +65,13 @@ export const worker = (ground: Ground, client: string) =>
     })
   )
 
-/** A client that mistakes the token of another for its own: it must be refused, and free nothing. */
+/** Releases with another client's token, which must be rejected without effect. */
 const releaseWhatIsNotOurs = Effect.fnUntraced(function*(ground: Ground, session: Http.Session, lock: string) {
   const shown = yield* Http.look(ground, session, lock)
   if (shown !== undefined) yield* Http.release(ground, session, { ...shown, owner: `${session.client} by mistake` })
 })
 
-/** A client that was frozen: it comes back to a lease that may be over, and acts as if it were not. */
+/** Stalls for about a TTL, then continues as if the lease were still valid. */
 const standStill = Effect.fnUntraced(function*(ground: Ground, session: Http.Session, held: Grant) {
   yield* Effect.sleep(workerTtlMillis + (yield* Random.nextIntBetween(-500, 1_500)))
   if (yield* Random.nextBoolean) yield* Http.renew(ground, session, held)
@@ -96,7 +96,7 @@ export const keeper = (ground: Ground, client: string) =>
     })
   )
 
-/** Looks at everything, and has no session of its own to lose. */
+/** Reads all locks, without a session. */
 export const reader = Effect.fnUntraced(function*(ground: Ground, client: string) {
   const none = { client, id: "", ttlMillis: 0, seq: 0, owners: 0, livesUntil: 0, isLost: false }
   while (!ground.isOver) {
@@ -108,7 +108,7 @@ export const reader = Effect.fnUntraced(function*(ground: Ground, client: string
 const roundWaitMillis = 2_500
 const roundTriesMax = 10
 
-/** After all trouble: each lock is had once more. Returns how long that took, in milliseconds. */
+/** Acquires each lock once more after the faults have ended. Returns the elapsed milliseconds. */
 export const lastRound = Effect.fnUntraced(function*(ground: Ground) {
   const startedAt = ground.recorder.now()
   const session = yield* Http.open(ground, "last round", keeperTtlMillis)
@@ -118,7 +118,7 @@ export const lastRound = Effect.fnUntraced(function*(ground: Ground) {
       yield* Http.renew(ground, session)
       held = yield* Http.acquire(ground, session, lock, roundWaitMillis)
     }
-    if (held === undefined) ground.recorder.fault("unanswered request", `nobody could get ${lock} after all trouble`)
+    if (held === undefined) ground.recorder.fault("unanswered request", `could not acquire ${lock} after the faults`)
     else yield* Http.release(ground, session, held)
   }
   return (ground.recorder.now() - startedAt) / 1e6

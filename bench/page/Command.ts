@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- page`: what a busy cluster costs the browser of who looks at it, and how quick the page is then.
+ * `npm run bench -- page` measures the dashboard's CPU cost and responsiveness in a browser while the cluster is busy.
  */
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -9,7 +9,7 @@ import { tell } from "../lib/Telling.ts"
 import { measure, type Results } from "./Page.ts"
 
 const flags = {
-  workers: Flag.Int("workers").pipe(Flag.withDescription("How many workers (default 32)"), Flag.withDefault(32)),
+  workers: Flag.Int("workers").pipe(Flag.withDescription("Number of workers (default 32)"), Flag.withDefault(32)),
   seconds: Flags.seconds(8),
   json: Flags.json
 }
@@ -17,11 +17,11 @@ const flags = {
 const textOf = ({ clickMillis, cycleMillis, leaderMillis, perSecond }: Results): string => {
   const { max, median } = spread(clickMillis)
   return [
-    `A lock cycle costs the page ${cycleMillis.toFixed(3)} ms of its thread, at ${
+    `Each lock cycle takes ${cycleMillis.toFixed(3)} ms of the page's main thread, at ${
       perSecond.toFixed(0)
-    } a second. Aim: 0.3.`,
-    `A click is answered after ${median.toFixed(0)} ms, at most ${max.toFixed(0)}. Aim: 200.`,
-    `A new leader is shown ${leaderMillis.toFixed(0)} ms after the death of the old one. Aim: 2000.`
+    } cycles/s. Target: 0.3.`,
+    `The page responds to a click in ${median.toFixed(0)} ms, at most ${max.toFixed(0)}. Target: 200.`,
+    `A new leader is shown ${leaderMillis.toFixed(0)} ms after the old one is killed. Target: 2000.`
   ].join("\n")
 }
 
@@ -29,4 +29,4 @@ export const page = Command.make("page", flags, ({ json, ...options }) =>
   Effect.gen(function*() {
     const results = yield* measure(options)
     yield* tell(json, textOf(results), { results })
-  })).pipe(Command.withDescription("Measure the dashboard in a browser beside a busy cluster"))
+  })).pipe(Command.withDescription("Measure the dashboard in a browser while the cluster is busy"))

@@ -1,6 +1,6 @@
 /**
- * The first page of the dashboard in a real browser, beside workers at full speed: what a lock cycle costs the thread
- * of the page, when a click is answered, and when the page names a new leader after the death of the old one.
+ * Measures the dashboard's overview page in a real browser under full load: main-thread time per lock cycle, click
+ * latency, and the time until it shows a new leader after a kill.
  */
 import { Effect } from "effect"
 import type { Page } from "playwright-core"
@@ -16,7 +16,7 @@ export interface Options {
 
 export interface Results {
   readonly perSecond: number
-  /** Of the page's thread, for an acquire with its release. */
+  /** Main-thread time per acquire and release. */
   readonly cycleMillis: number
   readonly clickMillis: ReadonlyArray<number>
   readonly leaderMillis: number
@@ -26,7 +26,7 @@ export const measure = Effect.fnUntraced(function*({ seconds, workers }: Options
   const nodes = yield* BenchCluster.make([1, 2, 3].map(() => BenchCluster.loopback))
   const { followers: [witness], leader } = yield* BenchCluster.caughtUp(nodes)
   const { page } = yield* Browser.open(`http://127.0.0.1:${witness!.httpPort}/`, 1440)
-  // Tests leave it to the end of their process, which would wait for it here.
+  // Tests leave the browser open until their process exits. Here it would keep the process alive.
   yield* Effect.addFinalizer(() => Effect.promise(async () => page.context().browser()?.close()))
   yield* Effect.promise(() => page.locator(".band.good").waitFor())
   const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))
@@ -58,7 +58,7 @@ const cpuOf = (page: Page) =>
       })
   )
 
-/** Goes to and fro between two pages, as long as there is load. */
+/** Switches between two pages for the duration of the load. */
 const clicks = Effect.fnUntraced(function*(page: Page, seconds: number) {
   const answered = async (name: string, shown: string): Promise<number> => {
     const clicked = nowMillis()

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- peers`: Holdfast by turns with other systems that people take for locks, each synced to disk by a
- * majority before it answers, and the ratios. It says how to install what is missing, and leaves it out.
+ * `npm run bench -- peers` compares Holdfast with other systems commonly used for locking, all configured to sync to a
+ * majority before they respond. A missing system is skipped, with instructions for installing it.
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
@@ -16,4 +16,4 @@ export const peers = Command.make("peers", flags, ({ json, runs, seconds, worker
   Effect.gen(function*() {
     const rows = yield* measure({ workers, seconds, runs })
     yield* tell(json, Table.table([head, ...rows.map((row) => cellsOf(row, rows))]), { seconds, rows })
-  })).pipe(Command.withDescription("Compare with etcd, ZooKeeper and Redlock, by turns on this machine"))
+  })).pipe(Command.withDescription("Compare with etcd, ZooKeeper and Redlock, interleaved on this machine"))

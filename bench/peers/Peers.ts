@@ -1,6 +1,6 @@
 /**
- * Holdfast and other systems under the same loads, one after the other in each round, so that a slow minute of the
- * machine is a slow minute of all.
+ * Runs the same loads on Holdfast and the other systems, interleaved in each round, so that changes in the machine's
+ * speed affect all of them.
  */
 import { Console, Effect } from "effect"
 import * as BenchCluster from "../lib/BenchCluster.ts"
@@ -26,7 +26,7 @@ export interface Row {
 
 export const own = "Holdfast"
 
-/** One cluster, asked by its own client and by those of Redis and etcd. */
+/** One Holdfast cluster, driven by its own client and by Redis and etcd clients. */
 const ours = Effect.gen(function*() {
   const { etcd, redis, sites } = yield* BenchCluster.withDoors([1, 2, 3].map(() => BenchCluster.loopback))
   const nodes = yield* BenchCluster.make(sites)
@@ -39,7 +39,7 @@ const ours = Effect.gen(function*() {
     pids,
     run: ({ hot, seconds, workers }) => workload.run({ kind: "closed", workers, seconds, hot })
   }
-  // Each program has the address of one node, and of most it is no leader: so one worker alone asks a follower.
+  // Each client knows one node, which is usually not the leader. A single worker therefore uses a follower.
   const next = nodes.indexOf(leader) + 1
   const addresses = [...redis.slice(next), ...redis.slice(0, next)].map((door) => [door])
   const redlock = yield* redlockOn("Redlock on Holdfast", pids, addresses)
@@ -48,12 +48,12 @@ const ours = Effect.gen(function*() {
     : [holdfast, redlock, yield* mutexOn("concurrency.Mutex on Holdfast", pids, etcd.map(formatDoor))]
 })
 
-/** Those that are there; says what is missing of the others. */
+/** Starts the installed systems, and reports the missing ones. */
 const others = Effect.gen(function*() {
   const systems: Array<System> = []
   for (const { hint, make, needs } of [Etcd, ZooKeeper, Redlock]) {
     const lacks = missing(needs)
-    if (lacks.length > 0) yield* Console.error(`Left out, for want of ${lacks.join(" and ")}: ${hint}`)
+    if (lacks.length > 0) yield* Console.error(`Skipped, missing ${lacks.join(" and ")}: ${hint}`)
     else systems.push(...yield* make)
   }
   return systems
@@ -81,13 +81,13 @@ const formatDoor = ({ host, port }: BenchCluster.Door): string => `${host}:${por
 
 const warmUpSeconds = 3
 
-/** With the time that a cycle costs the system's processes. */
+/** Adds the CPU time per cycle of the system's processes. */
 const runOf = Effect.fnUntraced(function*({ pids, run }: System, asked: Asked) {
   const before = cpuMicrosOf(pids)
   const figures = yield* run(asked)
   const after = cpuMicrosOf(pids)
   if (figures === null) return null
-  // A load does as much in the second that is not counted.
+  // Includes the warm-up second, which has the same rate.
   const cycles = figures.perSecond * (asked.seconds + 1)
   return { ...figures, cpuMicros: before === null || after === null ? null : (after - before) / cycles }
 })

@@ -1,5 +1,5 @@
 /**
- * How many times as fast Holdfast is as another system, round by round.
+ * Computes Holdfast's throughput relative to another system, round by round.
  */
 import { ratio, type Spread, spread } from "../lib/Measured.ts"
 import { own, type Row } from "./Peers.ts"
@@ -19,7 +19,7 @@ export const head = [
   "p50 ms",
   "p99 ms",
   "CPU µs",
-  "Holdfast is so many times as fast"
+  "Holdfast's relative throughput"
 ]
 
 export const cellsOf = (row: Row, rows: ReadonlyArray<Row>): ReadonlyArray<string> => {

@@ -1,6 +1,6 @@
 /**
- * Another system for locks, as it is measured: a cluster of its own on this machine, and a load on it. Where what it
- * needs is missing, it says how to install it.
+ * The interface of a system under comparison: a local cluster, a load generator, and its installation requirements.
+ * Also has helpers for running their processes.
  */
 import { Effect, type Scope } from "effect"
 import { spawn } from "node:child_process"
@@ -8,7 +8,7 @@ import { accessSync, constants } from "node:fs"
 import { isAbsolute, join } from "node:path"
 import { createInterface } from "node:readline"
 
-/** Of one run: cycles in a second, and how long an acquire took. */
+/** The result of one run: cycles per second and acquire latency. */
 export interface Figures {
   readonly perSecond: number
   readonly p50Ms: number
@@ -16,7 +16,7 @@ export interface Figures {
   readonly p999Ms: number
 }
 
-/** The first second of a load is not counted. */
+/** Each run starts with one additional second of warm-up. */
 export interface Asked {
   readonly workers: number
   readonly seconds: number
@@ -25,18 +25,18 @@ export interface Asked {
 
 export interface System {
   readonly name: string
-  /** The processes that a cycle costs time, without the load. */
+  /** The server processes whose CPU time is measured. */
   readonly pids: ReadonlyArray<number>
-  /** Null when it cannot be asked, as one hot lock of a system whose waiters poll. */
+  /** Returns null for an unsupported load, such as a hot lock in a system whose waiters poll. */
   readonly run: (asked: Asked) => Effect.Effect<Figures | null>
 }
 
 export interface Peer {
-  /** Programs on the path, and files. */
+  /** Required programs on the PATH, and required files. */
   readonly needs: ReadonlyArray<string>
   /** How to install them. */
   readonly hint: string
-  /** One cluster, and the ways in which it can be used for a lock. */
+  /** Starts one cluster, and returns one system for each locking method. */
   readonly make: Effect.Effect<ReadonlyArray<System>, never, Scope.Scope>
 }
 
@@ -49,7 +49,7 @@ const isThere = (path: string, mode: number): boolean => {
   }
 }
 
-/** Which of these are not there. */
+/** The requirements that are not installed. */
 export const missing = (needs: ReadonlyArray<string>): ReadonlyArray<string> => {
   const folders = (process.env["PATH"] ?? "").split(":")
   return needs.filter((need) =>
@@ -66,7 +66,7 @@ export const daemon = (command: string, args: ReadonlyArray<string>, env: NodeJS
     (child) => Effect.sync(() => void child.kill("SIGKILL"))
   ).pipe(Effect.map(({ pid = 0 }) => ({ pid })))
 
-/** A process that answers each line with a line, after a first one that says that it is ready. */
+/** Starts a process that prints one line when it is ready, and then responds to each input line with one line. */
 export const conversation = Effect.fnUntraced(function*(command: string, args: ReadonlyArray<string>) {
   const child = yield* Effect.acquireRelease(
     Effect.sync(() => spawn(command, args, { stdio: ["pipe", "pipe", "inherit"] })),
@@ -74,7 +74,7 @@ export const conversation = Effect.fnUntraced(function*(command: string, args: R
   )
   const lines = createInterface(child.stdout)
   const answer = Effect.callback<string>((resume) => {
-    const ended = () => resume(Effect.die(new Error(`${command} has ended by itself`)))
+    const ended = () => resume(Effect.die(new Error(`${command} exited unexpectedly`)))
     child.once("exit", ended)
     lines.once("line", (line) => {
       child.off("exit", ended)
@@ -89,7 +89,7 @@ export const conversation = Effect.fnUntraced(function*(command: string, args: R
     })
 })
 
-/** Runs a program to its end and gives what it printed. */
+/** Runs a program to completion and returns its output. */
 export const output = (command: string, args: ReadonlyArray<string>, env: NodeJS.ProcessEnv = {}) =>
   Effect.callback<string>((resume) => {
     const child = spawn(command, args, { env: { ...process.env, ...env } })
@@ -101,7 +101,7 @@ export const output = (command: string, args: ReadonlyArray<string>, env: NodeJS
       "close",
       (code) =>
         resume(
-          code === 0 ? Effect.succeed(out) : Effect.die(new Error(`${command} has ended with ${code}: ${complaints}`))
+          code === 0 ? Effect.succeed(out) : Effect.die(new Error(`${command} exited with ${code}: ${complaints}`))
         )
     )
   })

@@ -1,6 +1,6 @@
 /**
- * Groups of bars on a logarithmic axis: what different systems reach under the same load. Each bar has its number at
- * its end, and a stroke from the least to the greatest of its runs.
+ * Draws grouped bars on a logarithmic axis, to compare systems under the same load. Each bar is labeled with its
+ * median, and has a whisker from the minimum to the maximum of its runs.
  */
 import type { Spread } from "../lib/Measured.ts"
 import { logarithmic, tickText } from "./Scale.ts"
@@ -13,7 +13,7 @@ export interface Group {
 
 export interface Plot {
   readonly title: string
-  /** What a bar's length is. */
+  /** The unit of the axis. */
   readonly unit: string
   readonly groups: ReadonlyArray<Group>
 }

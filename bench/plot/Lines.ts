@@ -1,6 +1,5 @@
 /**
- * Lines over a logarithmic axis of what was set, against a logarithmic axis of what was measured; a stroke through each
- * point reaches from the least to the greatest of its runs.
+ * Draws a line chart with two logarithmic axes. Each point has a whisker from the minimum to the maximum of its runs.
  */
 import type { Spread } from "../lib/Measured.ts"
 import { logarithmic, type Scale, tickText } from "./Scale.ts"

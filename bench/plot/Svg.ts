@@ -1,6 +1,6 @@
 /**
- * Elements of SVG as text, and how a plot looks: plain enough for a page of documentation, in the reader's own colours
- * where those are dark. No script and nothing from elsewhere.
+ * Builds SVG elements as strings, and defines the style of the plots, including dark mode. Plots use no scripts or
+ * external resources.
  */
 
 type Attributes = Readonly<Record<string, string | number>>
@@ -17,7 +17,7 @@ const rounded = (value: string | number) => typeof value === "number" ? Math.rou
 
 export const text = (content: string, attributes: Attributes): string => element("text", attributes, escaped(content))
 
-/** Told apart also by who sees few colours. */
+/** Distinguishable with color vision deficiency. */
 export const colours = 6
 
 const style = `
@@ -42,7 +42,7 @@ export interface Size {
   readonly height: number
 }
 
-/** A whole picture; `label` describes it for screen readers. */
+/** A complete image. `label` describes it for screen readers. */
 export const picture = ({ height, width }: Size, label: string, parts: ReadonlyArray<string>): string => {
   const attributes = { xmlns: "http://www.w3.org/2000/svg", viewBox: `0 0 ${width} ${height}`, role: "img" }
   const body = [

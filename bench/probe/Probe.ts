@@ -1,6 +1,6 @@
 /**
- * A look into a process of a measurement, from outside: how long its event loop stood still, and what it did with its
- * time. The process is the one that users run; the probe is loaded before it (`node --import`) and asked over a socket.
+ * Measures event loop pauses and takes CPU profiles in an unmodified process. The probe is preloaded with `node
+ * --import` and controlled over a socket.
  */
 import { Effect } from "effect"
 import { rmSync, writeFileSync } from "node:fs"
@@ -14,29 +14,29 @@ export type Asked =
   | { readonly ask: "profileStart" }
   | { readonly ask: "profileStop"; readonly path: string }
 
-/** How long the event loop took from one turn of a millisecond timer to the next, since it was last asked. */
+/** The intervals between ticks of a 1 ms timer since the previous query. */
 export interface Pauses {
   readonly p50Ms: number
   readonly p99Ms: number
   readonly maxMs: number
-  /** The longest of V8's collections of garbage, which stop the event loop as well. */
+  /** The longest garbage collection, which also pauses the event loop. */
   readonly collectorMaxMs: number
 }
 
 export interface Probe {
-  /** Where a node runs that is to have the probe. */
+  /** The site for a node with this probe. */
   readonly site: Site
-  /** The environment of any other process that is to have it. */
+  /** The environment for any other process with this probe. */
   readonly env: Readonly<Record<string, string>>
-  /** The longest since it was asked before. */
+  /** The pauses since the previous query. */
   readonly pauses: Effect.Effect<Pauses>
-  /** Takes a profile of the processor's time while an effect runs, and leaves it in a file. */
+  /** Takes a CPU profile while an effect runs, and writes it to a file. */
   readonly profiling: <A, E, R>(path: string, effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
-  /** The same from the first moment of a process that the effect starts. */
+  /** Like `profiling`, but from the startup of a process that the effect starts. */
   readonly profilingStart: <A, E, R>(path: string, effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 }
 
-/** So many, each for one process. */
+/** Creates `count` probes, one per process. */
 export const make = Effect.fnUntraced(function*(count: number) {
   const directory = yield* tempDir
   return Array.from({ length: count }, (_, at) => probe(join(directory, `${at}`)))
@@ -61,7 +61,7 @@ const probe = (socket: string): Probe => {
   }
 }
 
-/** A process that finds this file begins with a profile. */
+/** If this file exists, the process starts profiling at startup. */
 const fromTheStart = (socket: string): string => `${socket}.profile`
 
 const ask = (path: string, asked: Asked): Effect.Effect<unknown> =>
@@ -71,7 +71,7 @@ const ask = (path: string, asked: Asked): Effect.Effect<unknown> =>
     socket.setEncoding("utf8").on("data", (some: string) => text += some)
     socket.on("error", (error) => resume(Effect.die(error)))
     socket.on("end", () => {
-      const answer = text === "" ? { failed: "it ended" } : JSON.parse(text)
-      resume("failed" in answer ? Effect.die(new Error(`no ${asked.ask}: ${answer.failed}`)) : Effect.succeed(answer))
+      const answer = text === "" ? { failed: "the process exited" } : JSON.parse(text)
+      resume("failed" in answer ? Effect.die(new Error(`${asked.ask} failed: ${answer.failed}`)) : Effect.succeed(answer))
     })
   })

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- profile`: where the time of a cycle goes, by part of the program, in leader, follower and client.
- * The profiles themselves stay in `--directory`, for Chrome's developer tools or any other that draws flames.
+ * `npm run bench -- profile` reports CPU time per cycle by component, for the leader, a follower and the client. The
+ * profiles are saved in `--directory`, for Chrome DevTools or another flame graph viewer.
  */
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -11,11 +11,11 @@ import { textOf } from "./Text.ts"
 
 const flags = {
   load: Flag.Literals("load", loads).pipe(
-    Flag.withDescription("Only this load; may be given several times (default all)"),
+    Flag.withDescription("Run only this load; repeatable (default all)"),
     Flag.atLeast(0)
   ),
   directory: Flag.String("directory").pipe(
-    Flag.withDescription("Where to leave the profiles (default .bench-profiles)"),
+    Flag.withDescription("Directory for the CPU profiles (default .bench-profiles)"),
     Flag.withDefault(".bench-profiles")
   ),
   seconds: Flags.seconds(3),
@@ -26,4 +26,4 @@ export const profile = Command.make("profile", flags, ({ directory, json, load, 
   Effect.gen(function*() {
     const profiles = yield* measure({ directory, loads: load.length === 0 ? loads : load, seconds })
     yield* tell(json, textOf(profiles), { profiles })
-  })).pipe(Command.withDescription("Say where the time of a cycle goes"))
+  })).pipe(Command.withDescription("Report CPU time per cycle by component"))

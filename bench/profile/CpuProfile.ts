@@ -1,11 +1,11 @@
 /**
- * What a profile of V8 (`.cpuprofile`) says of where the time went: self time by function. A native function counts
- * for whoever called it, since it has no place of its own.
+ * Computes self time per function from a V8 `.cpuprofile`. A native function has no source location, so it is
+ * attributed to its caller.
  */
 
 export interface CallFrame {
   readonly functionName: string
-  /** Empty for native functions and for what V8 does by itself. */
+  /** Empty for native functions and V8's own work. */
   readonly url: string
   readonly lineNumber: number
 }
@@ -19,18 +19,18 @@ interface ProfileNode {
 export interface CpuProfile {
   readonly nodes: ReadonlyArray<ProfileNode>
   readonly samples: ReadonlyArray<number>
-  /** In microseconds: from the sample before to the one of the same position. */
+  /** The microseconds between each sample and the previous one. */
   readonly timeDeltas: ReadonlyArray<number>
 }
 
 export interface SelfTime {
   readonly frame: CallFrame
-  /** Whose work it is: the nearest caller that has a place, itself if it has. */
+  /** The frame itself if it has a source location, otherwise the nearest caller that has one. */
   readonly owner: CallFrame
   readonly micros: number
 }
 
-/** The longest first; frames of the same function and owner are one. */
+/** Sorted by descending time. Frames with the same function and owner are merged. */
 export const selfTimes = ({ nodes, samples, timeDeltas }: CpuProfile): ReadonlyArray<SelfTime> => {
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const parents = new Map(nodes.flatMap(({ children = [], id }) => children.map((child) => [child, id] as const)))

@@ -1,15 +1,15 @@
 /**
- * Which part of the program a function belongs to, by where it is written; and how much of the time each part takes.
+ * Attributes functions to components by their source location, and computes each component's share of the time.
  */
 import type { CallFrame, SelfTime } from "./CpuProfile.ts"
 
-const measuring = "the measurement itself"
+const measuring = "benchmark code"
 
-/** The first that fits a place has it. */
+/** The first matching pattern wins. */
 const places: ReadonlyArray<readonly [layer: string, place: RegExp]> = [
   ["Raft core", /\/src\/raft\//],
   ["lock table", /\/src\/lock\//],
-  // What a node does with `node:fs` as it serves is to sync its log.
+  // A running node uses `node:fs` mainly to sync its log.
   ["log (SQLite, with its sync)", /\/src\/node\/(logstore\/|LogStore)|^node:fs$/],
   ["snapshots", /\/src\/node\/snapshot/],
   ["transport between nodes", /\/src\/node\/(transport\/|Transport)/],
@@ -21,17 +21,17 @@ const places: ReadonlyArray<readonly [layer: string, place: RegExp]> = [
   ["effect: HTTP", /\/effect\/dist\/(http|http-api)\//],
   ["effect: schema and encoding", /\/effect\/dist\/(encoding\/|Schema|internal\/schema)/],
   ["effect: sockets and streams", /\/effect\/dist\/(socket\/|Stream|Channel|Queue|Pull)|platform-node/],
-  ["effect: fibers and the rest", /\/node_modules\/effect\//],
+  ["effect: fibers and other", /\/node_modules\/effect\//],
   ["Node: HTTP", /^node:(_http|internal\/http)/],
   ["Node: sockets and streams", /^node:(net|stream|internal\/(streams|stream_base|js_stream)|events|buffer)/],
   ["Node: event loop and timers", /^node:(internal\/(timers|process|async_hooks|util\/inspector)|timers)/],
-  ["Node: the rest", /^node:/]
+  ["Node: other", /^node:/]
 ]
 
 const itself = new Map([
   ["(garbage collector)", "garbage collection"],
   ["(idle)", "idle"],
-  ["(program)", "outside of JavaScript (kernel, V8)"]
+  ["(program)", "outside JavaScript (kernel, V8)"]
 ])
 
 export const idle = "idle"
@@ -41,11 +41,11 @@ export const layerOf = ({ functionName, url }: CallFrame): string =>
 
 export interface Share {
   readonly name: string
-  /** Of the time of the profile, 0 to 1. */
+  /** The fraction of the profile's time, from 0 to 1. */
   readonly share: number
 }
 
-/** The largest first. */
+/** Sorted by descending share. */
 export const shares = (times: ReadonlyArray<SelfTime>): ReadonlyArray<Share> => {
   const sums = new Map<string, number>()
   for (const { micros, owner } of times) {
@@ -55,7 +55,7 @@ export const shares = (times: ReadonlyArray<SelfTime>): ReadonlyArray<Share> => 
   return relative([...sums])
 }
 
-/** The functions that take the most, without what is no function. */
+/** The functions with the most self time, excluding V8's pseudo-frames. */
 export const hottest = (times: ReadonlyArray<SelfTime>, count: number): ReadonlyArray<Share> => {
   const whole = times.reduce((sum, { micros }) => sum + micros, 0)
   return times.filter(({ frame }) => !frame.functionName.startsWith("("))
@@ -69,13 +69,13 @@ const relative = (sums: ReadonlyArray<readonly [string, number]>): ReadonlyArray
 }
 
 const nameOf = ({ functionName, lineNumber, url }: CallFrame, owner: CallFrame): string => {
-  const name = functionName === "" ? "(a function without a name)" : functionName
+  const name = functionName === "" ? "(anonymous)" : functionName
   return url === ""
     ? `${name}, native, for ${placeOf(owner)}`
     : `${name}, ${placeOf({ functionName, lineNumber, url })}`
 }
 
-/** Without the folders above the package. */
+/** The location relative to the package. */
 const placeOf = ({ lineNumber, url }: CallFrame): string =>
   `${url.replace(/^.*\/(node_modules|src|bench)\//, (_, root) => root === "node_modules" ? "" : `${root}/`)}:${
     lineNumber + 1

@@ -1,6 +1,6 @@
 /**
- * Profiles of the leader, a follower and the client of one cluster under one load, taken at the same time by the probe
- * in each, and what they come to: for each part of the program the time it takes for a cycle.
+ * Profiles the leader, a follower and the client of one cluster simultaneously under each load, and computes the time
+ * per cycle of each component.
  */
 import { Console, Effect } from "effect"
 import { mkdirSync } from "node:fs"
@@ -20,7 +20,7 @@ export const processes = ["leader", "follower", "client"] as const
 
 export interface Profiled {
   readonly load: Load
-  /** Cycles, each an acquire and a release. A profile slows them down. */
+  /** Cycles per second while profiling, which lowers throughput. */
   readonly perSecond: number
   readonly of: { readonly [Process in typeof processes[number]]: Summary }
 }
@@ -51,12 +51,12 @@ export const measure = Effect.fnUntraced(function*({ directory, loads, seconds }
     Effect.gen(function*() {
       const run = cyclesPerSecond(load, { http, leader, workload }, seconds)
       yield* load.startsWith("HTTP") ? run : Effect.void
-      // Each process writes its own, and works in a directory of its own.
+      // An absolute path, because each process has its own working directory.
       const path = (name: string) => resolve(directory, `${load.replaceAll(/\W+/g, "-")}-${name}.cpuprofile`)
       const under = probesUnder(load)
       const all = processes.reduce((effect, name) => under[name].profiling(path(name), effect), run)
       const perSecond = yield* all
-      yield* Console.error(`${load}: ${perSecond.toFixed(0)} cycles/s under a profile`)
+      yield* Console.error(`${load}: ${perSecond.toFixed(0)} cycles/s while profiling`)
       const [ofLeader, ofFollower, ofClient] = processes.map((name) => read(path(name)))
       return { load, perSecond, of: { leader: ofLeader!, follower: ofFollower!, client: ofClient! } } satisfies Profiled
     }))

@@ -1,12 +1,12 @@
 /**
- * A profile that was left in a file, as shares of its time.
+ * Reads a CPU profile from a file and summarizes it by component and function.
  */
 import { readFileSync } from "node:fs"
 import { selfTimes } from "./CpuProfile.ts"
 import { hottest, idle, type Share, shares } from "./Layers.ts"
 
 export interface Summary {
-  /** Of one core, without what is idle. */
+  /** The non-idle fraction of one core. */
   readonly busy: number
   readonly layers: ReadonlyArray<Share>
   readonly functions: ReadonlyArray<Share>

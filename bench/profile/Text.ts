@@ -1,12 +1,12 @@
 /**
- * Profiles as tables: which part of the program takes how much time for a cycle, in each process.
+ * Formats profiles as tables of time per cycle, by component and process.
  */
 import * as Table from "../lib/Table.ts"
 import { processes, type Profiled } from "./Profile.ts"
 
 const micros = (share: number, { perSecond }: Profiled): string => (share * 1e6 / perSecond).toFixed(1)
 
-/** µs for a cycle, the largest sum first; what is below a hundredth of the sum of all is left out. */
+/** Microseconds per cycle, largest first. Components below 1% of the total are omitted. */
 export const layerRows = (profiled: Profiled): ReadonlyArray<ReadonlyArray<string>> => {
   const names = new Set(processes.flatMap((name) => profiled.of[name].layers.map((layer) => layer.name)))
   const rows = [...names].map((name) => {
@@ -20,17 +20,17 @@ export const layerRows = (profiled: Profiled): ReadonlyArray<ReadonlyArray<strin
   const busy = processes.map((process) => profiled.of[process].busy)
   return [
     ...told.map(({ name, shares }) => [name, ...shares.map((share) => micros(share, profiled))]),
-    ["all that is not idle", ...busy.map((share) => micros(share, profiled))],
-    ["busy, of one core", ...busy.map((share) => `${(100 * share).toFixed(0)} %`)]
+    ["total, excluding idle time", ...busy.map((share) => micros(share, profiled))],
+    ["utilization of one core", ...busy.map((share) => `${(100 * share).toFixed(0)} %`)]
   ]
 }
 
 const textOfOne = (profiled: Profiled): string => {
   const functions = processes.flatMap((process) => [
-    `hottest of the ${process}:`,
+    `hottest functions of the ${process}:`,
     ...profiled.of[process].functions.map(({ name, share }) => `${micros(share, profiled).padStart(8)} µs  ${name}`)
   ])
-  const title = `${profiled.load}: ${profiled.perSecond.toFixed(0)} cycles/s under the profile, µs for a cycle`
+  const title = `${profiled.load}: ${profiled.perSecond.toFixed(0)} cycles/s while profiling, µs per cycle`
   return [title, Table.table([["", ...processes], ...layerRows(profiled)]), ...functions].join("\n")
 }
 

@@ -25,6 +25,6 @@ const updatePage = (page: URL, sections: ReadonlyArray<readonly [name: string, s
 export const replaced = (page: string, name: string, section: string): string => {
   const [begin, end] = [`<!-- figures: ${name} -->`, `<!-- end of ${name} -->`]
   const [from, until] = [page.indexOf(begin), page.indexOf(end)]
-  if (from < 0 || until < from) throw new Error(`the page has no place for "${name}": it needs ${begin}`)
+  if (from < 0 || until < from) throw new Error(`the page has no section "${name}": add ${begin}`)
   return `${page.slice(0, from + begin.length)}\n${section}\n${page.slice(until)}`
 }

@@ -1,7 +1,6 @@
 /**
- * `npm run bench -- scale`: what becomes of a cluster that has very much to hold: a million locks, ten thousand
- * sessions that are renewed, a hundred thousand waiters, a million entries in the log. Real processes, at default
- * settings.
+ * `npm run bench -- scale` measures a cluster with a large state: a million locks, 10,000 renewing sessions, 100,000
+ * waiters, or a million log entries. It uses real processes with default settings.
  */
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -12,10 +11,10 @@ import { textOf } from "./Text.ts"
 
 const flags = {
   part: Flag.Literals("part", parts).pipe(
-    Flag.withDescription("Only this part; may be given several times (default all)"),
+    Flag.withDescription("Run only this part; repeatable (default all)"),
     Flag.atLeast(0)
   ),
-  percent: Flags.percent("that the targets name"),
+  percent: Flags.percent("of each part"),
   seconds: Flags.seconds(defaults.seconds),
   runs: Flags.runs(defaults.runs),
   json: Flags.json
@@ -25,4 +24,4 @@ export const scale = Command.make("scale", flags, ({ json, part, percent, runs, 
   Effect.gen(function*() {
     const results = yield* measure({ parts: part.length === 0 ? parts : part, runs, seconds, share: percent / 100 })
     yield* tell(json, textOf(results), { results })
-  })).pipe(Command.withDescription("Measure a cluster that has very much to hold"))
+  })).pipe(Command.withDescription("Measure a cluster with a large state"))

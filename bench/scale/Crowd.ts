@@ -1,7 +1,6 @@
 /**
- * Very many clients that come back at once, because the leader has died to which all of them were connected: how long
- * that takes, whether it disturbs the cluster, and what a connection costs both sides. With a cluster key each of them
- * has to make a TLS handshake.
+ * Measures a reconnect storm after the leader is killed: how long it takes, whether it destabilizes the cluster, and
+ * the CPU cost per connection on both sides. With a cluster key, each client needs a TLS handshake.
  */
 import { Console, Effect } from "effect"
 import { writeFileSync } from "node:fs"
@@ -19,19 +18,19 @@ export interface Asked {
   readonly clients: number
 }
 
-/** How the clients came, in milliseconds: half of them, 99 % and all. */
+/** The milliseconds until 50%, 99% and all of the clients were connected. */
 export interface Came {
   readonly halfMillis: number
   readonly mostMillis: number
   readonly allMillis: number
-  /** Of their process. */
+  /** The CPU time of the client process. */
   readonly cpuMillis: number
-  /** How many of them have lost their lock so far. */
+  /** The number of clients that have lost their lock so far. */
   readonly lost: number
 }
 
 export interface Visit extends Came {
-  /** Of the nodes, the busiest first. */
+  /** The CPU time of each node, busiest first. */
   readonly nodesCpuMillis: ReadonlyArray<number>
 }
 
@@ -52,15 +51,15 @@ export const measure = Effect.fnUntraced(function*(clients: number, isEncrypted:
   const shown = isEncrypted ? { HOLDFAST_KEY: yield* makeKey(addresses, env) } : {}
   const crowd = yield* Child.make(new URL("crowd/main.ts", import.meta.url), addresses, shown)
   const joined = yield* visit(crowd, nodes, clients)
-  yield* told("came", joined)
+  yield* told("connected", joined)
   yield* Effect.sleep(settlingMillis)
   const before = electionsOf(followers)
   yield* leader.kill("SIGKILL")
   const returned = yield* visit(crowd, followers, clients)
-  // Renewals go on, and an election that begins now would still be due to the crowd.
+  // An election that starts now would still be caused by the storm.
   yield* Effect.sleep(settlingMillis)
   const elections = electionsOf(followers) - before - 1
-  yield* told(`came back, ${returned.lost} without their locks, ${elections} further elections,`, returned)
+  yield* told(`reconnected, ${returned.lost} locks lost, ${elections} further elections,`, returned)
   return { clients, isEncrypted, joined, returned, elections } satisfies Results as Results
 }, Effect.scoped)
 
@@ -68,7 +67,7 @@ const settlingMillis = 3_000
 
 const told = (what: string, { allMillis, cpuMillis, nodesCpuMillis: [busiest = 0] }: Visit) => {
   const [all, own, node] = [allMillis, cpuMillis, busiest].map((millis) => (millis / 1000).toFixed(1))
-  return Console.error(`all ${what} in ${all} s: ${own} s of CPU for them, ${node} s for their node`)
+  return Console.error(`all ${what} in ${all} s: ${own} s of client CPU, ${node} s of node CPU`)
 }
 
 const visit = Effect.fnUntraced(function*(crowd: Child.Child, nodes: ReadonlyArray<TestNode>, clients: number) {

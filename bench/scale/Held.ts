@@ -1,6 +1,6 @@
 /**
- * Very many held locks: what they take of a node's memory, what an acquire takes beside them and in an empty cluster,
- * how long a snapshot of them stops a node, and how soon a node is back that starts from it.
+ * Measures a cluster with many held locks: memory use, acquire latency compared with an empty cluster, pauses during a
+ * snapshot, and restart time from that snapshot.
  */
 import { Console, Effect } from "effect"
 import { join } from "node:path"
@@ -26,9 +26,9 @@ export interface Results {
   readonly locks: number
   readonly sessions: number
   readonly fillSeconds: number
-  /** Of each node: the leader first. */
+  /** One value per node, leader first. */
   readonly residentBytes: ReadonlyArray<number>
-  /** Of the leader: what V8 says that its objects take. */
+  /** The leader's used V8 heap. */
   readonly heapBytes: number
   readonly emptyResidentBytes: number
   readonly acquires: { readonly full: ReadonlyArray<Workload.Run>; readonly empty: ReadonlyArray<Workload.Run> }
@@ -36,12 +36,12 @@ export interface Results {
   readonly snapshot: {
     readonly bytes: number
     readonly seconds: number
-    /** How long the event loop of the node stood still: in as much time before, and while it took the snapshot. */
+    /** Event loop pauses in an interval before the snapshot, and during it. */
     readonly pausesBefore: Probe.Pauses
     readonly pauses: Probe.Pauses
   }
   readonly restart: Inside.Start
-  /** Of one start more. */
+  /** The profile of a second restart. */
   readonly restartProfile: Summary
 }
 
@@ -91,7 +91,7 @@ type Cluster = Effect.Success<typeof cluster>
 
 const warmUpSeconds = 3
 
-/** One worker, by turns. */
+/** Interleaves single-worker runs on both clusters. */
 const compare = Effect.fnUntraced(function*(full: Cluster, empty: Cluster, { runs, seconds }: Options) {
   const asked = { kind: "closed", workers: 1, seconds, hot: false } as const
   const acquires: { full: Array<Workload.Run>; empty: Array<Workload.Run> } = { full: [], empty: [] }
@@ -100,7 +100,7 @@ const compare = Effect.fnUntraced(function*(full: Cluster, empty: Cluster, { run
     acquires.full.push(yield* full.workload.run(asked))
     const [before, now] = [acquires.empty.at(-1)!, acquires.full.at(-1)!]
     yield* Console.error(
-      `${run}/${runs} p50 ${now.p50Ms.toFixed(2)} ms, of an empty cluster ${before.p50Ms.toFixed(2)} ms`
+      `${run}/${runs} p50 ${now.p50Ms.toFixed(2)} ms, empty cluster ${before.p50Ms.toFixed(2)} ms`
     )
   }
   return acquires
@@ -117,7 +117,7 @@ const takeSnapshot = Effect.fnUntraced(function*({ leader, probeOf }: Cluster) {
   const pauses = yield* probe.pauses
   if (status !== 200) return yield* Effect.die(new Error(`no snapshot: ${JSON.stringify(body)}`))
   yield* Console.error(
-    `a snapshot in ${seconds.toFixed(2)} s, longest pause ${pauses.maxMs.toFixed(1)} ms, of V8's collector ${
+    `snapshot took ${seconds.toFixed(2)} s, longest pause ${pauses.maxMs.toFixed(1)} ms, longest GC ${
       pauses.collectorMaxMs.toFixed(1)
     } ms`
   )
@@ -126,7 +126,7 @@ const takeSnapshot = Effect.fnUntraced(function*({ leader, probeOf }: Cluster) {
 
 const quietMillis = 3_000
 
-/** Of a follower, whose snapshot is as old as its policy lets it be; it takes one first, as the leader did. */
+/** Restarts a follower, after making it take a current snapshot as the leader did. */
 const restart = Effect.fnUntraced(function*({ followers: [follower], leader, probeOf }: Cluster, directory: string) {
   if (follower === undefined) return yield* Effect.die(new Error("there is no follower"))
   yield* Effect.orDie(follower.request("POST", "/cluster/snapshot"))

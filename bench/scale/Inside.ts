@@ -1,5 +1,5 @@
 /**
- * What a node says of itself and what the system says of its process.
+ * Reads a node's metrics, memory and CPU use, and times its startup.
  */
 import { Effect } from "effect"
 import { readFileSync } from "node:fs"
@@ -13,7 +13,7 @@ export const residentBytes = (node: TestNode): number => {
   return Number(kilobytes) * 1024
 }
 
-/** The value of one of its metrics that has no labels. */
+/** The value of a metric without labels. */
 export const metric = (node: TestNode, name: string) =>
   Effect.map(
     Effect.promise(() =>
@@ -22,7 +22,7 @@ export const metric = (node: TestNode, name: string) =>
     (text) => Number(new RegExp(`^holdfast_${name} (\\S+)$`, "m").exec(text)?.[1])
   )
 
-/** Which share of one core a process takes while some time passes. */
+/** The node's utilization of one core over the next `seconds`. */
 export const coreShare = Effect.fnUntraced(function*(node: TestNode, seconds: number) {
   const pids = [node.process().pid]
   const before = cpuMicrosOf(pids) ?? Number.NaN
@@ -33,11 +33,11 @@ export const coreShare = Effect.fnUntraced(function*(node: TestNode, seconds: nu
 
 export interface Start {
   readonly millis: number
-  /** Of the processor, until then. */
+  /** The CPU time used until then. */
   readonly cpuMillis: number
 }
 
-/** From the start of a process until the node is ready and has applied what is known to be committed. */
+/** Starts the node, and times it until it is ready and has applied `commitIndex`. */
 export const start = Effect.fnUntraced(function*(node: TestNode, commitIndex: number) {
   const since = performance.now()
   yield* node.start

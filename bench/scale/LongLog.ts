@@ -1,6 +1,6 @@
 /**
- * How soon a node is back that has very many entries in its log and no snapshot. The entries are written by the log
- * store of the node itself, as a leader would have them written; then the node is started as users start it.
+ * Measures the restart time of a node with a long log and no snapshot. The entries are written directly through the
+ * production log store, and the node is then started normally.
  */
 import { Console, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -23,9 +23,9 @@ import * as Inside from "./Inside.ts"
 export interface Results {
   readonly entries: number
   readonly restart: Inside.Start
-  /** Of one start more. */
+  /** The profile of a second restart. */
   readonly restartProfile: Summary
-  /** The same node, before there was anything in its log. */
+  /** The restart of the same node with an empty log. */
   readonly emptyRestart: Inside.Start
 }
 
@@ -42,7 +42,7 @@ export const measure = Effect.fnUntraced(function*(entries: number) {
   yield* Console.error(`${entries} entries are written`)
   const restart = yield* Inside.start(node, last)
   yield* Console.error(
-    `restarted in ${restart.millis.toFixed(0)} ms, before that in ${emptyRestart.millis.toFixed(0)} ms`
+    `restarted in ${restart.millis.toFixed(0)} ms, with an empty log in ${emptyRestart.millis.toFixed(0)} ms`
   )
   yield* node.kill("SIGTERM")
   const path = join(yield* tempDir, "restart-log.cpuprofile")
@@ -50,7 +50,7 @@ export const measure = Effect.fnUntraced(function*(entries: number) {
   return { entries, restart, restartProfile: read(path), emptyRestart } satisfies Results as Results
 }, Effect.scoped)
 
-/** Neither after so many entries nor after so many bytes. */
+/** Disables both snapshot triggers. */
 const noSnapshots = ["--snapshot-entries=1000000000", "--snapshot-bytes-min=1073741824"]
 
 const write = ({ dataDir, nodeId }: Pick<TestNode, "dataDir" | "nodeId">, count: number) =>
@@ -81,7 +81,7 @@ const entry = (last: Position, at: number): Entry => ({
   })
 })
 
-/** A session, and then cycles of an acquire and a release: of a thousand locks, one after the other. */
+/** One session, followed by acquire and release cycles that rotate over 1,000 locks. */
 const command = (at: number): LockCommand => {
   if (at === 0) return { _tag: "OpenSession", request: requestOf(at), session, ttlMs: 86_400_000, label: "bench" }
   const cycle = Math.floor((at - 1) / 2)

@@ -1,6 +1,6 @@
 /**
- * Very many sessions that do nothing but live: what their renewals cost the leader. Each is renewed when a third of its
- * TTL has passed, as the client library does, and each by an operation of its own; they are spread evenly over time.
+ * Measures the CPU cost of renewing many idle sessions. Like the client library, it renews each session after a third
+ * of its TTL, with one operation per session. Renewals are spread evenly over time.
  */
 import { Console, Effect } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
@@ -11,7 +11,7 @@ import * as Talk from "./Talk.ts"
 
 export interface Options {
   readonly sessions: number
-  /** Sessions are shared out evenly among so many. */
+  /** Sessions are distributed evenly over the connections. */
   readonly connections: number
   readonly ttlMillis: number
   readonly seconds: number
@@ -19,14 +19,14 @@ export interface Options {
 }
 
 export interface Run {
-  /** Of one core, 0 to 1 and beyond. */
+  /** The utilization of one core. It may exceed 1. */
   readonly leaderShare: number
   readonly followerShare: number
   readonly renewalsPerSecond: number
 }
 
 export interface Results extends Options {
-  /** Before there was any session. */
+  /** Measured before any session was opened. */
   readonly idleLeaderShare: number
   /** Sessions that were not renewed in time. */
   readonly ended: number
@@ -57,21 +57,21 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
     runs.push({ leaderShare, followerShare, renewalsPerSecond })
   }
   const ended = options.sessions - (yield* Inside.metric(leader, "sessions"))
-  if (ended > 0) yield* Console.error(`${ended} sessions have ended: the load or the cluster has not kept up`)
+  if (ended > 0) yield* Console.error(`${ended} sessions expired: the client or the cluster fell behind`)
   return { ...options, idleLeaderShare, ended, runs } satisfies Results as Results
 }, Effect.scoped)
 
-/** One connection with its part of the sessions, which it begins to renew as soon as they are there. */
+/** Opens one connection with its share of the sessions, and starts renewing them. */
 const joining = Effect.fnUntraced(function*(address: string, { connections, sessions, ttlMillis }: Options) {
   const talk = yield* Talk.make(address)
   const opened = yield* Sessions.open(talk, sessions / connections, ttlMillis)
   yield* Effect.forkScoped(renewing(talk, opened, ttlMillis / 3))
 })
 
-/** So many connections are made at a time. */
+/** The number of connections opened concurrently. */
 const connecting = 16
 
-/** One after the other, so that each has its turn once in a period. */
+/** Renews the sessions round-robin, each once per period. */
 const renewing = Effect.fnUntraced(
   function*(talk: Talk.Talk, sessions: ReadonlyArray<SessionId>, periodMillis: number) {
     yield* Effect.sleep(Math.random() * periodMillis / sessions.length)
@@ -85,5 +85,5 @@ const renewing = Effect.fnUntraced(
   }
 )
 
-/** What is refused is seen in the counters of the leader, and in the sessions that have ended. */
+/** Rejected renewals show up in the leader's metrics and as expired sessions. */
 const heardOnly = (): void => {}

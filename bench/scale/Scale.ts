@@ -1,5 +1,5 @@
 /**
- * The parts of the measurement of scale, at the sizes of the targets or at a share of them.
+ * Runs the parts of the scale benchmark, at full size or at a fraction of it.
  */
 import { Cause, Console, Effect } from "effect"
 import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
@@ -13,13 +13,13 @@ export const parts = ["held", "log", "renewals", "waiters", "crowd", "crowd-with
 
 export interface Options {
   readonly parts: ReadonlyArray<typeof parts[number]>
-  /** Of the sizes that the targets name, 0 to 1. */
+  /** The fraction of the full size, from 0 to 1. */
   readonly share: number
   readonly seconds: number
   readonly runs: number
 }
 
-/** Those that were asked for. */
+/** Only the requested parts are present. */
 export interface Results {
   readonly held?: Held.Results
   readonly log?: LongLog.Results
@@ -31,7 +31,7 @@ export interface Results {
 
 export const defaults = { seconds: 3, runs: 5 }
 
-/** Few clients with many sessions each, and a connection for every few. */
+/** Few connections with many sessions each, and many connections with few. */
 const connections = [100, 2_000]
 
 export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share }: Options) {
@@ -61,11 +61,11 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
   } satisfies Results as Results
 })
 
-/** Null where it has failed: the other parts took long and are worth keeping. */
+/** Returns null on failure, so that the results of the other parts are kept. */
 const orLeftOut = <A>(name: string, what: Effect.Effect<A, NoAnswer>) =>
   Effect.andThen(Console.error(`Scale: ${name}`), what).pipe(
     Effect.catchCause((cause) => {
       process.exitCode = 1
-      return Effect.as(Console.error(`${name} has failed: ${Cause.pretty(cause)}`), null)
+      return Effect.as(Console.error(`${name} failed: ${Cause.pretty(cause)}`), null)
     })
   )

@@ -1,19 +1,19 @@
 /**
- * Very many sessions of one measurement, and what they hold: opened and filled in batches, several on their way at a
- * time, as fast as the cluster takes them and no faster.
+ * Opens many sessions and acquires their locks, in batches with bounded concurrency, as fast as the cluster accepts
+ * them.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
 import type { Operation } from "../../src/api/rpc/Conversation.ts"
 import type { Talk } from "./Talk.ts"
 
-/** Longer than any measurement, because these sessions are not renewed. */
+/** Longer than any benchmark, because these sessions are not renewed. */
 export const endlessMillis = 86_400_000
 
 const numbers = (from: number, until: number): ReadonlyArray<number> =>
   Array.from({ length: Math.max(0, until - from) }, (_, at) => from + at)
 
-/** In batches of so many, each with the numbers from `from` on. */
+/** Processes the numbers below `count` in batches of `size`. */
 const inBatches = <A, E, R>(
   count: number,
   size: number,
@@ -33,14 +33,14 @@ export const open = Effect.fnUntraced(function*(talk: Talk, count: number, ttlMs
       operations: some.map((at) => ({ _tag: "OpenSession", id: id(), ttlMs, label: `client ${at}` }))
     }]))
   return opened.flat().map((answer) => {
-    if (answer._tag !== "SessionOpened") throw new Error(`no session, but ${answer._tag}`)
+    if (answer._tag !== "SessionOpened") throw new Error(`expected a session, got ${answer._tag}`)
     return answer.session
   })
 })
 
 /**
- * Each of them takes as many locks of its own, two or more. What it was told it has heard, and says so with the last:
- * its session remembers one outcome, as that of a client does that takes one lock after the other.
+ * Acquires `locksEach` (at least two) distinct locks per session. The last acquire acknowledges the earlier outcomes,
+ * so each session retains only one, like a client that acquires locks sequentially.
  */
 export const hold = (talk: Talk, sessions: ReadonlyArray<SessionId>, locksEach: number) =>
   inBatches(sessions.length, Math.max(1, Math.floor(1000 / locksEach)), (some) =>

@@ -1,6 +1,6 @@
 /**
- * Client RPC as very many clients speak it: any number of sessions over one connection, and as many operations in a
- * batch as the caller says. Nothing is sent again and nothing is renewed unless the caller does.
+ * A low-level RPC client that emulates many clients: any number of sessions on one connection, with batches of any
+ * size. It performs no retries or renewals.
  */
 import { Context, Deferred, Effect, Layer, Option, Schedule } from "effect"
 import { parseAddress } from "../../src/api/Address.ts"
@@ -10,17 +10,17 @@ import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 
 type Answer = Exclude<Outcome, { readonly _tag: "Leader" }>
 
-/** Says which operations to send; each takes an id of its own, in order. */
+/** Builds the operations to send. Each must call `id` once, in order. */
 type Build = (id: () => number) => ReadonlyArray<Group>
 
 export interface Talk {
-  /** Waits until all operations are settled, none of them by a refusal. */
+  /** Sends a batch and waits for all outcomes. Dies if an operation is rejected. */
   readonly ask: (build: Build) => Effect.Effect<ReadonlyArray<Answer>>
-  /** Waits for nothing; each outcome is told when it comes, with the number of its operation in the batch. */
+  /** Sends a batch without waiting. Each outcome is passed to the callback with its position in the batch. */
   readonly tell: (build: Build, hear: (answer: Answer, at: number) => void) => Effect.Effect<void>
 }
 
-/** Ends with the scope. */
+/** The connection is closed when the scope closes. */
 export const make = Effect.fnUntraced(function*(address: string) {
   const to = Option.getOrThrow(parseAddress(address))
   const transport = Context.get(yield* Layer.build(RpcTransport.layer([to])), ClientTransport)
@@ -34,15 +34,15 @@ export const make = Effect.fnUntraced(function*(address: string) {
       try {
         heard?.(outcome)
       } catch (error) {
-        // Told to whoever says something next: thrown here it would only end the link.
+        // Raised by the next send. Throwing here would only close the link.
         wrong ??= error
       }
     }
   }
-  // A node to which thousands connect at once may be late with its first word.
+  // A node that accepts thousands of connections at once may be slow to respond.
   const link = yield* transport.connect(address, hear).pipe(
     Effect.retry({ times: connectTries, schedule: Schedule.spaced("1 second") }),
-    Effect.mapError(({ why }) => new Error(`${address} gives no answer: ${why}`)),
+    Effect.mapError(({ why }) => new Error(`${address} does not respond: ${why}`)),
     Effect.orDie
   )
   let last = 0
@@ -78,9 +78,9 @@ export const make = Effect.fnUntraced(function*(address: string) {
 })
 
 const refused = ({ problem }: Extract<Answer, { readonly _tag: "Failed" }>) =>
-  Effect.die(new Error(`refused: ${JSON.stringify(problem)}`))
+  Effect.die(new Error(`rejected: ${JSON.stringify(problem)}`))
 
 const connectTries = 10
 
-/** A node closes connections that were silent for half a minute. */
+/** A node closes connections that are idle for 30 seconds. */
 const pingMillis = 10_000

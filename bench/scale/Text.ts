@@ -1,5 +1,5 @@
 /**
- * What was measured of scale, as a table of figures.
+ * Formats the results of the scale benchmark as tables.
  */
 import { type Spread, spread } from "../lib/Measured.ts"
 import * as Table from "../lib/Table.ts"
@@ -12,7 +12,7 @@ type Row = readonly [what: string, figure: string]
 export const textOf = (results: Results): string =>
   [rowsOf(results), startRows(results)].filter(({ length }) => length > 0).map(Table.table).join("\n\n")
 
-/** Where the time of a start goes, the most first: in milliseconds by part of the program. */
+/** The share of startup time by component, largest first. */
 export const startRows = ({ held, log }: Results): ReadonlyArray<ReadonlyArray<string>> => {
   const starts = [
     ...(held === undefined ? [] : [{ name: "from a snapshot", profile: held.restartProfile, ...held.restart }]),
@@ -24,14 +24,14 @@ export const startRows = ({ held, log }: Results): ReadonlyArray<ReadonlyArray<s
     .filter(({ shares }) => shares.some((share) => share >= shareMin))
     .toSorted((a, b) => Math.max(...b.shares) - Math.max(...a.shares))
   return starts.length === 0 ? [] : [
-    ["of the time of a start", ...starts.map(({ name }) => name)],
+    ["share of startup time", ...starts.map(({ name }) => name)],
     ...rows.map(({ name, shares }) => [name, ...shares.map((share) => `${(100 * share).toFixed(0)} %`)])
   ]
 }
 
 const shareMin = 0.02
 
-/** What was measured, and how it came out. */
+/** One row per measurement. */
 export const rowsOf = ({ held, log, renewals = [], crowds = [], waiters }: Results): ReadonlyArray<Row> => [
   ...(held === undefined ? [] : heldRows(held)),
   ...(log === undefined ? [] : logRows(log)),
@@ -44,28 +44,28 @@ const heldRows = (held: NonNullable<Results["held"]>): ReadonlyArray<Row> => {
   const { acquires, emptyResidentBytes, fillSeconds, locks, p50Ratio, residentBytes, restart, snapshot } = held
   const p50 = (runs: typeof acquires.full) => figure(spread(runs.map(({ p50Ms }) => p50Ms)), 2)
   return [
-    [`${count(locks)} held locks of ${count(held.sessions)} sessions: taken in`, `${fillSeconds.toFixed(1)} s`],
-    ["  resident memory, the leader first", `${residentBytes.map(mebibytes).join(", ")} MiB`],
-    ["  of which V8's heap, the leader", `${mebibytes(held.heapBytes)} MiB`],
-    ["  resident memory with no lock, the leader", `${mebibytes(emptyResidentBytes)} MiB`],
-    ["  p50 of an acquire, one worker", `${p50(acquires.full)} ms`],
-    ["  the same of an empty cluster, by turns", `${p50(acquires.empty)} ms`],
-    ["  their ratio", figure(p50Ratio, 2)],
-    [`  a snapshot of ${mebibytes(snapshot.bytes)} MiB: written in`, `${snapshot.seconds.toFixed(2)} s`],
-    ["  the longest pause of the leader meanwhile", `${snapshot.pauses.maxMs.toFixed(1)} ms`],
-    ["  the longest of its garbage collections meanwhile", `${snapshot.pauses.collectorMaxMs.toFixed(1)} ms`],
-    ["  its p99 meanwhile", `${snapshot.pauses.p99Ms.toFixed(1)} ms`],
-    ["  the longest pause in 3 s without a snapshot", `${snapshot.pausesBefore.maxMs.toFixed(1)} ms`],
-    ["  a killed follower started again from its snapshot in", startText(restart)]
+    [`${count(locks)} held locks in ${count(held.sessions)} sessions: time to acquire`, `${fillSeconds.toFixed(1)} s`],
+    ["  resident memory per node, leader first", `${residentBytes.map(mebibytes).join(", ")} MiB`],
+    ["  V8 heap of the leader", `${mebibytes(held.heapBytes)} MiB`],
+    ["  resident memory of a leader without locks", `${mebibytes(emptyResidentBytes)} MiB`],
+    ["  p50 acquire latency, 1 worker", `${p50(acquires.full)} ms`],
+    ["  p50 acquire latency of an empty cluster, interleaved", `${p50(acquires.empty)} ms`],
+    ["  ratio of the two latencies", figure(p50Ratio, 2)],
+    [`  time to write a snapshot of ${mebibytes(snapshot.bytes)} MiB`, `${snapshot.seconds.toFixed(2)} s`],
+    ["  longest leader pause during the snapshot", `${snapshot.pauses.maxMs.toFixed(1)} ms`],
+    ["  longest garbage collection during the snapshot", `${snapshot.pauses.collectorMaxMs.toFixed(1)} ms`],
+    ["  p99 pause during the snapshot", `${snapshot.pauses.p99Ms.toFixed(1)} ms`],
+    ["  longest pause in 3 s without a snapshot", `${snapshot.pausesBefore.maxMs.toFixed(1)} ms`],
+    ["  restart time of a killed follower, from its snapshot", startText(restart)]
   ]
 }
 
 const logRows = (log: NonNullable<Results["log"]>): ReadonlyArray<Row> => [
   [
-    `a node with ${count(log.entries)} entries in its log, started again in`,
+    `restart time with ${count(log.entries)} log entries`,
     startText(log.restart)
   ],
-  ["  the same with an empty log", startText(log.emptyRestart)]
+  ["  restart time with an empty log", startText(log.emptyRestart)]
 ]
 
 const renewalRows = (of: NonNullable<Results["renewals"]>[number]): ReadonlyArray<Row> => {
@@ -73,12 +73,12 @@ const renewalRows = (of: NonNullable<Results["renewals"]>[number]): ReadonlyArra
   const renewals = figure(spread(of.runs.map(({ renewalsPerSecond }) => renewalsPerSecond)), 0)
   return [
     [
-      `${count(of.sessions)} sessions of ${of.ttlMillis / 1000} s on ${count(of.connections)} connections: renewals/s`,
+      `${count(of.sessions)} sessions, ${of.ttlMillis / 1000} s TTL, ${count(of.connections)} connections: renewals/s`,
       renewals
     ],
-    ["  of one core, the leader", percent(of.runs.map(({ leaderShare }) => leaderShare))],
-    ["  of one core, a follower", percent(of.runs.map(({ followerShare }) => followerShare))],
-    ["  of one core, the leader without any session", `${(100 * of.idleLeaderShare).toFixed(1)} %`]
+    ["  leader CPU, of one core", percent(of.runs.map(({ leaderShare }) => leaderShare))],
+    ["  follower CPU, of one core", percent(of.runs.map(({ followerShare }) => followerShare))],
+    ["  leader CPU without sessions", `${(100 * of.idleLeaderShare).toFixed(1)} %`]
   ]
 }
 
@@ -87,15 +87,15 @@ const waiterRows = (waiters: NonNullable<Results["waiters"]>): ReadonlyArray<Row
   const p99 = (runs: typeof waiters.before) => figure(spread(runs.map(({ p99Ms }) => p99Ms)), 1)
   return [
     [
-      `${count(waiters.waiters)} waiters on ${count(waiters.locks)} locks: queued in`,
+      `${count(waiters.waiters)} waiters on ${count(waiters.locks)} locks: time to enqueue`,
       `${waiters.queueSeconds.toFixed(1)} s`
     ],
-    ["  cycles/s of 32 workers on other locks beside them", rate(waiters.beside)],
-    ["  the same before", rate(waiters.before)],
-    ["  p99 of their acquires beside them", `${p99(waiters.beside)} ms`],
-    ["  the same before", `${p99(waiters.before)} ms`],
+    ["  cycles/s of 32 workers on other locks with the waiters", rate(waiters.beside)],
+    ["  cycles/s without the waiters", rate(waiters.before)],
+    ["  p99 acquire latency with the waiters", `${p99(waiters.beside)} ms`],
+    ["  p99 acquire latency without the waiters", `${p99(waiters.before)} ms`],
     ["  resident memory of the leader", `${mebibytes(waiters.residentBytes)} MiB`],
-    ["  hand-overs/s when each gives back at once", waiters.handOversPerSecond.toFixed(0)]
+    ["  handoffs/s when each waiter releases immediately", waiters.handOversPerSecond.toFixed(0)]
   ]
 }
 
@@ -105,17 +105,17 @@ const crowdRows = (of: NonNullable<Results["crowds"]>[number]): ReadonlyArray<Ro
   const { joined, returned } = of
   return [
     [
-      `${count(of.clients)} clients${of.isEncrypted ? " with access keys" : ""}: all back after the leader was killed`,
+      `${count(of.clients)} clients${of.isEncrypted ? " with access keys" : ""}: time to reconnect after a leader kill`,
       seconds(returned.allMillis)
     ],
-    ["  half of them, and 99 %", `${seconds(returned.halfMillis)}, ${seconds(returned.mostMillis)}`],
-    ["  locks lost, and elections after the first", `${returned.lost}, ${of.elections}`],
+    ["  time for 50% and 99% of the clients", `${seconds(returned.halfMillis)}, ${seconds(returned.mostMillis)}`],
+    ["  locks lost, and additional elections", `${returned.lost}, ${of.elections}`],
     [
-      "  CPU for each, the new leader and the client",
+      "  CPU per reconnect, new leader and client",
       `${each(returned.nodesCpuMillis[0] ?? 0)}, ${each(returned.cpuMillis)}`
     ],
     [
-      "  the same when they came one after the other",
+      "  CPU per initial connect, leader and client",
       `${each(joined.nodesCpuMillis[0] ?? 0)}, ${each(joined.cpuMillis)}`
     ]
   ]

@@ -1,6 +1,6 @@
 /**
- * Very many waiters: whether a cluster still serves others beside them, and how fast it hands their locks on when each
- * gives back what it got at once.
+ * Measures a cluster with many waiters: their effect on other clients, and the handoff rate when each waiter releases
+ * immediately.
  */
 import { Console, Effect } from "effect"
 import { until } from "../../test/e2e/harness/Until.ts"
@@ -23,7 +23,7 @@ export interface Options {
 export interface Results extends Options {
   readonly queueSeconds: number
   readonly residentBytes: number
-  /** 32 workers on locks of their own, before there is any waiter and beside all of them. */
+  /** Runs of 32 workers on other locks, before and while the waiters are queued. */
   readonly before: ReadonlyArray<Workload.Run>
   readonly beside: ReadonlyArray<Workload.Run>
   readonly handOversPerSecond: number
@@ -44,15 +44,15 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   const queue = new WaitingLine(yield* Talk.make(address), options)
   yield* queue.fill((count) => {
     const waits = Effect.map(Inside.metric(leader, "lock_waiters"), (waiting) => waiting >= count ? true : null)
-    return Effect.asVoid(Effect.orDie(until(`${count} wait`, waits, 120_000)))
+    return Effect.asVoid(Effect.orDie(until(`${count} waiters are queued`, waits, 120_000)))
   })
   const queueSeconds = (performance.now() - since) / 1000
-  yield* Console.error(`${options.waiters} wait after ${queueSeconds.toFixed(1)} s`)
+  yield* Console.error(`${options.waiters} waiters queued in ${queueSeconds.toFixed(1)} s`)
   const beside = yield* runs
   const residentBytes = Inside.residentBytes(leader)
   const handOversPerSecond = yield* queue.drain
   yield* Console.error(
-    `beside them ${median(beside)} cycles/s, before ${median(before)}; ${handOversPerSecond.toFixed(0)} hand-overs/s`
+    `${median(beside)} cycles/s with waiters, ${median(before)} without; ${handOversPerSecond.toFixed(0)} handoffs/s`
   )
   return { ...options, queueSeconds, residentBytes, before, beside, handOversPerSecond } satisfies Results as Results
 }, Effect.scoped)

@@ -1,6 +1,5 @@
 /**
- * Locks that are held, and clients that wait for them in one queue for each. It waits for nothing but its own turn, and
- * throws where anybody is refused.
+ * Fills the wait queues of a set of locks, and drains them. It throws if any request is rejected.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
@@ -29,8 +28,8 @@ export class WaitingLine {
   }
 
   /**
-   * Waiter n wants lock n modulo the locks; those of the first round get them. `queued` waits until so many wait: what
-   * is asked in one go must find room in the leader's inbox.
+   * Request n is for lock n modulo the number of locks, so the first round is granted. `queued` waits until that many
+   * waiters are queued, which keeps the leader's inbox from overflowing.
    */
   fill(queued: (count: number) => Effect.Effect<void>): Effect.Effect<void> {
     const { locks, sessions, waiters } = this.#options
@@ -48,7 +47,7 @@ export class WaitingLine {
     })
   }
 
-  /** Releases the lock again and again until the queue is empty. Returns the hand-overs per second. */
+  /** Releases each grant until all queues are empty. Returns the handoffs per second. */
   get drain(): Effect.Effect<number> {
     const { locks, waiters } = this.#options
     return Effect.gen({ self: this }, function*() {
@@ -64,7 +63,7 @@ export class WaitingLine {
         yield* this.#talk.tell(
           (id) => going.map(({ operation, session }) => ({ session, operations: [operation(id())] })),
           ({ _tag }) => {
-            if (_tag !== "Released") throw new Error(`a lock was not given back, but ${_tag}`)
+            if (_tag !== "Released") throw new Error(`expected Released, got ${_tag}`)
             this.#released++
           }
         )
@@ -74,7 +73,7 @@ export class WaitingLine {
   }
 
   #heard(answer: { readonly _tag: string }, n: number): void {
-    if (answer._tag !== "Granted") throw new Error(`a waiter was refused: ${JSON.stringify(answer)}`)
+    if (answer._tag !== "Granted") throw new Error(`a waiter was rejected: ${JSON.stringify(answer)}`)
     if (this.#isDraining) this.#release(answer as Granted, n)
     else this.#held.push({ answer: answer as Granted, n })
   }
@@ -88,7 +87,7 @@ export class WaitingLine {
     return { _tag: "Acquire", id, ...this.#placeOf(n, 0), waitMs: 3_600_000 }
   }
 
-  /** Of each session its waiters are counted up: an acquire has an odd `seq`, the release the one after it. */
+  /** Within a session, each acquire has an odd `seq`, and its release has the next one. */
   #placeOf(n: number, step: 0 | 1) {
     const { locks, sessions } = this.#options
     return { seq: 2 * Math.floor(n / sessions) + 1 + step, lock: `queue/${n % locks}`, owner: `${n}` }

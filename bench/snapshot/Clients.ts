@@ -1,6 +1,6 @@
 /**
- * Ten thousand clients that hold all locks of a table, and pass them on: each entry has eight locks given back and
- * taken by the next client, and four renewals.
+ * Simulates 10,000 clients that hold all locks of a table. Each entry passes eight locks to the next client and renews
+ * four sessions.
  */
 import { FencingToken, LockName, RequestId, SessionHash } from "../../src/lock/Identifiers.ts"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
@@ -10,7 +10,7 @@ import { plain } from "../../src/lock/Wish.ts"
 export class Clients {
   readonly table: LockTable
   readonly #locks: number
-  /** Of each lock the client that holds it and the token. */
+  /** The holder and token of each lock. */
   readonly #holders: Array<{ readonly client: number; readonly token: FencingToken }> = []
   #requests = 0
 
@@ -21,7 +21,7 @@ export class Clients {
     for (let at = 0; at < locks; at += batch) this.#take(numbers(at, locks).map((lock) => [lock, lock % clients]))
   }
 
-  /** The next entry. */
+  /** Applies the next entry. */
   enter(): void {
     const passed = Array.from({ length: 8 }, () => this.#somewhere())
     const releases = passed.map((lock) => this.#release(lock))
@@ -30,7 +30,7 @@ export class Clients {
     this.#take(passed.map((lock) => [lock, (this.#holders[lock]!.client + 1) % clients]))
   }
 
-  // Spreads whole numbers over all locks, the same in every run.
+  // A deterministic pseudo-random lock number.
   #somewhere(): number {
     return (Math.imul(++this.#requests, 2_654_435_761) >>> 0) % this.#locks
   }
@@ -74,7 +74,7 @@ const numbers = (from: number, end: number): ReadonlyArray<number> =>
 
 const nameOf = (lock: number): LockName => LockName.make(`jobs/nightly/${String(lock).padStart(7, "0")}`)
 
-/** As long as the hash of a real one. */
+/** Padded to the length of a real session hash. */
 const sessions = Array.from({ length: clients }, (_, client) => SessionHash.make(`session-${client}`.padEnd(43, "x")))
 
 const opening = (client: number): LockCommand => ({

@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- snapshot`: what a snapshot of a million held locks costs the thread that serves them, with entries
- * under way and without, and what the way back costs. It measures the lock table alone: no log, no disk, no network.
+ * `npm run bench -- snapshot` measures how long a snapshot of a million held locks blocks the main thread, with and
+ * without concurrent entries, and the cost of restoring it. It uses only the lock table, without a log, disk or
+ * network.
  */
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -30,11 +31,11 @@ const read = async (table: LockTable): Promise<ReadonlyArray<Uint8Array>> => {
   const reader = work.do(() => table.snapshot())
   const pieces: Array<Uint8Array> = []
   for (let piece = work.do(reader.next); piece !== null; piece = work.do(reader.next)) pieces.push(piece.slice())
-  say("read, nothing else", `${await work.told()}; ${megabytes(pieces.reduce((sum, { length }) => sum + length, 0))}`)
+  say("read alone", `${await work.told()}; ${megabytes(pieces.reduce((sum, { length }) => sum + length, 0))}`)
   return pieces
 }
 
-/** Ten entries after each piece. */
+/** Applies ten entries after each chunk. */
 const readAmongEntries = async (clients: Clients): Promise<void> => {
   const work = new Work()
   const entries = new Work()
@@ -75,12 +76,12 @@ const measure = async (locks: number): Promise<void> => {
 
 const flags = {
   locks: Flag.Int("locks").pipe(
-    Flag.filter((count) => count >= 1, () => "a whole number from 1 on"),
-    Flag.withDescription("How many are held (default 1000000)"),
+    Flag.filter((count) => count >= 1, () => "a positive integer"),
+    Flag.withDescription("Number of held locks (default 1000000)"),
     Flag.withDefault(1_000_000)
   )
 }
 
 export const snapshot = Command.make("snapshot", flags, ({ locks }) => Effect.promise(() => measure(locks))).pipe(
-  Command.withDescription("Measure what a snapshot costs the thread that serves")
+  Command.withDescription("Measure the main-thread cost of a snapshot")
 )

@@ -1,7 +1,7 @@
 /**
- * Pieces of work: how long each kept the thread, and what all of them cost the processor. The longest is told once more
- * by its time on the processor and without what the collector of garbage took in its middle: that comes with so large a
- * heap whether or not a snapshot is read, and waiting for a processor is the machine's affair.
+ * Times a series of steps: how long each blocked the thread, and their total CPU time. The longest step is also
+ * reported as CPU time without garbage collection, because a heap of this size causes collections with or without a
+ * snapshot, and waiting for a CPU depends on the machine.
  */
 import { PerformanceObserver } from "node:perf_hooks"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -42,13 +42,13 @@ export class Work {
   async told(): Promise<string> {
     const { system, user } = process.threadCpuUsage(this.#cpu)
     const cpu = ((user + system) / 1_000).toFixed(0)
-    // The collections are told of in a later turn.
+    // Garbage collections are reported asynchronously.
     await sleep(20)
     const { count, max, p50, p99 } = distribution(this.#pieces.map(({ millis }) => millis))
     const [half, most, longest] = [p50, p99, max].map((millis) => millis.toFixed(2))
     const own = distribution(this.#withoutCollections()).max.toFixed(2)
-    const pieces = `${count} pieces, p50 ${half}, p99 ${most}, max ${longest} ms`
-    return `${pieces} (of CPU, without garbage collection, ${own}); ${cpu} ms of CPU`
+    const pieces = `${count} steps, p50 ${half}, p99 ${most}, max ${longest} ms`
+    return `${pieces} (max CPU without garbage collection ${own} ms); ${cpu} ms of CPU`
   }
 
   #withoutCollections(): ReadonlyArray<number> {

@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- sweep`: cycles and latencies for clusters of 3, 5 and 7 nodes and from 1 to 1,024 workers.
+ * `npm run bench -- sweep` measures throughput and latency for 3, 5 and 7 nodes with 1 to 1,024 workers.
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"

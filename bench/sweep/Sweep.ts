@@ -1,6 +1,6 @@
 /**
- * How the cost of a lock grows: with the nodes that must have it, and with the workers that ask at a time. One cluster
- * after the other, since idle nodes take time too; that of three nodes with the floor beside it.
+ * Measures how the cost of a lock scales with cluster size and concurrency. Clusters run one at a time, because idle
+ * nodes also use CPU. The three-node cluster is interleaved with the floor.
  */
 import { Console, Effect } from "effect"
 import * as Floor from "../floor/Floor.ts"
@@ -15,12 +15,12 @@ export interface Options {
   readonly runs: number
 }
 
-/** All runs of one number of nodes and workers. */
+/** All runs for one combination of nodes and workers. */
 export interface Point {
   readonly nodes: number
   readonly workers: number
   readonly runs: ReadonlyArray<Workload.Run>
-  /** Of three processes; empty beside other numbers of nodes. */
+  /** Empty unless the cluster has three nodes. */
   readonly floor: ReadonlyArray<Measured>
 }
 

@@ -1,6 +1,6 @@
 /**
- * `npm run bench`: how often a cluster of its own grants a lock and takes it back, how long a grant takes, and what it
- * costs the nodes; each load by turns with the floor of the same machine (`npm run bench -- floor`).
+ * `npm run bench` starts a cluster and measures lock throughput, acquire latency and CPU cost. Each load is interleaved
+ * with the floor on the same machine.
  */
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -14,14 +14,14 @@ import { type Beside, verdicts } from "./Targets.ts"
 
 const flags = {
   nodes: Flag.Literals("nodes", ["1", "3", "5", "7"]).pipe(
-    Flag.withDescription("How many nodes (default 3)"),
+    Flag.withDescription("Number of nodes (default 3)"),
     Flag.withDefault("3")
   ),
   workers: Flags.workers([1, 32, 256]),
   seconds: Flags.seconds(5),
   runs: Flags.runs(5),
   only: Flag.Literals("only", ["all", "own"]).pipe(
-    Flag.withDescription("Leave out the load on one hot lock: own (default all)"),
+    Flag.withDescription("Use own to skip the hot lock load (default all)"),
     Flag.withDefault("all")
   ),
   open: Flags.percents([25, 50, 75]),
@@ -31,12 +31,12 @@ const flags = {
 const textOf = (measured: ReadonlyMap<string, Beside>): string => {
   const rows = [...measured].flatMap(([name, { floor, runs }]) => [
     Table.row(name, summarize(runs)),
-    ...(floor.length === 0 ? [] : [Table.row("  the floor beside it", summarize(floor))])
+    ...(floor.length === 0 ? [] : [Table.row("  floor", summarize(floor))])
   ])
   return [
-    "A cycle is an acquire and a release; p50, p99 and p99.9 are of the acquire; CPU is that of all nodes for a cycle.",
-    "The floor counts single operations. An open load begins cycles by a schedule, at a share of the highest rate",
-    "above it, and times an acquire from when it was due.",
+    "A cycle is an acquire and a release. Latencies are those of the acquire. CPU is the total of all nodes per cycle.",
+    "The floor counts single operations. An open load starts cycles on a schedule, at a percentage of the peak",
+    "closed-loop throughput, and measures latency from the scheduled start.",
     "",
     Table.table([Table.head, ...rows]),
     "",
@@ -55,4 +55,4 @@ export const throughput = Command.make(
       const results = [...measured].map(([load, beside]) => ({ load, ...beside }))
       yield* tell(json, textOf(measured), { nodes: options.nodes, seconds, results, targets: verdicts(measured) })
     })
-).pipe(Command.withDescription("Measure acquire and release cycles, by turns with the floor of this machine"))
+).pipe(Command.withDescription("Measure lock throughput and latency against the floor of this machine"))

@@ -1,6 +1,6 @@
 /**
- * The loads of `npm run bench`: so many workers with a lock of their own each, one lock for all, and clients that come
- * by a schedule.
+ * The loads of `npm run bench`: closed-loop workers with one lock each, closed-loop workers on one hot lock, and
+ * open-loop arrivals.
  */
 
 export interface ClosedLoad {
@@ -9,7 +9,7 @@ export interface ClosedLoad {
   readonly workers: number
 }
 
-/** Cycles begin at a share of the rate that the closed load with the most workers has reached in the same round. */
+/** Starts cycles at a percentage of the highest closed-loop throughput of the same round. */
 export interface OpenLoad {
   readonly name: string
   readonly kind: "open"
@@ -18,7 +18,7 @@ export interface OpenLoad {
 
 export type Load = ClosedLoad | OpenLoad
 
-/** One hot lock, unless only `own` is asked for. */
+/** Includes the hot lock load unless `only` is `own`. */
 export const closedLoads = (workers: ReadonlyArray<number>, only: "all" | "own"): ReadonlyArray<ClosedLoad> => [
   ...workers.map((workers) => ({
     name: `${workers} worker${workers === 1 ? "" : "s"}`,

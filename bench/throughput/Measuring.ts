@@ -1,5 +1,5 @@
 /**
- * Runs loads on a cluster of its own, each by turns with the floor, after both have run long enough to be compiled.
+ * Starts a cluster, warms it up, and runs each load interleaved with the floor.
  */
 import { Console, Effect } from "effect"
 import * as Floor from "../floor/Floor.ts"
@@ -8,7 +8,7 @@ import * as Workload from "../workload/Workload.ts"
 import type { ClosedLoad, Load, OpenLoad } from "./Load.ts"
 import { type Beside, fresh } from "./Targets.ts"
 
-/** One hot lock is one operation after the other, as for a single worker. */
+/** A hot lock serializes its operations, so its reference is a single worker. */
 const floorWorkers = ({ kind, workers }: ClosedLoad): number => kind === "hot" ? 1 : workers
 
 export interface Options {
@@ -19,7 +19,7 @@ export interface Options {
   readonly runs: number
 }
 
-/** By the names of the loads; an open one has no floor beside it. Says how far it is on standard error. */
+/** Returns the runs by load name; open loads have no floor. Reports progress on standard error. */
 export const measure = Effect.fnUntraced(function*({ closed, nodes: count, open, runs, seconds }: Options) {
   const floor = yield* Floor.make
   const nodes = yield* BenchCluster.make(Array.from({ length: count }, () => BenchCluster.loopback))
@@ -53,7 +53,7 @@ export const measure = Effect.fnUntraced(function*({ closed, nodes: count, open,
   return measured
 }, Effect.scoped)
 
-/** A run counts from its second second on. So the second of two runs of one second counts the fourth. */
+/** Each run starts with one second of warm-up, so the second of two one-second runs measures the fourth second. */
 const afterThreeSeconds = Effect.fnUntraced(function*({ run }: Workload.Workload) {
   const second = { kind: "closed", workers: 256, seconds: 1, hot: false } as const
   yield* run(second)

@@ -1,12 +1,12 @@
 /**
- * What is aimed at, as ratios to the floor of the same machine in the same run: absolute figures say more of the
- * machine than of the program.
+ * The performance targets. They are ratios within one run, mostly to the floor, because absolute figures depend more on
+ * the machine than on the program.
  */
 import { type Measured, ratio, type Spread, spread } from "../lib/Measured.ts"
 import { type Bound, judge, type Verdict } from "../lib/Verdict.ts"
 import type { Run } from "../workload/Workload.ts"
 
-/** Runs of one load and, each by its side, runs of the floor; of a load that has none beside it, none. */
+/** The runs of one load, and the paired runs of the floor, if it has any. */
 export interface Beside {
   readonly runs: ReadonlyArray<Run>
   readonly floor: ReadonlyArray<Measured>
@@ -22,53 +22,53 @@ interface Target {
 const rates = (operations: number) => ({ floor, runs }: Beside): Spread =>
   ratio(runs.map(({ perSecond }) => perSecond * operations), floor.map(({ perSecond }) => perSecond))
 
-/** A tail as short as the middle: of the same acquires, the slowest of a hundred to the middle one. */
+/** A tail latency target: the ratio of p99 to p50 within each run. */
 const tailOf = (load: string): Target => ({
   load,
-  what: `${load}: p99 of an acquire to its p50`,
+  what: `${load}: acquire p99 / p50`,
   of: ({ runs }) => spread(runs.map(({ p50Ms, p99Ms }) => p99Ms / p50Ms)),
   bound: { atMost: 3 }
 })
 
-/** Nodes and client that have just started, in their fourth second under load. */
-export const fresh = "256 workers, all just started"
+/** Newly started nodes and client, in their fourth second under load. */
+export const fresh = "256 workers, cold start"
 
 const targets: ReadonlyArray<Target> = [
   {
     load: "1 worker",
-    what: "p50 of an acquire, one worker, to that of the floor",
+    what: "1 worker: acquire p50 / floor",
     of: ({ floor, runs }) => ratio(runs.map(({ p50Ms }) => p50Ms), floor.map(({ p50Ms }) => p50Ms)),
     bound: { atMost: 1.6 }
   },
   {
     load: "1 worker",
-    what: "p99 of an acquire, one worker, to that of the floor",
+    what: "1 worker: acquire p99 / floor",
     of: ({ floor, runs }) => ratio(runs.map(({ p99Ms }) => p99Ms), floor.map(({ p99Ms }) => p99Ms)),
     bound: { atMost: 3 }
   },
   {
     load: "32 workers",
-    what: "operations of 32 workers to those of the floor",
+    what: "32 workers: operations / floor",
     of: rates(2),
     bound: { atLeast: 0.4 }
   },
   {
     // A release and the next grant are one entry.
     load: "hot, 32 workers",
-    what: "hand-overs of one lock to operations of one worker of the floor",
+    what: "hot lock: handoffs / single-worker floor",
     of: rates(1),
     bound: { atLeast: 0.5 }
   },
   ...["32 workers", "256 workers", "1024 workers", "open, 50 %"].map(tailOf),
   {
     load: "256 workers",
-    what: "256 workers: the share of the time in which the cores are busy",
+    what: "256 workers: CPU utilization",
     of: ({ runs }) => spread(runs.map(({ busyShare }) => busyShare)),
     bound: { atLeast: 0.9 }
   },
   {
     load: fresh,
-    what: "256 workers: cycles after three seconds, to those of nodes that have run for long",
+    what: "256 workers: throughput after three seconds / warm throughput",
     of: ({ runs }, all) => {
       const warm = spread((all.get("256 workers")?.runs ?? []).map(({ perSecond }) => perSecond))
       return spread(runs.map(({ perSecond }) => perSecond / warm.median))
@@ -77,7 +77,7 @@ const targets: ReadonlyArray<Target> = [
   }
 ]
 
-/** Of the loads that were run. */
+/** Evaluates the targets of the loads that were run. */
 export const verdicts = (
   measured: ReadonlyMap<string, Beside>
 ): ReadonlyArray<Verdict & { readonly load: string }> =>

@@ -1,14 +1,14 @@
 /**
- * What was done to a cluster in a run, as lines for a reader: nothing that was refused or never done is passed over.
+ * Formats the faults and operations injected in a run, including those that were rejected or never exercised.
  */
 import type { Deed } from "./Trouble.ts"
 
 export const deeds = (all: ReadonlyMap<string, Deed>): ReadonlyArray<string> => [
-  "Done to the cluster meanwhile:",
+  "Injected faults and operations:",
   ...[...all].map(([name, { done, refused }]) =>
-    `  ${String(done).padStart(4)} ${name}${refused > 0 ? `, and ${refused} refused` : ""}`
+    `  ${String(done).padStart(4)} ${name}${refused > 0 ? `, and ${refused} rejected` : ""}`
   ),
   ...[...all].filter(([, { done }]) => done === 0).map(([name, { lastRefusal }]) =>
-    `  NOT EXERCISED: ${name} (${lastRefusal === null ? "never drawn: the run was too short" : lastRefusal})`
+    `  NOT EXERCISED: ${name} (${lastRefusal === null ? "never selected: the run was too short" : lastRefusal})`
   )
 ]

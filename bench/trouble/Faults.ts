@@ -1,6 +1,6 @@
 /**
- * What is done to the nodes of a run. Each fault is over when its effect ends: the node serves again. One at a time,
- * so that a majority is there to answer; the kill of all at once is the exception that loses no disk.
+ * Process faults. A fault's effect completes when the node is running again. Faults hit one node at a time, so that a
+ * quorum remains, except for killing all nodes at once, which loses no disk.
  */
 import { Effect, Random } from "effect"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
@@ -8,7 +8,7 @@ import { leaderOf } from "./Looking.ts"
 
 export interface Fault {
   readonly name: string
-  /** Whether a process ends by it. */
+  /** Whether the fault terminates a process. */
   readonly ends: boolean
   readonly happen: (nodes: ReadonlyArray<TestNode>) => Effect.Effect<void>
 }
@@ -22,7 +22,7 @@ const somebody = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   return node ?? (yield* Effect.die(new Error("there are no nodes")))
 })
 
-/** Half of the time the leader, because there it hurts. */
+/** Targets the leader at least half of the time, because that is the most disruptive. */
 const victim = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const leader = yield* leaderOf(nodes)
   return leader !== null && (yield* Random.nextBoolean) ? leader : yield* somebody(nodes)
@@ -63,7 +63,7 @@ const killAll: Fault = {
 
 const kill = endedBy("killed (SIGKILL)", "SIGKILL")
 
-/** Drawn from evenly: what stands here twice happens twice as often. */
+/** Sampled uniformly, so repeating an entry increases its weight. */
 export const faults: ReadonlyArray<Fault> = [
   kill,
   kill,

@@ -1,5 +1,5 @@
 /**
- * What the nodes of a run say of themselves. A node that does not answer in time says nothing.
+ * Queries the status of the nodes in a chaos run. A node that does not respond in time yields null.
  */
 import { Effect } from "effect"
 import type { Status } from "../../src/api/Cluster.ts"
@@ -13,7 +13,7 @@ export const statusOf = (node: TestNode): Effect.Effect<Status | null> =>
     Effect.orElseSucceed(() => null)
   )
 
-/** The node that leads in the highest term, if any says that it does. */
+/** The node that reports itself leader with the highest term, if any. */
 export const leaderOf = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const looked = yield* Effect.forEach(nodes, (node) => Effect.map(statusOf(node), (status) => ({ node, status })), {
     concurrency: "unbounded"

@@ -1,6 +1,6 @@
 /**
- * What an operator does while clients write: hand leadership over, take a snapshot, remove a node and let it join
- * again on an empty disk. Whether it succeeded is told, never passed over.
+ * Administrative operations performed under load: a leadership transfer, a snapshot, and the removal of a node that
+ * then rejoins with an empty disk. Every outcome is reported.
  */
 import { Effect, Random } from "effect"
 import { rmSync } from "node:fs"
@@ -9,12 +9,12 @@ import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { until } from "../../test/e2e/harness/Until.ts"
 import { leaderOf, statusOf } from "./Looking.ts"
 
-/** Null when it was done; otherwise what the cluster answered. */
+/** Null on success, otherwise the cluster's error. */
 type Outcome = string | null
 
 export interface Operation {
   readonly name: string
-  /** Whether a process ends by it. */
+  /** Whether the operation terminates a process. */
   readonly ends: boolean
   readonly happen: (nodes: ReadonlyArray<TestNode>) => Effect.Effect<Outcome>
 }
@@ -25,23 +25,23 @@ const promotionMillisMax = 60_000
 const ask = (node: TestNode, method: string, path: string, body?: object): Effect.Effect<Reply> =>
   node.request(method, path, body).pipe(
     Effect.timeout(answerMillisMax),
-    Effect.orElseSucceed(() => ({ status: 0, body: { title: `no answer within ${answerMillisMax} ms` } }))
+    Effect.orElseSucceed(() => ({ status: 0, body: { title: `no response within ${answerMillisMax} ms` } }))
   )
 
 const refusal = ({ body, status }: Reply): string => `${status} ${String(body["title"])}: ${String(body["detail"])}`
 
 const outcome = (reply: Reply): Outcome => reply.status === 200 || reply.status === 202 ? null : refusal(reply)
 
-/** Two different nodes: the one an operation is about, and the one that is asked. */
+/** Two different nodes: the subject of an operation, and the node that receives the request. */
 const two = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const at = yield* Random.nextIntBetween(0, nodes.length - 1)
   const one = nodes[at]
   const other = nodes[(at + 1) % nodes.length]
-  return one && other ? [one, other] as const : yield* Effect.die(new Error("there are no two nodes"))
+  return one && other ? [one, other] as const : yield* Effect.die(new Error("two nodes are required"))
 })
 
 const transfer: Operation = {
-  name: "transfer of leadership",
+  name: "leadership transfer",
   ends: false,
   happen: Effect.fnUntraced(function*(nodes) {
     const [, asked] = yield* two(nodes)
@@ -58,21 +58,21 @@ const snapshot: Operation = {
   })
 }
 
-/** Also of the leader: it leads until it is out (§4.2.2). */
+/** May remove the leader, which keeps leading until the removal is committed (§4.2.2). */
 const replace: Operation = {
-  name: "removal, and joining again on an empty disk",
+  name: "removal and rejoin with an empty disk",
   ends: true,
   happen: Effect.fnUntraced(function*(nodes) {
     const [node, asked] = yield* two(nodes)
     const others = nodes.filter((other) => other !== node)
     const answer = yield* ask(asked, "DELETE", `/cluster/members/${node.nodeId}`)
     const refused = outcome(answer)
-    // Where nobody can say whether it was done, it may have been: then it has to join again all the same.
+    // After an unknown outcome the node may have been removed, and must then rejoin.
     if (refused !== null && !(isUnknown(answer) && (yield* isGone(others, node)))) return refused
     if (node.isRunning()) yield* node.kill("SIGTERM")
     yield* Effect.sync(() => rmSync(node.dataDir, { recursive: true, force: true }))
     yield* node.startWith(["--join"])
-    return yield* until("it is a voter", isVoter(others, node), promotionMillisMax).pipe(
+    return yield* until("the node is a voter", isVoter(others, node), promotionMillisMax).pipe(
       Effect.as(null),
       Effect.catch(({ message }) => Effect.succeed(message))
     )
@@ -83,14 +83,14 @@ const isUnknown = ({ status }: Reply): boolean => status === 0 || status === 504
 
 const decisionMillisMax = 10_000
 
-/** Waits for a while, in which a removal that is under way is done. */
+/** Waits long enough for a removal in flight to complete. */
 const isGone = (others: ReadonlyArray<TestNode>, { nodeId }: TestNode): Effect.Effect<boolean> => {
   const look = Effect.gen(function*() {
     const leader = yield* leaderOf(others)
     const status = leader === null ? null : yield* statusOf(leader)
     return status?.members.every((member) => member.nodeId !== nodeId) === true ? true : null
   })
-  return Effect.isSuccess(until("it is no member any more", look, decisionMillisMax))
+  return Effect.isSuccess(until("the node is no longer a member", look, decisionMillisMax))
 }
 
 const isVoter = Effect.fnUntraced(function*(others: ReadonlyArray<TestNode>, { nodeId }: TestNode) {

@@ -1,6 +1,6 @@
 /**
- * What is done to the network between nodes that have one of their own each: cables pulled, packets lost between some
- * and in one direction only. No connection is closed by it, and nobody is told. Each is over when its effect ends.
+ * Network faults between nodes in separate namespaces: full, partial and one-way partitions. Packets are dropped
+ * silently, and no connection is closed. A fault is healed when its effect completes.
  */
 import { Effect, Random } from "effect"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
@@ -16,14 +16,14 @@ const flapsMax = 6
 const someMillis = (max: number) =>
   Effect.flatMap(Random.nextIntBetween(cutMillisMin, max), (millis) => Effect.sleep(millis))
 
-/** The faults of a cluster whose nodes are at the ends of these cables. */
+/** The network faults for a cluster connected by these links. */
 export const partitions = (cables: ReadonlyArray<Cable>): ReadonlyArray<Fault> => {
   const fault = (name: string, happen: Fault["happen"]): Fault => ({ name, ends: false, happen })
   return [
-    fault("cut off from everybody", (nodes) => Effect.flatMap(victim(cables, nodes), cutOff)),
-    fault("cut off again and again", (nodes) => Effect.flatMap(victim(cables, nodes), flap)),
+    fault("node isolated", (nodes) => Effect.flatMap(victim(cables, nodes), cutOff)),
+    fault("flapping link", (nodes) => Effect.flatMap(victim(cables, nodes), flap)),
     fault(
-      "two nodes cut off from each other",
+      "two nodes partitioned from each other",
       () => Effect.flatMap(shuffled(cables), ([a, b]) => lost(pairs([a!], [b!], true)))
     ),
     fault(
@@ -31,14 +31,14 @@ export const partitions = (cables: ReadonlyArray<Cable>): ReadonlyArray<Fault> =
       () => Effect.flatMap(shuffled(cables), ([a, b]) => lost(pairs([a!], [b!], false)))
     ),
     fault(
-      "packets of one node to all nodes lost",
+      "packets from one node to all nodes lost",
       (nodes) => Effect.flatMap(victim(cables, nodes), (one) => lost(pairs([one], without(cables, one), false)))
     ),
     fault(
-      "packets of all nodes to one lost",
+      "packets from all nodes to one lost",
       (nodes) => Effect.flatMap(victim(cables, nodes), (one) => lost(pairs(without(cables, one), [one], false)))
     ),
-    fault("split in two, clients see both", () =>
+    fault("split in two, clients reach both sides", () =>
       Effect.flatMap(shuffled(cables), (all) => {
         const size = Math.ceil(all.length / 2)
         return lost(pairs(all.slice(0, size), all.slice(size), true))
@@ -51,7 +51,7 @@ const shuffled = (cables: ReadonlyArray<Cable>) => Random.shuffle(cables)
 const without = (cables: ReadonlyArray<Cable>, one: Cable): ReadonlyArray<Cable> =>
   cables.filter((other) => other !== one)
 
-/** Half of the time the leader's, because there it hurts. */
+/** Targets the leader's link at least half of the time, because that is the most disruptive. */
 const victim = Effect.fnUntraced(function*(cables: ReadonlyArray<Cable>, nodes: ReadonlyArray<TestNode>) {
   const leader = yield* leaderOf(nodes)
   const cable = cables.find(({ site }) => site.host === leader?.host)
@@ -81,7 +81,7 @@ const lost = (between: ReadonlyArray<Pair>): Effect.Effect<void> =>
     between.map(([from, to]) => () => from.unblock(to.site.host))
   )
 
-/** Mended whatever happens: a run that is interrupted leaves no packet lost. */
+/** Always heals the fault, even if the run is interrupted. */
 const during = (
   time: Effect.Effect<void>,
   begin: ReadonlyArray<() => void>,

@@ -1,6 +1,6 @@
 /**
- * One fault or operation after another, drawn at random, until the time is up; and an account of all of them. For
- * the last part of a run it may end no process, so that there are processes old enough to tell whether they grow.
+ * The nemesis: injects random faults and operations one after another until the time is up, and counts them. In the
+ * last part of a run it terminates no process, so that processes live long enough to reveal leaks.
  */
 import { Console, Effect, Random } from "effect"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
@@ -9,19 +9,19 @@ import type { Fault as Seen } from "../load/Recorder.ts"
 import type { Fault } from "./Faults.ts"
 import type { Operation } from "./Operations.ts"
 
-/** How often something was done, how often it was refused, and why the last time. */
+/** How often a fault or operation was performed and rejected, and the last error. */
 export interface Deed {
   done: number
   refused: number
   lastRefusal: string | null
 }
 
-/** What can be done to a cluster, and what has been. Without operations it is about the network, and starts no node. */
+/** The available faults and operations, and their counts. A nemesis without operations never restarts nodes. */
 export interface Account {
   readonly faults: ReadonlyArray<Fault>
   readonly operations: ReadonlyArray<Operation>
   readonly deeds: Map<string, Deed>
-  /** Nodes that ended although the test had not ended them. */
+  /** Nodes that exited without being terminated by the nemesis. */
   readonly deaths: Array<Seen>
 }
 
@@ -36,7 +36,7 @@ const pauseMillisMin = 300
 const pauseMillisMax = 3_000
 const operationShare = 0.4
 
-/** Until `overAt`; from `calmAt` on nothing that ends a process. */
+/** Runs until `overAt`. After `calmAt`, no process is terminated. */
 export const cause = Effect.fnUntraced(function*(
   account: Account,
   nodes: ReadonlyArray<TestNode>,

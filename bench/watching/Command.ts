@@ -1,6 +1,5 @@
 /**
- * `npm run bench -- watching`: how many cycles workers make beside programs that watch all events, by turns with
- * workers that nobody watches.
+ * `npm run bench -- watching` compares lock throughput with and without clients that watch all events.
  */
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -12,11 +11,11 @@ import { measure, type Results, verdict } from "./Watching.ts"
 
 const flags = {
   watchers: Flag.Int("watchers").pipe(
-    Flag.filter((count) => count >= 1 && count <= 1000, () => "a whole number from 1 to 1000"),
-    Flag.withDescription("How many programs watch all events at the leader (default 100)"),
+    Flag.filter((count) => count >= 1 && count <= 1000, () => "an integer from 1 to 1000"),
+    Flag.withDescription("Number of clients that watch all events at the leader (default 100)"),
     Flag.withDefault(100)
   ),
-  nodes: Flag.Int("nodes").pipe(Flag.withDescription("A cluster of how many nodes (default 3)"), Flag.withDefault(3)),
+  nodes: Flag.Int("nodes").pipe(Flag.withDescription("Number of nodes (default 3)"), Flag.withDefault(3)),
   seconds: Flags.seconds(3),
   runs: Flags.runs(5),
   json: Flags.json
@@ -25,7 +24,7 @@ const flags = {
 const textOf = (results: Results): string => {
   const megabytes = spread(results.watched.map(({ bytes }) => bytes / 1e6)).median.toFixed(0)
   return [
-    `CPU is that of all nodes for a cycle. The watchers have read ${megabytes} MB in a run.`,
+    `CPU is the total of all nodes per cycle. The watchers read ${megabytes} MB per run.`,
     "",
     Table.table([
       Table.head,
@@ -41,4 +40,4 @@ export const watching = Command.make("watching", flags, ({ json, ...options }) =
   Effect.gen(function*() {
     const results = yield* measure({ ...options, workers: 32 })
     yield* tell(json, textOf(results), { results, target: verdict(results) })
-  })).pipe(Command.withDescription("Measure what watching costs the locks"))
+  })).pipe(Command.withDescription("Measure the effect of watchers on lock throughput"))

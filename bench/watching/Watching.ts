@@ -1,8 +1,8 @@
 /**
- * Workers by turns alone and beside programs that watch every event at the leader: what watching costs the locks.
+ * Measures the cost of watchers by interleaving runs with and without clients that watch every event on the leader.
  *
- * The watchers read all that they are sent, and do nothing with it. So what they cost is mostly the node's, but on a
- * machine that all share, the reading counts against the workers too.
+ * The watchers discard what they read, so most of their cost is on the node. On a shared machine, their reading also
+ * takes CPU from the workers.
  */
 import { Console, Effect } from "effect"
 import * as BenchCluster from "../lib/BenchCluster.ts"
@@ -11,12 +11,12 @@ import { ratio } from "../lib/Measured.ts"
 import { judge, type Verdict } from "../lib/Verdict.ts"
 import * as Workload from "../workload/Workload.ts"
 
-/** What the process of the watchers is asked: how many of them there are to be from now on. */
+/** The request to the watcher process: the number of watchers to run from now on. */
 export interface Asked {
   readonly watchers: number
 }
 
-/** How much they have read since they were asked the last time. */
+/** The bytes read since the previous request. */
 export interface Heard {
   readonly bytes: number
 }
@@ -62,7 +62,7 @@ const warmUpSeconds = 2
 
 export const verdict = ({ alone, watched }: Results): Verdict =>
   judge(
-    "cycles of 32 workers beside 100 watchers, to those without",
+    "32 workers: throughput with 100 watchers / without",
     ratio(watched.map(({ perSecond }) => perSecond), alone.map(({ perSecond }) => perSecond)),
     { atLeast: 0.9 }
   )

@@ -1,6 +1,6 @@
 /**
- * A load on a running cluster, by the client library in a process of its own that lives as long as the measurement: its
- * code is compiled and its connections stand when a run begins, as in a service that has run for a while.
+ * Generates load with the client library in a separate process. The process lives for the whole benchmark, so its code
+ * is compiled and its connections are open when a run starts, as in a long-running service.
  */
 import { Effect } from "effect"
 import { availableParallelism } from "node:os"
@@ -8,16 +8,16 @@ import * as Child from "../lib/Child.ts"
 import { busyMicros, cpuMicrosOf } from "../lib/CpuTime.ts"
 import type { Measured } from "../lib/Measured.ts"
 
-/** Each worker begins its next cycle when the last one has ended. */
+/** Each worker starts its next cycle when the previous one ends. */
 export interface Closed {
   readonly kind: "closed"
   readonly workers: number
   readonly seconds: number
-  /** All want the same lock. */
+  /** All workers contend for one lock. */
   readonly hot: boolean
 }
 
-/** Cycles begin at their times, even if earlier ones are not finished. */
+/** Cycles start on schedule, even if earlier ones have not finished. */
 export interface Open {
   readonly kind: "open"
   readonly perSecond: number
@@ -26,7 +26,7 @@ export interface Open {
 
 export type Asked = Closed | Open
 
-/** What the process answers; times of an acquire in milliseconds. */
+/** The response of the process. Acquire latencies are in milliseconds. */
 export interface Figures {
   readonly perSecond: number
   readonly p50Ms: number
@@ -35,12 +35,12 @@ export interface Figures {
   readonly p999Ms: number
   readonly maxMs: number
   readonly errors: number
-  /** Of the process itself, for one cycle. */
+  /** The CPU time of the load generator per cycle. */
   readonly clientCpuMicros: number
 }
 
 export interface Run extends Figures, Measured {
-  /** Which share of the time all cores of the machine were busy, whoever used them. */
+  /** The utilization of all cores of the machine, by any process. */
   readonly busyShare: number
 }
 
@@ -49,10 +49,10 @@ export interface Workload {
   readonly run: (asked: Asked) => Effect.Effect<Run>
 }
 
-/** Not counted at the beginning of each run: connections are made and batches find their size. */
+/** Excluded at the start of each run, while connections open and batch sizes settle. */
 export const warmUpMillis = 1000
 
-/** `nodes` is where they listen for client RPC, or URLs; `pids` are the processes whose time a cycle costs. */
+/** `nodes` are RPC addresses or URLs. `pids` are the processes whose CPU time is measured. */
 export const make = Effect.fnUntraced(function*(
   nodes: ReadonlyArray<string>,
   pids: () => ReadonlyArray<number>,
@@ -70,7 +70,7 @@ export const make = Effect.fnUntraced(function*(
   return { pid: child.pid, run } satisfies Workload as Workload
 })
 
-/** In the middle of a run: what these processes use in a second, and how busy the machine is. */
+/** Samples the CPU use of these processes and of the machine in the middle of a run. */
 const cpuOf = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, seconds: number) {
   yield* Effect.sleep(warmUpMillis + marginMillis)
   const before = cpuMicrosOf(pids)
@@ -87,7 +87,7 @@ const cpuOf = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, seconds: 
 
 const marginMillis = 50
 
-/** Runs long enough for the code of nodes and client to be compiled: one worker alone takes long to get it there. */
+/** Warms up the JIT compiler in the nodes and the client. A single worker would take too long to do that. */
 export const warmUp = ({ run }: Workload, seconds: number) =>
   Effect.forEach(
     [4, 256, 1],

@@ -1,8 +1,8 @@
 /**
- * `npm run format` writes our files in the style of `dprint.json`; `npm run check -- format` only says which ones
- * differ. Both name lines of TypeScript that are too long, such as comments, which they cannot break. Files may be
- * named; without names it is all of them. It runs dprint's plugins, which are WebAssembly and the same on every
- * machine, without dprint's own program, which is not.
+ * `npm run format` formats files according to `dprint.json`, and `npm run check -- format` only lists those that
+ * differ. Both report TypeScript lines that are too long and cannot be wrapped, such as comments. Without file
+ * arguments, all files are processed. This runs dprint's WebAssembly plugins directly, because unlike the dprint binary
+ * they are identical on every platform.
  */
 import { createContext } from "@dprint/formatter"
 import { globSync, readFileSync, writeFileSync } from "node:fs"
@@ -36,7 +36,7 @@ for (const path of differing) console.log(values.check === true ? `not formatted
 
 const tooLong = files.filter((path) => path.endsWith(".ts")).flatMap((path) =>
   readFileSync(path, "utf8").split("\n").flatMap((line, at) =>
-    line.length > config.lineWidth ? [`${path}:${at + 1} has ${line.length} columns, not ${config.lineWidth}`] : []
+    line.length > config.lineWidth ? [`${path}:${at + 1} has ${line.length} columns; the limit is ${config.lineWidth}`] : []
   )
 )
 for (const line of tooLong) console.error(line)

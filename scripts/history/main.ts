@@ -1,6 +1,6 @@
 /**
- * `npm run check -- history FILE…`: whether recorded histories of the lock service are linearizable, and if one is not,
- * the operations that cannot all be true. It ends with 1 if one is not, 2 if one could not be read or decided.
+ * `npm run check -- history FILE…` checks that recorded histories are linearizable, and prints the conflicting
+ * operations of any that is not. It exits with 1 for a violation, and with 2 if a history is unreadable or undecided.
  */
 import { readFileSync } from "node:fs"
 import { check } from "../../test/spec/history/Check.ts"

@@ -1,6 +1,5 @@
 /**
- * What a program can import from the package, with what its comment says: read from the sources, entry point by entry
- * point. It judges nothing.
+ * Extracts the public exports of each entry point, with their doc comments, from the sources.
  */
 import { readFileSync } from "node:fs"
 import { join, posix } from "node:path"
@@ -18,18 +17,18 @@ export const entries: Readonly<Record<string, string>> = {
 export interface Member {
   readonly name: string
   readonly comment: string
-  /** Its type, as it is written. */
+  /** The source text of its type. */
   readonly type: string
 }
 
 export interface PublicName {
   readonly entry: string
   readonly name: string
-  /** Where it is declared. */
+  /** The file that declares it. */
   readonly path: string
-  /** Without the stars at the beginning of its lines; empty if there is none. */
+  /** The doc comment without its leading asterisks, or an empty string. */
   readonly comment: string
-  /** Fields and methods of an interface, a service or an error, and what stands beside them in its class. */
+  /** The fields and methods of an interface, service or error, and the other members of its class. */
   readonly members: ReadonlyArray<Member>
 }
 
@@ -57,7 +56,7 @@ const makeReader = (root: string) => {
 
 type Node = ParseResult["program"]["body"][number]
 
-/** Of a value and a type of one name, the one that has a comment. */
+/** If a value and a type share a name, prefers the one with a comment. */
 const declared = (source: Source, name: string): Pick<PublicName, "path" | "comment" | "members"> => {
   const nodes = source.program.body.filter((node) => namesOf(node).includes(name))
   const node = nodes.find(({ start }) => commentBefore(source, start) !== "") ?? nodes[0]
@@ -83,7 +82,7 @@ const commentBefore = ({ comments, text }: Source, start: number): string => {
   return isOurs ? comment.value.slice(1).replaceAll(/^ *\* ?/gm, "").trim() : ""
 }
 
-/** Signatures of an interface, or of the type literal and the object of fields that a class is made from. */
+/** The signatures of an interface, or of the type literal and field object from which a class is built. */
 const membersOf = (source: Source, root: Node): ReadonlyArray<Member> => {
   const found: Array<Member> = []
   const visit = (node: unknown, isField: boolean): void => {

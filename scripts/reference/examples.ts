@@ -1,13 +1,13 @@
 /**
- * The examples of the API reference, as the programs that they are: each can be compiled and run by itself, with three
- * nodes where `npm start` puts them.
+ * Extracts the examples of the API reference as programs. Each compiles and runs on its own, against three nodes at the
+ * addresses of `npm start`.
  */
 import { globSync, readFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import type { PublicName } from "./PublicName.ts"
 
 export interface Example {
-  /** Of a file, without its ending. */
+  /** The file name, without extension. */
   readonly name: string
   readonly code: string
 }
@@ -17,13 +17,13 @@ export const examplesOf = (names: ReadonlyArray<PublicName>): ReadonlyArray<Exam
     codeIn(comment).map((code, at) => ({ name: [entry.replaceAll("/", "-"), name, at + 1].join("-"), code }))
   )
 
-/** The blocks of TypeScript behind `@example`. */
+/** The TypeScript blocks after `@example`. */
 export const codeIn = (comment: string): ReadonlyArray<string> => comment.split("@example").slice(1).flatMap(blocksIn)
 
 const blocksIn = (text: string): ReadonlyArray<string> =>
   Array.from(text.matchAll(/^```ts\n([\s\S]*?)^```/gm), ([, code]) => code ?? "")
 
-/** The programs of the manual, except those that import packages of others. */
+/** The programs in the manual, except those that import third-party packages. */
 export const programsOfManual = (root: string): ReadonlyArray<Example> =>
   globSync("docs/*.md", { cwd: root }).flatMap((page) =>
     blocksIn(readFileSync(join(root, page), "utf8")).filter(isOurs).map((code, at) => ({

@@ -1,6 +1,6 @@
 /**
- * What nodes and commands say when something is wrong, as their sources have it: warnings and errors that are logged,
- * and messages of the errors that a command ends with. What differs each time is an ellipsis.
+ * Extracts the error messages of nodes and commands from their sources: logged warnings and errors, and the messages of
+ * errors with which a command exits. Variable parts become an ellipsis.
  */
 import { type Expression, Visitor } from "oxc-parser"
 import { namesOf } from "../tidy/calls.ts"
@@ -11,10 +11,10 @@ export interface Said {
   readonly words: string
 }
 
-/** Functions whose first argument is said. */
+/** Functions whose first argument is a message. */
 const sayers = new Set(["logWarning", "logError", "lost", "wrong", "unknown"])
 
-/** Constants and functions that hold or make what is said. */
+/** Constants and functions that contain or build messages. */
 const sentences = new Set(["sentences", "messageOf", "warningsOf", "notHeldMessage"])
 
 export const saidIn = (path: string, text: string): ReadonlyArray<Said> => {
@@ -49,10 +49,10 @@ export const saidIn = (path: string, text: string): ReadonlyArray<Said> => {
 
 const hole = "…"
 
-/** And no key, nor only what another message is made of. */
+/** Excludes keys, and fragments of other messages. */
 const isSentence = (words: string): boolean => /\p{L}+ \p{L}+|^--\p{L}+: |: not found/u.test(words)
 
-/** Each way in which it can come out. */
+/** Every string that the expression can produce. */
 const wordings = (node: Expression): ReadonlyArray<string> => {
   switch (node.type) {
     case "Literal":

@@ -1,4 +1,6 @@
-/** Hosts on one machine: each has a network of its own, an address in it, and a folder. */
+/**
+ * Simulated hosts on one machine, each with its own network namespace, address and directory.
+ */
 import { Effect, type Scope } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
@@ -9,22 +11,22 @@ import { make as makeNetworks } from "../../bench/lib/Namespaces.ts"
 
 export interface Ended {
   readonly code: number | null
-  /** What it wrote, both streams. */
+  /** Its stdout and stderr. */
   readonly said: string
 }
 
 export interface Host {
   readonly address: string
   readonly folder: string
-  /** Runs a script of bash to its end, or until it has taken too long. */
+  /** Runs a bash script until it exits or times out. */
   readonly run: (script: string) => Promise<Ended>
-  /** Starts one that goes on until the scope is closed. */
+  /** Starts a script that runs until the scope closes. */
   readonly start: (script: string) => ChildProcess
 }
 
 const millisMax = 30_000
 
-/** `command` is the folder that has `holdfast`. */
+/** `command` is the directory that contains `holdfast`. */
 export const makeHosts = Effect.fnUntraced(function*(
   count: number,
   directory: string,
@@ -37,7 +39,7 @@ export const makeHosts = Effect.fnUntraced(function*(
     const folder = join(directory, `host${at + 1}`)
     mkdirSync(folder)
     const env = { PATH: `${command}:${process.env["PATH"]}`, HOME: folder }
-    // A group of its own, so that what a script has started ends with it.
+    // A separate process group, so that the script's children are killed with it.
     const begin = (script: string): ChildProcess =>
       spawn(program, [...args, "bash", "-c", script], { cwd: folder, env, detached: true, stdio: "pipe" })
     return {

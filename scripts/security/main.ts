@@ -1,8 +1,8 @@
 /**
- * `npm run check -- security`: makes a secure cluster by the commands of README.md, "On your own machines". Three nodes
- * have addresses of their own, and a fourth host has the key of one program. The program locks what it may and nothing
- * else. Without its key no port tells a name, a label, an address or a member. Where no such networks can be made, the
- * check says so and ends with 77.
+ * `npm run check -- security` sets up a secure cluster with the commands in README.md, "On your own machines". Three
+ * nodes have their own addresses, and a fourth host has one client's key. That client must be able to acquire only the
+ * locks that it has permission for. Without a key, no port may reveal a lock name, label, address or member. The check
+ * exits with 77 if network namespaces are unavailable.
  */
 import { Effect } from "effect"
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
@@ -15,7 +15,7 @@ import { askEverything } from "./stranger.ts"
 
 const why = obstacle()
 if (why !== null) {
-  console.error(`A secure cluster cannot be tried here: ${why}`)
+  console.error(`Skipping the security check: ${why}`)
   process.exit(77)
 }
 
@@ -30,10 +30,10 @@ const commandsOf = (readme: string): ReadonlyArray<string> => {
 const failures: Array<string> = []
 const expect = (what: string, isSo: boolean, { code, said }: Ended): void => {
   console.log(`${isSo ? "ok    " : "FAILED"}  ${what}`)
-  if (!isSo) failures.push(`${what}: ended with ${code} and said:\n${said}`)
+  if (!isSo) failures.push(`${what}: exited with ${code} and printed:\n${said}`)
 }
 
-/** Tries until it goes well: a cluster takes a moment to elect a leader. */
+/** Retries until the script succeeds, because a new cluster needs time to elect a leader. */
 const untilDone = async (host: Host, script: string, triesLeft = 40): Promise<Ended> => {
   const ended = await host.run(script)
   if (ended.code === 0 || triesLeft === 0) return ended
@@ -52,38 +52,38 @@ const tryAll = async (hosts: ReadonlyArray<Host>): Promise<void> => {
   if (!makeClusterKey || !startNode || !makeKey || !runReport) throw new Error(`README.md has no "${heading}"`)
 
   const made = await first.run(makeClusterKey)
-  if (made.code !== 0) return expect("a cluster key is made", false, made)
+  if (made.code !== 0) return expect("a cluster key is created", false, made)
   for (const [at, host] of hosts.slice(0, 3).entries()) {
     if (host !== first) copyFileSync(join(first.folder, "cluster.pem"), join(host.folder, "cluster.pem"))
     const own = startNode.replace("node1 ", `node${at + 1} `).replace(`--host ${net}1`, `--host ${host.address}`)
     host.start(`${own.trimEnd()} >node.log 2>&1`)
   }
   const given = await untilDone(first, `set -e\n${makeKey}`)
-  if (given.code !== 0) return expect("a key for a program is made", false, given)
+  if (given.code !== 0) return expect("an access key is created", false, given)
 
   copyFileSync(join(first.folder, "worker.key"), join(fourth.folder, "worker.key"))
   writeFileSync(join(fourth.folder, "report.sh"), "#!/bin/sh\necho reported\n", { mode: 0o755 })
   const reported = await fourth.run(runReport)
-  expect("it locks what it may", reported.said.includes("reported") && reported.code === 0, reported)
+  expect("the client acquires a permitted lock", reported.said.includes("reported") && reported.code === 0, reported)
   const other = await fourth.run(runReport.replace("jobs/nightly", "deploy/prod"))
   const isRefused = other.code === 77 && other.said.includes("worker may not acquire")
-  expect("it locks nothing else, and hears why", isRefused, other)
+  expect("the client is denied any other lock, with the reason", isRefused, other)
 
-  // Something that a stranger could learn.
+  // Creates state that could leak to an unauthenticated client.
   fourth.start(
     runReport.replace("run jobs/nightly -- ./report.sh", "run jobs/nightly --label marked-label -- sleep 60")
   )
   const held = await untilDone(first, `${makeKey.split("\n")[0]}\nholdfast locks | grep marked-label`)
-  expect("an operator sees who holds it", held.code === 0, held)
+  expect("an operator sees the holder", held.code === 0, held)
   rmSync(join(fourth.folder, "worker.key"))
   const secrets = ["jobs/nightly", "marked-label", "node2", "node3", `${net}2`, `${net}3`, "worker"]
   const answers = await askEverything(fourth, first.address)
   for (const { asked, ended } of answers) {
-    // What somebody says who asks may come back.
+    // A response may echo parts of the request.
     const told = secrets.filter((secret) => ended.said.includes(secret) && !asked.includes(secret))
-    if (told.length > 0) expect(`a stranger who asks ${asked} hears nothing, not ${told.join(", ")}`, false, ended)
+    if (told.length > 0) expect(`unauthenticated ${asked} does not reveal ${told.join(", ")}`, false, ended)
   }
-  console.log(`a stranger has asked ${answers.length} questions`)
+  console.log(`checked ${answers.length} unauthenticated requests`)
 }
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-security-"))

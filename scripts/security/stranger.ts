@@ -1,5 +1,7 @@
-/** All that somebody without a key can ask a node: each route of HTTP, each command, and to be a member. */
-/* oxlint-disable no-await-in-loop -- one question after the other */
+/**
+ * Sends a node every request that a client without a key can: each HTTP route, CLI queries, and a join.
+ */
+/* oxlint-disable no-await-in-loop -- requests are sequential */
 import type { Ended, Host } from "./Hosts.ts"
 
 interface Question {
@@ -9,7 +11,7 @@ interface Question {
 
 const commands = ["status", "locks", "members", "explain jobs/nightly", "history jobs/nightly", "key list", "access"]
 
-/** Routes that only say that the node lives, or how it is asked, are open: they know nothing. */
+/** Health and API description routes are public, because they reveal no cluster state. */
 export const askEverything = async (stranger: Host, node: string): Promise<ReadonlyArray<Question>> => {
   const questions: Array<Question> = []
   const ask = async (asked: string, script: string) => {
@@ -32,7 +34,7 @@ export const askEverything = async (stranger: Host, node: string): Promise<Reado
   }
   const flags =
     `--node-id stranger --host ${stranger.address} --peers stranger@${stranger.address}:9081,node1@${node}:9081`
-  await ask("to be a member", `timeout 5 holdfast start ${flags} 2>&1; cat .holdfast/stranger/* | tr -d '\\0'`)
+  await ask("join", `timeout 5 holdfast start ${flags} 2>&1; cat .holdfast/stranger/* | tr -d '\\0'`)
   return questions
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npm run docs:settings`: writes `docs/settings.md` anew from the definitions of the settings.
+ * `npm run docs:settings` regenerates `docs/settings.md` from the setting definitions.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"

@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# `npm run check -- systemd`: runs a node by its unit under a real systemd, in a container that no network reaches. The
-# node starts, is killed and comes back with the lock that it granted, goes on when it is reloaded, gets a key, is started
-# anew, and stops by itself. Where no such container can run, it says so, and ends with 77. The image is kept for the next time.
+# `npm run check -- systemd` runs a node from its unit under a real systemd, in a container without a network. The node
+# must start, keep its lock after being killed, survive a reload, restart with a cluster key, and stop cleanly. The check
+# exits with 77 if containers cannot run here. The image is cached for later runs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 leave_out() {
-  echo "The unit is not tried under a real systemd: $1" >&2
+  echo "Skipping the systemd check: $1" >&2
   exit 77
 }
-[ "$(id -u)" = 0 ] || leave_out "that needs root."
+[ "$(id -u)" = 0 ] || leave_out "it requires root."
 for program in podman runc debootstrap; do
-  command -v "$program" >/dev/null || leave_out "there is no $program."
+  command -v "$program" >/dev/null || leave_out "$program is not installed."
 done
 
 image=localhost/holdfast-systemd
@@ -22,14 +22,14 @@ trap '"${podman[@]}" rm --force --time 0 "$name" >/dev/null 2>&1; rm -rf "$direc
 
 if ! "${podman[@]}" image exists "$image"; then
   debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus bookworm "$directory/root" >"$directory/log" ||
-    leave_out "debootstrap has failed: $(tail -n 1 "$directory/log")"
+    leave_out "debootstrap failed: $(tail -n 1 "$directory/log")"
   tar -C "$directory/root" -cf "$directory/root.tar" .
   "${podman[@]}" import --quiet "$directory/root.tar" "$image" >/dev/null
 fi
 
 "${podman[@]}" run --detach --name "$name" --network none --systemd always --ulimit nofile=20000:20000 \
   --ulimit nproc=4000:4000 --volume "$PWD:/opt/holdfast:ro" "$image" /sbin/init >/dev/null ||
-  leave_out "no container can run here."
+  leave_out "containers cannot run here."
 "${podman[@]}" exec --interactive "$name" timeout 300 bash -Eeuo pipefail -s <<'INSIDE'
 trap 'journalctl --unit holdfast --no-pager >&2' ERR
 ask() {
@@ -47,12 +47,12 @@ printf '%s\n' HOLDFAST_NODE_ID=node1 HOLDFAST_PEERS=node1@127.0.0.1:9081 >/etc/h
 systemctl start holdfast
 acquire='{"method":"POST","headers":{"content-type":"application/json"},"body":"{\"ttlMs\":600000}"}'
 until ask "$lock/acquire" "$acquire" | grep '"token":1,' >/dev/null; do sleep 0.1; done
-echo "started, and has granted a lock"
+echo "started and granted a lock"
 
 systemctl kill --signal KILL --kill-whom main holdfast
 until [ "$(systemctl show holdfast --property NRestarts,ActiveState --value | xargs)" = "1 active" ]; do sleep 0.1; done
 until ask "$lock" '{}' | grep '"token":1,' >/dev/null; do sleep 0.1; done
-echo "was killed, and is back with the lock"
+echo "restarted after a kill and kept the lock"
 
 pid=$(systemctl show holdfast --property MainPID --value)
 systemctl reload holdfast
@@ -60,7 +60,7 @@ systemctl kill --signal HUP holdfast
 sleep 1
 ask "$lock" '{}' | grep '"token":1,' >/dev/null
 [ "$(systemctl show holdfast --property MainPID --value)" = "$pid" ]
-echo "goes on when it is told to read its files again"
+echo "kept running after a reload"
 
 holdfast cluster-key new /etc/holdfast/cluster.pem >/dev/null
 echo HOLDFAST_CLUSTER_KEY_FILE=/etc/holdfast/cluster.pem >>/etc/holdfast/holdfast.env
@@ -71,11 +71,11 @@ commands=$(grep --only-matching '`[^`]*`' <<<"$advice" | tr --delete '`')
 eval "$commands"
 systemctl start holdfast
 until ask "$lock" '{}' | grep '"token":1,' >/dev/null; do sleep 0.1; done
-echo "cannot read a key of root, says what to type, and then starts with the key and its data"
+echo "reported how to fix an unreadable key file, then started with the key and its data"
 
 systemctl restart holdfast
 systemctl is-active --quiet holdfast
 systemctl stop holdfast
 [ "$(systemctl show holdfast --property Result,ExecMainStatus --value | xargs)" = "success 0" ]
-echo "has stopped by itself"
+echo "stopped cleanly"
 INSIDE

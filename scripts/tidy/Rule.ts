@@ -1,6 +1,6 @@
 /**
- * A rule of tidiness: a check of one file that a reader can predict. What a formatter, a linter or the
- * compiler checks already is no rule here.
+ * A project-specific source rule: a predictable check of one file. Anything that the formatter, linter or compiler
+ * already checks does not belong here.
  */
 import type { Source } from "./Source.ts"
 

@@ -1,6 +1,5 @@
 /**
- * One of our own files, parsed, as the rules of tidiness see it. The parser is oxc's: the compiler of
- * TypeScript 7 has no API for it yet.
+ * A parsed source file, as the tidy rules see it. It uses oxc's parser, because TypeScript 7 has no parser API yet.
  */
 import { type Comment, type ParseResult, parseSync } from "oxc-parser"
 
@@ -12,7 +11,7 @@ export interface Source {
   readonly program: ParseResult["program"]
   readonly module: ParseResult["module"]
   readonly comments: ReadonlyArray<Comment>
-  /** The line, counted from 1, of an offset into the text. */
+  /** The 1-based line number of an offset in the text. */
   readonly lineAt: (offset: number) => number
 }
 

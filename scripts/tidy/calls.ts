@@ -1,6 +1,5 @@
 /**
- * The names in front of a call's parentheses, with everything between them left out: `it.each([1])("a", f)` is a call
- * of `it` and `each`.
+ * The names in the callee of a call, ignoring intermediate arguments: `it.each([1])("a", f)` yields `it` and `each`.
  */
 import type { Expression } from "oxc-parser"
 

@@ -1,5 +1,5 @@
 /**
- * `npm run check -- tidy`: prints where our sources break a rule of tidiness, and fails if they do.
+ * `npm run check -- tidy` prints all violations of the project's source rules, and fails if there are any.
  */
 import { findings, readProject, rules } from "./rules.ts"
 

@@ -1,5 +1,5 @@
 /**
- * Every module says at its top what it is, promises and never does.
+ * Requires every module to start with a concise header comment.
  */
 import type { Rule } from "./Rule.ts"
 
@@ -11,14 +11,14 @@ export const moduleComment: Rule = {
   appliesTo: (path) => !path.startsWith("bin/"),
   find: ({ comments: [first] }) => {
     if (first === undefined || first.start !== 0 || first.type !== "Block" || !first.value.startsWith("*")) {
-      return [{ line: 1, message: "begins with a /** comment that says what this is, promises and never does" }]
+      return [{ line: 1, message: "must start with a /** comment that describes the module" }]
     }
     const lines = first.value.split("\n").filter((line) => /\w/.test(line))
     if (lines.length > moduleCommentLinesMax) {
-      return [{ line: 1, message: `its comment has ${lines.length} lines; three to six are the habit` }]
+      return [{ line: 1, message: `the header has ${lines.length} lines; the limit is ${moduleCommentLinesMax}` }]
     }
     return lines.join("").length < moduleCommentLengthMin
-      ? [{ line: 1, message: "its comment is too short to say what this is, promises and never does" }]
+      ? [{ line: 1, message: "the header is too short to describe the module" }]
       : []
   }
 }

@@ -1,6 +1,6 @@
 /**
- * All rules of tidiness, and the files they are about. `npm run check` runs them, and `test/tidy.test.ts` shows each
- * one a bad snippet that it must find.
+ * The list of source rules, and the files that they apply to. `npm run check` runs them, and `test/tidy.test.ts` checks
+ * that each detects a violation.
  */
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -12,14 +12,14 @@ import { assertsSomething } from "./tests.ts"
 
 export const rules: ReadonlyArray<Rule> = [functionLength, moduleComment, assertsSomething]
 
-/** Every file of the project that is ours and is code. */
+/** All source files of the project. */
 export const readProject = (root: string): ReadonlyArray<Source> =>
   globSync(["{src,test,scripts,bench,examples}/**/*.ts", "bin/*.js", "*.ts"], { cwd: root })
     .map((path) => path.replaceAll("\\", "/"))
     .toSorted()
     .map((path) => parse(path, readFileSync(join(root, path), "utf8")))
 
-/** What a rule finds in a project, as lines for a reader. */
+/** The findings of a rule, formatted for printing. */
 export const findings = (rule: Rule, project: ReadonlyArray<Source>): ReadonlyArray<string> =>
   project
     .filter(({ path }) => rule.appliesTo(path))

@@ -1,6 +1,6 @@
 /**
- * How long functions may be: one fits on a screen. The limit has no exceptions. The linter's own
- * rule for functions takes a chapter of tests for one.
+ * Limits the length of functions, without exceptions. The linter's own rule is unsuitable, because it counts a test
+ * suite as one function.
  */
 import { type ArrowFunctionExpression, type Function as FunctionNode, Visitor } from "oxc-parser"
 import { namesOf } from "./calls.ts"
@@ -24,7 +24,7 @@ export const functionLength: Rule = {
 
 type AnyFunction = FunctionNode | ArrowFunctionExpression
 
-/** Every function but chapters of tests: the bodies of `describe` and `layer`, and mere lists of tests. */
+/** All functions except test suites: the bodies of `describe` and `layer`, and plain lists of tests. */
 const functionsOf = ({ program }: Source): ReadonlyArray<AnyFunction> => {
   const found: Array<AnyFunction> = []
   const chapters = new Set<unknown>()

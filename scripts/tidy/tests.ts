@@ -1,6 +1,6 @@
 /**
- * A test that asserts nothing cannot fail. Each `it` must name an assertion in its own text: `assert`,
- * `expect`, a name that begins with one of them, or one that is defined in the same file with their help.
+ * Requires an assertion in every test, because a test without one cannot fail. Each `it` must use `assert`, `expect`, a
+ * name that starts with either, or a helper in the same file that does.
  */
 import { Visitor } from "oxc-parser"
 import { namesOf } from "./calls.ts"

@@ -1,5 +1,5 @@
 /**
- * When a commit is called slower than the one before it.
+ * Tests the detection of performance regressions against the baseline.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { baselineOf, compare } from "../../bench/check/Baseline.ts"
@@ -17,8 +17,8 @@ const worse = (rate: number, latency: number) =>
     [verdict("rate", rate, "at least 0.4"), verdict("latency", latency, "at most 1.5"), verdict("new", 9, "at most 1")]
   ).filter(({ isWorse }) => isWorse).map(({ what }) => what)
 
-describe("a commit", () => {
-  it("is slower when a rate has fallen or a latency has risen by more than a quarter", () => {
+describe("the baseline comparison", () => {
+  it("reports a regression when a rate falls or a latency rises by more than 25%", () => {
     assert.deepStrictEqual(worse(0.31, 2.49), [])
     assert.deepStrictEqual(worse(0.29, 2.49), ["rate"])
     assert.deepStrictEqual(worse(0.31, 2.51), ["latency"])

@@ -1,5 +1,5 @@
 /**
- * What a client of a load writes down of the answers that it got: no more than it can know.
+ * Tests that a chaos client records only what its responses prove.
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { Session } from "../../bench/load/HttpClient.ts"
@@ -17,7 +17,7 @@ const done = { status: 200, body: {} }
 const none = { status: 0, body: {} }
 const problem = (slug: string, status = 409) => ({ status, body: { type: `/problems/${slug}` } })
 
-/** All that was recorded of one answer, in short. */
+/** Summarizes everything that one response records. */
 const told = (question: Question, reply: Asked["reply"], attempts: ReadonlyArray<number> = [10]) => {
   const recorder = new Recorder()
   const session: Session = { client: "c", id: "s", ttlMillis: 1, seq: 0, owners: 0, livesUntil: 0, isLost: false }
@@ -34,18 +34,18 @@ const told = (question: Question, reply: Asked["reply"], attempts: ReadonlyArray
   }
 }
 
-describe("what is recorded of", () => {
-  it("a grant is its token and how long it lasts", () =>
+describe("the recorded history", () => {
+  it("has the token and lease of a grant", () =>
     assert.deepStrictEqual(told(acquire, granted).lines, ["acquire ok 7 10-99 for 900"]))
 
-  it("a grant that was asked for three times: two attempts may have been granted and withdrawn before", () =>
+  it("marks the first two attempts as unknown when the third is granted", () =>
     assert.deepStrictEqual(told(acquire, granted, [10, 20, 30]).lines, [
       "acquire unknown  10-99",
       "acquire unknown  20-99",
       "acquire ok 7 10-99 for 900"
     ]))
 
-  it("a refusal is how long it waited, if it was sent once", () => {
+  it("has the wait time of a rejected acquire only if it was not retried", () => {
     assert.deepStrictEqual(told(acquire, problem("wait-timeout")).lines, ["acquire held  10-99 50"])
     assert.deepStrictEqual(told(acquire, problem("lock-held"), [10, 20]).lines, [
       "acquire unknown  10-99",
@@ -53,33 +53,33 @@ describe("what is recorded of", () => {
     ])
   })
 
-  it("an acquire in a session that has ended is that it was not done", () => {
+  it("marks an acquire in an expired session as failed", () => {
     const { isLost, lines } = told(acquire, problem("session-expired", 404))
     assert.deepStrictEqual(lines, ["acquire fail  10-99"])
     assert.isTrue(isLost)
   })
 
-  it("a release is what was answered, and nothing if it was sent twice and refused", () => {
+  it("has the result of a release, or unknown if a retry was rejected", () => {
     assert.deepStrictEqual(told(release, done, [10, 20]).lines, ["release ok 7 10-99"])
     assert.deepStrictEqual(told(release, problem("not-holder")).lines, ["release not_holder 7 10-99"])
     assert.deepStrictEqual(told(release, problem("not-holder"), [10, 20]).lines, ["release unknown 7 10-99"])
   })
 
-  it("a renewal counts from the attempt that was answered", () => {
+  it("dates a renewal from the attempt that got the response", () => {
     const { lines, livesUntil } = told(renew, done, [10, 20])
     assert.deepStrictEqual(lines, ["renew ok 7 20-99 for 1"])
     assert.strictEqual(livesUntil, 20 + 1e6)
     assert.deepStrictEqual(told(renew, problem("session-expired", 404)).lines, ["renew not_holder 7 10-99"])
   })
 
-  it("a read is whom it showed", () => {
+  it("has the holder that a read returned", () => {
     const free = { status: 200, body: { holders: [] } }
     const shown = { status: 200, body: { holders: [{ owner: "p", token: 8 }] } }
     assert.deepStrictEqual(told(get, free).lines, ["get ok  10-99"])
     assert.deepStrictEqual(told(get, shown, [10, 20]).lines, ["get ok 8 20-99"])
   })
 
-  it("a read that shows a client of Redis names it by its value", () => {
+  it("identifies a Redis holder in a read by its value", () => {
     const recorder = new Recorder()
     const session: Session = { client: "c", id: "s", ttlMillis: 1, seq: 0, owners: 0, livesUntil: 0, isLost: false }
     const reply = { status: 200, body: { holders: [{ owner: "", token: 8, value: "redis1/5" }] } }
@@ -87,7 +87,7 @@ describe("what is recorded of", () => {
     assert.deepStrictEqual(recorder.operations.map(({ owner }) => owner), ["redis1/5"])
   })
 
-  it("an uncertain answer counts as unknown, and as a fault", () => {
+  it("marks an uncertain response as unknown, and reports a fault", () => {
     for (const question of [acquire, release, renew, get]) {
       const { faults, isLost, lines } = told(question, none)
       assert.match(lines[0] ?? "", /^\w+ unknown /)
@@ -96,7 +96,7 @@ describe("what is recorded of", () => {
     }
   })
 
-  it("an answer that no rule explains is a fault", () => {
+  it("reports an unexpected response as a fault", () => {
     assert.deepStrictEqual(told(acquire, problem("mode-conflict")).faults, ["unexpected answer"])
     assert.deepStrictEqual(told(get, problem("not-found", 404)).faults, ["unexpected answer"])
     const two = { status: 200, body: { holders: [{ owner: "p", token: 8 }, { owner: "q", token: 9 }] } }
@@ -104,7 +104,7 @@ describe("what is recorded of", () => {
   })
 })
 
-describe("a session that has ended", () => {
+describe("a session expiry", () => {
   const ended = (end: number) => {
     const recorder = new Recorder()
     const session = { client: "c", id: "s", ttlMillis: 5, seq: 0, owners: 0, livesUntil: 5e6, isLost: false }
@@ -113,9 +113,9 @@ describe("a session that has ended", () => {
     return recorder.faults.map(({ rule }) => rule)
   }
 
-  it("before its time is a fault, be it a microsecond", () => assert.deepStrictEqual(ended(4.999e6), ["lost session"]))
+  it("is a fault if one microsecond early", () => assert.deepStrictEqual(ended(4.999e6), ["lost session"]))
 
-  it("at its time is none", () => assert.deepStrictEqual(ended(5e6), []))
+  it("is not a fault if on time", () => assert.deepStrictEqual(ended(5e6), []))
 })
 
 describe("a run", () => {
@@ -128,12 +128,12 @@ describe("a run", () => {
     end: start
   } as const))
 
-  it("with too few grants shows nothing", () =>
-    assert.deepStrictEqual(hollow(grants, 3.1).map(({ rule }) => rule), ["hollow run"]))
+  it("is vacuous with too few grants", () =>
+    assert.deepStrictEqual(hollow(grants, 3.1).map(({ rule }) => rule), ["vacuous run"]))
 
-  it("with enough does", () => assert.deepStrictEqual(hollow(grants, 3), []))
+  it("is valid with enough grants", () => assert.deepStrictEqual(hollow(grants, 3), []))
 
-  it("in which clients of one kind never get a lock shows nothing of them", () => {
+  it("is vacuous if one kind of client never gets a lock", () => {
     const refused = [1, 2].map((at) => ({ ...grants[0]!, client: `redis${at}`, token: null, result: "held" } as const))
     const messages = (operations: Parameters<typeof hollow>[0]) => hollow(operations, 3).map(({ message }) => message)
     assert.deepStrictEqual(messages([...grants, ...refused]), ["no redis was granted a lock"])

@@ -1,5 +1,5 @@
 /**
- * What a profile of V8 says of where the time went: whose time a native function is, and what a layer is.
+ * Tests the attribution of V8 profile time to functions and components.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { type CpuProfile, selfTimes } from "../../bench/profile/CpuProfile.ts"
@@ -25,13 +25,13 @@ const profile: CpuProfile = {
 }
 
 describe("self times", () => {
-  it("last from a sample to the next, and those of one function are one", () =>
+  it("run from one sample to the next, and are summed per function", () =>
     assert.deepStrictEqual(
       selfTimes(profile).map(({ frame, micros }) => [frame.functionName, micros]),
       [["run", 400], ["(idle)", 400], ["commit", 100], ["step", 50], ["(garbage collector)", 50]]
     ))
 
-  it("of a native function belong to its caller, and others to no function", () => {
+  it("are attributed to the caller for native functions, but not for V8's pseudo-frames", () => {
     const owners = selfTimes(profile).map(({ frame, owner }) => [frame.functionName, owner.functionName])
     assert.deepInclude(owners, ["run", "commit"])
     assert.deepInclude(owners, ["(garbage collector)", "(garbage collector)"])
@@ -39,7 +39,7 @@ describe("self times", () => {
 })
 
 describe("layers", () => {
-  it("share the whole time", () =>
+  it("have shares that add up to the total time", () =>
     assert.deepStrictEqual(shares(selfTimes(profile)), [
       { name: "log (SQLite, with its sync)", share: 0.5 },
       { name: "idle", share: 0.4 },
@@ -47,7 +47,7 @@ describe("layers", () => {
       { name: "garbage collection", share: 0.05 }
     ]))
 
-  it("are told by the place, the narrower one first", () => {
+  it("are determined by source location, preferring the more specific pattern", () => {
     const layers = [
       "file:///x/src/node/transport/Inlet.ts",
       "file:///x/src/node/Turn.ts",
@@ -61,14 +61,14 @@ describe("layers", () => {
       "transport between nodes",
       "node (turns, codec)",
       "effect: RPC",
-      "effect: fibers and the rest",
+      "effect: fibers and other",
       "Node: HTTP",
       "Node: sockets and streams",
-      "Node: the rest"
+      "Node: other"
     ])
   })
 
-  it("have hottest functions with their places, natives with those of their callers", () =>
+  it("list the hottest functions with their locations, or their callers' for native ones", () =>
     assert.deepStrictEqual(hottest(selfTimes(profile), 2), [
       { name: "run, native, for src/node/logstore/Transaction.ts:1", share: 0.4 },
       { name: "commit, src/node/logstore/Transaction.ts:1", share: 0.1 }

@@ -1,5 +1,5 @@
 /**
- * The report of a run of chaos says what was not exercised and what was found; it passes nothing over.
+ * Tests that the chaos report lists every finding and every fault that was not exercised.
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { Sample } from "../../bench/chaos/Gauges.ts"
@@ -35,8 +35,8 @@ const run = (rest: Partial<Chaos>): Chaos => ({
   ...rest
 })
 
-describe("the report of a run of chaos", () => {
-  it("names what was never done, with the last answer", () => {
+describe("the chaos report", () => {
+  it("lists faults that were never exercised, with their last error", () => {
     const deeds = new Map([
       ["killed", { done: 3, refused: 0, lastRefusal: null }],
       ["transfer", { done: 0, refused: 2, lastRefusal: "503 No leader" }],
@@ -45,7 +45,7 @@ describe("the report of a run of chaos", () => {
     const lines = format(run({ deeds })).split("\n").filter((line) => line.includes("NOT EXERCISED"))
     assert.deepStrictEqual(lines.map((line) => line.trim()), [
       "NOT EXERCISED: transfer (503 No leader)",
-      "NOT EXERCISED: snapshot (never drawn: the run was too short)"
+      "NOT EXERCISED: snapshot (never selected: the run was too short)"
     ])
   })
 
@@ -60,7 +60,7 @@ describe("the report of a run of chaos", () => {
 })
 
 describe("heap", () => {
-  it("whose least grows in the calm part is a violation, however much garbage goes up and down", () => {
+  it("is a violation if its minimum grows in the calm phase, regardless of garbage", () => {
     const garbage = (second: number) => 40 * (second % 10) / 10
     const samples = (perSecond: number) =>
       seconds(0, 300).map((second) => ({ ...sample(second, 200), heapMiB: 50 + perSecond * second + garbage(second) }))
@@ -71,17 +71,17 @@ describe("heap", () => {
 })
 
 describe("memory", () => {
-  it("that V8 takes once, for what is young, is none", () => {
+  it("is not a violation if V8 only enlarges its young generation once", () => {
     const samples = seconds(0, 300).map((second) => sample(second, second < 200 ? 215 : 270))
     assert.deepStrictEqual(rising(watched(samples)), [])
   })
 
-  it("that grows in the calm part is a violation", () => {
+  it("is a violation if it grows in the calm phase", () => {
     const samples = seconds(0, 300).map((second) => sample(second, 100 + second / 2))
     assert.deepStrictEqual(rising(watched(samples)).map(({ rule }) => rule), ["growth"])
   })
 
-  it("is judged by one process, without the time in which it warms up", () => {
+  it("is evaluated within one process, excluding its warm-up", () => {
     const before = seconds(0, 100).map((second) => sample(second, 10 + second))
     const after = seconds(100, 300).map((second) => sample(second, 300, 2))
     assert.deepStrictEqual(rising(watched([...before, ...after])), [])

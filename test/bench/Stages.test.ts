@@ -1,5 +1,5 @@
 /**
- * The stages of an election as the nodes' logs tell them.
+ * Tests the extraction of election stages from node logs.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { stagesSince } from "../../bench/failover/Stages.ts"
@@ -9,8 +9,8 @@ const line = (millis: number, message: string) =>
   `${JSON.stringify({ timestamp: new Date(struck + millis).toISOString(), message })}\n`
 const node = (...lines: ReadonlyArray<string>) => ({ said: () => `node listens: …\n${lines.join("")}` })
 
-describe("the stages since a strike", () => {
-  it("are those of the first node that is left", () => {
+describe("the election stages after a fault", () => {
+  it("use the earliest time logged by any surviving node", () => {
     const one = node(
       line(-900, "became leader of term 2"),
       line(3, "Lost the link to a peer"),
@@ -21,7 +21,7 @@ describe("the stages since a strike", () => {
     assert.deepStrictEqual(stagesSince([one, other], struck), { noticed: 2, asked: 16, led: 24, candidacies: 1 })
   })
 
-  it("show a vote that was split as more candidacies than one", () => {
+  it("count several candidacies after a split vote", () => {
     const nodes = [
       node(line(10, "starting an election in term 2"), line(400, "starting an election in term 2")),
       node(line(11, "starting an election in term 2"))
@@ -29,6 +29,6 @@ describe("the stages since a strike", () => {
     assert.strictEqual(stagesSince(nodes, struck).candidacies, 3)
   })
 
-  it("are null where there are no data", () =>
+  it("are null if nothing was logged", () =>
     assert.deepStrictEqual(stagesSince([node()], struck), { noticed: null, asked: null, led: null, candidacies: 0 }))
 })

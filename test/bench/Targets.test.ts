@@ -1,5 +1,5 @@
 /**
- * Ratios of runs that were measured side by side: which pairs are compared, and what is called met.
+ * Tests the ratios of interleaved runs and the evaluation of performance targets.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { ratio, summarize } from "../../bench/lib/Measured.ts"
@@ -24,37 +24,37 @@ const judged = (load: string, beside: Beside) => verdicts(new Map([[load, beside
 const floor = [run(100)]
 
 describe("a ratio", () => {
-  it("is that of runs side by side, so that a slow minute of the machine is in both", () =>
+  it("compares paired runs, so that a slowdown of the machine cancels out", () =>
     assert.deepStrictEqual(ratio([10, 1, 30], [10, 1, 10]), { median: 1, min: 1, max: 3 }))
 })
 
 describe("a summary", () => {
-  it("has the median, the least and the greatest, and nothing for what is not known", () => {
+  it("has the median, minimum and maximum, or null for an unknown figure", () => {
     const { cpuMicros, perSecond } = summarize([run(3), run(1), run(2)])
     assert.deepStrictEqual([perSecond, cpuMicros], [{ median: 2, min: 1, max: 3 }, null])
   })
 })
 
 describe("a target", () => {
-  it("counts both operations of a cycle of one's own lock, and one of a hand-over", () => {
+  it("counts two operations per uncontended cycle, and one per handoff", () => {
     assert.deepStrictEqual(judged("32 workers", { runs: [run(20)], floor }), [true, true])
     assert.deepStrictEqual(judged("32 workers", { runs: [run(19.9)], floor }), [false, true])
     assert.deepStrictEqual(judged("hot, 32 workers", { runs: [run(50)], floor }), [true])
     assert.deepStrictEqual(judged("hot, 32 workers", { runs: [run(49.9)], floor }), [false])
   })
 
-  it("of a latency is met below its bound, p50 and p99 each by itself", () => {
+  it("for latency is met within its bound, separately for p50 and p99", () => {
     const floor = [run(1, 1, 1)]
     assert.deepStrictEqual(judged("1 worker", { runs: [run(1, 1.6, 3.1)], floor }), [true, false])
     assert.deepStrictEqual(judged("1 worker", { runs: [run(1, 1.7, 3)], floor }), [false, true])
   })
 
-  it("of a tail compares the slowest acquires with the middle of the same run", () => {
+  it("for tail latency compares p99 with p50 of the same run", () => {
     assert.deepStrictEqual(judged("1024 workers", { runs: [run(1, 20, 60)], floor }), [true])
     assert.deepStrictEqual(judged("1024 workers", { runs: [run(1, 20, 61)], floor }), [false])
   })
 
-  it("of nodes that have just started compares them with themselves, later", () => {
+  it("for a cold start compares with the same nodes after warm-up", () => {
     const [warm, cold] = [{ runs: [run(100)], floor }, { runs: [run(89)], floor: [] }]
     const judgedCold = verdicts(new Map([["256 workers", warm], [fresh, cold]])).at(-1)
     assert.deepStrictEqual([judgedCold?.ratio.median, judgedCold?.isMet], [0.89, false])

@@ -1,7 +1,8 @@
 /**
- * One of the three processes of the floor. A follower appends what it hears to its file, syncs and says how far it is.
- * A leader appends what it is asked within one turn as one batch, sends it to the followers first, syncs its own file,
- * and answers what a majority has. Nothing is checked or recovered: this is the least that the promise costs.
+ * One of the three processes of the floor. A follower appends what it receives to its file, syncs, and acknowledges its
+ * offset. The leader batches the operations of one event loop iteration, sends them to the followers, syncs its own
+ * file, and completes what a majority has stored. There is no validation or recovery: this is the minimum cost of
+ * replicated durability.
  */
 import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs"
 import * as Net from "node:net"
@@ -10,7 +11,7 @@ import type { Asked, Figures } from "../Floor.ts"
 
 const [, , role, path = "", ...ports] = process.argv
 
-/** Of one operation, about as many as an acquire of Holdfast takes in its log. */
+/** Roughly the size of a Holdfast acquire in the log. */
 const operationBytes = 160
 
 const file = openSync(path, "w")
@@ -84,7 +85,7 @@ class Leader {
   }
 }
 
-/** Each worker asks for the next operation as soon as it has the answer to the last. */
+/** Each worker starts its next operation as soon as the previous one completes. */
 const load = (leader: Leader, { seconds, workers }: Asked, done: (figures: Figures) => void): void => {
   const start = performance.now()
   const end = start + seconds * 1000

@@ -1,6 +1,6 @@
 /**
- * A connection of HTTP/1.1 that is kept, with one request at a time: the least that a client can do, so that what is
- * measured is the server. It reads what servers of this measurement write: a status, a length and a body.
+ * A minimal HTTP/1.1 keep-alive client with one request in flight, so that the server dominates the measurement. It
+ * parses only the status, the content length and the body.
  */
 import { connect, type Socket } from "node:net"
 
@@ -38,7 +38,7 @@ export class Connection {
     if (headEnd < 0) return
     const head = this.#text.slice(0, headEnd)
     const [, length] = /content-length: (\d+)/i.exec(head) ?? []
-    if (length === undefined) throw new Error(`an answer without a length: ${head}`)
+    if (length === undefined) throw new Error(`a response without Content-Length: ${head}`)
     const end = headEnd + 4 + Number(length)
     if (this.#text.length < end) return
     const body = this.#text.slice(headEnd + 4, end)

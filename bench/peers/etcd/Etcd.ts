@@ -1,6 +1,6 @@
 /**
- * Three nodes of etcd at their defaults, which sync before they answer, from Go: under its own mutex, and under the
- * cheapest transaction that can be a lock.
+ * A three-node etcd cluster with default settings, which sync before responding. A Go client drives it with
+ * `concurrency.Mutex`, and with the cheapest transaction that can serve as a lock.
  */
 import { Effect, Schema } from "effect"
 import { tmpdir } from "node:os"
@@ -27,7 +27,7 @@ const compile = Effect.gen(function*() {
   return load
 })
 
-/** The load in Go on a cluster that is there, with the flags of `load.go`. */
+/** Runs the Go load generator against an existing cluster, with the flags of `load.go`. */
 const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoints: ReadonlyArray<string>) {
   const load = yield* compile
   const flags = [`-endpoints=${endpoints.join(",")}`]
@@ -35,7 +35,7 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
     name,
     pids,
     run: ({ hot, seconds, workers }) =>
-      // Whoever finds the key of a transaction taken would have to poll.
+      // With plain transactions, waiters would have to poll.
       hot && more.length > 0
         ? Effect.succeed(null)
         : output(load, [...flags, ...more, `-workers=${workers}`, `-seconds=${seconds}`, `-hot=${hot}`]).pipe(
@@ -45,7 +45,7 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
   })
 })
 
-/** The same program on any cluster that speaks to clients of etcd. */
+/** Runs the mutex load against any etcd-compatible cluster. */
 export const mutexOn = (name: string, pids: ReadonlyArray<number>, endpoints: ReadonlyArray<string>) =>
   Effect.map(loadOn(pids, endpoints), (system) => system(name))
 
@@ -76,7 +76,7 @@ const make = Effect.gen(function*() {
   return [system("etcd, concurrency.Mutex"), system("etcd, a transaction", ["-txn"])]
 })
 
-/** What the program in Go takes. */
+/** The requirements of the Go load generator. */
 export const clientNeeds = ["go", `${sources}/src/go.etcd.io/etcd/clientv3`]
 
 export const Etcd: Peer = {

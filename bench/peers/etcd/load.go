@@ -1,6 +1,6 @@
-// Workers that lock and unlock a mutex of etcd's own recipe, each as soon as it can: what the load on Holdfast does, in
-// the language and with the client of etcd. With -txn a lock is one key with a lease, which a transaction creates if it
-// is not there and another one deletes if it is ours: the least that a lock costs. Prints the figures as JSON.
+// A closed-loop load generator that locks and unlocks etcd's concurrency.Mutex, equivalent to the Holdfast workload.
+// With -txn, a lock is one leased key that a transaction creates if absent and another deletes if owned, which is the
+// cheapest possible lock. Prints the results as JSON.
 package main
 
 import (
@@ -43,7 +43,7 @@ func ofTransaction(client *clientv3.Client, session *concurrency.Session, name s
 	commit := func(if_ clientv3.Cmp, then clientv3.Op) error {
 		answer, err := client.Txn(context.Background()).If(if_).Then(then).Commit()
 		if err == nil && !answer.Succeeded {
-			err = fmt.Errorf("nobody else has a lock of this name")
+			err = fmt.Errorf("an uncontended lock was already held")
 		}
 		return err
 	}
@@ -56,11 +56,11 @@ func ofTransaction(client *clientv3.Client, session *concurrency.Session, name s
 }
 
 func main() {
-	endpoints := flag.String("endpoints", "", "host:port, with commas between them")
-	workers := flag.Int("workers", 32, "how many at a time")
-	seconds := flag.Float64("seconds", 5, "how long to measure, after a second that is not counted")
-	hot := flag.Bool("hot", false, "all want the same lock")
-	txn := flag.Bool("txn", false, "a transaction each, instead of the mutex")
+	endpoints := flag.String("endpoints", "", "comma-separated host:port addresses")
+	workers := flag.Int("workers", 32, "number of concurrent workers")
+	seconds := flag.Float64("seconds", 5, "measured duration, after one second of warm-up")
+	hot := flag.Bool("hot", false, "all workers contend for one lock")
+	txn := flag.Bool("txn", false, "use plain transactions instead of the mutex")
 	flag.Parse()
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints:   strings.Split(*endpoints, ","),

@@ -1,6 +1,6 @@
 /**
- * Redlock over Redis that sync each write, three and one of them: SET NX on all, which counts when most have said yes,
- * and a script that deletes on all. One hot lock is not asked of it: its waiters poll.
+ * Redlock on one or three Redis servers that sync every write. An acquire sends SET NX to all servers and needs a
+ * majority; a release runs a delete script on all. The hot lock load is skipped, because waiters poll.
  */
 import { Effect } from "effect"
 import * as Net from "node:net"
@@ -13,12 +13,12 @@ import { type Asked, daemon, type Figures, type Peer, type System } from "../Sys
 
 const free = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
 
-/** What one Redlock asks: its servers. */
+/** The servers of one Redlock client. */
 type Servers = ReadonlyArray<RedisConnection>
 
 type Done = (isYes: boolean) => void
 
-/** Tells when all have answered, and whether most of them have said yes. */
+/** Sends a command to all servers, waits for all replies, and reports whether a majority succeeded. */
 const ofAll = (connections: Servers, words: ReadonlyArray<string>, done: Done): void => {
   let [answers, yes] = [0, 0]
   for (const connection of connections) {
@@ -39,7 +39,7 @@ const cycles = (programs: ReadonlyArray<Servers>, { seconds, workers }: Asked, d
     const start = performance.now()
     ofAll(connections, ["SET", name, name, "NX", "PX", "15000"], (isHeld) => {
       const took = performance.now() - start
-      if (!isHeld) throw new Error("nobody else has a lock of this name")
+      if (!isHeld) throw new Error("an uncontended lock was already held")
       ofAll(connections, ["EVAL", free, "1", name, name], () => {
         const now = performance.now()
         if (now >= from && now < until) millis.push(took)
@@ -63,7 +63,7 @@ const connect = (door: Door) =>
     (socket) => Effect.sync(() => socket.destroy())
   ).pipe(Effect.map((socket) => new RedisConnection(socket)))
 
-/** The workers take turns with these programs, each of which knows its own servers. */
+/** Assigns workers round-robin to these clients, each with its own servers. */
 export const redlockOn = Effect.fnUntraced(function*(
   name: string,
   pids: ReadonlyArray<number>,

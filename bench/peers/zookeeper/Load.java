@@ -1,7 +1,7 @@
-// Workers that take and give back locks of ZooKeeper, each as soon as it can: what the load on Holdfast does, with the
-// lock recipe of Apache Curator, or with nothing but the create and the delete of an ephemeral node, which is the least
-// that a lock costs. One connection for all workers, a thread for each. Reads "recipe|node workers seconds hot|own"
-// from its input, a line for each run, and prints the figures of each as a line of JSON.
+// A closed-loop load generator for ZooKeeper, equivalent to the Holdfast workload. It uses Apache Curator's lock
+// recipe, or only creates and deletes an ephemeral node, which is the cheapest possible lock. All workers share one
+// connection, and each has its own thread. Each input line, "recipe|node workers seconds hot|own", starts a run, whose
+// results are printed as one line of JSON.
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.util.Arrays;

@@ -1,6 +1,6 @@
 /**
- * Three servers of ZooKeeper that sync each transaction, as they do unless told otherwise: under the lock recipe of
- * Apache Curator, and under the create and delete of an ephemeral node.
+ * A three-server ZooKeeper ensemble that syncs every transaction, as it does by default. It is driven with Apache
+ * Curator's lock recipe, and with the creation and deletion of an ephemeral node.
  */
 import { Effect, Schema } from "effect"
 import { mkdirSync, writeFileSync } from "node:fs"
@@ -10,7 +10,7 @@ import { freePorts } from "../../../test/e2e/harness/FreePorts.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
 import { conversation, daemon, type Peer, type System } from "../System.ts"
 
-/** Debian's packages put them here, and each names those that it needs. */
+/** The locations in Debian's packages. Each jar references its own dependencies. */
 const jars = ["zookeeper", "curator-recipes", "slf4j-nop"].map((name) => `/usr/share/java/${name}.jar`)
 
 const Report = Schema.fromJsonString(
@@ -58,7 +58,7 @@ const make = Effect.gen(function*() {
     name,
     pids,
     run: ({ hot, seconds, workers }) =>
-      // Two that create the same node do not wait for each other: the second one fails.
+      // Creating an existing node fails instead of waiting.
       hot && kind === "node"
         ? Effect.succeed(null)
         : ask(`${kind} ${workers} ${seconds} ${hot ? "hot" : "own"}`).pipe(

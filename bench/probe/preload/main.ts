@@ -1,6 +1,6 @@
 /**
- * What `Probe` loads into a process. It answers one question on each connection of its socket, keeps the process from
- * nothing, and does nothing at all where no socket is named.
+ * The code that `Probe` preloads into a process. It handles one request per connection to its socket, does not keep the
+ * process alive, and is inactive unless `BENCH_PROBE` names a socket.
  */
 import { existsSync, rmSync, writeFileSync } from "node:fs"
 import { Session } from "node:inspector/promises"
@@ -8,7 +8,7 @@ import { createServer } from "node:net"
 import { monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks"
 import type { Asked, Pauses } from "../Probe.ts"
 
-/** The finest there is: what is told is the time between two turns of this timer. */
+/** The finest available resolution. The histogram records the time between ticks. */
 const delay = monitorEventLoopDelay({ resolution: 1 })
 const session = new Session()
 let collectorMaxMs = 0

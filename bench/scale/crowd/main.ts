@@ -1,6 +1,6 @@
 /**
- * The process of `Crowd`: so many clients of their own, each with one connection, one session and one lock, as so
- * many programs would have them.
+ * The client process of the reconnect storm. It runs many independent clients, each with one connection, one session
+ * and one lock.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Context, Effect, Layer, Logger, Queue, type Scope } from "effect"
@@ -13,13 +13,12 @@ import type { HeldLock } from "../../../src/client/engine/HeldLock.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import type { Asked, Came } from "../Crowd.ts"
 
-// Clients are on machines of their own, and do not take their part of a handshake from the nodes. Here they do, so it
-// is the cheapest that TLS 1.3 has.
+// Real clients have their own machines. These share CPUs with the nodes, so they use the cheapest TLS 1.3 key exchange.
 tls.DEFAULT_ECDH_CURVE = "X25519"
 
 const nodes = process.argv.slice(2)
 
-/** Waits until the client has the lock, whatever becomes of its connections meanwhile. */
+/** Retries until the client holds the lock, regardless of connection failures. */
 const acquired = (client: Client["Service"], name: string): Effect.Effect<HeldLock> =>
   Effect.callback<HeldLock>((resume) => {
     const ask = (): void =>
@@ -64,7 +63,7 @@ const program = Effect.gen(function*() {
     const arrivals: ReadonlyArray<Effect.Effect<unknown, never, Scope.Scope>> = isReturn
       ? crowd.map(({ client }, at) => acquired(client, `back/${at}`))
       : Array.from({ length: clients }, (_, at) => Effect.map(join(at), (one) => void crowd.push(one)))
-    // At first they come as fast as they are served. After the failover all come at once.
+    // The initial connections have bounded concurrency. After the failover, all clients reconnect at once.
     const came = yield* timed(arrivals, isReturn ? Infinity : joining)
     const lost = crowd.filter(({ lock }) => lock.state === "lost").length
     process.send?.({ ...came, lost } satisfies Came)
@@ -76,7 +75,7 @@ const joining = 8
 program.pipe(
   Effect.scoped,
   Effect.provideService(CurrentCredentials, proofsIn(process.env)),
-  // Each of them says when no node answers.
+  // Otherwise every client would log that no node responds.
   Effect.provide(Logger.layer([])),
   NodeRuntime.runMain
 )

@@ -1,5 +1,5 @@
 /**
- * Programs that watch all events of one node over HTTP, in a process of their own. They read and forget.
+ * The watcher process: many clients that watch all events of one node over HTTP and discard them.
  */
 import { connect, type Socket } from "node:net"
 import type { Asked, Heard } from "../Watching.ts"
@@ -12,7 +12,7 @@ const crowd = new Set<Socket>()
 
 const join = (): Promise<void> =>
   new Promise((resolve, reject) => {
-    // One buffer for each is read into again and again, so that reading costs as little as it can.
+    // Each watcher reuses one buffer, to minimize the cost of reading.
     const onread = {
       buffer: Buffer.allocUnsafe(65_536),
       callback: (length: number) => {

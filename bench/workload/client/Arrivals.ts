@@ -1,6 +1,6 @@
 /**
- * When clients that know nothing of each other come: the gaps between them are exponential. Those of one half
- * millisecond are told together, at its end, so that very many of them are not very many messages.
+ * Generates Poisson arrivals, whose gaps are exponentially distributed. Arrivals within each half millisecond are
+ * reported together at its end, to limit the number of messages.
  */
 import type { Due } from "./Pacing.ts"
 
@@ -8,7 +8,7 @@ export interface Options {
   readonly from: number
   readonly until: number
   readonly perSecond: number
-  /** 0 to 1, without 1. */
+  /** A number in [0, 1). */
   readonly random: () => number
 }
 

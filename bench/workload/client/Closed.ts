@@ -1,5 +1,5 @@
 /**
- * Workers that begin their next cycle as soon as the last one has ended: the most that so many of them get.
+ * The closed-loop load: each worker starts its next cycle as soon as the previous one ends.
  */
 import { Effect } from "effect"
 import type { Client } from "../../../src/client/engine/Client.ts"
@@ -44,5 +44,5 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { hot,
   return counting.figures
 })
 
-/** A worker whose acquire has failed waits, rather than to fail as fast as it can. */
+/** The backoff after a failed acquire. */
 const pauseMillis = 100

@@ -1,6 +1,6 @@
 /**
- * What the client of a load counts while it is measured: cycles, failures, and how long acquires took, in an
- * HdrHistogram (the one of Node), which keeps three digits of each.
+ * The statistics of the load generator during the measured interval: cycles, failures, and acquire latencies in Node's
+ * HdrHistogram with three significant digits.
  */
 import { createHistogram } from "node:perf_hooks"
 import type { Figures } from "../Workload.ts"
@@ -32,7 +32,7 @@ export class Counting {
     if (this.#isOn) this.#record(millis)
   }
 
-  /** Of an acquire that counts because of when it was to begin, whenever it ends. */
+  /** Records an acquire that was scheduled within the interval, even if it completes after it. */
   acquiredLate(millis: number): void {
     this.#record(millis)
   }
@@ -65,5 +65,5 @@ export class Counting {
   }
 }
 
-/** Ten minutes: longer than anything waits here. */
+/** Ten minutes, which exceeds any wait in a benchmark. */
 const microsMax = 600_000_000

@@ -1,6 +1,6 @@
 /**
- * One cycle of a load: an acquire, and the release of what it got. By callbacks, since the load shares the machine with
- * the cluster.
+ * One cycle: an acquire followed by a release. It uses callbacks to save CPU, because the load generator shares the
+ * machine with the cluster.
  */
 import { requestOf } from "../../../src/cli/bench/Load.ts"
 import type { Client } from "../../../src/client/engine/Client.ts"

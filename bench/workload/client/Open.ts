@@ -1,7 +1,7 @@
 /**
- * Cycles that begin by a schedule, as those of independent clients do. An acquire is timed from when it was to begin:
- * if the cluster, or this process, stands still, all that was to begin meanwhile has waited, and is counted so
- * (coordinated omission). What is not answered at the end counts as failed.
+ * The open-loop load: cycles start on a schedule, like those of independent clients. Latency is measured from the
+ * scheduled start, so a stall of the cluster or of this process counts for every cycle that it delays (avoiding
+ * coordinated omission). Acquires that never complete count as failures.
  */
 import { Effect } from "effect"
 import type { Client } from "../../../src/client/engine/Client.ts"
@@ -14,7 +14,7 @@ import * as Pacing from "./Pacing.ts"
 export const run = Effect.fnUntraced(function*(client: Client["Service"], { perSecond, seconds }: Open) {
   const counting = new Counting()
   const free: Array<string> = []
-  // Names that were made, cycles that are under way, and acquires among them that count.
+  // Lock names created, cycles in flight, and measured acquires in flight.
   const now = { made: 0, inFlight: 0, counted: 0 }
   const begin = (dueAt: number, isCounted: boolean): void => {
     if (now.inFlight >= inFlightMax) return isCounted ? counting.failed() : undefined
@@ -56,8 +56,8 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { perS
   return counting.figures
 })
 
-/** So many unanswered are more than a cluster takes from one client; what is due beyond it has failed. */
+/** More than a cluster accepts from one client. Cycles scheduled beyond this limit count as failures. */
 const inFlightMax = 20_000
 
-/** How long the last cycles may take to end. */
+/** The time allowed for the last cycles to complete. */
 const endMillisMax = 10_000

@@ -1,7 +1,7 @@
 /**
- * Tells when cycles are due: as many in each half millisecond as chance has of clients that know nothing of each other
- * (a Poisson process). A thread of its own keeps the time, because timers of an event loop are late by up to a
- * millisecond; whatever is told late is told with the time at which it was due.
+ * Schedules open-loop cycles as a Poisson process, in ticks of half a millisecond. A separate thread keeps time,
+ * because event loop timers can be up to a millisecond late. Each notification carries its scheduled time, even if it
+ * is delivered late.
  */
 import { Effect } from "effect"
 import { Worker } from "node:worker_threads"
@@ -14,11 +14,11 @@ export interface Schedule {
 
 export interface Due {
   readonly dueAt: number
-  /** 0 is the last word. */
+  /** 0 marks the end of the schedule. */
   readonly count: number
 }
 
-/** Ends when the schedule does, and its thread with it. */
+/** Completes at the end of the schedule, and terminates the thread. */
 export const follow = (schedule: Schedule, due: (dueAt: number, count: number) => void): Effect.Effect<void> =>
   Effect.callback((resume) => {
     const worker = new Worker(new URL("pacer/main.ts", import.meta.url), { workerData: schedule })

@@ -1,6 +1,5 @@
 /**
- * The process of a `Workload`: one client of the nodes that it is given, which runs one load after another as it is
- * asked over its channel.
+ * The load generator process: one client of the given nodes that runs each load requested over its IPC channel.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Queue } from "effect"

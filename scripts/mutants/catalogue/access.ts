@@ -1,32 +1,32 @@
 /**
- * Bugs in accounts and keys, and in their part of entries and snapshots.
+ * Bugs in accounts and keys, including their log entries and snapshots.
  */
 import type { Mutant } from "../Mutant.ts"
 
 export const accessMutants: ReadonlyArray<Mutant> = [
   {
-    name: "an account that comes out of a snapshot has lost its keys",
+    name: "an account restored from a snapshot has no keys",
     file: "node/LockStore.ts",
     from: "          accessTable = accessIn(restoring.parts())\n",
     to: "          accessTable = accessIn([])\n",
     drive: "node"
   },
   {
-    name: "each node writes down by its own clock when a key was made",
+    name: "each node dates a new key with its own clock",
     file: "node/LockStore.ts",
     from: "accessTable.applyAll(access, note?.wallMillis ?? 0)",
     to: "accessTable.applyAll(access, Date.now())",
     drive: "node"
   },
   {
-    name: "a node that starts on a snapshot counts the changes of access anew",
+    name: "a node restored from a snapshot resets its count of access changes",
     file: "access/AccessTable.ts",
     from: "    this.#changes = state.changes\n",
     to: "    this.#changes = 0\n",
     drive: "node"
   },
   {
-    name: "whoever has the id of a session may use it, whatever account it belongs to",
+    name: "a session ID is usable from any account",
     file: "server/cluster/SessionIds.ts",
     from: "  const own = account === null && !text.includes(\"\\0\") ? text : `${account ?? \"\"}\\0${text}`\n",
     to: "  const own = account === null ? text : text\n",
@@ -34,7 +34,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     needsAccounts: true
   },
   {
-    name: "an account gets locks to which it has no right",
+    name: "an account acquires locks without permission",
     file: "server/access/Required.ts",
     from: "      return isAllowed ? null : { kind: right, name }\n",
     to: "      return isAllowed || right === \"acquire\" ? null : { kind: right, name }\n",
@@ -42,7 +42,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     needsAccounts: true
   },
   {
-    name: "a closed cluster serves clients without a key",
+    name: "a cluster with authentication enabled serves clients without a key",
     file: "server/access/Guard.ts",
     from: "const isOpen = !table.isClosed && ",
     to: "const isOpen = ",
@@ -50,7 +50,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     needsAccounts: true
   },
   {
-    name: "an account whose keys have ended gets one more lock",
+    name: "an account whose keys were revoked gets one more lock",
     file: "lock/AcquireRules.ts",
     from: "session === undefined || session.isLeft || session.isOver(state.time)",
     to: "session === undefined || session.isLeft",
@@ -58,7 +58,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     needsAccounts: true
   },
   {
-    name: "nodes accept only the newest cluster key of their file",
+    name: "nodes accept only the newest cluster key in their file",
     file: "node/transport/Handshake.ts",
     from: "  const common = pins.find((pin) => others.has(pin))\n",
     to: "  const common = pins.slice(0, 1).find((pin) => others.has(pin))\n",
@@ -66,7 +66,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     needsAccounts: true
   },
   {
-    name: "a snapshot forgets to which account a session belongs",
+    name: "a snapshot loses the account of a session",
     file: "lock/snapshot/RecordReader.ts",
     from: "flags & sessionFlags.account ? from.text() : undefined",
     to: "flags & sessionFlags.account ? (from.text(), undefined) : undefined",
@@ -74,49 +74,49 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     needsAccounts: true
   },
   {
-    name: "the waits of a session that gets an account later are not counted",
+    name: "waiters are not counted when a session gets its account later",
     file: "lock/AccountRules.ts",
     from: "  use.waits += session.waits\n",
     to: "",
     test: "test/server/access/Rules.test.ts"
   },
   {
-    name: "a key that is revoked at once frees nothing while its account has another one",
+    name: "an immediate key revocation releases nothing if the account has another key",
     file: "access/AccessTable.ts",
     from: "if (isNow || !this.#accounts",
     to: "if (!this.#accounts",
     test: "test/server/access/Rules.test.ts"
   },
   {
-    name: "an account is refused for as long as the clock was set back",
+    name: "the rate limiter blocks an account after the clock steps backward",
     file: "server/access/Rates.ts",
     from: "Math.max(0, now - bucket.at)",
     to: "(now - bucket.at)",
     test: "test/server/access/Rules.test.ts"
   },
   {
-    name: "what was begun with a key goes on when the key has ended",
+    name: "a running request survives the expiry of its key",
     file: "server/access/Lookout.ts",
     from: " && now < watch.endsAt",
     to: "",
     test: "test/server/access/Rules.test.ts"
   },
   {
-    name: "a new cluster key ends the logins of browsers before the old one has gone",
+    name: "a new cluster key invalidates browser logins while the old key is still valid",
     file: "server/access/Logins.ts",
     from: "all.some((secret)",
     to: "all.slice(0, 1).some((secret)",
     test: "test/server/access/Rules.test.ts"
   },
   {
-    name: "an acquire may name the locks of another account as those that it keeps",
+    name: "an acquire can list another account's locks as held",
     file: "lock/Addressing.ts",
     from: "holder !== undefined && holder.session.account === account",
     to: "holder !== undefined",
     test: "test/server/access/Neighbours.test.ts"
   },
   {
-    name: "limits of anonymous count for nobody",
+    name: "the limits of the anonymous account are not enforced",
     file: "server/cluster/SessionIds.ts",
     from: "limits === undefined ? undefined : { account: anonymous }",
     to: "limits === undefined ? undefined : undefined",

@@ -1,6 +1,5 @@
 /**
- * Bugs that others really had, or that are one slip away, planted into the core one at a time. The
- * simulation must find each of them.
+ * Bugs in the Raft core. Most have occurred in other implementations.
  */
 import type { Mutant } from "../Mutant.ts"
 
@@ -12,7 +11,7 @@ export const coreMutants: ReadonlyArray<Mutant> = [
     to: "[next, []],"
   },
   {
-    name: "a vote is given twice in a term",
+    name: "a node votes twice in one term",
     file: "raft/Election.ts",
     from: "(state.votedFor === null || state.votedFor === from) &&",
     to: ""
@@ -24,25 +23,25 @@ export const coreMutants: ReadonlyArray<Mutant> = [
     to: "arm({ ...s, votedFor: null, role: followerOf(from) }"
   },
   {
-    name: "the term is not persisted when it rises",
+    name: "a higher term is not persisted",
     file: "raft/TermRule.ts",
     from: "[next, [Action.PersistHardState({ hardState: hardStateOf(next) })]]",
     to: "[next, []]"
   },
   {
-    name: "a vote leaves before the sync",
+    name: "a vote is sent before the sync",
     file: "raft/Election.ts",
     from: "const vote = Action.SendAfterSync({",
     to: "const vote = Action.Send({"
   },
   {
-    name: "a request for votes leaves before the sync",
+    name: "a vote request is sent before the sync",
     file: "raft/Election.ts",
     from: "preVote ? Action.Send({ to, message }) : Action.SendAfterSync({ to, message })",
     to: "Action.Send({ to, message })"
   },
   {
-    name: "an acknowledgement leaves before the sync",
+    name: "an acknowledgment is sent before the sync",
     file: "raft/Receiver.ts",
     from: "const acknowledge: Action = {\n    _tag: \"SendAfterSync\"",
     to: "const acknowledge: Action = {\n    _tag: \"Send\""
@@ -54,13 +53,13 @@ export const coreMutants: ReadonlyArray<Mutant> = [
     to: "id === state.self ? state.log.lastIndex :"
   },
   {
-    name: "a leader counts itself before its write has ended",
+    name: "a leader counts itself before its write completes",
     file: "node/Turn.ts",
     from: "    if (syncsLater) break\n",
     to: ""
   },
   {
-    name: "a sole voter speaks before its term is on disk",
+    name: "a sole voter sends entries before its term is on disk",
     file: "raft/Replication.ts",
     from: "state.role.persisted < state.role.opening && quorumOf(state) === 1",
     to: "quorumOf(state) === 0"
@@ -84,25 +83,25 @@ export const coreMutants: ReadonlyArray<Mutant> = [
     to: "candidateTerm >= mine"
   },
   {
-    name: "what matches is truncated too",
+    name: "matching entries are truncated",
     file: "raft/Receiver.ts",
     from: "message.entries.slice(RaftLog.firstNew(state.log, message.entries))",
     to: "message.entries"
   },
   {
-    name: "entries are appended behind what does not match",
+    name: "entries are appended after a conflicting entry",
     file: "raft/Receiver.ts",
     from: "RaftLog.matches(s.log, message.prevLogIndex, message.prevLogTerm)",
     to: "message.prevLogIndex <= s.log.lastIndex"
   },
   {
-    name: "a follower acknowledges all it has",
+    name: "a follower acknowledges its whole log",
     file: "raft/Receiver.ts",
     from: "const matchIndex = logIndex(message.prevLogIndex + message.entries.length)",
     to: "const matchIndex = logIndex(Math.max(state.log.lastIndex, message.prevLogIndex + message.entries.length))"
   },
   {
-    name: "a follower commits further than was verified",
+    name: "a follower commits beyond the verified prefix",
     file: "raft/Receiver.ts",
     from: "logIndex(Math.min(message.leaderCommit, matchIndex))",
     to: "logIndex(Math.min(message.leaderCommit, stored.log.lastIndex))"
@@ -120,13 +119,13 @@ export const coreMutants: ReadonlyArray<Mutant> = [
     to: "message.term === asked"
   },
   {
-    name: "a read is confirmed without a round",
+    name: "a read is confirmed without a heartbeat round",
     file: "raft/ReadIndex.ts",
     from: "role.reads.filter((read) => read.round <= round)",
     to: "role.reads.filter((read) => read.round > 0 || round < 0)"
   },
   {
-    name: "a read joins the round that is under way",
+    name: "a read joins a heartbeat round that is already in flight",
     file: "raft/ReadIndex.ts",
     from: "const round = role.round + 1",
     to: "const round = Math.max(role.round, 1)"
@@ -138,19 +137,19 @@ export const coreMutants: ReadonlyArray<Mutant> = [
     to: "state.commitIndex"
   },
   {
-    name: "a vote counts from a store that is not the recorded one",
+    name: "a vote from an unrecorded store counts",
     file: "raft/Quorum.ts",
     from: "member.storeId !== null && member.storeId === storeId",
     to: "true || storeId === null"
   },
   {
-    name: "another disk inherits what the old one acknowledged",
+    name: "a new disk inherits the old disk's acknowledgments",
     file: "raft/Links.ts",
     from: "one.storeId === link.storeId",
     to: "one.storeId !== null"
   },
   {
-    name: "a probe that is lost is never repeated",
+    name: "a lost probe is never retried",
     file: "raft/Replication.ts",
     from: "return one && state.links.has(to) ? [send(",
     to: "return one && state.links.has(to) && !one.probing ? [send("
@@ -164,26 +163,26 @@ export const coreMutants: ReadonlyArray<Mutant> = [
       "votes: ownVote(state) } }, requestVotes(state, \"pre-vote\")],"
   },
   {
-    name: "a learner's acknowledgement counts",
+    name: "a learner's acknowledgment counts toward the quorum",
     file: "raft/Quorum.ts",
     from: "member.voter && member.storeId !== null",
     to: "member.storeId !== null"
   },
   {
-    name: "the deposed leader keeps its role when the term rises",
+    name: "a deposed leader keeps its role in a higher term",
     file: "raft/TermRule.ts",
     from: "const next: RaftState = { ...state, term, votedFor: null, role: followerOf(null) }",
     to: "const next: RaftState = { ...state, term, votedFor: null, " +
       "role: state.role._tag === \"Leader\" ? state.role : followerOf(null) }"
   },
   {
-    name: "a snapshot is installed over what is committed already",
+    name: "a snapshot is installed over committed entries",
     file: "raft/Installation.ts",
     from: "if (snapshot.index <= state.commitIndex) return nothing(state)",
     to: ""
   },
   {
-    name: "the log is kept behind a snapshot though it has another entry there",
+    name: "a conflicting log is kept after a snapshot is installed",
     file: "raft/Installation.ts",
     from: "RaftLog.termAt(state.log, snapshot.index) === snapshot.term",
     to: "RaftLog.termAt(state.log, snapshot.index) !== undefined"
@@ -195,37 +194,37 @@ export const coreMutants: ReadonlyArray<Mutant> = [
     to: "const acknowledge = Action.Send({"
   },
   {
-    name: "the membership of a snapshot is not taken over",
+    name: "the membership of an installed snapshot is ignored",
     file: "raft/Installation.ts",
     from: "configs: [...past, { index: configIndex, membership }]",
     to: "configs: past.length > 0 ? past : [{ index: configIndex, membership }]"
   },
   {
-    name: "the log is compacted behind the snapshot",
+    name: "the log is compacted past the snapshot",
     file: "raft/Compaction.ts",
     from: "compactableTo(adopted, snapshot.index)",
     to: "compactableTo(adopted, state.commitIndex)"
   },
   {
-    name: "the membership of the snapshot goes with the entry that brought it",
+    name: "compaction drops the snapshot's membership",
     file: "raft/Compaction.ts",
     from: "Math.max(0, first - pastConfigsMax)",
     to: "first + 1"
   },
   {
-    name: "an older snapshot takes the place of a newer one",
+    name: "an older snapshot replaces a newer one",
     file: "raft/Compaction.ts",
     from: "if (snapshot.index <= (state.snapshot?.index ?? 0)) return nothing(state)",
     to: ""
   },
   {
-    name: "a compacted log forgets the term that it starts behind",
+    name: "a compacted log loses the term of its last compacted entry",
     file: "raft/RaftLog.ts",
     from: "return { buffer, start: { index, term, time }",
     to: "return { buffer, start: { ...log.start, index, time }"
   },
   {
-    name: "a compacted log forgets the time that it starts behind",
+    name: "a compacted log loses the time of its last compacted entry",
     file: "raft/RaftLog.ts",
     from: "return { buffer, start: { index, term, time }",
     to: "return { buffer, start: { ...log.start, index, term }"
@@ -237,13 +236,13 @@ export const coreMutants: ReadonlyArray<Mutant> = [
     to: "one.nextIndex < log.start.index"
   },
   {
-    name: "a snapshot that got lost is never sent again",
+    name: "a failed snapshot transfer is never retried",
     file: "raft/Leadership.ts",
     from: "isLeading(state) ? SnapshotTransfer.failed(state, peer, index) : nothing(state)",
     to: "isLeading(state) && index < 0 ? SnapshotTransfer.failed(state, peer, index) : nothing(state)"
   },
   {
-    name: "a leader that has compacted where the logs agree asks on",
+    name: "a leader keeps probing when the point of agreement is compacted",
     file: "raft/Leadership.ts",
     from: "agreed === undefined ? state.log.start.index :",
     to: "agreed === undefined ? logIndex(state.log.start.index + 1) :"

@@ -1,18 +1,18 @@
 /**
- * Bugs in the rules of locks, sessions and retries. The specification says otherwise, or a client notices.
+ * Bugs in the rules of locks, sessions and retries, which the specification or a client detects.
  */
 import type { Mutant } from "../Mutant.ts"
 
 export const lockMutants: ReadonlyArray<Mutant> = [
   {
-    name: "a session ends without its waiters",
+    name: "ending a session leaves its waiters queued",
     file: "lock/LockState.ts",
     from: "claim !== undefined; claim = session.firstClaim) {\n      if (claim.phase",
     to: "claim !== undefined; claim = claim.nextOfSession) {\n      if (claim.phase === \"waiting\") continue\n" +
       "      if (claim.phase"
   },
   {
-    name: "a lease ends one tick of the clock early",
+    name: "a lease ends one clock tick early",
     file: "lock/LockState.ts",
     from: "this.time + session.ttlMs)",
     to: "this.time + session.ttlMs - 1)"
@@ -24,45 +24,45 @@ export const lockMutants: ReadonlyArray<Mutant> = [
     to: "due.deadline <= state.time"
   },
   {
-    name: "a lease outlasts its deadline by the entry that comes after it",
+    name: "a lease survives the first entry after its deadline",
     file: "lock/EntryRules.ts",
     from: "due.deadline < state.time",
     to: "due.deadline < state.time - 1"
   },
   {
-    name: "a renewal does not move the deadline",
+    name: "a renewal does not extend the deadline",
     file: "lock/SessionRules.ts",
     from: "  state.restartTtl(session)\n",
     to: ""
   },
   {
-    name: "a shorter TTL cuts the other locks of its session",
+    name: "a shorter TTL shortens the session's other locks",
     file: "lock/SessionRules.ts",
     from: "firstClaim === lastClaim ? asked",
     to: "firstClaim !== undefined ? asked"
   },
   {
-    name: "an entry says nothing of the TTL that a renewal asks for",
+    name: "a log entry omits the TTL of a renewal",
     file: "node/codec/CommandBytes.ts",
     from: "command.account !== undefined || !isPlainRenewal(command)",
     to: "command.account !== undefined",
     drive: "node"
   },
   {
-    name: "a renewal raises what has expired",
+    name: "a renewal revives an expired session",
     file: "lock/SessionRules.ts",
     from: "  const living = state.sessions.get(session)\n  // Only a copy",
     to: "  const living = state.sessions.get(session) ?? " +
       "state.openSession(session, { ttlMs: 1_000, label: \"\" })\n  // Only a copy"
   },
   {
-    name: "whoever loses a lock at once hears nothing",
+    name: "the holder is not notified of an immediate force-release",
     file: "lock/Losses.ts",
     from: "  if (notice?.tells !== true || ",
     to: "  if (notice?.tells !== true || state.time > 0 || "
   },
   {
-    name: "a client waits for the end of a lock that is over",
+    name: "a client ignores the notice of a lock that has already ended",
     file: "client/engine/ClientSession.ts",
     from: "if (notice !== undefined) handle",
     to: "if (notice !== undefined && notice.endsInMs > 0) handle",
@@ -70,13 +70,13 @@ export const lockMutants: ReadonlyArray<Mutant> = [
     needsTaking: true
   },
   {
-    name: "a release goes by the name of the lock",
+    name: "a release does not check the session and owner",
     file: "lock/ReleaseRules.ts",
     from: "const isTheirs = holder?.session === session && (owner === undefined || holder.owner === owner)",
     to: "const isTheirs = holder !== undefined"
   },
   {
-    name: "a release frees whoever holds the lock now",
+    name: "a release frees the current holder regardless of the token",
     file: "lock/ReleaseRules.ts",
     from: "const holder = state.locks.get(lock)?.findHolder(token)\n" +
       "  const isTheirs = holder?.session === session && (owner === undefined || holder.owner === owner)",
@@ -84,19 +84,19 @@ export const lockMutants: ReadonlyArray<Mutant> = [
       "  const isTheirs = holder !== undefined"
   },
   {
-    name: "a release wakes nobody",
+    name: "a release wakes no waiter",
     file: "lock/LockState.ts",
     from: "    this.deadlines.cancel(claim)\n    this.#left.push(claim.lock)",
     to: "    this.deadlines.cancel(claim)\n    if (claim.lock.isIdle) this.#left.push(claim.lock)"
   },
   {
-    name: "the last of a queue is served first",
+    name: "the last waiter is served first",
     file: "lock/Lock.ts",
     from: "    const claim = this.firstWaiting!\n    claim.phase",
     to: "    let claim = this.firstWaiting!\n    if (this.waiting === 2) claim = claim.next!\n    claim.phase"
   },
   {
-    name: "readers pass a writer that waits",
+    name: "readers overtake a waiting writer",
     file: "lock/AcquireRules.ts",
     from: "  state.grantWaiters(claim.lock)\n  if",
     to: "  if (claim.mode === \"shared\" && claim.lock.mode === \"shared\" && claim.lock.firstWaiting !== claim) {\n" +
@@ -123,25 +123,25 @@ export const lockMutants: ReadonlyArray<Mutant> = [
     to: "    if (lock.lastToken !== this.lastToken || this.lastToken === 0) this.lastToken++\n"
   },
   {
-    name: "a lock-delay is left out",
+    name: "the lock-delay is skipped",
     file: "lock/LockState.ts",
     from: "if (lockDelayMs <= 0 ||",
     to: "if (lockDelayMs >= 0 ||"
   },
   {
-    name: "a lock-delay follows a clean end as well",
+    name: "the lock-delay also applies when a session is closed cleanly",
     file: "lock/LockState.ts",
     from: "claim.phase === \"held\" && how === \"expired\"",
     to: "claim.phase === \"held\" && how !== undefined"
   },
   {
-    name: "a hold has no end of its own",
+    name: "the maximum hold time is ignored",
     file: "lock/LockState.ts",
     from: "if (maxHoldMs === undefined) this",
     to: "if (maxHoldMs !== -1) this"
   },
   {
-    name: "a wait that has timed out keeps its place",
+    name: "a timed-out waiter keeps its place",
     file: "lock/EntryRules.ts",
     from: "      return state.leave(claim, { kind: \"WaitTimedOut\" })",
     to: "      return state.deadlines.cancel(claim)"
@@ -160,49 +160,49 @@ export const lockMutants: ReadonlyArray<Mutant> = [
     to: "return (this"
   },
   {
-    name: "a request that was done with is done again",
+    name: "an acknowledged request is applied again",
     file: "lock/RequestMemory.ts",
     from: "if (seq !== undefined && seq <= Math.max(this.#seqDone, seqDone)) return \"Stale\"",
     to: ""
   },
   {
-    name: "a release that was done is refused when it comes again",
+    name: "a retry of a successful release is rejected",
     file: "lock/ReleaseRules.ts",
     from: "recalled === undefined ? releaseIn(state, session, command) : { _tag: recalled.kind }",
     to: "recalled === undefined ? releaseIn(state, session, command) : { _tag: \"NotHolder\" }"
   },
   {
-    name: "a hang-up frees a grant that another attempt was told of",
+    name: "a cancellation releases a grant that was reported to another attempt",
     file: "lock/Claim.ts",
     from: "    if (this.attempt !== attempt) {\n",
     to: "    if (this.attempt !== attempt && this.phase !== \"held\") {\n"
   },
   {
-    name: "a hang-up takes nothing back",
+    name: "a cancellation has no effect",
     file: "lock/ReleaseRules.ts",
     from: "claim !== undefined && state.abandon(claim, command.attempt)",
     to: "claim !== undefined && command.attempt === \"\" && state.abandon(claim, command.attempt)"
   },
   {
-    name: "what expires at one moment is granted in between",
+    name: "locks are granted between simultaneous expirations",
     file: "lock/EntryRules.ts",
     from: "    else state.endSession(due, due.isLeft ? \"closed\" : \"expired\")\n",
     to: "    else state.endSession(due, due.isLeft ? \"closed\" : \"expired\")\n    state.wake()\n"
   },
   {
-    name: "the earliest deadline is not the first",
+    name: "the deadline heap loses its order",
     file: "lock/DeadlineHeap.ts",
     from: "    this.#rise(item)\n",
     to: "    if (item.slot > 6) this.#rise(item)\n"
   },
   {
-    name: "a new leader's clock goes on from its own",
+    name: "a new leader continues from its local clock",
     file: "node/time/LeaderClock.ts",
     from: "  micros: stampMax * 1000,",
     to: "  micros: Math.max(stampMax, Math.floor(monotonicMillis)) * 1000,"
   },
   {
-    name: "a leader's clock runs a tenth too fast",
+    name: "a leader's clock runs 10% too fast",
     file: "node/time/LeaderClock.ts",
     from: "  const step = Math.min(elapsed, stepMillisMax * 1000)",
     to: "  const step = Math.min(Math.floor(elapsed * 1.1), stepMillisMax * 1000)"

@@ -1,17 +1,17 @@
 /**
- * Bugs in how the membership changes. Most of them need a change, a fall and an election in the right order.
+ * Bugs in membership changes. Most need a change, a crash and an election in a specific order.
  */
 import type { Mutant } from "../Mutant.ts"
 
 export const membershipMutants: ReadonlyArray<Mutant> = [
   {
-    name: "a majority of the listed nodes founds a cluster",
+    name: "a mere majority of the listed nodes bootstraps a cluster",
     file: "raft/Election.ts",
     from: " || Founding.awaited(state, role.votes).length > 0",
     to: ""
   },
   {
-    name: "changes of the membership overlap",
+    name: "membership changes overlap",
     file: "raft/ChangeRule.ts",
     from: "(configs.at(-1)?.index ?? Infinity) <= commitIndex && ",
     to: ""
@@ -23,38 +23,38 @@ export const membershipMutants: ReadonlyArray<Mutant> = [
     to: ""
   },
   {
-    name: "a membership counts only when it is committed",
+    name: "a membership takes effect only when committed",
     file: "raft/RaftState.ts",
     from: "  state.configs.at(-1)?.membership.members ?? state.initialMembers",
     to: "  (state.configs.findLast(({ index }) => index <= state.commitIndex) ?? state.configs[0])?.membership" +
       ".members ??\n    state.initialMembers"
   },
   {
-    name: "a membership outlives its entry",
+    name: "a membership survives the truncation of its entry",
     file: "raft/RaftState.ts",
     from: "configs: state.configs.filter((config) => config.index <= index)",
     to: "configs: state.configs"
   },
   {
-    name: "a node that comes back on another disk stays a voter",
+    name: "a node that returns with a new disk remains a voter",
     file: "raft/Joiners.ts",
     from: "voter: false, storeId }",
     to: "voter: memberOf(state, nodeId)?.voter ?? false, storeId }"
   },
   {
-    name: "the last voters that can be reached may be removed",
+    name: "the last reachable voters can be removed",
     file: "raft/Changes.ts",
     from: "ChangeRule.keepsMajority(state, changed(state, change).members) ? null",
     to: "state.commitIndex > 0 ? null"
   },
   {
-    name: "a leader that is leaving counts itself",
+    name: "a leader that is being removed counts itself",
     file: "raft/Quorum.ts",
     from: "    .toSorted((a, b) => b - a)",
     to: "    .concat(memberOf(state, state.self) ? [] : [valueOf(state.self)])\n    .toSorted((a, b) => b - a)"
   },
   {
-    name: "a node hears only leaders that it knows",
+    name: "a node accepts messages only from known leaders",
     file: "raft/Strangers.ts",
     from: "    case \"InstallSnapshot\":\n      return true",
     to: "    case \"InstallSnapshot\":\n      return false"

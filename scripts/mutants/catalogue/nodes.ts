@@ -1,11 +1,11 @@
 /**
- * Bugs in the shell of a node, in its stores, and in the client library: what the drive of whole nodes is for.
+ * Bugs in the node runtime, its stores and the client library, which only the node harness runs.
  */
 import type { Mutant } from "../Mutant.ts"
 
 const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   {
-    name: "what promises durability leaves before the write",
+    name: "messages that require durability are sent before the write",
     file: "node/Turn.ts",
     from: "    const syncsLater = yield { _tag: \"Write\",",
     to: "    const messages = actions.filter((action) => action._tag === \"SendAfterSync\")\n" +
@@ -13,20 +13,20 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
       "    const syncsLater = yield { _tag: \"Write\","
   },
   {
-    name: "a vote may leave before its write has ended",
+    name: "a vote can be sent before its write completes",
     file: "node/Turn.ts",
     from: "  isLeading(state) && state.role.persisted >= state.role.opening && actions.every(({ _tag }) => " +
       "appendOnly.has(_tag))",
     to: "  actions.length > 0"
   },
   {
-    name: "a write that failed counts as done",
+    name: "a failed write counts as successful",
     file: "node/LogWriter.ts",
     from: "this.#retryWhenFull(write, error) : Effect.fail(error)",
     to: "this.#retryWhenFull(write, error) : Effect.void"
   },
   {
-    name: "a full disk counts as written",
+    name: "a write to a full disk counts as successful",
     file: "node/LogWriter.ts",
     from: "error.reason === \"full\" ? this.#retryWhenFull(write, error)",
     to: "error.reason === \"full\" ? Effect.void"
@@ -38,13 +38,13 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
     to: "    entries.length = 0"
   },
   {
-    name: "a read is answered before what it waits for is applied",
+    name: "a read is served before its index is applied",
     file: "node/requests/Reads.ts",
     from: "this.#confirmed.filter(({ index }) => index <= applier.index)",
     to: "this.#confirmed.splice(0)"
   },
   {
-    name: "a read is answered by whoever is asked",
+    name: "any node serves a linearizable read from its local state",
     file: "node/RaftNode.ts",
     from: "read<LockAnswer>(query)",
     to: "queryStale(query)"
@@ -62,67 +62,67 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
     to: ""
   },
   {
-    name: "the term of an installed snapshot is not noted, so that later events have other ids",
+    name: "the term of an installed snapshot is not recorded, so event IDs diverge",
     file: "node/Applier.ts",
     from: "  this.#term = snapshot.term\n",
     to: ""
   },
   {
-    name: "a grant that came by a snapshot has forgotten when it was granted",
+    name: "a grant restored from a snapshot loses its grant time",
     file: "lock/snapshot/RecordReader.ts",
     from: "    claim.grantedWall = grantedWall\n",
     to: ""
   },
   {
-    name: "a snapshot counts before its bytes are synced",
+    name: "a snapshot is used before its data is synced",
     file: "node/snapshotstore/DiskSnapshotStore.ts",
     from: "  yield* file.sync\n",
     to: ""
   },
   {
-    name: "a snapshot counts before its name is synced",
+    name: "a snapshot is used before its directory is synced",
     file: "node/snapshotstore/SnapshotCatalog.ts",
     from: "    yield* disk.sync\n",
     to: ""
   },
   {
-    name: "the oldest snapshot is believed after a start",
+    name: "the oldest snapshot is loaded at startup",
     file: "node/snapshotstore/SnapshotCatalog.ts",
     from: "found.toSorted((a, b) => b.index - a.index)[0]",
     to: "found.toSorted((a, b) => a.index - b.index)[0]"
   },
   {
-    name: "an older snapshot takes the place of a newer one on the shelf",
+    name: "an older snapshot replaces a newer one in the catalog",
     file: "node/snapshotstore/SnapshotCatalog.ts",
     from: "latest !== null && latest.stored.snapshot.index > stored.snapshot.index",
     to: "latest !== null && latest.stored.snapshot.index < 0"
   },
   {
-    name: "nothing moves the replicated clock when nobody asks",
+    name: "the replicated clock does not advance without requests",
     file: "node/Proposer.ts",
     from: "if (!isLeading(state)) return null",
     to: "if (isLeading(state) || state.term >= 0) return null"
   },
   {
-    name: "a new leader goes on with the clock of its last leadership",
+    name: "a new leader continues the clock of its previous leadership",
     file: "node/Turn.ts",
     from: "  if (isLeading(after)) replica.proposer.startClock(after)\n",
     to: ""
   },
   {
-    name: "a lease counts from when the answer came",
+    name: "a client measures its lease from the response",
     file: "client/engine/ClientSession.ts",
     from: "this.#renewedAt = Math.max(this.#renewedAt, call.sentAt)",
     to: "this.#renewedAt = this.dispatcher.now"
   },
   {
-    name: "a client believes in its lease to the very end of its TTL and beyond",
+    name: "a client relies on its lease beyond the TTL",
     file: "client/engine/ClientSession.ts",
     from: "this.#renewedAt + this.ttlMillis * lostFraction",
     to: "this.#renewedAt + this.ttlMillis * 1.2"
   },
   {
-    name: "a lock is held on when its session is lost",
+    name: "a client keeps a lock after losing its session",
     file: "client/engine/ClientSession.ts",
     from: "    for (const handle of this.#held.keys()) handle.lose(reason)\n",
     to: ""

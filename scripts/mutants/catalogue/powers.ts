@@ -1,47 +1,47 @@
 /**
- * Bugs in the rules of taking a lock back, of permits and limits, and of deadlocks.
+ * Bugs in force-release, semaphore permits and limits, and deadlock detection.
  */
 import type { Mutant } from "../Mutant.ts"
 
 export const powerMutants: ReadonlyArray<Mutant> = [
   {
-    name: "a field that is not set takes the lock from its holder",
+    name: "a takeBackMs of 0 force-releases the lock",
     file: "lock/Wish.ts",
     from: "if (asked.takeBackMs !== 0) return asked",
     to: "if (asked.takeBackMs !== -1) return asked"
   },
   {
-    name: "a lock that is taken back ends before its holder's lease has run",
+    name: "a force-released lock ends before its holder's lease",
     file: "lock/FreeRules.ts",
     from: "const ends = Math.max(state.time + taking.withinMs, leaseEndOf(holder.session))",
     to: "const ends = state.time + taking.withinMs"
   },
   {
-    name: "to take a lock back again gives its holder more time",
+    name: "a second force-release extends the grace period",
     file: "lock/FreeRules.ts",
     from: "if (ends < holder.deadline) {",
     to: "if (ends !== holder.deadline) {"
   },
   {
-    name: "a session that is taken back is renewed for ever",
+    name: "a revoked session can be renewed forever",
     file: "lock/Session.ts",
     from: "this.takenBack !== undefined && this.takenBack.until < time",
     to: "this.takenBack !== undefined && this.takenBack.until < 0"
   },
   {
-    name: "a holder that cannot be told loses one lock and not its session",
+    name: "a holder without revocation notices loses one lock instead of its session",
     file: "lock/FreeRules.ts",
     from: "return !wholeSession && hears(holder, taking) ? takeGrant",
     to: "return !wholeSession ? takeGrant"
   },
   {
-    name: "an acquire takes more back than keeps it from the lock",
+    name: "an acquire force-releases more holders than necessary",
     file: "lock/FreeRules.ts",
     from: "    if (needed <= 0) break\n",
     to: ""
   },
   {
-    name: "a node that starts from a snapshot tells no holder that its lock is taken back",
+    name: "a node restored from a snapshot sends no revocation notices",
     file: "lock/Adding.ts",
     from: "  else if (claim.notice !== undefined) state.noticed.add(claim)\n",
     to: ""
@@ -53,19 +53,19 @@ export const powerMutants: ReadonlyArray<Mutant> = [
     to: "this.permitsTaken + 1 <= this.permits)"
   },
   {
-    name: "a lock that promises to be alone is given another limit",
+    name: "a mutex can be resized into a semaphore",
     file: "lock/AcquireRules.ts",
     from: "if (lock.permits === 1 || asked === 1) return undefined",
     to: "if (asked === 1) return undefined"
   },
   {
-    name: "who wants more permits than there are now waits on",
+    name: "a waiter stays queued after the limit drops below its permits",
     file: "lock/AcquireRules.ts",
     from: "    if (claim.take > permits) leaving",
     to: "    if (claim.take > 2 * permits) leaving"
   },
   {
-    name: "a wait that closes a circle goes on",
+    name: "a wait that closes a wait-for cycle is not rejected",
     file: "lock/AcquireRules.ts",
     from: "if (command.waitMs > 0 && circle === undefined) return",
     to: "if (command.waitMs > 0) return"

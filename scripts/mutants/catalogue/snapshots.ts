@@ -1,5 +1,5 @@
 /**
- * Bugs in what a snapshot of the lock table holds, and in how it is taken while the table changes.
+ * Bugs in the contents of a lock table snapshot, and in taking one while the table changes.
  */
 import type { Mutant } from "../Mutant.ts"
 
@@ -17,37 +17,37 @@ export const snapshotMutants: ReadonlyArray<Mutant> = [
     to: "Object.assign(this.#state, { created, grantsAfter, lastToken, time: 0 * time })"
   },
   {
-    name: "a snapshot starts every lease anew",
+    name: "a snapshot restarts every lease",
     file: "lock/snapshot/RecordReader.ts",
     from: "this.#state.deadlines.schedule(session, this.#time(left))",
     to: "this.#state.deadlines.schedule(session, Math.max(this.#time(left), this.#state.time + ttlMs))"
   },
   {
-    name: "a snapshot forgets what sessions remember",
+    name: "a snapshot loses the request outcomes of sessions",
     file: "lock/snapshot/RecordReader.ts",
     from: "this.#state.note(session, from.count(), readOutcome(from))",
     to: "[from.count(), readOutcome(from)]"
   },
   {
-    name: "a snapshot forgets which requests are done with",
+    name: "a snapshot loses which requests were acknowledged",
     file: "lock/snapshot/RecordReader.ts",
     from: "session.recall({ seqDone: from.count() - 1 })",
     to: "from.count()"
   },
   {
-    name: "a snapshot forgets when holds end",
+    name: "a snapshot loses the deadlines of holds",
     file: "lock/snapshot/RecordReader.ts",
     from: "    if (deadline !== Infinity) this.#state.deadlines.schedule(claim, deadline)",
     to: "    if (deadline !== Infinity && phase !== \"held\") this.#state.deadlines.schedule(claim, deadline)"
   },
   {
-    name: "a record that changes while a snapshot is read goes into it as it is now",
+    name: "a record changed during a snapshot is written in its new state",
     file: "lock/snapshot/Snapshotting.ts",
     from: "if (!this.#copies.has(record.order)) this.#copies.add(",
     to: "if (record.order < 0) this.#copies.add("
   },
   {
-    name: "a record that changes twice goes into a snapshot as it was in between",
+    name: "a record changed twice during a snapshot is written in its intermediate state",
     file: "lock/snapshot/Snapshotting.ts",
     from:
       "if (!this.#copies.has(record.order)) this.#copies.add({ order: record.order, bytes: this.#bytesOf(record) })",
@@ -55,20 +55,20 @@ export const snapshotMutants: ReadonlyArray<Mutant> = [
       "    this.#copies.add({ order: record.order, bytes: this.#bytesOf(record) })"
   },
   {
-    name: "a record that is made while a snapshot is read goes into it",
+    name: "a record created during a snapshot is included",
     file: "lock/snapshot/Snapshotting.ts",
     from: "this.#next !== undefined && this.#next.order <= this.#moment.created ? this.#next : undefined",
     to: "this.#next"
   },
   {
-    name: "a snapshot is labelled with the term of the entry before",
+    name: "a snapshot has the term of the previous entry",
     file: "raft/Compaction.ts",
     from: "const { term, time } = RaftLog.positionAt(state.log, index)!",
     to: "const { term } = RaftLog.positionAt(state.log, logIndex(Math.max(state.log.start.index, index - 1)))!\n" +
       "  const { time } = RaftLog.positionAt(state.log, index)!"
   },
   {
-    name: "a snapshot names a membership that is not committed",
+    name: "a snapshot has an uncommitted membership",
     file: "raft/Compaction.ts",
     from: "const { index: configIndex, membership } = configAt(state, index)!",
     to: "const { index: configIndex, membership } = state.configs.at(-1)!"

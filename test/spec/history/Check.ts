@@ -1,9 +1,9 @@
 /**
- * Checks a recorded history. For each lock there must be an order, one operation after another, that explains all
- * answers; and the tokens of all locks must rise together.
+ * A linearizability checker for recorded histories. For each lock, some sequential order of the operations must explain
+ * all responses, and tokens must increase across all locks.
  *
- * If the answer is no, it names the operations that cannot all be true. A history with hardly any grants proves
- * nothing, so count them.
+ * On failure, it reports the conflicting operations. A history with few grants proves nothing, so the verdict counts
+ * them.
  */
 import { type Core, coreOf } from "./Core.ts"
 import type { Operation } from "./Operation.ts"
@@ -12,10 +12,10 @@ import { search } from "./Search.ts"
 import { tokenFaults } from "./TokenOrder.ts"
 
 export interface Fault {
-  /** Null if the fault is about several locks. */
+  /** Null if the fault involves several locks. */
   readonly lock: string | null
   readonly rule: "no order" | "repeated token" | "falling token"
-  /** In the order of their starts. */
+  /** Sorted by start time. */
   readonly operations: ReadonlyArray<Operation>
   /** Only for "no order". */
   readonly core?: Core
@@ -32,7 +32,7 @@ export interface Verdict {
 }
 
 export interface Options {
-  /** How long a grant or a renewal without `leaseMs` lasts. Default: for ever. */
+  /** The lease of a grant or renewal without `leaseMs`. The default is unlimited. */
   readonly leaseMs?: number | undefined
 }
 

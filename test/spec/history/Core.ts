@@ -1,9 +1,8 @@
 /**
- * The smallest part of a lock's history that has no possible order, whatever happened in the rest.
+ * Finds a minimal part of a lock's history that is not linearizable regardless of the remaining operations.
  *
- * To find it, operations are ignored one after another, as long as still no order is possible. An ignored read,
- * refusal or renewal counts as not recorded; an ignored grant, release or renewal with another TTL counts as having an
- * unknown outcome.
+ * Operations are ignored one by one for as long as the rest still has no valid order. An ignored read, rejection or
+ * renewal is treated as not recorded. An ignored grant, release or TTL change is treated as having an unknown outcome.
  */
 import type { State } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
@@ -11,20 +10,20 @@ import { preparedHistory } from "./PreparedHistory.ts"
 import { type Search, search } from "./Search.ts"
 
 export interface Core {
-  /** In the order of their starts. */
+  /** Sorted by start time. */
   readonly operations: ReadonlyArray<Operation>
-  /** The acquires of the grants that these operations are about, if they are not among them, to help the reader. */
+  /** For context, the acquires of the grants that these operations refer to, unless already included. */
   readonly about: ReadonlyArray<Operation>
-  /** The operations that can come first, in this order, and the state after which no other one can come next. */
+  /** A longest valid prefix, and the state in which no other operation can follow. */
   readonly order: ReadonlyArray<Operation>
   readonly state: State
 }
 
-/** More searches would take too long. Then the part that was found so far is shown. */
+/** Bounds the running time. When it is reached, the smallest part found so far is reported. */
 const searchesMax = 2_000
 const statesMax = 200_000
 
-/** `operations` is the history of a lock without a possible order. */
+/** `operations` must be the non-linearizable history of one lock. */
 export const coreOf = (
   operations: ReadonlyArray<Operation>,
   leaseMsDefault: number,
@@ -33,7 +32,7 @@ export const coreOf = (
   const suspects = operations.filter(({ result, start }) =>
     start <= failed.until && result !== "unknown" && result !== "fail"
   )
-  // Later operations explain none of them. But anything before their ends may.
+  // Only operations that started before these ended can explain them.
   const horizon = suspects.reduce((latest, { end }) => Math.max(latest, end), 0)
   const relevant = operations.filter(({ start }) => start <= horizon)
   const searchBelieving = (believed: ReadonlyArray<Operation>): Search => {
@@ -75,7 +74,7 @@ const told = (
     about: relevant.filter((one) =>
       one.op === "acquire" && one.token !== null && tokens.has(one.token) && !core.includes(one)
     ),
-    // A wait in vain has two events, and the order must include its end.
+    // A timed-out wait has two events, and the order must include the second.
     order: order.filter(({ end, operation }) => end === operation.end && core.includes(operation))
       .map(({ operation }) => operation),
     state

@@ -1,17 +1,15 @@
 /**
- * What clients can see of an exclusive lock, as a state machine: free or held, with tokens that rise and leases that
- * last.
+ * The client-visible state machine of an exclusive lock: free or held, with increasing tokens and leases.
  *
- * It is `LockSpec` without the parts that a history does not show: sessions, queues, the log. From the end of its
- * lease on a grant may have ended. It is assumed to end as late as possible, so that an event hardly ever has two
- * outcomes.
+ * It is `LockSpec` without what a history does not show: sessions, queues and the log. A grant may end at any time
+ * after its lease. It is assumed to end as late as possible, so that an event rarely has two outcomes.
  */
 import type { Event, PreparedHistory } from "./PreparedHistory.ts"
 
 export interface State {
-  /** The earliest moment at which everything so far can have happened. */
+  /** The earliest time by which all events so far can have happened. */
   readonly time: number
-  /** The token of the present grant. */
+  /** The token of the current grant. */
   readonly holder: number
   /** When the holder's lease ends. */
   readonly until: number
@@ -19,17 +17,17 @@ export interface State {
   readonly lastToken: number
   /** How many acquires of unknown outcome were granted. */
   readonly anonymous: number
-  /** Of the grants with several releases, those that ended by a release. */
+  /** The grants with several releases that were ended by a release. */
   readonly released: ReadonlyArray<number>
 }
 
 export const nobody = 0
-/** A holder whose acquire has an unknown outcome. Its client may hang up, so the grant may end at any time. */
+/** A holder whose acquire has an unknown outcome. Its client may disconnect, so the grant may end at any time. */
 const somebody = -1
 
 export const initial: State = { time: 0, holder: nobody, until: 0, lastToken: 0, anonymous: 0, released: [] }
 
-/** The states after an event; none if it cannot come next. */
+/** The possible states after an event. Empty if the event cannot come next. */
 export const step = (history: PreparedHistory, state: State, event: Event): ReadonlyArray<State> =>
   after(history, { ...state, time: Math.max(state.time, event.start) }, event).filter(({ time }) => time <= event.end)
 
@@ -46,7 +44,7 @@ const after = (history: PreparedHistory, state: State, event: Event): ReadonlyAr
       }))
     case "release":
       if (isHolder) return [released(history, state)]
-      // Another release ended the grant, and this one gets the same answer.
+      // Another release ended the grant, and this one gets the same response.
       return state.released.includes(token) ? [state] : []
     case "extend":
       return isHolder ? [{ ...state, until: Math.max(state.until, state.time + lease) }] : []
@@ -70,7 +68,7 @@ const released = ({ releasedTwice }: PreparedHistory, state: State): State => ({
   released: releasedTwice.has(state.holder) ? [...state.released, state.holder] : state.released
 })
 
-/** The holder is gone: a release of unknown outcome was done, or the lease ended. */
+/** Frees the lock, because a release with an unknown outcome took effect or the lease ended. */
 const freed = (history: PreparedHistory, state: State): ReadonlyArray<State> => {
   if (state.holder === nobody) return [state]
   if (state.holder === somebody) return [{ ...state, holder: nobody }]
@@ -84,7 +82,7 @@ const freed = (history: PreparedHistory, state: State): ReadonlyArray<State> => 
   return history.releasedTwice.has(state.holder) ? [expired, done] : [expired]
 }
 
-/** All acquires of unknown outcome that were sent by now are equal, so the first of them is used. */
+/** All acquires with an unknown outcome sent so far are interchangeable, so the first is used. */
 const takenBySomebody = ({ anonymous, doubtful }: PreparedHistory, state: State): ReadonlyArray<State> => {
   const since = doubtful.reduce(
     (first, { start, token }) => token > state.lastToken ? Math.min(first, start) : first,

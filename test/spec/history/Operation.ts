@@ -1,19 +1,16 @@
 /**
- * One line of a recorded history: what a client asked for, the answer, and when, on one monotonic clock.
+ * One operation of a recorded history: a client's request, its response, and their times on one monotonic clock.
  *
- * A history is a text of JSON lines, without any knowledge of the service. A line that is malformed, or that no
- * client can have seen, is refused with its number and the reason.
+ * A history is a JSON Lines file that needs no knowledge of the service. A malformed or impossible line is rejected
+ * with its line number and the reason.
  */
 
-/**
- * The kind of request. An acquire is one attempt with an owner of its own, sent once or repeatedly until it had an
- * answer.
- */
+/** The kind of request. An acquire has its own owner, and may be retried until it gets a response. */
 export type Kind = "acquire" | "release" | "renew" | "get"
 
 /**
- * `fail`: certainly not done. `unknown`: done at any later time, or never. `held`: an acquire was refused because
- *   another client had the lock. `not_holder`: a release or a renewal of a lock that is not held.
+ * `fail`: definitely had no effect. `unknown`: may take effect at any later time, or never. `held`: an acquire was
+ * rejected because another client held the lock. `not_holder`: a release or renewal of a lock that is not held.
  */
 export type Result = "ok" | "held" | "not_holder" | "fail" | "unknown"
 
@@ -22,19 +19,19 @@ export interface Operation {
   readonly op: Kind
   /** The name of the lock. */
   readonly name: string
-  /** The owner of the grant; for a `get`, the holder that it showed. */
+  /** The owner of the grant; for a `get`, that of the holder that it returned. */
   readonly owner: string
   /** The token of the grant; for a `get`, that of the holder, or null if the lock was free. */
   readonly token: number | null
   readonly result: Result
-  /** In nanoseconds: from before the request was sent until after the answer was read. */
+  /** In nanoseconds, from before the request was sent until after the response was read. */
   readonly start: number
   readonly end: number
-  /** For a successful acquire or renewal: how long the lock is held according to the answer, in milliseconds. */
+  /** For a successful acquire or renewal: the lease in the response, in milliseconds. */
   readonly leaseMs?: number
   /** For an acquire that was sent once: how long it would wait, in milliseconds. */
   readonly waitMs?: number
-  /** For a renewal that has asked for another TTL: that TTL, in milliseconds. Only such a renewal shortens a lease. */
+  /** For a renewal that changes the TTL: the new TTL in milliseconds. Only such a renewal can shorten a lease. */
   readonly ttlMs?: number
 }
 

@@ -1,31 +1,30 @@
 /**
- * The history of one lock, prepared for the search: the events that need a place in the order, and those that may
- * have one.
+ * The history of one lock, prepared for the search: the events that must be ordered, and those that may be.
  *
- * Operations that certainly did nothing are left out, and so are renewals and reads of unknown outcome, which could
- * only narrow the choice. But a renewal that has asked for another TTL may have shortened a lease.
+ * Operations that definitely had no effect are omitted. So are renewals and reads with an unknown outcome, which could
+ * only constrain the search, except for a renewal that changes the TTL and may have shortened a lease.
  *
- * A grant is identified by its token. An acquire of unknown outcome was granted if another operation saw its owner hold
- * the lock.
+ * A grant is identified by its token. An acquire with an unknown outcome was granted if another operation saw its owner
+ * hold the lock.
  */
 import type { Operation } from "./Operation.ts"
 
-/** An event that needs a place in the order, at some moment from `start` to `end`. */
+/** An event that must be linearized between `start` and `end`. */
 export interface Event {
   readonly operation: Operation
   readonly does: "grant" | "release" | "extend" | "set lease" | "see holder" | "see free" | "see taken" | "see other"
   readonly start: number
   readonly end: number
-  /** The token of the grant that it is about. */
+  /** The token of the grant that it refers to. */
   readonly token: number
   /** How long the grant or renewal lasts at least, in nanoseconds. */
   readonly lease: number
 }
 
 export interface PreparedHistory {
-  /** In the order of their starts. */
+  /** Sorted by start time. */
   readonly events: ReadonlyArray<Event>
-  /** When the acquires were sent whose outcome is unknown: each may have held the lock once after that. */
+  /** The send times of acquires with an unknown outcome. Each may have held the lock once afterward. */
   readonly anonymous: ReadonlyArray<number>
   /** Grants that may or may not have happened. They occur only when the search ignores a part of the history. */
   readonly doubtful: ReadonlyArray<{ readonly start: number; readonly token: number }>
@@ -33,7 +32,7 @@ export interface PreparedHistory {
   readonly mayBeReleased: ReadonlyMap<number, number>
   /** By token: the earliest end of its lease if a renewal of unknown outcome has given it another TTL. */
   readonly mayEndAt: ReadonlyMap<number, number>
-  /** The grants for which several releases were sent and not refused. */
+  /** The grants with several releases that were not rejected. */
   readonly releasedTwice: ReadonlySet<number>
 }
 
@@ -83,17 +82,17 @@ const eventsOf = (operation: Operation, tokens: Tokens, leaseMsDefault: number):
   }
 }
 
-/** An acquire that waited in vain saw the lock taken when it began to wait, and still when it left. */
+/** An acquire that timed out saw the lock held both when it started waiting and when it stopped. */
 const whileWaiting = (event: Event): ReadonlyArray<Event> => {
   const waited = (event.operation.waitMs ?? 0) * nanosPerMilli
   if (waited <= 0 || event.end - event.start < waited) return [event]
   return [{ ...event, end: event.end - waited }, { ...event, start: event.start + waited }]
 }
 
-/** Stands for no grant at all. No event about it can come next. */
+/** Matches no grant, so no event that refers to it is ever valid. */
 const noGrant = -2
 
-/** Finds the grant that an operation is about. */
+/** Finds the grant that an operation refers to. */
 class Tokens {
   readonly #acquirers: ReadonlySet<string>
   readonly #owners = new Map<number, string>()
@@ -102,7 +101,7 @@ class Tokens {
   /** The acquires of unknown outcome whose grant another operation saw. */
   readonly #seen = new Map<Operation, number>()
 
-  /** How many releases of each grant were sent and perhaps done. */
+  /** The number of releases of each grant that may have taken effect. */
   readonly #releases = new Map<number, number>()
 
   constructor(operations: ReadonlyArray<Operation>, owners: ReadonlySet<string>) {

@@ -1,6 +1,5 @@
 /**
- * Writes the result of a check as text for people: what was checked, and for each fault the operations that cannot
- * all be true.
+ * Formats the result of a history check: what was checked, and the conflicting operations of each fault.
  */
 import type { Fault, Verdict } from "./Check.ts"
 import type { Core } from "./Core.ts"

@@ -1,8 +1,8 @@
 /**
- * Searches for an order in which the events of one lock can have happened, one at a time, each between its start and
- * its end (Wing and Gong 1993; with the list and the memory of states of Lowe 2017).
+ * Searches for a linearization of the events of one lock: a sequential order in which each event occurs between its
+ * start and its end (Wing and Gong 1993, with the linked list and state memoization of Lowe 2017).
  *
- * It finds an order if there is one. After more states than any correct history needs it gives up, and says so.
+ * The search is complete, but gives up after more states than any correct history needs.
  */
 import { initial, type State, step } from "./Model.ts"
 import type { Event, PreparedHistory } from "./PreparedHistory.ts"
@@ -71,7 +71,7 @@ const orderOf = (history: PreparedHistory, choices: ReadonlyArray<Choice>): Read
   choices.flatMap(({ taken }) => taken < 0 ? [] : [history.events[taken]!])
 
 /**
- * The events that can come next: no other remaining event ended before their start. Those that change nothing are
+ * The events that can come next, because no other remaining event ended before their start. Those without an effect are
  * tried first.
  */
 const candidatesOf = (history: PreparedHistory, left: Left, state: State): ReadonlyArray<Candidate> => {
@@ -79,7 +79,7 @@ const candidatesOf = (history: PreparedHistory, left: Left, state: State): Reado
   const candidates: Array<Candidate> = []
   for (const at of left.startedBy(firstEnd)) {
     for (const after of step(history, state, history.events[at]!)) {
-      // An event whose end is over could find no place any more.
+      // An event that has already ended can no longer be placed.
       if (after.time <= firstEnd) candidates.push({ at, after })
     }
   }
@@ -88,7 +88,7 @@ const candidatesOf = (history: PreparedHistory, left: Left, state: State): Reado
   return candidates.toSorted((a, b) => cost(a) - cost(b))
 }
 
-/** The events without a place so far, as a list in the order of their starts. Each can be removed and put back. */
+/** The events not yet ordered, as a linked list by start time. Each can be removed and restored. */
 class Left {
   readonly #events: ReadonlyArray<Event>
   readonly #next: Int32Array
@@ -156,10 +156,7 @@ class Left {
   }
 }
 
-/**
- * The states that were reached with the same remaining events. A state that is no better than one of them leads to
- * nothing new.
- */
+/** The states reached for each set of remaining events. A state that is dominated by one of them can be pruned. */
 class Visited {
   readonly #states = new Map<string, Array<State>>()
 

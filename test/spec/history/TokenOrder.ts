@@ -1,6 +1,6 @@
 /**
- * The tokens of all locks come from one counter. No token is granted twice. If a grant was requested after another
- * one was answered, it has the greater token.
+ * Checks that the tokens of all locks come from one counter: no token is granted twice, and a grant requested after
+ * another one's response has the greater token.
  */
 import type { Fault } from "./Check.ts"
 import type { Operation } from "./Operation.ts"
@@ -17,7 +17,7 @@ const repeated = (grants: ReadonlyArray<Grant>): ReadonlyArray<Fault> =>
     .filter((same) => same.length > 1)
     .map((same) => faultOf("repeated token", same))
 
-/** Compares each grant with the greatest token that was answered before the grant was requested. */
+/** Compares each grant with the greatest token returned before it was requested. */
 const falling = (grants: ReadonlyArray<Grant>): ReadonlyArray<Fault> => {
   const answered = grants.toSorted((a, b) => a.end - b.end)
   const faults: Array<Fault> = []

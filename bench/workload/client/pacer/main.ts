@@ -1,5 +1,5 @@
 /**
- * The thread of a `Pacing`: sleeps until something is due, says so, and nothing else.
+ * The pacer thread: sleeps until the next arrivals are due, and notifies the main thread.
  */
 import { parentPort, workerData } from "node:worker_threads"
 import { nowMillis } from "../../../lib/Now.ts"
@@ -11,7 +11,7 @@ const { perSecond, until }: Schedule = workerData
 const bell = new Int32Array(new SharedArrayBuffer(4))
 
 const tell = (due: Due): void => {
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread is no window
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- the rule applies to browser windows
   parentPort?.postMessage(due)
 }
 
