@@ -8,12 +8,12 @@ export const optionsOf = <const Config extends ParseArgsConfig>(usage: string, c
   try {
     return parseArgs(config)
   } catch (error) {
-    return calledWrongly(usage, error instanceof Error ? error.message : String(error))
+    return usageError(usage, error instanceof Error ? error.message : String(error))
   }
 }
 
 /** The explicit type annotation lets the compiler treat code after a call as unreachable. */
-export const calledWrongly: (usage: string, why?: string) => never = (usage, why) => {
+export const usageError: (usage: string, why?: string) => never = (usage, why) => {
   if (why !== undefined) console.error(why)
   console.error(`usage: ${usage}`)
   return process.exit(64)

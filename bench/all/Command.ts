@@ -17,8 +17,8 @@ import * as Page from "../report/Page.ts"
 import * as Scale from "../scale/Scale.ts"
 import * as Sweep from "../sweep/Sweep.ts"
 import { closedLoads, openLoads } from "../throughput/Load.ts"
-import { measure as throughput } from "../throughput/Measuring.ts"
 import { verdicts } from "../throughput/Targets.ts"
+import { measure as throughput } from "../throughput/Throughput.ts"
 import * as Figures from "./Figures.ts"
 
 const flags = {
@@ -66,7 +66,7 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
         }),
         (measured) => {
           Baseline.write(Machine.machine(), verdicts(measured))
-          return [...measured].map(([load, beside]) => ({ load, ...beside }))
+          return [...measured].map(([load, paired]) => ({ load, ...paired }))
         }
       )
   },

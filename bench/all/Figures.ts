@@ -9,11 +9,11 @@ import type { Row } from "../peers/Peers.ts"
 import type { Profiled } from "../profile/Profile.ts"
 import type * as Scale from "../scale/Scale.ts"
 import type { Point } from "../sweep/Sweep.ts"
-import type { Beside } from "../throughput/Targets.ts"
+import type { PairedRuns } from "../throughput/Targets.ts"
 
 /** The results by part. */
 export interface Results {
-  readonly throughput: ReadonlyArray<{ readonly load: string } & Beside>
+  readonly throughput: ReadonlyArray<{ readonly load: string } & PairedRuns>
   readonly http: Http.Results
   readonly peers: ReadonlyArray<Row>
   readonly scale: Scale.Results

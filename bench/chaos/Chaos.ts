@@ -11,16 +11,16 @@ import * as KeepAlive from "../lib/KeepAlive.ts"
 import * as Namespaces from "../lib/Namespaces.ts"
 import { nowMillis } from "../lib/Now.ts"
 import { etcdWorker } from "../load/EtcdWorkers.ts"
-import type { Ground } from "../load/HttpClient.ts"
+import type { ChaosContext } from "../load/HttpClient.ts"
 import { libraryWorker } from "../load/LibraryWorkers.ts"
-import { hollow, Recorder } from "../load/Recorder.ts"
+import { Recorder, vacuousRunFaults } from "../load/Recorder.ts"
 import { redisWorker } from "../load/RedisWorkers.ts"
-import { judge, keepEvidence } from "../load/Verdict.ts"
+import { checkRun, keepEvidence } from "../load/Verdict.ts"
 import { keeper, lastRound, reader, worker } from "../load/Workers.ts"
-import { faults } from "../trouble/Faults.ts"
-import { operations } from "../trouble/Operations.ts"
-import { partitions } from "../trouble/Partitions.ts"
-import * as Trouble from "../trouble/Trouble.ts"
+import { faults } from "../nemesis/Faults.ts"
+import * as Nemesis from "../nemesis/Nemesis.ts"
+import { operations } from "../nemesis/Operations.ts"
+import { partitions } from "../nemesis/Partitions.ts"
 import { type Endpoints, type ExternalClient, externalWorker } from "./ExternalWorkers.ts"
 import * as Gauges from "./Gauges.ts"
 import type { Chaos } from "./Report.ts"
@@ -37,7 +37,7 @@ export interface Options {
 }
 
 /** Longer than a node needs to detect a lost leader and forward to the next one, and shorter than a lease. */
-const answerMillisMax = 2_000
+const responseMillisMax = 2_000
 const workers = 12
 const keepers = 4
 const readers = 2
@@ -49,26 +49,26 @@ const workersPerExternalClient = 2
 
 const numbered = (name: string, count: number) => Array.from({ length: count }, (_, at) => `${name}${at + 1}`)
 
-interface Doors {
-  readonly redis: ReadonlyArray<BenchCluster.Door>
-  readonly etcd: ReadonlyArray<BenchCluster.Door>
+interface CompatPorts {
+  readonly redis: ReadonlyArray<BenchCluster.PortAddress>
+  readonly etcd: ReadonlyArray<BenchCluster.PortAddress>
 }
 
-const builtInWorkers = (ground: Ground, nodes: ReadonlyArray<TestNode>, { etcd, redis }: Doors) => [
-  ...numbered("worker", workers).map((name) => worker(ground, name)),
-  ...numbered("keeper", keepers).map((name) => keeper(ground, name)),
-  ...numbered("reader", readers).map((name) => reader(ground, name)),
-  ...numbered("library", libraryWorkers).map((name) => libraryWorker(ground, name, nodes)),
-  ...numbered("redis", redisWorkers).map((name) => redisWorker(ground, name, redis)),
-  ...numbered("etcd", etcdWorkers).map((name) => etcdWorker(ground, name, etcd))
+const builtInWorkers = (context: ChaosContext, nodes: ReadonlyArray<TestNode>, { etcd, redis }: CompatPorts) => [
+  ...numbered("worker", workers).map((name) => worker(context, name)),
+  ...numbered("keeper", keepers).map((name) => keeper(context, name)),
+  ...numbered("reader", readers).map((name) => reader(context, name)),
+  ...numbered("library", libraryWorkers).map((name) => libraryWorker(context, name, nodes)),
+  ...numbered("redis", redisWorkers).map((name) => redisWorker(context, name, redis)),
+  ...numbered("etcd", etcdWorkers).map((name) => etcdWorker(context, name, etcd))
 ]
 
 /** Starts one adapter per library, and returns the work of all their workers. */
 const externalWorkers = Effect.fnUntraced(function*(
-  ground: Ground,
+  context: ChaosContext,
   external: ReadonlyArray<ExternalClient>,
   nodes: ReadonlyArray<TestNode>,
-  { etcd }: Doors
+  { etcd }: CompatPorts
 ) {
   const endpoints: Endpoints = {
     http: nodes.map(({ host = "127.0.0.1", httpPort }) => `http://${host}:${httpPort}`),
@@ -79,7 +79,7 @@ const externalWorkers = Effect.fnUntraced(function*(
     const adapter = yield* Effect.flatMap(library.program, Adapter.start)
     for (const name of numbered(library.kind, workersPerExternalClient)) {
       const client = yield* adapter.open(yield* Random.shuffle(endpoints[library.protocol]))
-      work.push(externalWorker(ground, name, client, library))
+      work.push(externalWorker(context, name, client, library))
     }
   }
   return work
@@ -89,24 +89,27 @@ const externalWorkers = Effect.fnUntraced(function*(
 const cluster = Effect.fnUntraced(function*(count: number) {
   const obstacle = Namespaces.obstacle()
   const cables = obstacle === null ? yield* Namespaces.make(count) : []
-  const { etcd, redis, sites } = yield* BenchCluster.withDoors(
+  const { etcd, redis, sites } = yield* BenchCluster.withCompatPorts(
     obstacle === null ? cables.map(({ site }) => site) : Array.from({ length: count }, () => BenchCluster.loopback)
   )
   const nodes = yield* BenchCluster.make(sites)
   yield* BenchCluster.caughtUp(nodes)
-  return { cables, doors: { etcd, redis }, nodes, obstacle }
+  return { cables, addresses: { etcd, redis }, nodes, obstacle }
 })
 
 export const cause = Effect.fnUntraced(function*({ external = [], gauges, minutes, nodes: count, seed }: Options) {
-  const { cables, doors, nodes, obstacle } = yield* cluster(count)
+  const { cables, addresses, nodes, obstacle } = yield* cluster(count)
   const calls = yield* Effect.forEach(
     nodes,
-    ({ host = "127.0.0.1", httpPort }) => KeepAlive.make(host, httpPort, answerMillisMax)
+    ({ host = "127.0.0.1", httpPort }) => KeepAlive.make(host, httpPort, responseMillisMax)
   )
-  const ground: Ground = { nodes: calls, recorder: new Recorder(), isOver: false }
-  const clients = [...builtInWorkers(ground, nodes, doors), ...yield* externalWorkers(ground, external, nodes, doors)]
-  const processes = Trouble.make(faults, operations)
-  const network = Trouble.make(partitions(cables), [])
+  const context: ChaosContext = { nodes: calls, recorder: new Recorder(), isOver: false }
+  const clients = [
+    ...builtInWorkers(context, nodes, addresses),
+    ...yield* externalWorkers(context, external, nodes, addresses)
+  ]
+  const processes = Nemesis.make(faults, operations)
+  const network = Nemesis.make(partitions(cables), [])
   const overAt = nowMillis() + minutes * 60_000
   const times = { calmAt: gauges ? overAt - calmShare * minutes * 60_000 : overAt, overAt }
   const samples: Array<Gauges.Sample> = []
@@ -114,35 +117,37 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
   const working = yield* Effect.forkScoped(Effect.all(clients, { concurrency: "unbounded", discard: true }))
   // Process faults and network faults each depend only on the seed, not on the clients.
   const trouble = Effect.all([
-    Random.withSeed(Trouble.cause(processes, nodes, times), `${seed} processes`),
+    Random.withSeed(Nemesis.cause(processes, nodes, times), `${seed} processes`),
     cables.length === 0
       ? Effect.void
-      : Random.withSeed(Trouble.cause(network, nodes, times), `${seed} network`)
+      : Random.withSeed(Nemesis.cause(network, nodes, times), `${seed} network`)
   ], { concurrency: "unbounded", discard: true })
   const work = Effect.gen(function*() {
     yield* Effect.raceFirst(trouble, Effect.andThen(Fiber.join(working), Effect.never))
     yield* Console.error("All faults are healed")
     yield* BenchCluster.caughtUp(nodes)
     // In a short run on a busy machine, some clients have had no grant yet. If they get none now, that is a finding.
-    const allWereGranted = Effect.sync(() => hollow(ground.recorder.operations, minutes).length === 0 ? true : null)
+    const allWereGranted = Effect.sync(() =>
+      vacuousRunFaults(context.recorder.operations, minutes).length === 0 ? true : null
+    )
     yield* Effect.ignore(until("every kind of client was granted a lock", allWereGranted))
-    const millis = yield* lastRound(ground)
-    ground.isOver = true
+    const millis = yield* lastRound(context)
+    context.isOver = true
     yield* Fiber.join(working)
     return millis
   })
   // If the run aborts, for example because a node does not restart, keep the history so far.
-  const lastRoundMillis = yield* Effect.onError(work, () => keepEvidence("chaos", ground.recorder, [], nodes))
+  const lastRoundMillis = yield* Effect.onError(work, () => keepEvidence("chaos", context.recorder, [], nodes))
   const watched = { ...times, samples }
-  const { findings, verdict } = judge(ground.recorder, [...processes.deaths, ...rising(watched)], minutes)
-  if (findings.length > 0) yield* keepEvidence("chaos", ground.recorder, findings, nodes)
+  const { findings, verdict } = checkRun(context.recorder, [...processes.deaths, ...rising(watched)], minutes)
+  if (findings.length > 0) yield* keepEvidence("chaos", context.recorder, findings, nodes)
   const run: Chaos = {
     seed,
     minutes,
     nodes: count,
     obstacle,
-    recorder: ground.recorder,
-    deeds: new Map([...processes.deeds, ...(obstacle === null ? network.deeds : [])]),
+    recorder: context.recorder,
+    actions: new Map([...processes.actions, ...(obstacle === null ? network.actions : [])]),
     lastRoundMillis,
     verdict,
     watched,

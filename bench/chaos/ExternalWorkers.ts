@@ -7,7 +7,7 @@
  */
 import { Effect, Random, type Scope } from "effect"
 import type { Client, Program, Run } from "../../test/conformance/Adapter.ts"
-import type { Ground } from "../load/HttpClient.ts"
+import type { ChaosContext } from "../load/HttpClient.ts"
 import type { Recorder } from "../load/Recorder.ts"
 import { contended, oneOf, within } from "../load/Workers.ts"
 
@@ -47,7 +47,7 @@ interface Identity {
 }
 
 export const externalWorker = Effect.fnUntraced(function*(
-  context: Ground,
+  context: ChaosContext,
   client: string,
   library: Client,
   { ownerOf }: ExternalClient

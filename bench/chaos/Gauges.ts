@@ -6,7 +6,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { nowMillis } from "../lib/Now.ts"
-import * as Inside from "../scale/Inside.ts"
+import * as Inside from "../scale/NodeProbe.ts"
 
 export interface Sample {
   readonly node: string
@@ -21,7 +21,7 @@ export interface Sample {
 
 const everyMillis = 1_000
 /** A frozen node does not respond. */
-const answerMillisMax = 500
+const responseMillisMax = 500
 
 /** Samples until it is interrupted. */
 export const watch = (nodes: ReadonlyArray<TestNode>, samples: Array<Sample>): Effect.Effect<never> =>
@@ -44,7 +44,7 @@ const sample = (node: TestNode): Effect.Effect<Sample> =>
 const heapMiB = (node: TestNode): Effect.Effect<number | null> =>
   Inside.metric(node, "process_heap_used_bytes").pipe(
     Effect.map((bytes) => Number.isFinite(bytes) ? bytes / 2 ** 20 : null),
-    Effect.timeoutOrElse({ duration: answerMillisMax, orElse: () => Effect.succeed(null) }),
+    Effect.timeoutOrElse({ duration: responseMillisMax, orElse: () => Effect.succeed(null) }),
     Effect.catchCause(() => Effect.succeed(null))
   )
 

@@ -5,8 +5,7 @@ import type { Verdict } from "../../test/spec/history/Check.ts"
 import type { Recorder } from "../load/Recorder.ts"
 import { requests } from "../load/Summary.ts"
 import type { Finding } from "../load/Verdict.ts"
-import { deeds } from "../trouble/Account.ts"
-import type { Deed } from "../trouble/Trouble.ts"
+import { type ActionCount, formatActions } from "../nemesis/Nemesis.ts"
 import { gauges, type Watched } from "./Rising.ts"
 
 export interface Chaos {
@@ -16,7 +15,7 @@ export interface Chaos {
   /** Why the network could not be partitioned, or null if it was. */
   readonly obstacle: string | null
   readonly recorder: Recorder
-  readonly deeds: ReadonlyMap<string, Deed>
+  readonly actions: ReadonlyMap<string, ActionCount>
   /** How long it took to acquire every lock once more after the faults were healed. */
   readonly lastRoundMillis: number
   readonly verdict: Verdict
@@ -34,7 +33,7 @@ export const format = (run: Chaos): string =>
     "",
     ...requests(run.recorder),
     "",
-    ...deeds(run.deeds),
+    ...formatActions(run.actions),
     "",
     ...checks(run),
     "",

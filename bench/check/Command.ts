@@ -7,8 +7,8 @@ import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
 import { closedLoads } from "../throughput/Load.ts"
-import { measure } from "../throughput/Measuring.ts"
 import { verdicts } from "../throughput/Targets.ts"
+import { measure } from "../throughput/Throughput.ts"
 import * as Baseline from "./Baseline.ts"
 
 const flags = {

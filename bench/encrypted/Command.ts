@@ -5,8 +5,8 @@ import { Effect } from "effect"
 import { Command } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { summarize } from "../lib/Measured.ts"
+import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { tell } from "../lib/Telling.ts"
 import { measure, type Point, verdicts } from "./Encrypted.ts"
 
 const flags = {
@@ -32,5 +32,5 @@ const textOf = (points: ReadonlyArray<Point>): string =>
 export const encrypted = Command.make("encrypted", flags, ({ json, ...options }) =>
   Effect.gen(function*() {
     const points = yield* measure(options)
-    yield* tell(json, textOf(points), { seconds: options.seconds, points, targets: verdicts(points) })
+    yield* printResults(json, textOf(points), { seconds: options.seconds, points, targets: verdicts(points) })
   })).pipe(Command.withDescription("Measure the overhead of TLS"))

@@ -10,7 +10,7 @@ import { format } from "../../src/net/ClusterKey.ts"
 import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { ratio, type Spread, spread } from "../lib/Measured.ts"
-import { judge, type Verdict } from "../lib/Verdict.ts"
+import { evaluate, type Verdict } from "../lib/Verdict.ts"
 import * as Workload from "../workload/Workload.ts"
 
 export interface Options {
@@ -43,7 +43,9 @@ export const measure = Effect.fnUntraced(function*({ runs, seconds, workers: cou
       const within = yield* encrypted.run(load)
       point.plain.push(without)
       point.encrypted.push(within)
-      yield* Console.error(`${run}/${runs} ${point.workers} workers: ${told(without)} plain, ${told(within)} encrypted`)
+      yield* Console.error(
+        `${run}/${runs} ${point.workers} workers: ${describeRun(without)} plain, ${describeRun(within)} encrypted`
+      )
     }
   }
   return points satisfies ReadonlyArray<Point>
@@ -59,13 +61,13 @@ const workloadOn = Effect.fnUntraced(function*(flags: ReadonlyArray<string>, env
 
 const warmUpSeconds = 3
 
-const told = ({ p50Ms, perSecond }: Workload.Run) => `${perSecond.toFixed(0)}/s and p50 ${p50Ms} ms`
+const describeRun = ({ p50Ms, perSecond }: Workload.Run) => `${perSecond.toFixed(0)}/s and p50 ${p50Ms} ms`
 
 export const verdicts = (points: ReadonlyArray<Point>): ReadonlyArray<Verdict> =>
   points.map(({ encrypted, plain, workers }) =>
     workers === 1
-      ? judge("1 worker: p50 acquire latency added by TLS, in ms", more(plain, encrypted), { atMost: 0.15 })
-      : judge(
+      ? evaluate("1 worker: p50 acquire latency added by TLS, in ms", more(plain, encrypted), { atMost: 0.15 })
+      : evaluate(
         `${workers} workers: throughput with TLS / without`,
         ratio(encrypted.map(({ perSecond }) => perSecond), plain.map(({ perSecond }) => perSecond)),
         { atLeast: 0.85 }

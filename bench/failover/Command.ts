@@ -9,8 +9,8 @@ import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Machine from "../lib/Machine.ts"
 import { obstacle } from "../lib/Namespaces.ts"
 import * as Handover from "./Handover.ts"
+import * as LeaderFault from "./LeaderFault.ts"
 import { type Bound, format, type Result, summarize } from "./Report.ts"
-import * as Strike from "./Strike.ts"
 import * as Trial from "./Trial.ts"
 
 const times = (name: string, count: number, what: string) =>
@@ -35,25 +35,25 @@ const electionMillisMax = 600
 const silenceBound: Bound = { of: "max", millis: 2 * electionMillisMax, why: "twice electionMillisMax" }
 
 /** Runs `count` trials of one fault on a new cluster. */
-const measure = Effect.fnUntraced(function*(strike: Strike.Strike, count: number) {
-  const nodes = yield* BenchCluster.make(strike.sites)
+const measure = Effect.fnUntraced(function*(fault: LeaderFault.LeaderFault, count: number) {
+  const nodes = yield* BenchCluster.make(fault.sites)
   const before = Machine.load()
   const trials = yield* Effect.forEach(
     Array.from({ length: count }, (_, at) => at + 1),
-    (number) => Effect.tap(Trial.run(nodes, strike), (trial) => Console.error(progress(number, count, trial)))
+    (number) => Effect.tap(Trial.run(nodes, fault), (trial) => Console.error(progress(number, count, trial)))
   )
   return summarize({
-    strike: strike.name,
-    says: strike.says,
+    fault: fault.name,
+    description: fault.description,
     machine: Machine.machine(),
     load: { before, after: Machine.load() },
-    bound: strike.name === "kill" ? killBound : silenceBound,
+    bound: fault.name === "kill" ? killBound : silenceBound,
     trials
   })
 }, Effect.scoped)
 
 const measureCuts = Effect.fnUntraced(function*(count: number) {
-  return yield* measure(yield* Strike.cut, count)
+  return yield* measure(yield* LeaderFault.cut, count)
 }, Effect.scoped)
 
 export const failover = Command.make(
@@ -62,22 +62,22 @@ export const failover = Command.make(
   ({ cuts, freezes, json, kills, transfers }) =>
     Effect.gen(function*() {
       const results: Array<Result> = []
-      if (kills > 0) results.push(yield* measure(Strike.kill, kills))
-      if (freezes > 0) results.push(yield* measure(Strike.freeze, freezes))
+      if (kills > 0) results.push(yield* measure(LeaderFault.kill, kills))
+      if (freezes > 0) results.push(yield* measure(LeaderFault.freeze, freezes))
       const obstacleToCuts = cuts > 0 ? obstacle() : "not requested"
       if (obstacleToCuts === null) results.push(yield* measureCuts(cuts))
       const handovers = transfers > 0 ? [yield* Handover.measure(transfers)] : []
       const texts = [...results.map(format), ...handovers.map(Handover.format)]
       yield* Console.log(json ? JSON.stringify([...results, ...handovers], null, 2) : texts.join("\n\n\n"))
       if (obstacleToCuts !== null) yield* Console.error(`\nNo partition was tested: ${obstacleToCuts}.`)
-      if ([...results, ...handovers].some(({ kept }) => !kept)) process.exitCode = 1
+      if ([...results, ...handovers].some(({ isMet }) => !isMet)) process.exitCode = 1
     })
 ).pipe(Command.withDescription("Measure how long writes are unavailable after a leader failure"))
 
-const progress = (number: number, count: number, { firstMillis, goneMillis, next, stages, struck }: Trial.Trial) => {
+const progress = (number: number, count: number, { firstMillis, goneMillis, next, stages, oldLeader }: Trial.Trial) => {
   const { asked, candidacies, led, noticed } = stages
   const known = Object.entries({ gone: goneMillis, noticed, asked, led, candidacies })
-  const told = known.map(([name, value]) => `${name} ${value?.toFixed(0) ?? "-"}`).join(", ")
-  const who = `${String(number).padStart(4)}/${count} ${struck} -> ${next}`
-  return `${who} ${firstMillis.toFixed(1).padStart(7)} ms (${told})`
+  const details = known.map(([name, value]) => `${name} ${value?.toFixed(0) ?? "-"}`).join(", ")
+  const who = `${String(number).padStart(4)}/${count} ${oldLeader} -> ${next}`
+  return `${who} ${firstMillis.toFixed(1).padStart(7)} ms (${details})`
 }

@@ -25,12 +25,12 @@ export interface Handover {
 }
 
 export interface Handovers {
-  readonly strike: "transfer"
+  readonly fault: "transfer"
   readonly machine: Machine.Machine
   readonly load: { readonly before: number; readonly after: number }
   readonly pause: Distribution
   readonly usual: Distribution
-  readonly kept: boolean
+  readonly isMet: boolean
   readonly trials: ReadonlyArray<Handover>
 }
 
@@ -50,12 +50,12 @@ export const measure = Effect.fnUntraced(function*(count: number) {
   const pause = distribution(trials.map(({ pauseMillis }) => pauseMillis))
   const usual = distribution(trials.map(({ usualMillis }) => usualMillis))
   return {
-    strike: "transfer",
+    fault: "transfer",
     machine: Machine.machine(),
     load: { before, after: Machine.load() },
     pause,
     usual,
-    kept: pause.p90 <= Math.max(boundMillis, usual.p90),
+    isMet: pause.p90 <= Math.max(boundMillis, usual.p90),
     trials
   } satisfies Handovers as Handovers
 }, Effect.scoped)
@@ -69,18 +69,21 @@ const handOver = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   yield* Effect.sleep(stretchMillis)
   const calmFrom = nowMillis()
   yield* Effect.sleep(stretchMillis)
-  const askedAt = nowMillis()
+  const requestedAt = nowMillis()
   const { body, status } = yield* Effect.orDie(leader.request("POST", "/cluster/leader/transfer", {}))
-  const answeredAt = nowMillis()
+  const completedAt = nowMillis()
   if (status !== 200) return yield* Effect.die(new Error(`a transfer returned ${status}: ${JSON.stringify(body)}`))
-  const served = yield* until("every node acknowledges writes", Effect.sync(() => servedAt(writers, nodes, answeredAt)))
+  const served = yield* until(
+    "every node acknowledges writes",
+    Effect.sync(() => servedAt(writers, nodes, completedAt))
+  )
   return {
     from: leader.nodeId,
     to: String(body["leaderId"]),
-    pauseMillis: longestPause(writers, askedAt, served),
-    usualMillis: longestPause(writers, calmFrom, askedAt),
-    answeredMillis: answeredAt - askedAt,
-    failed: writers.writes.filter((write) => write.answeredAt >= askedAt && write.status !== 200)
+    pauseMillis: longestPause(writers, requestedAt, served),
+    usualMillis: longestPause(writers, calmFrom, requestedAt),
+    answeredMillis: completedAt - requestedAt,
+    failed: writers.writes.filter((write) => write.completedAt >= requestedAt && write.status !== 200)
       .map((write) => write.status)
   } satisfies Handover as Handover
 })
@@ -88,7 +91,7 @@ const handOver = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
 /** When the last of these nodes acknowledged its first write sent after `after`, or null if one has not yet. */
 const servedAt = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number): number | null => {
   const firsts = nodes.map(({ nodeId }) =>
-    writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.answeredAt ??
+    writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.completedAt ??
       Infinity
   )
   const last = Math.max(...firsts)
@@ -96,17 +99,17 @@ const servedAt = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, a
 }
 
 const longestPause = ({ writes }: Writers.Writers, from: number, to: number): number => {
-  const acknowledged = writes.filter(({ status }) => status === 200).map(({ answeredAt }) => answeredAt)
+  const acknowledged = writes.filter(({ status }) => status === 200).map(({ completedAt }) => completedAt)
   const before = acknowledged.findLast((at) => at < from) ?? from
   const moments = [before, ...acknowledged.filter((at) => at >= from && at <= to)]
   return Math.max(...moments.slice(1).map((at, position) => at - (moments[position] ?? at)))
 }
 
-export const format = ({ kept, load, machine, pause, trials, usual }: Handovers): string => {
+export const format = ({ isMet, load, machine, pause, trials, usual }: Handovers): string => {
   const failed = trials.flatMap((trial) => trial.failed)
   return [
-    `${trials.length} runs of POST /cluster/leader/transfer; three nodes at default settings and their clients on one ` +
-    "machine:",
+    `${trials.length} calls of POST /cluster/leader/transfer; three nodes at default settings and their clients ` +
+    "on one machine:",
     `${machine.cores} cores (${machine.cpu}), ${machine.memoryGiB} GiB, Node ${machine.node}; ` +
     `load average ${load.before.toFixed(2)} before, ${load.after.toFixed(2)} after`,
     "",
@@ -119,7 +122,7 @@ export const format = ({ kept, load, machine, pause, trials, usual }: Handovers)
     failed.length === 0
       ? "Every write returned 200."
       : `Some writes returned ${failed.join(", ")}; all others returned 200.`,
-    `${kept ? "Met" : "MISSED"}: p90 ${
+    `${isMet ? "Met" : "MISSED"}: p90 ${
       formatMillis(pause.p90)
     }, at most ${boundMillis} ms (the target), or the gap on ` +
     "this machine without a transfer"

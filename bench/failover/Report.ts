@@ -3,7 +3,7 @@
  */
 import { type Distribution, distribution, formatMillis, histogram } from "../lib/Distribution.ts"
 import type { Machine } from "../lib/Machine.ts"
-import type { Strike } from "./Strike.ts"
+import type { LeaderFault } from "./LeaderFault.ts"
 import type { Trial } from "./Trial.ts"
 
 export interface Bound {
@@ -13,31 +13,31 @@ export interface Bound {
 }
 
 export interface Result {
-  readonly strike: Strike["name"]
-  readonly says: string
+  readonly fault: LeaderFault["name"]
+  readonly description: string
   readonly machine: Machine
   readonly load: { readonly before: number; readonly after: number }
   readonly bound: Bound
-  readonly kept: boolean
+  readonly isMet: boolean
   readonly first: Distribution
   readonly every: Distribution
   readonly trials: ReadonlyArray<Trial>
 }
 
-export const summarize = (options: Omit<Result, "kept" | "first" | "every">): Result => {
+export const summarize = (options: Omit<Result, "isMet" | "first" | "every">): Result => {
   const first = distribution(options.trials.map(({ firstMillis }) => firstMillis))
   return {
     ...options,
-    kept: first[options.bound.of] <= options.bound.millis,
+    isMet: first[options.bound.of] <= options.bound.millis,
     first,
     every: distribution(options.trials.map(({ everyMillis }) => everyMillis))
   }
 }
 
 export const format = (result: Result): string => {
-  const { bound, first, kept, load, machine, says, trials } = result
+  const { bound, first, isMet, load, machine, description, trials } = result
   return [
-    `${trials.length} runs of ${says}; three nodes at default settings and their clients on one machine:`,
+    `${trials.length} runs of ${description}; three nodes at default settings and their clients on one machine:`,
     `${machine.cores} cores (${machine.cpu}), ${machine.memoryGiB} GiB, Node ${machine.node}; ` +
     `load average ${load.before.toFixed(2)} before, ${load.after.toFixed(2)} after`,
     "",
@@ -50,7 +50,7 @@ export const format = (result: Result): string => {
     ...whereTimeWent(trials),
     ...circumstances(trials),
     "",
-    `${kept ? "Met" : "MISSED"}: ${bound.of} ${
+    `${isMet ? "Met" : "MISSED"}: ${bound.of} ${
       formatMillis(first[bound.of])
     }, at most ${bound.millis} ms (${bound.why})`
   ].join("\n")

@@ -9,13 +9,13 @@ import { until } from "../../test/e2e/harness/Until.ts"
 import { caughtUp } from "../lib/BenchCluster.ts"
 import * as Machine from "../lib/Machine.ts"
 import { nowMillis } from "../lib/Now.ts"
-import * as Parting from "./Parting.ts"
+import * as CloseWatcher from "./CloseWatcher.ts"
+import type { LeaderFault } from "./LeaderFault.ts"
 import { type Stages, stagesSince } from "./Stages.ts"
-import type { Strike } from "./Strike.ts"
 import * as Writers from "./Writers.ts"
 
 export interface Trial {
-  readonly struck: string
+  readonly oldLeader: string
   readonly next: string
   readonly terms: readonly [before: number, after: number]
   /** The time until the first acknowledged write, and until every survivor has acknowledged one. */
@@ -34,56 +34,60 @@ export interface Trial {
 
 const writingMillisMin = 500
 const writingMillisMax = 1_000
-const answerMillisMax = 30_000
+const responseMillisMax = 30_000
 
 /** Waits for a healthy cluster and an idle machine, then injects the fault, measures, and heals it. */
-export const run = (nodes: ReadonlyArray<TestNode>, strike: Strike) =>
+export const run = (nodes: ReadonlyArray<TestNode>, fault: LeaderFault) =>
   Effect.gen(function*() {
     const roles = yield* caughtUp(nodes)
     const busyBefore = yield* Machine.quiet
-    const trial = yield* Effect.scoped(measure(roles, strike, busyBefore))
-    yield* strike.mend(roles.leader)
+    const trial = yield* Effect.scoped(measure(roles, fault, busyBefore))
+    yield* fault.heal(roles.leader)
     return trial
   })
 
-const measure = Effect.fnUntraced(function*({ followers, leader, term }: Roles, strike: Strike, busyBefore: number) {
-  const [one, ...others] = followers
-  if (one === undefined) return yield* Effect.die(new Error("no node would survive"))
-  const writers = yield* Writers.make([one, ...others])
-  const parting = yield* Parting.watch(leader)
-  yield* Effect.forEach(followers, writers.start)
-  const writingMillis = yield* Random.nextIntBetween(writingMillisMin, writingMillisMax)
-  yield* Effect.sleep(writingMillis)
-  const written = writers.writes.length
-  const youngestMillis = Math.min(...(yield* Effect.forEach(followers, ({ status }) => status)).map((s) => s.uptimeMs))
-  const wallClock = Date.now()
-  const struckAt = nowMillis()
-  strike.hit(leader)
-  const hitAt = nowMillis()
-  yield* Effect.forEach(followers, writers.start)
-  const everyMillis = yield* untilAcknowledged(writers, followers, hitAt)
-  const after = yield* settled(followers)
-  const stages = stagesSince(followers, wallClock)
-  const goneAt = parting.at()
-  return {
-    struck: leader.nodeId,
-    next: after.leader.nodeId,
-    terms: [term, after.term],
-    firstMillis: Math.min(...firstAnswers(writers, followers, hitAt)) - struckAt,
-    everyMillis: everyMillis - struckAt,
-    inFlight: inFlightAt(writers, hitAt),
-    stages,
-    goneMillis: goneAt === null ? null : goneAt - struckAt,
-    youngestMillis,
-    busyBefore,
-    writesPerSecond: Math.round(1_000 * written / writingMillis)
-  } satisfies Trial
-})
+const measure = Effect.fnUntraced(
+  function*({ followers, leader, term }: Roles, fault: LeaderFault, busyBefore: number) {
+    const [one, ...others] = followers
+    if (one === undefined) return yield* Effect.die(new Error("no node would survive"))
+    const writers = yield* Writers.make([one, ...others])
+    const closeWatcher = yield* CloseWatcher.watch(leader)
+    yield* Effect.forEach(followers, writers.start)
+    const writingMillis = yield* Random.nextIntBetween(writingMillisMin, writingMillisMax)
+    yield* Effect.sleep(writingMillis)
+    const written = writers.writes.length
+    const youngestMillis = Math.min(
+      ...(yield* Effect.forEach(followers, ({ status }) => status)).map((s) => s.uptimeMs)
+    )
+    const wallClock = Date.now()
+    const faultAt = nowMillis()
+    fault.inject(leader)
+    const injectedAt = nowMillis()
+    yield* Effect.forEach(followers, writers.start)
+    const everyMillis = yield* untilAcknowledged(writers, followers, injectedAt)
+    const after = yield* settled(followers)
+    const stages = stagesSince(followers, wallClock)
+    const goneAt = closeWatcher.at()
+    return {
+      oldLeader: leader.nodeId,
+      next: after.leader.nodeId,
+      terms: [term, after.term],
+      firstMillis: Math.min(...firstAnswers(writers, followers, injectedAt)) - faultAt,
+      everyMillis: everyMillis - faultAt,
+      inFlight: inFlightAt(writers, injectedAt),
+      stages,
+      goneMillis: goneAt === null ? null : goneAt - faultAt,
+      youngestMillis,
+      busyBefore,
+      writesPerSecond: Math.round(1_000 * written / writingMillis)
+    } satisfies Trial
+  }
+)
 
 /** When each node first acknowledged a write sent after `after`, or Infinity if it has not. */
 const firstAnswers = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number) =>
   nodes.map(({ nodeId }) =>
-    writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.answeredAt ??
+    writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.completedAt ??
       Infinity
   )
 
@@ -94,11 +98,11 @@ const untilAcknowledged = (writers: Writers.Writers, nodes: ReadonlyArray<TestNo
       const last = Math.max(...firstAnswers(writers, nodes, after))
       return last === Infinity ? null : last
     }),
-    answerMillisMax
+    responseMillisMax
   ))
 
 const inFlightAt = ({ writes }: Writers.Writers, at: number): Trial["inFlight"] => {
-  const caught = writes.filter(({ answeredAt, sentAt }) => sentAt < at && answeredAt >= at)
+  const caught = writes.filter(({ completedAt, sentAt }) => sentAt < at && completedAt >= at)
   const acknowledged = caught.filter(({ status }) => status === 200).length
   return { acknowledged, unknown: caught.length - acknowledged }
 }

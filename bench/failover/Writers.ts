@@ -13,7 +13,7 @@ import { nowMillis } from "../lib/Now.ts"
 export interface Write {
   readonly node: string
   readonly sentAt: number
-  readonly answeredAt: number
+  readonly completedAt: number
   /** Only 200 acknowledges that a quorum has the write on disk. */
   readonly status: number
 }
@@ -55,7 +55,7 @@ export const make = Effect.fnUntraced(function*(nodes: readonly [TestNode, ...Re
       Effect.orElseSucceed(() => noReply)
     )
     open.delete(mark)
-    writes.push({ node: nodeId, sentAt, answeredAt: nowMillis(), status })
+    writes.push({ node: nodeId, sentAt, completedAt: nowMillis(), status })
     return answer["token"]
   })
   const cycle = Effect.fnUntraced(function*(nodeId: string) {

@@ -12,7 +12,7 @@ import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import type { Measured } from "../lib/Measured.ts"
 
 /** The request to the leader process. */
-export interface Asked {
+export interface RunRequest {
   readonly workers: number
   readonly seconds: number
 }
@@ -29,7 +29,7 @@ export interface Figures {
 export const processes = 3
 
 export interface Floor {
-  readonly run: (asked: Asked) => Effect.Effect<Measured>
+  readonly run: (request: RunRequest) => Effect.Effect<Measured>
 }
 
 /** The processes and files are removed when the scope closes. */
@@ -43,9 +43,9 @@ export const make = Effect.gen(function*() {
   ]
   const leader = yield* member("leader", join(directory, "leader"), `${one}`, `${two}`)
   const pids = [leader, ...followers].map(({ pid }) => pid)
-  const run = Effect.fnUntraced(function*(asked: Asked) {
+  const run = Effect.fnUntraced(function*(request: RunRequest) {
     const before = cpuMicrosOf(pids)
-    const { operations, p50, p99, p999, seconds } = yield* leader.ask<Figures>(asked)
+    const { operations, p50, p99, p999, seconds } = yield* leader.ask<Figures>(request)
     const after = cpuMicrosOf(pids)
     return {
       perSecond: operations / seconds,

@@ -9,7 +9,7 @@ import { createClient } from "../../src/promise.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { nowMillis } from "../lib/Now.ts"
-import { metric, residentBytes } from "../scale/Inside.ts"
+import { metric, residentBytes } from "../scale/NodeProbe.ts"
 
 const flags = {
   minutes: Flag.Finite("minutes").pipe(
@@ -49,8 +49,8 @@ interface Taken {
 const lane = Effect.fnUntraced(function*(client: Client, taken: Taken, number: number) {
   for (let at = 0; !taken.isOver; at++) {
     const name = `jobs/${number}/${at}/${"n".repeat(400)}`
-    const asked = { value: "v".repeat(4_080) + at, wait: "5 seconds" } as const
-    yield* Effect.promise(() => client.acquire(name, asked).then(() => taken.held++, () => taken.refused++))
+    const request = { value: "v".repeat(4_080) + at, wait: "5 seconds" } as const
+    yield* Effect.promise(() => client.acquire(name, request).then(() => taken.held++, () => taken.refused++))
   }
 })
 

@@ -6,8 +6,8 @@ import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { summarize } from "../lib/Measured.ts"
+import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { tell } from "../lib/Telling.ts"
 import { loads, measure, type Results, verdict } from "./Http.ts"
 
 const flags = {
@@ -34,5 +34,5 @@ const textOf = (results: Results): string =>
 export const http = Command.make("http", flags, ({ connections, json, runs, seconds }) =>
   Effect.gen(function*() {
     const results = yield* measure({ connections, seconds, runs })
-    yield* tell(json, textOf(results), { connections, seconds, results, target: verdict(results) })
+    yield* printResults(json, textOf(results), { connections, seconds, results, target: verdict(results) })
   })).pipe(Command.withDescription("Measure HTTP throughput against a bare echo server"))

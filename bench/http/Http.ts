@@ -8,10 +8,10 @@ import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Child from "../lib/Child.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import { type Measured, ratio } from "../lib/Measured.ts"
-import { judge, type Verdict } from "../lib/Verdict.ts"
+import { evaluate, type Verdict } from "../lib/Verdict.ts"
 
 /** The request to the load generator process. */
-export interface Asked {
+export interface RunRequest {
   readonly kind: "echo" | "locks"
   /** Connections are assigned to these round-robin. */
   readonly ports: ReadonlyArray<number>
@@ -40,11 +40,11 @@ export const measure = Effect.fnUntraced(function*({ connections, runs, seconds 
   const { leader } = yield* BenchCluster.caughtUp(nodes)
   const pids = BenchCluster.pidsOf(nodes)
   const run = Effect.fnUntraced(function*(name: typeof loads[number], seconds: number) {
-    const asked: Asked = name === "echo"
+    const request: RunRequest = name === "echo"
       ? { kind: "echo", ports: [echoPort], connections, seconds }
       : { kind: "locks", ports: (name === "leader" ? [leader] : nodes).map(portOf), connections, seconds }
     const before = cpuMicrosOf(name === "echo" ? [echo.pid] : pids)
-    const figures = yield* load.ask<Figures>(asked)
+    const figures = yield* load.ask<Figures>(request)
     const after = cpuMicrosOf(name === "echo" ? [echo.pid] : pids)
     // Includes the warm-up second, which has the same rate.
     const requests = figures.perSecond * (seconds + 1)
@@ -68,7 +68,7 @@ const warmUpSeconds = 4
 
 /** Compares the leader with the echo server, because each is a single serving process. */
 export const verdict = ({ echo, leader }: Results): Verdict =>
-  judge(
+  evaluate(
     "HTTP, 32 connections: throughput / bare echo server",
     ratio(leader.map(({ perSecond }) => perSecond), echo.map(({ perSecond }) => perSecond)),
     { atLeast: 0.4 }

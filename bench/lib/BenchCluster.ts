@@ -21,16 +21,17 @@ export interface Site {
 export const loopback: Site = { host: "127.0.0.1", within: [] }
 
 /** The address of a node's Redis or etcd compatibility port. */
-export interface Door {
+export interface PortAddress {
   readonly host: string
   readonly port: number
 }
 
 /** Enables the Redis and etcd ports on these sites, and returns their addresses. */
-export const withDoors = Effect.fnUntraced(function*(sites: ReadonlyArray<Site>) {
+export const withCompatPorts = Effect.fnUntraced(function*(sites: ReadonlyArray<Site>) {
   const ports = yield* freePorts(2 * sites.length)
-  const doorsFrom = (first: number) => sites.map(({ host }, at): Door => ({ host, port: ports[first + at]! }))
-  const [redis, etcd] = [doorsFrom(0), doorsFrom(sites.length)]
+  const addressesFrom = (first: number) =>
+    sites.map(({ host }, at): PortAddress => ({ host, port: ports[first + at]! }))
+  const [redis, etcd] = [addressesFrom(0), addressesFrom(sites.length)]
   const flagsAt = (at: number) => [`--redis-port=${redis[at]!.port}`, `--etcd-port=${etcd[at]!.port}`]
   return { sites: sites.map((site, at): Site => ({ ...site, flags: flagsAt(at) })), redis, etcd }
 })

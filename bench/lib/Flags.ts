@@ -44,8 +44,7 @@ const listOf = (text: string, most: number): Option.Option<ReadonlyArray<number>
 export const workers = (byDefault: ReadonlyArray<number>) =>
   list("workers", 100_000, byDefault, "Numbers of concurrent workers")
 
-export const nodeCounts = (byDefault: ReadonlyArray<number>) =>
-  list("nodes", 9, byDefault, "Cluster sizes")
+export const nodeCounts = (byDefault: ReadonlyArray<number>) => list("nodes", 9, byDefault, "Cluster sizes")
 
 export const percents = (byDefault: ReadonlyArray<number>) =>
   list("open", 200, byDefault, "Open-loop rates, in percent of the peak closed-loop throughput")

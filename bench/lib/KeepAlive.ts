@@ -11,14 +11,14 @@ export interface KeepAlive {
 }
 
 /** The connections are closed when the scope closes. */
-export const make = (host: string, port: number, answerMillisMax = 15_000) =>
+export const make = (host: string, port: number, responseMillisMax = 15_000) =>
   Effect.map(
     Effect.acquireRelease(
       Effect.sync(() => new Agent({ keepAlive: true, maxSockets: Infinity, scheduling: "lifo" })),
       (agent) => Effect.sync(() => agent.destroy())
     ),
     (agent): KeepAlive => ({
-      call: (method, path, body) => call({ agent, host, port, method, path, timeout: answerMillisMax }, body)
+      call: (method, path, body) => call({ agent, host, port, method, path, timeout: responseMillisMax }, body)
     })
   )
 

@@ -5,29 +5,29 @@
 import type { Socket } from "node:net"
 
 /** A raw reply, such as `+OK` or `:1`. A bulk string omits its length. An empty string means that no reply arrived. */
-export type Answer = string
+export type RedisReply = string
 
-export const nothing: Answer = "$-1"
+export const nilReply: RedisReply = "$-1"
 
-const written = (words: ReadonlyArray<string>): string =>
-  `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join("")}`
+const encode = (args: ReadonlyArray<string>): string =>
+  `*${args.length}\r\n${args.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join("")}`
 
 export class RedisConnection {
   readonly #socket: Socket
-  readonly #waiting: Array<(answer: Answer) => void> = []
+  readonly #waiting: Array<(reply: RedisReply) => void> = []
   #out = ""
   #in = ""
 
   constructor(socket: Socket) {
     this.#socket = socket
     socket.setEncoding("latin1").on("data", (text: string) => this.#read(text))
-    socket.on("close", () => this.#waiting.splice(0).forEach((answered) => answered("")))
+    socket.on("close", () => this.#waiting.splice(0).forEach((onReply) => onReply("")))
   }
 
-  send(words: ReadonlyArray<string>, answered: (answer: Answer) => void): void {
-    this.#waiting.push(answered)
+  send(args: ReadonlyArray<string>, onReply: (reply: RedisReply) => void): void {
+    this.#waiting.push(onReply)
     if (this.#out === "") setImmediate(() => this.#flush())
-    this.#out += written(words)
+    this.#out += encode(args)
   }
 
   #flush(): void {

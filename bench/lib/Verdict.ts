@@ -12,7 +12,7 @@ export interface Verdict {
 
 export type Bound = { readonly atMost: number } | { readonly atLeast: number }
 
-export const judge = (what: string, ratio: Spread, bound: Bound): Verdict =>
+export const evaluate = (what: string, ratio: Spread, bound: Bound): Verdict =>
   "atMost" in bound
     ? { what, ratio, bound: `at most ${bound.atMost}`, isMet: ratio.median <= bound.atMost }
     : { what, ratio, bound: `at least ${bound.atLeast}`, isMet: ratio.median >= bound.atLeast }

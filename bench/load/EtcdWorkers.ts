@@ -9,24 +9,26 @@ import { ownerOf, sessionOf } from "../../src/server/etcd/Leases.ts"
 import * as Messages from "../../src/server/etcd/Messages.ts"
 import { open } from "../../test/server/etcd/support/RawEtcd.ts"
 import type { Operation } from "../../test/spec/history/Operation.ts"
-import type { Door } from "../lib/BenchCluster.ts"
-import type { Ground } from "./HttpClient.ts"
-import type { Grant } from "./Judging.ts"
+import type { PortAddress } from "../lib/BenchCluster.ts"
+import type { ChaosContext } from "./HttpClient.ts"
+import type { Grant } from "./ResponseHistory.ts"
 import { contended, oneOf, within } from "./Workers.ts"
 
 const ttlSeconds = 3
 const holdMillisMax = 60
-const answerMillisMax = 2_000
+const responseMillisMax = 2_000
 const pollMillis = 20
 const byCreation = { sortTarget: Messages.sortTargets.create, sortOrder: Messages.sortOrders.ascend }
 
-export const etcdWorker = Effect.fnUntraced(function*(ground: Ground, client: string, doors: ReadonlyArray<Door>) {
-  while (!ground.isOver) {
-    // A node that is down or frozen accepts no connection. The next attempt picks other nodes.
-    yield* Effect.flatMap(dial(doors), (ask) => holdOnce(ground, ask, client)).pipe(Effect.scoped, Effect.ignore)
-    yield* Effect.sleep(yield* Random.nextIntBetween(0, holdMillisMax))
+export const etcdWorker = Effect.fnUntraced(
+  function*(context: ChaosContext, client: string, addresses: ReadonlyArray<PortAddress>) {
+    while (!context.isOver) {
+      // A node that is down or frozen accepts no connection. The next attempt picks other nodes.
+      yield* Effect.flatMap(dial(addresses), (ask) => holdOnce(context, ask, client)).pipe(Effect.scoped, Effect.ignore)
+      yield* Effect.sleep(yield* Random.nextIntBetween(0, holdMillisMax))
+    }
   }
-})
+)
 
 /** Returns null if there is no response, in which case the outcome is unknown. */
 type Ask = <A, S>(
@@ -36,16 +38,16 @@ type Ask = <A, S>(
   answer: Message<A, never>
 ) => Effect.Effect<A | null>
 
-const dial = Effect.fnUntraced(function*(doors: ReadonlyArray<Door>) {
+const dial = Effect.fnUntraced(function*(addresses: ReadonlyArray<PortAddress>) {
   const links = yield* Effect.forEach([1, 2], () =>
     Effect.flatMap(
-      oneOf(doors),
-      ({ host, port }) => Effect.timeout(open(`${host}:${port}`), answerMillisMax)
+      oneOf(addresses),
+      ({ host, port }) => Effect.timeout(open(`${host}:${port}`), responseMillisMax)
     ))
   const ask: Ask = (path, ask, said, answer) =>
     Effect.flatMap(oneOf(links), ({ call }) => call(path, ask, said, answer)).pipe(
       Effect.map((heard) => heard.status === 0 ? heard.answer : null),
-      Effect.timeoutOrElse({ duration: answerMillisMax, orElse: () => Effect.succeed(null) })
+      Effect.timeoutOrElse({ duration: responseMillisMax, orElse: () => Effect.succeed(null) })
     )
   return ask
 })
@@ -58,33 +60,33 @@ interface Lease {
 
 const leftOf = ({ renewedAt }: Lease, now: number): number => Math.max(0, ttlSeconds * 1e3 - (now - renewedAt) / 1e6)
 
-const holdOnce = Effect.fnUntraced(function*(ground: Ground, ask: Ask, client: string) {
-  const renewedAt = ground.recorder.now()
+const holdOnce = Effect.fnUntraced(function*(context: ChaosContext, ask: Ask, client: string) {
+  const renewedAt = context.recorder.now()
   const request = { ttl: ttlSeconds }
   const granted = yield* ask(`${leases}LeaseGrant`, Messages.LeaseGrantRequest, request, Messages.LeaseGrantResponse)
   if (granted === null) return
   const lease = { id: granted.id, renewedAt }
   const name = yield* oneOf(contended)
-  const who = { client, name, owner: ownerOf(sessionOf(lease.id, null)) }
-  const token = yield* acquire(ground, ask, who, lease)
-  if (token !== null) yield* use(ground, ask, client, { name, owner: who.owner, token }, lease)
+  const identity = { client, name, owner: ownerOf(sessionOf(lease.id, null)) }
+  const token = yield* acquire(context, ask, identity, lease)
+  if (token !== null) yield* use(context, ask, client, { name, owner: identity.owner, token }, lease)
   yield* ask(`${leases}LeaseRevoke`, Messages.LeaseRequest, { id: lease.id }, Messages.HeaderResponse)
 })
 
 const keys = "/etcdserverpb.KV/"
 const leases = "/etcdserverpb.Lease/"
 
-type Who = Pick<Operation, "client" | "name" | "owner">
+type Identity = Pick<Operation, "client" | "name" | "owner">
 
 /** Returns the token, or null if the client gave up or the outcome is unknown. */
-const acquire = Effect.fnUntraced(function*({ recorder }: Ground, ask: Ask, who: Who, lease: Lease) {
+const acquire = Effect.fnUntraced(function*({ recorder }: ChaosContext, ask: Ask, identity: Identity, lease: Lease) {
   const start = recorder.now()
-  const token = yield* enter(ask, who.name, lease.id)
+  const token = yield* enter(ask, identity.name, lease.id)
   const end = recorder.now()
-  const asked = { ...who, op: "acquire", token, start, end } as const
+  const operation = { ...identity, op: "acquire", token, start, end } as const
   // A client that gives up may have been granted the lock at that very moment.
   recorder.note(
-    token === null ? { ...asked, result: "unknown" } : { ...asked, result: "ok", leaseMs: leftOf(lease, end) }
+    token === null ? { ...operation, result: "unknown" } : { ...operation, result: "ok", leaseMs: leftOf(lease, end) }
   )
   return token
 })
@@ -98,7 +100,7 @@ const enter = Effect.fnUntraced(function*(ask: Ask, name: string, lease: bigint)
   if (revision === undefined) return null
   if (created?.responses[1]?.range?.kvs[0]?.createRevision === revision) return Number(revision)
   const before = { ...queue, sortOrder: Messages.sortOrders.descend, maxCreateRevision: revision - 1n }
-  for (let waited = 0; waited < answerMillisMax; waited += pollMillis) {
+  for (let waited = 0; waited < responseMillisMax; waited += pollMillis) {
     const turn = yield* ask(`${keys}Range`, Messages.RangeRequest, before, Messages.RangeResponse)
     if (turn === null) return null
     if (turn.kvs.length === 0) return Number(turn.header?.revision)
@@ -113,23 +115,27 @@ const keyOf = (name: string, lease: bigint): Buffer => Buffer.from(`${name}/${le
 const createRevision = 1
 
 /** Occasionally stalls past its lease, then continues as if the lease were still valid. */
-const use = Effect.fnUntraced(function*({ recorder }: Ground, ask: Ask, client: string, held: Grant, lease: Lease) {
-  yield* Effect.sleep(yield* Random.nextIntBetween(0, (yield* within(0.02)) ? 2e3 * ttlSeconds : holdMillisMax))
-  if (yield* within(0.5)) {
+const use = Effect.fnUntraced(
+  function*({ recorder }: ChaosContext, ask: Ask, client: string, held: Grant, lease: Lease) {
+    yield* Effect.sleep(yield* Random.nextIntBetween(0, (yield* within(0.02)) ? 2e3 * ttlSeconds : holdMillisMax))
+    if (yield* within(0.5)) {
+      const start = recorder.now()
+      const path = `${leases}LeaseKeepAlive`
+      const kept = yield* ask(path, Messages.LeaseRequest, { id: lease.id }, Messages.LeaseKeepAliveResponse)
+      const end = recorder.now()
+      if (kept !== null && kept.ttl > 0) lease.renewedAt = start
+      const renewed = { client, op: "renew", ...held, start, end } as const
+      if (kept === null) recorder.note({ ...renewed, result: "unknown" })
+      else {recorder.note(
+          kept.ttl > 0
+            ? { ...renewed, result: "ok", leaseMs: leftOf(lease, end) }
+            : { ...renewed, result: "not_holder" }
+        )}
+    }
     const start = recorder.now()
-    const path = `${leases}LeaseKeepAlive`
-    const kept = yield* ask(path, Messages.LeaseRequest, { id: lease.id }, Messages.LeaseKeepAliveResponse)
-    const end = recorder.now()
-    if (kept !== null && kept.ttl > 0) lease.renewedAt = start
-    const renewed = { client, op: "renew", ...held, start, end } as const
-    if (kept === null) recorder.note({ ...renewed, result: "unknown" })
-    else {recorder.note(
-        kept.ttl > 0 ? { ...renewed, result: "ok", leaseMs: leftOf(lease, end) } : { ...renewed, result: "not_holder" }
-      )}
+    const key = keyOf(held.name, lease.id)
+    const ended = yield* ask(`${keys}DeleteRange`, Messages.DeleteRangeRequest, { key }, Messages.DeleteRangeResponse)
+    const result = ended === null ? "unknown" : ended.deleted === 1 ? "ok" : "not_holder"
+    recorder.note({ client, op: "release", ...held, result, start, end: recorder.now() })
   }
-  const start = recorder.now()
-  const key = keyOf(held.name, lease.id)
-  const ended = yield* ask(`${keys}DeleteRange`, Messages.DeleteRangeRequest, { key }, Messages.DeleteRangeResponse)
-  const result = ended === null ? "unknown" : ended.deleted === 1 ? "ok" : "not_holder"
-  recorder.note({ client, op: "release", ...held, result, start, end: recorder.now() })
-})
+)

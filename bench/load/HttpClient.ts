@@ -5,11 +5,11 @@
 import { Effect, Random } from "effect"
 import type { Reply } from "../../test/e2e/harness/Http.ts"
 import type { KeepAlive } from "../lib/KeepAlive.ts"
-import { type Asked, type Grant, judge } from "./Judging.ts"
 import type { Recorder } from "./Recorder.ts"
+import { type Exchange, type Grant, recordResponse } from "./ResponseHistory.ts"
 
 /** What all clients of a run share. */
-export interface Ground {
+export interface ChaosContext {
   readonly nodes: ReadonlyArray<KeepAlive>
   readonly recorder: Recorder
   isOver: boolean
@@ -27,65 +27,67 @@ export interface Session {
   isLost: boolean
 }
 
-export const open = Effect.fnUntraced(function*(ground: Ground, client: string, ttlMillis: number) {
-  const asked = yield* ask(ground, "POST", "/v1/sessions", { ttlMs: ttlMillis, label: client })
-  const { body } = asked.reply
+export const open = Effect.fnUntraced(function*(context: ChaosContext, client: string, ttlMillis: number) {
+  const exchange = yield* send(context, "POST", "/v1/sessions", { ttlMs: ttlMillis, label: client })
+  const { body } = exchange.reply
   const id = String(body["session"])
-  const livesUntil = asked.attempts.at(-1)! + ttlMillis * 1e6
+  const livesUntil = exchange.attempts.at(-1)! + ttlMillis * 1e6
   const session: Session = { client, id, ttlMillis, seq: 0, owners: 0, livesUntil, isLost: false }
-  judge(ground.recorder, session, { op: "open" }, asked)
-  ground.recorder.sessions += 1
+  recordResponse(context.recorder, session, { op: "open" }, exchange)
+  context.recorder.sessions += 1
   return session
 })
 
 /** A renewal is recorded against the grant that the client holds. Without a grant, it is not part of the history. */
-export const renew = (ground: Ground, session: Session, held?: Grant) =>
+export const renew = (context: ChaosContext, session: Session, held?: Grant) =>
   Effect.map(
-    ask(ground, "POST", `/v1/sessions/${session.id}/renew`, {}),
-    (asked) => judge(ground.recorder, session, { op: "renew", held }, asked)
+    send(context, "POST", `/v1/sessions/${session.id}/renew`, {}),
+    (exchange) => recordResponse(context.recorder, session, { op: "renew", held }, exchange)
   )
 
-export const acquire = (ground: Ground, session: Session, name: string, waitMs: number) =>
+export const acquire = (context: ChaosContext, session: Session, name: string, waitMs: number) =>
   Effect.suspend(() => {
     session.owners += 1
     const owner = `${session.client}/${session.id.slice(0, 6)}/${session.owners}`
     const body = { session: session.id, owner, waitMs, ...nextSeq(session) }
     return Effect.map(
-      ask(ground, "POST", `${pathOf(name)}/acquire`, body),
-      (asked) => judge(ground.recorder, session, { op: "acquire", name, owner, waitMs }, asked)
+      send(context, "POST", `${pathOf(name)}/acquire`, body),
+      (exchange) => recordResponse(context.recorder, session, { op: "acquire", name, owner, waitMs }, exchange)
     )
   })
 
 /** Requests a lock and disconnects before the response. The session's state is then unknown, so it is ended. */
-export const hangUp = Effect.fnUntraced(function*(ground: Ground, session: Session, name: string, afterMillis: number) {
-  const { recorder } = ground
-  const owner = `${session.client}/${session.id.slice(0, 6)}/hangs up`
-  const start = recorder.now()
-  const node = yield* someNode(ground)
-  const body = { session: session.id, owner, waitMs: 10_000, ...nextSeq(session) }
-  yield* node.call("POST", `${pathOf(name)}/acquire`, body).pipe(Effect.timeout(afterMillis), Effect.ignore)
-  const said = { client: session.client, name, owner, token: null, start, end: recorder.now() }
-  recorder.note({ ...said, op: "acquire", result: "unknown" })
-  session.isLost = true
-  yield* ask(ground, "DELETE", `/v1/sessions/${session.id}`)
-})
+export const disconnect = Effect.fnUntraced(
+  function*(context: ChaosContext, session: Session, name: string, afterMillis: number) {
+    const { recorder } = context
+    const owner = `${session.client}/${session.id.slice(0, 6)}/hangs up`
+    const start = recorder.now()
+    const node = yield* someNode(context)
+    const body = { session: session.id, owner, waitMs: 10_000, ...nextSeq(session) }
+    yield* node.call("POST", `${pathOf(name)}/acquire`, body).pipe(Effect.timeout(afterMillis), Effect.ignore)
+    const fields = { client: session.client, name, owner, token: null, start, end: recorder.now() }
+    recorder.note({ ...fields, op: "acquire", result: "unknown" })
+    session.isLost = true
+    yield* send(context, "DELETE", `/v1/sessions/${session.id}`)
+  }
+)
 
-export const release = (ground: Ground, session: Session, held: Grant) =>
+export const release = (context: ChaosContext, session: Session, held: Grant) =>
   Effect.suspend(() =>
     Effect.map(
-      ask(ground, "POST", `${pathOf(held.name)}/release`, {
+      send(context, "POST", `${pathOf(held.name)}/release`, {
         session: session.id,
         token: held.token,
         ...nextSeq(session)
       }),
-      (asked) => judge(ground.recorder, session, { op: "release", held }, asked)
+      (exchange) => recordResponse(context.recorder, session, { op: "release", held }, exchange)
     )
   )
 
-export const look = (ground: Ground, session: Session, name: string) =>
+export const read = (context: ChaosContext, session: Session, name: string) =>
   Effect.map(
-    ask(ground, "GET", pathOf(name)),
-    (asked) => judge(ground.recorder, session, { op: "get", name }, asked)
+    send(context, "GET", pathOf(name)),
+    (exchange) => recordResponse(context.recorder, session, { op: "get", name }, exchange)
   )
 
 const pathOf = (name: string) => `/v1/locks/${encodeURIComponent(name)}`
@@ -97,25 +99,25 @@ const nextSeq = (session: Session) => {
 }
 
 /** Much longer than any injected fault. */
-const patienceNanos = 60e9
+const retryNanosMax = 60e9
 const noReply: Reply = { status: 0, body: {} }
 
-const ask = Effect.fnUntraced(function*(ground: Ground, method: string, path: string, body?: object) {
-  const { recorder } = ground
+const send = Effect.fnUntraced(function*(context: ChaosContext, method: string, path: string, body?: object) {
+  const { recorder } = context
   const attempts: Array<number> = []
   let reply = noReply
   do {
     if (attempts.length > 0) yield* Effect.sleep(yield* Random.nextIntBetween(5, 50))
-    const node = yield* someNode(ground)
+    const node = yield* someNode(context)
     attempts.push(recorder.now())
     reply = yield* node.call(method, path, body).pipe(Effect.orElseSucceed(() => noReply))
-  } while (!isCertain(reply) && recorder.now() - attempts[0]! < patienceNanos)
-  if (attempts.length > 1) recorder.sentAgain += 1
-  const asked: Asked = { reply, attempts, end: recorder.now(), isCertain: isCertain(reply) }
-  return asked
+  } while (!isCertain(reply) && recorder.now() - attempts[0]! < retryNanosMax)
+  if (attempts.length > 1) recorder.retried += 1
+  const exchange: Exchange = { reply, attempts, end: recorder.now(), isCertain: isCertain(reply) }
+  return exchange
 })
 
-const someNode = Effect.fnUntraced(function*({ nodes }: Ground) {
+const someNode = Effect.fnUntraced(function*({ nodes }: ChaosContext) {
   const node = nodes[yield* Random.nextIntBetween(0, nodes.length - 1)]
   return node ?? (yield* Effect.die(new Error("there are no nodes")))
 })

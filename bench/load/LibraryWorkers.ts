@@ -5,7 +5,7 @@
 import { Context, Effect, Exit, Layer, Random, Scope } from "effect"
 import { type Lock, LockClient } from "../../src/index.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
-import type { Ground } from "./HttpClient.ts"
+import type { ChaosContext } from "./HttpClient.ts"
 import { contended, oneOf, within } from "./Workers.ts"
 
 const ttlMillis = 3_000
@@ -13,29 +13,29 @@ const waitMillisMax = 1_000
 const holdMillisMax = 60
 
 export const libraryWorker = Effect.fnUntraced(function*(
-  ground: Ground,
+  context: ChaosContext,
   client: string,
   nodes: ReadonlyArray<TestNode>
 ) {
   const addresses = nodes.map(({ host = "127.0.0.1", rpcPort }) => `${host}:${rpcPort}`)
   const layer = LockClient.layerRpc({ nodes: addresses, ttl: ttlMillis, label: client })
   const locks = Context.get(yield* Effect.orDie(Layer.build(layer)), LockClient)
-  for (let count = 1; !ground.isOver; count += 1) {
+  for (let count = 1; !context.isOver; count += 1) {
     const name = yield* oneOf(contended)
-    yield* holdOnce(ground, locks, { client, name, owner: `${client}/${count}` })
+    yield* holdOnce(context, locks, { client, name, owner: `${client}/${count}` })
     yield* Effect.sleep(yield* Random.nextIntBetween(0, holdMillisMax))
   }
 }, Effect.scoped)
 
-interface Who {
+interface Identity {
   readonly client: string
   readonly name: string
   readonly owner: string
 }
 
-const holdOnce = Effect.fnUntraced(function*(ground: Ground, locks: LockClient["Service"], who: Who) {
-  const { recorder } = ground
-  const { name, owner } = who
+const holdOnce = Effect.fnUntraced(function*(context: ChaosContext, locks: LockClient["Service"], identity: Identity) {
+  const { recorder } = context
+  const { name, owner } = identity
   const scope = yield* Scope.make()
   const start = recorder.now()
   const isPatient = yield* Random.nextBoolean
@@ -44,26 +44,26 @@ const holdOnce = Effect.fnUntraced(function*(ground: Ground, locks: LockClient["
     : locks.tryAcquire(name, { owner })
   const lock = yield* acquire.pipe(Scope.provide(scope), Effect.orElseSucceed((error): Refused => ({ refused: error })))
   const end = recorder.now()
-  const asked = { ...who, op: "acquire", token: null, start, end } as const
+  const operation = { ...identity, op: "acquire", token: null, start, end } as const
   // The library may first have been granted the lock in sessions that it had to abandon, at most one per lease.
   const givenUp = 1 + Math.floor((end - start) / (0.9 * ttlMillis * 1e6))
-  for (let session = 0; session < givenUp; session += 1) recorder.note({ ...asked, result: "unknown" })
+  for (let session = 0; session < givenUp; session += 1) recorder.note({ ...operation, result: "unknown" })
   if ("refused" in lock) {
-    if (lock.refused._tag === "LockHeld") recorder.note({ ...asked, result: "held" })
+    if (lock.refused._tag === "LockHeld") recorder.note({ ...operation, result: "held" })
     return
   }
   const token = yield* Effect.orElseSucceed(lock.token, () => null)
   // Without a token, the lock is already lost, and the grant counts as one of the unknown outcomes.
   if (token !== null) {
     // The library does not expose the lease, so each check is recorded with a lease of 0.
-    recorder.note({ ...asked, token, result: "ok", leaseMs: 0 })
-    yield* use(ground, lock, { ...who, token })
+    recorder.note({ ...operation, token, result: "ok", leaseMs: 0 })
+    yield* use(context, lock, { ...identity, token })
   }
   const releasing = recorder.now()
   yield* Scope.close(scope, Exit.void)
   if (token !== null) {
     // The library does not report whether the lock was still held at release.
-    recorder.note({ ...who, op: "release", token, result: "unknown", start: releasing, end: recorder.now() })
+    recorder.note({ ...identity, op: "release", token, result: "unknown", start: releasing, end: recorder.now() })
   }
 })
 
@@ -72,13 +72,15 @@ interface Refused {
 }
 
 /** Repeatedly checks that the lock is held. Occasionally holds it for longer than the TTL, to exercise renewals. */
-const use = Effect.fnUntraced(function*({ recorder }: Ground, lock: Lock, held: Who & { readonly token: number }) {
-  const looks = (yield* within(0.03)) ? 80 : yield* Random.nextIntBetween(0, 3)
-  for (let look = 0; look <= looks; look += 1) {
-    const start = recorder.now()
-    const isHeld = yield* Effect.isSuccess(lock.assertHeld)
-    if (!isHeld) return
-    recorder.note({ ...held, op: "renew", result: "ok", start, end: recorder.now(), leaseMs: 0 })
-    yield* Effect.sleep(yield* Random.nextIntBetween(0, holdMillisMax))
+const use = Effect.fnUntraced(
+  function*({ recorder }: ChaosContext, lock: Lock, held: Identity & { readonly token: number }) {
+    const looks = (yield* within(0.03)) ? 80 : yield* Random.nextIntBetween(0, 3)
+    for (let look = 0; look <= looks; look += 1) {
+      const start = recorder.now()
+      const isHeld = yield* Effect.isSuccess(lock.assertHeld)
+      if (!isHeld) return
+      recorder.note({ ...held, op: "renew", result: "ok", start, end: recorder.now(), leaseMs: 0 })
+      yield* Effect.sleep(yield* Random.nextIntBetween(0, holdMillisMax))
+    }
   }
-})
+)

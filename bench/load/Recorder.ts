@@ -14,7 +14,7 @@ export class Recorder {
   readonly operations: Array<Operation> = []
   readonly faults: Array<Fault> = []
   /** Requests that were sent more than once. */
-  sentAgain = 0
+  retried = 0
   sessions = 0
   readonly #startedAt = process.hrtime.bigint()
 
@@ -38,7 +38,7 @@ const grantsPerMinuteMin = 50
  * Detects a vacuous run, which proves nothing: one with too few grants, or one in which some kind of client (its name
  * without the number) never got a lock.
  */
-export const hollow = (operations: ReadonlyArray<Operation>, minutes: number): ReadonlyArray<Fault> => {
+export const vacuousRunFaults = (operations: ReadonlyArray<Operation>, minutes: number): ReadonlyArray<Fault> => {
   const kindsOf = (some: ReadonlyArray<Operation>) => new Set(some.map(({ client }) => client.replace(/\d+$/, "")))
   const acquires = operations.filter(({ op }) => op === "acquire")
   const grants = acquires.filter(({ result }) => result === "ok")

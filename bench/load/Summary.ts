@@ -5,11 +5,11 @@ import type { Kind, Operation } from "../../test/spec/history/Operation.ts"
 import { distribution, formatMillis } from "../lib/Distribution.ts"
 import type { Recorder } from "./Recorder.ts"
 
-export const requests = ({ operations, sentAgain, sessions }: Recorder): ReadonlyArray<string> => {
+export const requests = ({ operations, retried, sessions }: Recorder): ReadonlyArray<string> => {
   const kinds: ReadonlyArray<Kind> = ["acquire", "release", "renew", "get"]
   const clients = new Set(operations.map(({ client }) => client)).size
   return [
-    `${operations.length} requests by ${clients} clients in ${sessions} sessions, ${sentAgain} of them retried:`,
+    `${operations.length} requests by ${clients} clients in ${sessions} sessions, ${retried} of them retried:`,
     ...kinds.map((kind) => `  ${kind.padEnd(8)} ${byResult(operations.filter(({ op }) => op === kind))}`)
   ]
 }

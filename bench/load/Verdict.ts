@@ -9,21 +9,21 @@ import { join } from "node:path"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { check, type Verdict } from "../../test/spec/history/Check.ts"
 import type { Operation } from "../../test/spec/history/Operation.ts"
-import { tellFault } from "../../test/spec/history/Report.ts"
-import { hollow, type Recorder } from "./Recorder.ts"
+import { formatFault } from "../../test/spec/history/Report.ts"
+import { type Recorder, vacuousRunFaults } from "./Recorder.ts"
 
 export interface Finding {
   readonly rule: string
   readonly message: string
 }
 
-export const judge = (recorder: Recorder, others: ReadonlyArray<Finding>, minutes: number) => {
+export const checkRun = (recorder: Recorder, others: ReadonlyArray<Finding>, minutes: number) => {
   const verdict = check(recorder.operations)
   const findings: ReadonlyArray<Finding> = [
     ...recorder.faults,
     ...others,
-    ...hollow(recorder.operations, minutes),
-    ...verdict.faults.map((fault) => ({ rule: fault.rule, message: tellFault(fault).join("\n") })),
+    ...vacuousRunFaults(recorder.operations, minutes),
+    ...verdict.faults.map((fault) => ({ rule: fault.rule, message: formatFault(fault).join("\n") })),
     ...verdict.undecided.map((lock) => ({ rule: "undecided", message: `lock ${lock}: too many orders to try` }))
   ]
   return { verdict, findings } satisfies { readonly verdict: Verdict; readonly findings: ReadonlyArray<Finding> }

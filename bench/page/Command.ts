@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { spread } from "../lib/Measured.ts"
-import { tell } from "../lib/Telling.ts"
+import { printResults } from "../lib/Output.ts"
 import { measure, type Results } from "./Page.ts"
 
 const flags = {
@@ -28,5 +28,5 @@ const textOf = ({ clickMillis, cycleMillis, leaderMillis, perSecond }: Results):
 export const page = Command.make("page", flags, ({ json, ...options }) =>
   Effect.gen(function*() {
     const results = yield* measure(options)
-    yield* tell(json, textOf(results), { results })
+    yield* printResults(json, textOf(results), { results })
   })).pipe(Command.withDescription("Measure the dashboard in a browser while the cluster is busy"))

@@ -5,8 +5,8 @@
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
+import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { tell } from "../lib/Telling.ts"
 import { measure } from "./Peers.ts"
 import { cellsOf, head } from "./Ratios.ts"
 
@@ -15,5 +15,5 @@ const flags = { workers: Flags.workers([1, 32, 256]), seconds: Flags.seconds(3),
 export const peers = Command.make("peers", flags, ({ json, runs, seconds, workers }) =>
   Effect.gen(function*() {
     const rows = yield* measure({ workers, seconds, runs })
-    yield* tell(json, Table.table([head, ...rows.map((row) => cellsOf(row, rows))]), { seconds, rows })
+    yield* printResults(json, Table.table([head, ...rows.map((row) => cellsOf(row, rows))]), { seconds, rows })
   })).pipe(Command.withDescription("Compare with etcd, ZooKeeper and Redlock, interleaved on this machine"))

@@ -9,7 +9,7 @@ import { closedLoads } from "../throughput/Load.ts"
 import * as Workload from "../workload/Workload.ts"
 import { clientNeeds, Etcd, mutexOn } from "./etcd/Etcd.ts"
 import { Redlock, redlockOn } from "./redlock/Redlock.ts"
-import { type Asked, type Figures, missing, type System } from "./System.ts"
+import { type Figures, missing, type RunRequest, type System } from "./System.ts"
 import { ZooKeeper } from "./zookeeper/ZooKeeper.ts"
 
 export interface Options {
@@ -28,7 +28,7 @@ export const own = "Holdfast"
 
 /** One Holdfast cluster, driven by its own client and by Redis and etcd clients. */
 const ours = Effect.gen(function*() {
-  const { etcd, redis, sites } = yield* BenchCluster.withDoors([1, 2, 3].map(() => BenchCluster.loopback))
+  const { etcd, redis, sites } = yield* BenchCluster.withCompatPorts([1, 2, 3].map(() => BenchCluster.loopback))
   const nodes = yield* BenchCluster.make(sites)
   const { leader } = yield* BenchCluster.caughtUp(nodes)
   const pids = BenchCluster.pidsOf(nodes)
@@ -41,11 +41,11 @@ const ours = Effect.gen(function*() {
   }
   // Each client knows one node, which is usually not the leader. A single worker therefore uses a follower.
   const next = nodes.indexOf(leader) + 1
-  const addresses = [...redis.slice(next), ...redis.slice(0, next)].map((door) => [door])
+  const addresses = [...redis.slice(next), ...redis.slice(0, next)].map((address) => [address])
   const redlock = yield* redlockOn("Redlock on Holdfast", pids, addresses)
   return missing(clientNeeds).length > 0
     ? [holdfast, redlock]
-    : [holdfast, redlock, yield* mutexOn("concurrency.Mutex on Holdfast", pids, etcd.map(formatDoor))]
+    : [holdfast, redlock, yield* mutexOn("concurrency.Mutex on Holdfast", pids, etcd.map(formatAddress))]
 })
 
 /** Starts the installed systems, and reports the missing ones. */
@@ -77,17 +77,17 @@ export const measure = Effect.fnUntraced(function*({ runs, seconds, workers: cou
   return [...rows.values()]
 }, Effect.scoped)
 
-const formatDoor = ({ host, port }: BenchCluster.Door): string => `${host}:${port}`
+const formatAddress = ({ host, port }: BenchCluster.PortAddress): string => `${host}:${port}`
 
 const warmUpSeconds = 3
 
 /** Adds the CPU time per cycle of the system's processes. */
-const runOf = Effect.fnUntraced(function*({ pids, run }: System, asked: Asked) {
+const runOf = Effect.fnUntraced(function*({ pids, run }: System, request: RunRequest) {
   const before = cpuMicrosOf(pids)
-  const figures = yield* run(asked)
+  const figures = yield* run(request)
   const after = cpuMicrosOf(pids)
   if (figures === null) return null
   // Includes the warm-up second, which has the same rate.
-  const cycles = figures.perSecond * (asked.seconds + 1)
+  const cycles = figures.perSecond * (request.seconds + 1)
   return { ...figures, cpuMicros: before === null || after === null ? null : (after - before) / cycles }
 })

@@ -17,7 +17,7 @@ export interface Figures {
 }
 
 /** Each run starts with one additional second of warm-up. */
-export interface Asked {
+export interface RunRequest {
   readonly workers: number
   readonly seconds: number
   readonly hot: boolean
@@ -28,7 +28,7 @@ export interface System {
   /** The server processes whose CPU time is measured. */
   readonly pids: ReadonlyArray<number>
   /** Returns null for an unsupported load, such as a hot lock in a system whose waiters poll. */
-  readonly run: (asked: Asked) => Effect.Effect<Figures | null>
+  readonly run: (request: RunRequest) => Effect.Effect<Figures | null>
 }
 
 export interface Peer {

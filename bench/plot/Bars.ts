@@ -4,7 +4,7 @@
  */
 import type { Spread } from "../lib/Measured.ts"
 import { logarithmic, tickText } from "./Scale.ts"
-import { colours, element, picture, text } from "./Svg.ts"
+import { colors, element, picture, text } from "./Svg.ts"
 
 export interface Group {
   readonly name: string
@@ -34,12 +34,12 @@ export const draw = ({ groups, title, unit }: Plot): string => {
     parts.push(text(name, { class: "title", x: 16, y: y + 14 }))
     y += barStep + 4
     for (const { name, value: { max, median, min } } of bars) {
-      const colour = `c${names.indexOf(name) % colours}`
+      const color = `c${names.indexOf(name) % colors}`
       const middle = y + barHeight / 2
       const [from, to] = [area.left, across.at(median)]
       parts.push(
         text(name, { x: area.left - 8, y: y + 11, "text-anchor": "end" }),
-        element("rect", { class: colour, x: from, y, width: Math.max(1, to - from), height: barHeight }),
+        element("rect", { class: color, x: from, y, width: Math.max(1, to - from), height: barHeight }),
         element("line", { class: "grid", x1: across.at(min), x2: across.at(max), y1: middle, y2: middle }),
         text(`${Math.round(median).toLocaleString("en-US")}`, { x: across.at(max) + 6, y: y + 11 })
       )

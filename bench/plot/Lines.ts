@@ -3,7 +3,7 @@
  */
 import type { Spread } from "../lib/Measured.ts"
 import { logarithmic, type Scale, tickText } from "./Scale.ts"
-import { colours, element, picture, text } from "./Svg.ts"
+import { colors, element, picture, text } from "./Svg.ts"
 
 export interface Line {
   readonly name: string
@@ -41,22 +41,22 @@ export const draw = ({ lines, title, x, y }: Plot): string => {
 }
 
 const drawn = ({ name, points }: Line, at: number, across: Scale, up: Scale): ReadonlyArray<string> => {
-  const colour = `c${at % colours}`
+  const color = `c${at % colors}`
   const path = points.map(([x, { median }]) => `${across.at(x).toFixed(1)},${up.at(median).toFixed(1)}`).join(" ")
   const legendY = area.top + 16 + 22 * at
   return [
-    element("polyline", { class: `line ${colour}`, points: path }),
+    element("polyline", { class: `line ${color}`, points: path }),
     ...points.flatMap(([x, { max, median, min }]) => [
       element("line", {
-        class: `spread ${colour}`,
+        class: `spread ${color}`,
         x1: across.at(x),
         x2: across.at(x),
         y1: up.at(min),
         y2: up.at(max)
       }),
-      element("circle", { class: colour, cx: across.at(x), cy: up.at(median), r: 3 })
+      element("circle", { class: color, cx: across.at(x), cy: up.at(median), r: 3 })
     ]),
-    element("line", { class: `line ${colour}`, x1: area.right + 20, x2: area.right + 40, y1: legendY, y2: legendY }),
+    element("line", { class: `line ${color}`, x1: area.right + 20, x2: area.right + 40, y1: legendY, y2: legendY }),
     text(name, { x: area.right + 48, y: legendY + 4 })
   ]
 }

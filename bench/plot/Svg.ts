@@ -18,7 +18,7 @@ const rounded = (value: string | number) => typeof value === "number" ? Math.rou
 export const text = (content: string, attributes: Attributes): string => element("text", attributes, escaped(content))
 
 /** Distinguishable with color vision deficiency. */
-export const colours = 6
+export const colors = 6
 
 const style = `
 text { font: 12px system-ui, sans-serif; fill: #1f2328 }

@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
 import { loopback, type Site } from "../lib/BenchCluster.ts"
 
-export type Asked =
+export type ProbeRequest =
   | { readonly ask: "pauses" }
   | { readonly ask: "profileStart" }
   | { readonly ask: "profileStop"; readonly path: string }
@@ -51,7 +51,7 @@ const probe = (socket: string): Probe => {
   return {
     site: { ...loopback, within: ["env", ...Object.entries(env).map(([name, value]) => `${name}=${value}`)] },
     env,
-    pauses: Effect.map(ask(socket, { ask: "pauses" }), (answer) => answer as Pauses),
+    pauses: Effect.map(ask(socket, { ask: "pauses" }), (respond) => respond as Pauses),
     profiling: (path, effect) => Effect.andThen(profileStart, effect).pipe(Effect.tap(() => profileStop(path))),
     profilingStart: (path, effect) =>
       Effect.andThen(Effect.sync(() => writeFileSync(fromTheStart(socket), "")), effect).pipe(
@@ -64,14 +64,18 @@ const probe = (socket: string): Probe => {
 /** If this file exists, the process starts profiling at startup. */
 const fromTheStart = (socket: string): string => `${socket}.profile`
 
-const ask = (path: string, asked: Asked): Effect.Effect<unknown> =>
+const ask = (path: string, request: ProbeRequest): Effect.Effect<unknown> =>
   Effect.callback((resume) => {
-    const socket = connect(path, () => socket.end(JSON.stringify(asked)))
+    const socket = connect(path, () => socket.end(JSON.stringify(request)))
     let text = ""
     socket.setEncoding("utf8").on("data", (some: string) => text += some)
     socket.on("error", (error) => resume(Effect.die(error)))
     socket.on("end", () => {
-      const answer = text === "" ? { failed: "the process exited" } : JSON.parse(text)
-      resume("failed" in answer ? Effect.die(new Error(`${asked.ask} failed: ${answer.failed}`)) : Effect.succeed(answer))
+      const respond = text === "" ? { failed: "the process exited" } : JSON.parse(text)
+      resume(
+        "failed" in respond
+          ? Effect.die(new Error(`${request.ask} failed: ${respond.failed}`))
+          : Effect.succeed(respond)
+      )
     })
   })

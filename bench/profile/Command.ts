@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
-import { tell } from "../lib/Telling.ts"
+import { printResults } from "../lib/Output.ts"
 import { loads, measure } from "./Profile.ts"
 import { textOf } from "./Text.ts"
 
@@ -25,5 +25,5 @@ const flags = {
 export const profile = Command.make("profile", flags, ({ directory, json, load, seconds }) =>
   Effect.gen(function*() {
     const profiles = yield* measure({ directory, loads: load.length === 0 ? loads : load, seconds })
-    yield* tell(json, textOf(profiles), { profiles })
+    yield* printResults(json, textOf(profiles), { profiles })
   })).pipe(Command.withDescription("Report CPU time per cycle by component"))

@@ -11,7 +11,7 @@ import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Child from "../lib/Child.ts"
 import * as Probe from "../probe/Probe.ts"
 import * as Workload from "../workload/Workload.ts"
-import { read, type Summary } from "./Reading.ts"
+import { read, type Summary } from "./ProfileSummary.ts"
 
 export const loads = ["1 worker", "32 workers", "256 workers", "hot, 32 workers", "HTTP, 32 connections"] as const
 export type Load = typeof loads[number]
@@ -64,18 +64,22 @@ export const measure = Effect.fnUntraced(function*({ directory, loads, seconds }
 
 const warmUpSeconds = 4
 
-interface Ground {
+interface LoadGenerators {
   readonly http: Child.Child
   readonly leader: TestNode
   readonly workload: Workload.Workload
 }
 
-const cyclesPerSecond = (load: Load, { http, leader, workload }: Ground, seconds: number): Effect.Effect<number> => {
+const cyclesPerSecond = (
+  load: Load,
+  { http, leader, workload }: LoadGenerators,
+  seconds: number
+): Effect.Effect<number> => {
   if (load === "HTTP, 32 connections") {
-    const asked: Http.Asked = { kind: "locks", ports: [leader.httpPort], connections: 32, seconds }
-    return Effect.map(http.ask<Http.Figures>(asked), ({ perSecond }) => perSecond / 2)
+    const request: Http.RunRequest = { kind: "locks", ports: [leader.httpPort], connections: 32, seconds }
+    return Effect.map(http.ask<Http.Figures>(request), ({ perSecond }) => perSecond / 2)
   }
   const workers = Number(/\d+/.exec(load))
-  const asked = { kind: "closed", workers, seconds, hot: load.startsWith("hot") } as const
-  return Effect.map(workload.run(asked), ({ perSecond }) => perSecond)
+  const request = { kind: "closed", workers, seconds, hot: load.startsWith("hot") } as const
+  return Effect.map(workload.run(request), ({ perSecond }) => perSecond)
 }

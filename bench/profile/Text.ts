@@ -16,10 +16,10 @@ export const layerRows = (profiled: Profiled): ReadonlyArray<ReadonlyArray<strin
     return { name, shares, sum: shares.reduce((sum, share) => sum + share, 0) }
   })
   const whole = rows.reduce((sum, row) => sum + row.sum, 0)
-  const told = rows.filter(({ sum }) => sum >= whole / 100).toSorted((a, b) => b.sum - a.sum)
+  const shown = rows.filter(({ sum }) => sum >= whole / 100).toSorted((a, b) => b.sum - a.sum)
   const busy = processes.map((process) => profiled.of[process].busy)
   return [
-    ...told.map(({ name, shares }) => [name, ...shares.map((share) => micros(share, profiled))]),
+    ...shown.map(({ name, shares }) => [name, ...shares.map((share) => micros(share, profiled))]),
     ["total, excluding idle time", ...busy.map((share) => micros(share, profiled))],
     ["utilization of one core", ...busy.map((share) => `${(100 * share).toFixed(0)} %`)]
   ]

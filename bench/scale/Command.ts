@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
-import { tell } from "../lib/Telling.ts"
+import { printResults } from "../lib/Output.ts"
 import { defaults, measure, parts } from "./Scale.ts"
 import { textOf } from "./Text.ts"
 
@@ -23,5 +23,5 @@ const flags = {
 export const scale = Command.make("scale", flags, ({ json, part, percent, runs, seconds }) =>
   Effect.gen(function*() {
     const results = yield* measure({ parts: part.length === 0 ? parts : part, runs, seconds, share: percent / 100 })
-    yield* tell(json, textOf(results), { results })
+    yield* printResults(json, textOf(results), { results })
   })).pipe(Command.withDescription("Measure a cluster with a large state"))

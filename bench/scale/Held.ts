@@ -9,11 +9,11 @@ import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { ratio, type Spread } from "../lib/Measured.ts"
 import * as Probe from "../probe/Probe.ts"
-import { read, type Summary } from "../profile/Reading.ts"
+import { read, type Summary } from "../profile/ProfileSummary.ts"
 import * as Workload from "../workload/Workload.ts"
-import * as Inside from "./Inside.ts"
+import * as BatchClient from "./BatchClient.ts"
+import * as NodeProbe from "./NodeProbe.ts"
 import * as Sessions from "./Sessions.ts"
-import * as Talk from "./Talk.ts"
 
 export interface Options {
   readonly locks: number
@@ -40,7 +40,7 @@ export interface Results {
     readonly pausesBefore: Probe.Pauses
     readonly pauses: Probe.Pauses
   }
-  readonly restart: Inside.Start
+  readonly restart: NodeProbe.Start
   /** The profile of a second restart. */
   readonly restartProfile: Summary
 }
@@ -49,15 +49,15 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   const empty = yield* cluster
   const full = yield* cluster
   const since = performance.now()
-  const talk = yield* Talk.make(BenchCluster.addressesOf([full.leader])[0]!)
-  const sessions = yield* Sessions.open(talk, options.sessions, Sessions.endlessMillis)
-  yield* Sessions.hold(talk, sessions, options.locks / options.sessions)
+  const client = yield* BatchClient.make(BenchCluster.addressesOf([full.leader])[0]!)
+  const sessions = yield* Sessions.open(client, options.sessions, Sessions.endlessMillis)
+  yield* Sessions.hold(client, sessions, options.locks / options.sessions)
   const fillSeconds = (performance.now() - since) / 1000
   yield* Console.error(`${options.locks} locks are held after ${fillSeconds.toFixed(1)} s`)
   const acquires = yield* compare(full, empty, options)
   const snapshot = yield* takeSnapshot(full)
-  const heapBytes = yield* Inside.metric(full.leader, "process_heap_used_bytes")
-  const residentBytes = [full.leader, ...full.followers].map(Inside.residentBytes)
+  const heapBytes = yield* NodeProbe.metric(full.leader, "process_heap_used_bytes")
+  const residentBytes = [full.leader, ...full.followers].map(NodeProbe.residentBytes)
   yield* Console.error(`resident: ${residentBytes.map((bytes) => (bytes / 2 ** 20).toFixed(0)).join(", ")} MiB`)
   const restarted = yield* restart(full, yield* tempDir)
   yield* Console.error(`restarted in ${restarted.restart.millis.toFixed(0)} ms`)
@@ -67,7 +67,7 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
     fillSeconds,
     residentBytes,
     heapBytes,
-    emptyResidentBytes: Inside.residentBytes(empty.leader),
+    emptyResidentBytes: NodeProbe.residentBytes(empty.leader),
     acquires,
     p50Ratio: ratio(acquires.full.map(p50Of), acquires.empty.map(p50Of)),
     snapshot,
@@ -93,11 +93,11 @@ const warmUpSeconds = 3
 
 /** Interleaves single-worker runs on both clusters. */
 const compare = Effect.fnUntraced(function*(full: Cluster, empty: Cluster, { runs, seconds }: Options) {
-  const asked = { kind: "closed", workers: 1, seconds, hot: false } as const
+  const request = { kind: "closed", workers: 1, seconds, hot: false } as const
   const acquires: { full: Array<Workload.Run>; empty: Array<Workload.Run> } = { full: [], empty: [] }
   for (let run = 1; run <= runs; run++) {
-    acquires.empty.push(yield* empty.workload.run(asked))
-    acquires.full.push(yield* full.workload.run(asked))
+    acquires.empty.push(yield* empty.workload.run(request))
+    acquires.full.push(yield* full.workload.run(request))
     const [before, now] = [acquires.empty.at(-1)!, acquires.full.at(-1)!]
     yield* Console.error(
       `${run}/${runs} p50 ${now.p50Ms.toFixed(2)} ms, empty cluster ${before.p50Ms.toFixed(2)} ms`
@@ -132,9 +132,9 @@ const restart = Effect.fnUntraced(function*({ followers: [follower], leader, pro
   yield* Effect.orDie(follower.request("POST", "/cluster/snapshot"))
   const { commitIndex } = yield* Effect.orDie(leader.status)
   yield* follower.kill("SIGKILL")
-  const restart = yield* Inside.start(follower, commitIndex)
+  const restart = yield* NodeProbe.start(follower, commitIndex)
   yield* follower.kill("SIGKILL")
   const path = join(directory, "restart-snapshot.cpuprofile")
-  yield* probeOf(follower).profilingStart(path, Inside.start(follower, commitIndex))
+  yield* probeOf(follower).profilingStart(path, NodeProbe.start(follower, commitIndex))
   return { restart, restartProfile: read(path) }
 })

@@ -17,16 +17,16 @@ import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Probe from "../probe/Probe.ts"
-import { read, type Summary } from "../profile/Reading.ts"
-import * as Inside from "./Inside.ts"
+import { read, type Summary } from "../profile/ProfileSummary.ts"
+import * as NodeProbe from "./NodeProbe.ts"
 
 export interface Results {
   readonly entries: number
-  readonly restart: Inside.Start
+  readonly restart: NodeProbe.Start
   /** The profile of a second restart. */
   readonly restartProfile: Summary
   /** The restart of the same node with an empty log. */
-  readonly emptyRestart: Inside.Start
+  readonly emptyRestart: NodeProbe.Start
 }
 
 export const measure = Effect.fnUntraced(function*(entries: number) {
@@ -36,17 +36,17 @@ export const measure = Effect.fnUntraced(function*(entries: number) {
   yield* BenchCluster.caughtUp([node])
   const { commitIndex } = yield* Effect.orDie(node.status)
   yield* node.kill("SIGTERM")
-  const emptyRestart = yield* Inside.start(node, commitIndex)
+  const emptyRestart = yield* NodeProbe.start(node, commitIndex)
   yield* node.kill("SIGTERM")
   const last = yield* write(node, entries)
   yield* Console.error(`${entries} entries are written`)
-  const restart = yield* Inside.start(node, last)
+  const restart = yield* NodeProbe.start(node, last)
   yield* Console.error(
     `restarted in ${restart.millis.toFixed(0)} ms, with an empty log in ${emptyRestart.millis.toFixed(0)} ms`
   )
   yield* node.kill("SIGTERM")
   const path = join(yield* tempDir, "restart-log.cpuprofile")
-  yield* probe.profilingStart(path, Inside.start(node, last))
+  yield* probe.profilingStart(path, NodeProbe.start(node, last))
   return { entries, restart, restartProfile: read(path), emptyRestart } satisfies Results as Results
 }, Effect.scoped)
 

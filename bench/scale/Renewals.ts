@@ -5,9 +5,9 @@
 import { Console, Effect } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
-import * as Inside from "./Inside.ts"
+import * as BatchClient from "./BatchClient.ts"
+import * as NodeProbe from "./NodeProbe.ts"
 import * as Sessions from "./Sessions.ts"
-import * as Talk from "./Talk.ts"
 
 export interface Options {
   readonly sessions: number
@@ -38,34 +38,34 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   const { followers: [follower], leader } = yield* BenchCluster.caughtUp(nodes)
   if (follower === undefined) return yield* Effect.die(new Error("there is no follower"))
   const [address = ""] = BenchCluster.addressesOf([leader])
-  const idleLeaderShare = yield* Inside.coreShare(leader, options.seconds)
+  const idleLeaderShare = yield* NodeProbe.coreShare(leader, options.seconds)
   const join = joining(address, options)
   yield* Effect.forEach(Array.from({ length: options.connections }), () => join, { concurrency: connecting })
   yield* Effect.sleep(options.ttlMillis)
   const runs: Array<Run> = []
   for (let run = 1; run <= options.rounds; run++) {
-    const before = yield* Inside.metric(leader, "session_renewals_total")
+    const before = yield* NodeProbe.metric(leader, "session_renewals_total")
     const [leaderShare, followerShare] = yield* Effect.all(
-      [Inside.coreShare(leader, options.seconds), Inside.coreShare(follower, options.seconds)],
+      [NodeProbe.coreShare(leader, options.seconds), NodeProbe.coreShare(follower, options.seconds)],
       { concurrency: 2 }
     )
-    const renewals = (yield* Inside.metric(leader, "session_renewals_total")) - before
+    const renewals = (yield* NodeProbe.metric(leader, "session_renewals_total")) - before
     const renewalsPerSecond = renewals / options.seconds
     yield* Console.error(
       `${run}/${options.rounds} ${renewalsPerSecond.toFixed(0)} renewals/s, leader ${(100 * leaderShare).toFixed(1)} %`
     )
     runs.push({ leaderShare, followerShare, renewalsPerSecond })
   }
-  const ended = options.sessions - (yield* Inside.metric(leader, "sessions"))
+  const ended = options.sessions - (yield* NodeProbe.metric(leader, "sessions"))
   if (ended > 0) yield* Console.error(`${ended} sessions expired: the client or the cluster fell behind`)
   return { ...options, idleLeaderShare, ended, runs } satisfies Results as Results
 }, Effect.scoped)
 
 /** Opens one connection with its share of the sessions, and starts renewing them. */
 const joining = Effect.fnUntraced(function*(address: string, { connections, sessions, ttlMillis }: Options) {
-  const talk = yield* Talk.make(address)
-  const opened = yield* Sessions.open(talk, sessions / connections, ttlMillis)
-  yield* Effect.forkScoped(renewing(talk, opened, ttlMillis / 3))
+  const client = yield* BatchClient.make(address)
+  const opened = yield* Sessions.open(client, sessions / connections, ttlMillis)
+  yield* Effect.forkScoped(renewing(client, opened, ttlMillis / 3))
 })
 
 /** The number of connections opened concurrently. */
@@ -73,12 +73,12 @@ const connecting = 16
 
 /** Renews the sessions round-robin, each once per period. */
 const renewing = Effect.fnUntraced(
-  function*(talk: Talk.Talk, sessions: ReadonlyArray<SessionId>, periodMillis: number) {
+  function*(client: BatchClient.BatchClient, sessions: ReadonlyArray<SessionId>, periodMillis: number) {
     yield* Effect.sleep(Math.random() * periodMillis / sessions.length)
     const since = performance.now()
     for (let turn = 0; true; turn++) {
       const session = sessions[turn % sessions.length]!
-      yield* talk.tell((id) => [{ session, operations: [{ _tag: "RenewSession", id: id() }] }], heardOnly)
+      yield* client.send((id) => [{ session, operations: [{ _tag: "RenewSession", id: id() }] }], ignoreOutcome)
       const next = since + (turn + 1) * periodMillis / sessions.length
       yield* Effect.sleep(Math.max(0, next - performance.now()))
     }
@@ -86,4 +86,4 @@ const renewing = Effect.fnUntraced(
 )
 
 /** Rejected renewals show up in the leader's metrics and as expired sessions. */
-const heardOnly = (): void => {}
+const ignoreOutcome = (): void => {}

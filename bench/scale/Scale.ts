@@ -3,9 +3,9 @@
  */
 import { Cause, Console, Effect } from "effect"
 import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
-import * as Crowd from "./Crowd.ts"
 import * as Held from "./Held.ts"
 import * as LongLog from "./LongLog.ts"
+import * as ReconnectStorm from "./ReconnectStorm.ts"
 import * as Renewals from "./Renewals.ts"
 import * as Waiters from "./Waiters.ts"
 
@@ -26,7 +26,7 @@ export interface Results {
   readonly renewals?: ReadonlyArray<Renewals.Results>
   readonly waiters?: Waiters.Results
   /** Without a cluster key, and with one. */
-  readonly crowds?: ReadonlyArray<Crowd.Results>
+  readonly crowds?: ReadonlyArray<ReconnectStorm.Results>
 }
 
 export const defaults = { seconds: 3, runs: 5 }
@@ -49,7 +49,7 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
   )
   const crowds = yield* Effect.forEach(
     ["crowd", "crowd-with-keys"] as const,
-    (name) => part(name, Crowd.measure(of(10_000), name === "crowd-with-keys"))
+    (name) => part(name, ReconnectStorm.measure(of(10_000), name === "crowd-with-keys"))
   )
   const waiters = yield* part("waiters", Waiters.measure({ ...length, seconds, rounds: runs }))
   return {

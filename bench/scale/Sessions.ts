@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
 import type { Operation } from "../../src/api/rpc/Conversation.ts"
-import type { Talk } from "./Talk.ts"
+import type { BatchClient } from "./BatchClient.ts"
 
 /** Longer than any benchmark, because these sessions are not renewed. */
 export const endlessMillis = 86_400_000
@@ -22,14 +22,14 @@ const inBatches = <A, E, R>(
   Effect.forEach(
     numbers(0, Math.ceil(count / size)),
     (batch) => work(numbers(batch * size, Math.min(count, (batch + 1) * size))),
-    { concurrency: batchesOnTheirWay }
+    { concurrency: batchesInFlight }
   )
 
-const batchesOnTheirWay = 4
+const batchesInFlight = 4
 
-export const open = Effect.fnUntraced(function*(talk: Talk, count: number, ttlMs: number) {
+export const open = Effect.fnUntraced(function*(client: BatchClient, count: number, ttlMs: number) {
   const opened = yield* inBatches(count, 1000, (some) =>
-    talk.ask((id) => [{
+    client.ask((id) => [{
       operations: some.map((at) => ({ _tag: "OpenSession", id: id(), ttlMs, label: `client ${at}` }))
     }]))
   return opened.flat().map((answer) => {
@@ -42,16 +42,16 @@ export const open = Effect.fnUntraced(function*(talk: Talk, count: number, ttlMs
  * Acquires `locksEach` (at least two) distinct locks per session. The last acquire acknowledges the earlier outcomes,
  * so each session retains only one, like a client that acquires locks sequentially.
  */
-export const hold = (talk: Talk, sessions: ReadonlyArray<SessionId>, locksEach: number) =>
+export const hold = (client: BatchClient, sessions: ReadonlyArray<SessionId>, locksEach: number) =>
   inBatches(sessions.length, Math.max(1, Math.floor(1000 / locksEach)), (some) =>
     Effect.andThen(
-      talk.ask((id) =>
+      client.ask((id) =>
         some.map((at) => ({
           session: sessions[at]!,
           operations: numbers(0, locksEach - 1).map((lock) => acquire(id(), lock + 1, at * locksEach + lock))
         }))
       ),
-      talk.ask((id) =>
+      client.ask((id) =>
         some.map((at) => ({
           session: sessions[at]!,
           seqDone: locksEach - 1,

@@ -8,9 +8,9 @@ import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Flags from "../lib/Flags.ts"
 import { spread } from "../lib/Measured.ts"
 import * as Workload from "../workload/Workload.ts"
-import * as Inside from "./Inside.ts"
-import * as Talk from "./Talk.ts"
-import { WaitingLine } from "./WaitingLine.ts"
+import * as BatchClient from "./BatchClient.ts"
+import * as NodeProbe from "./NodeProbe.ts"
+import { WaitQueues } from "./WaitQueues.ts"
 
 export interface Options {
   readonly waiters: number
@@ -25,7 +25,7 @@ export interface Results extends Options {
   readonly residentBytes: number
   /** Runs of 32 workers on other locks, before and while the waiters are queued. */
   readonly before: ReadonlyArray<Workload.Run>
-  readonly beside: ReadonlyArray<Workload.Run>
+  readonly paired: ReadonlyArray<Workload.Run>
   readonly handOversPerSecond: number
 }
 
@@ -41,20 +41,20 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   )
   const before = yield* runs
   const since = performance.now()
-  const queue = new WaitingLine(yield* Talk.make(address), options)
+  const queue = new WaitQueues(yield* BatchClient.make(address), options)
   yield* queue.fill((count) => {
-    const waits = Effect.map(Inside.metric(leader, "lock_waiters"), (waiting) => waiting >= count ? true : null)
+    const waits = Effect.map(NodeProbe.metric(leader, "lock_waiters"), (waiting) => waiting >= count ? true : null)
     return Effect.asVoid(Effect.orDie(until(`${count} waiters are queued`, waits, 120_000)))
   })
   const queueSeconds = (performance.now() - since) / 1000
   yield* Console.error(`${options.waiters} waiters queued in ${queueSeconds.toFixed(1)} s`)
-  const beside = yield* runs
-  const residentBytes = Inside.residentBytes(leader)
+  const paired = yield* runs
+  const residentBytes = NodeProbe.residentBytes(leader)
   const handOversPerSecond = yield* queue.drain
   yield* Console.error(
-    `${median(beside)} cycles/s with waiters, ${median(before)} without; ${handOversPerSecond.toFixed(0)} handoffs/s`
+    `${median(paired)} cycles/s with waiters, ${median(before)} without; ${handOversPerSecond.toFixed(0)} handoffs/s`
   )
-  return { ...options, queueSeconds, residentBytes, before, beside, handOversPerSecond } satisfies Results as Results
+  return { ...options, queueSeconds, residentBytes, before, paired, handOversPerSecond } satisfies Results as Results
 }, Effect.scoped)
 
 const median = (runs: ReadonlyArray<Workload.Run>) => spread(runs.map(({ perSecond }) => perSecond)).median.toFixed(0)

@@ -10,7 +10,7 @@ import { runInNewContext } from "node:vm"
 import { type LockTable, makeLockTable, restoreLockTable } from "../../src/lock/LockTable.ts"
 import * as Machine from "../lib/Machine.ts"
 import { Clients } from "./Clients.ts"
-import { Work } from "./Work.ts"
+import { StepTimer } from "./StepTimer.ts"
 
 const collect = (): void => {
   setFlagsFromString("--expose-gc")
@@ -24,54 +24,54 @@ const heapBytes = (): number => {
 
 const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`
 
-const say = (what: string, figures: string): boolean => process.stdout.write(`${what.padEnd(20)} ${figures}\n`)
+const print = (what: string, figures: string): boolean => process.stdout.write(`${what.padEnd(20)} ${figures}\n`)
 
 const read = async (table: LockTable): Promise<ReadonlyArray<Uint8Array>> => {
-  const work = new Work()
-  const reader = work.do(() => table.snapshot())
-  const pieces: Array<Uint8Array> = []
-  for (let piece = work.do(reader.next); piece !== null; piece = work.do(reader.next)) pieces.push(piece.slice())
-  say("read alone", `${await work.told()}; ${megabytes(pieces.reduce((sum, { length }) => sum + length, 0))}`)
-  return pieces
+  const timer = new StepTimer()
+  const reader = timer.do(() => table.snapshot())
+  const chunks: Array<Uint8Array> = []
+  for (let chunk = timer.do(reader.next); chunk !== null; chunk = timer.do(reader.next)) chunks.push(chunk.slice())
+  print("read alone", `${await timer.summary()}; ${megabytes(chunks.reduce((sum, { length }) => sum + length, 0))}`)
+  return chunks
 }
 
 /** Applies ten entries after each chunk. */
 const readAmongEntries = async (clients: Clients): Promise<void> => {
-  const work = new Work()
-  const entries = new Work()
-  const reader = work.do(() => clients.table.snapshot())
-  while (work.do(reader.next) !== null) for (let left = 10; left > 0; left--) entries.do(() => clients.enter())
-  say("read among entries", `${await work.told()} with the entries`)
-  say("entries meanwhile", `${await entries.told()} with the snapshot`)
+  const timer = new StepTimer()
+  const entries = new StepTimer()
+  const reader = timer.do(() => clients.table.snapshot())
+  while (timer.do(reader.next) !== null) for (let left = 10; left > 0; left--) entries.do(() => clients.enter())
+  print("read among entries", `${await timer.summary()} with the entries`)
+  print("entries meanwhile", `${await entries.summary()} with the snapshot`)
 }
 
 const applyAlone = async (clients: Clients, count: number): Promise<void> => {
-  const entries = new Work()
+  const entries = new StepTimer()
   for (let left = count; left > 0; left--) entries.do(() => clients.enter())
-  say("entries alone", await entries.told())
+  print("entries alone", await entries.summary())
 }
 
-const restore = async (pieces: ReadonlyArray<Uint8Array>): Promise<void> => {
+const restore = async (chunks: ReadonlyArray<Uint8Array>): Promise<void> => {
   const before = heapBytes()
-  const work = new Work()
+  const timer = new StepTimer()
   const restoring = restoreLockTable()
-  for (const piece of pieces) work.do(() => restoring.add(piece))
-  const table = work.do(() => restoring.finish())
-  say("restore", await work.told())
-  say("restored", `${megabytes(heapBytes() - before)}, time ${table.time}`)
+  for (const chunk of chunks) timer.do(() => restoring.add(chunk))
+  const table = timer.do(() => restoring.finish())
+  print("restore", await timer.summary())
+  print("restored", `${megabytes(heapBytes() - before)}, time ${table.time}`)
 }
 
 const measure = async (locks: number): Promise<void> => {
   const { cores, cpu, node } = Machine.machine()
-  say("machine", `${cores} cores of ${cpu}, Node ${node}; load ${Machine.load()}`)
+  print("machine", `${cores} cores of ${cpu}, Node ${node}; load ${Machine.load()}`)
   const before = heapBytes()
   const clients = new Clients(makeLockTable(), locks)
-  say("filled", megabytes(heapBytes() - before))
-  const pieces = await read(clients.table)
-  await applyAlone(clients, pieces.length * 10)
+  print("filled", megabytes(heapBytes() - before))
+  const chunks = await read(clients.table)
+  await applyAlone(clients, chunks.length * 10)
   await readAmongEntries(clients)
-  await restore(pieces)
-  say("machine", `load ${Machine.load()}`)
+  await restore(chunks)
+  print("machine", `load ${Machine.load()}`)
 }
 
 const flags = {

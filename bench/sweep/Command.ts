@@ -5,8 +5,8 @@ import { Effect } from "effect"
 import { Command } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { summarize } from "../lib/Measured.ts"
+import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { tell } from "../lib/Telling.ts"
 import { defaults, measure, type Point } from "./Sweep.ts"
 
 const flags = {
@@ -26,5 +26,5 @@ const textOf = (points: ReadonlyArray<Point>): string =>
 export const sweep = Command.make("sweep", flags, ({ json, ...options }) =>
   Effect.gen(function*() {
     const points = yield* measure(options)
-    yield* tell(json, textOf(points), { seconds: options.seconds, points })
+    yield* printResults(json, textOf(points), { seconds: options.seconds, points })
   })).pipe(Command.withDescription("Measure how the cost of a lock grows with nodes and workers"))

@@ -6,11 +6,11 @@ import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { summarize } from "../lib/Measured.ts"
+import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { tell } from "../lib/Telling.ts"
 import { closedLoads, openLoads } from "./Load.ts"
-import { measure } from "./Measuring.ts"
-import { type Beside, verdicts } from "./Targets.ts"
+import { type PairedRuns, verdicts } from "./Targets.ts"
+import { measure } from "./Throughput.ts"
 
 const flags = {
   nodes: Flag.Literals("nodes", ["1", "3", "5", "7"]).pipe(
@@ -28,7 +28,7 @@ const flags = {
   json: Flags.json
 }
 
-const textOf = (measured: ReadonlyMap<string, Beside>): string => {
+const textOf = (measured: ReadonlyMap<string, PairedRuns>): string => {
   const rows = [...measured].flatMap(([name, { floor, runs }]) => [
     Table.row(name, summarize(runs)),
     ...(floor.length === 0 ? [] : [Table.row("  floor", summarize(floor))])
@@ -52,7 +52,12 @@ export const throughput = Command.make(
       const loads = { closed: closedLoads(workers, only), open: openLoads(open) }
       const options = { nodes: Number(nodes), ...loads, seconds, runs }
       const measured = yield* measure(options)
-      const results = [...measured].map(([load, beside]) => ({ load, ...beside }))
-      yield* tell(json, textOf(measured), { nodes: options.nodes, seconds, results, targets: verdicts(measured) })
+      const results = [...measured].map(([load, paired]) => ({ load, ...paired }))
+      yield* printResults(json, textOf(measured), {
+        nodes: options.nodes,
+        seconds,
+        results,
+        targets: verdicts(measured)
+      })
     })
 ).pipe(Command.withDescription("Measure lock throughput and latency against the floor of this machine"))

@@ -3,11 +3,11 @@
  * the machine than on the program.
  */
 import { type Measured, ratio, type Spread, spread } from "../lib/Measured.ts"
-import { type Bound, judge, type Verdict } from "../lib/Verdict.ts"
+import { type Bound, evaluate, type Verdict } from "../lib/Verdict.ts"
 import type { Run } from "../workload/Workload.ts"
 
 /** The runs of one load, and the paired runs of the floor, if it has any. */
-export interface Beside {
+export interface PairedRuns {
   readonly runs: ReadonlyArray<Run>
   readonly floor: ReadonlyArray<Measured>
 }
@@ -15,11 +15,11 @@ export interface Beside {
 interface Target {
   readonly load: string
   readonly what: string
-  readonly of: (beside: Beside, all: ReadonlyMap<string, Beside>) => Spread
+  readonly of: (paired: PairedRuns, all: ReadonlyMap<string, PairedRuns>) => Spread
   readonly bound: Bound
 }
 
-const rates = (operations: number) => ({ floor, runs }: Beside): Spread =>
+const rates = (operations: number) => ({ floor, runs }: PairedRuns): Spread =>
   ratio(runs.map(({ perSecond }) => perSecond * operations), floor.map(({ perSecond }) => perSecond))
 
 /** A tail latency target: the ratio of p99 to p50 within each run. */
@@ -79,9 +79,9 @@ const targets: ReadonlyArray<Target> = [
 
 /** Evaluates the targets of the loads that were run. */
 export const verdicts = (
-  measured: ReadonlyMap<string, Beside>
+  measured: ReadonlyMap<string, PairedRuns>
 ): ReadonlyArray<Verdict & { readonly load: string }> =>
   targets.flatMap(({ bound, load, of, what }) => {
-    const beside = measured.get(load)
-    return beside === undefined ? [] : [{ ...judge(what, of(beside, measured), bound), load }]
+    const paired = measured.get(load)
+    return paired === undefined ? [] : [{ ...evaluate(what, of(paired, measured), bound), load }]
   })

@@ -5,9 +5,9 @@ import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { spread, summarize } from "../lib/Measured.ts"
+import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { tell } from "../lib/Telling.ts"
-import { measure, type Results, verdict } from "./Watching.ts"
+import { measure, type Results, verdict } from "./WatcherOverhead.ts"
 
 const flags = {
   watchers: Flag.Int("watchers").pipe(
@@ -39,5 +39,5 @@ const textOf = (results: Results): string => {
 export const watching = Command.make("watching", flags, ({ json, ...options }) =>
   Effect.gen(function*() {
     const results = yield* measure({ ...options, workers: 32 })
-    yield* tell(json, textOf(results), { results, target: verdict(results) })
+    yield* printResults(json, textOf(results), { results, target: verdict(results) })
   })).pipe(Command.withDescription("Measure the effect of watchers on lock throughput"))

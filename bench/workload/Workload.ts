@@ -24,7 +24,7 @@ export interface Open {
   readonly seconds: number
 }
 
-export type Asked = Closed | Open
+export type LoadSpec = Closed | Open
 
 /** The response of the process. Acquire latencies are in milliseconds. */
 export interface Figures {
@@ -46,7 +46,7 @@ export interface Run extends Figures, Measured {
 
 export interface Workload {
   readonly pid: number
-  readonly run: (asked: Asked) => Effect.Effect<Run>
+  readonly run: (request: LoadSpec) => Effect.Effect<Run>
 }
 
 /** Excluded at the start of each run, while connections open and batch sizes settle. */
@@ -59,9 +59,9 @@ export const make = Effect.fnUntraced(function*(
   env: Readonly<Record<string, string>> = {}
 ) {
   const child = yield* Child.make(new URL("client/main.ts", import.meta.url), nodes, env)
-  const run = Effect.fnUntraced(function*(asked: Asked) {
+  const run = Effect.fnUntraced(function*(request: LoadSpec) {
     const [figures, { busyShare, microsPerSecond }] = yield* Effect.all(
-      [child.ask<Figures>(asked), cpuOf(pids(), asked.seconds)],
+      [child.ask<Figures>(request), cpuOf(pids(), request.seconds)],
       { concurrency: 2 }
     )
     const cpuMicros = microsPerSecond === null ? null : microsPerSecond / figures.perSecond

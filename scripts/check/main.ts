@@ -4,7 +4,7 @@
  * that take longer, and ends as it does.
  */
 import { execFile, spawn } from "node:child_process"
-import { calledWrongly } from "../CommandLine.ts"
+import { usageError } from "../CommandLine.ts"
 
 const quick: Readonly<Record<string, string>> = {
   types: ["tsconfig.json", "tsconfig.dashboard.json", "tsconfig.learn.json", "tsconfig.build.json"]
@@ -48,7 +48,7 @@ if (name === undefined) {
 } else {
   const command = { ...quick, ...long }[name]
   if (command === undefined) {
-    calledWrongly(`npm run check [-- NAME …], NAME one of ${Object.keys({ ...quick, ...long }).join(", ")}`)
+    usageError(`npm run check [-- NAME …], NAME one of ${Object.keys({ ...quick, ...long }).join(", ")}`)
   }
   spawn("sh", shell(command, args), { stdio: "inherit" }).on("exit", (code) => (process.exitCode = code ?? 1))
 }

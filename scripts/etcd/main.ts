@@ -21,7 +21,7 @@ import { clientNeeds } from "../../bench/peers/etcd/Etcd.ts"
 import { missing } from "../../bench/peers/System.ts"
 import { compareServers } from "../../test/server/etcd/differential/Runner.ts"
 import { GrpcClient } from "../../test/server/etcd/support/GrpcClient.ts"
-import { calledWrongly, optionsOf } from "../CommandLine.ts"
+import { optionsOf, usageError } from "../CommandLine.ts"
 import { missingReleaseReason, released, unpackSource } from "../upgrade/release.ts"
 import { currentSource, launch, type Node, startCluster, startEtcd, stopAll } from "./servers.ts"
 
@@ -31,7 +31,7 @@ const { positionals, values } = optionsOf(usage, {
   options: { sequences: { type: "string", default: "10000" }, seed: { type: "string", default: "1" } }
 })
 const [sequences, seed] = [Number(values.sequences), Number(values.seed)]
-if (!Number.isInteger(sequences) || sequences < 1 || !Number.isInteger(seed)) calledWrongly(usage)
+if (!Number.isInteger(sequences) || sequences < 1 || !Number.isInteger(seed)) usageError(usage)
 
 const lacking = missing(["etcd", "etcdctl", ...clientNeeds])
 if (lacking.length > 0) {
@@ -238,7 +238,7 @@ const parts: Readonly<Record<string, () => Promise<void>>> = { clients, tls, upg
 
 try {
   const unknown = positionals.find((name) => !Object.hasOwn(parts, name))
-  if (unknown !== undefined) calledWrongly(usage, `There is no part ${unknown}.`)
+  if (unknown !== undefined) usageError(usage, `There is no part ${unknown}.`)
   for (const name of positionals.length === 0 ? Object.keys(parts) : positionals) {
     await parts[name]!().catch((error) => report(false, name, error instanceof Error ? error.stack : String(error)))
     await stopAll()

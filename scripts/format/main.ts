@@ -36,7 +36,9 @@ for (const path of differing) console.log(values.check === true ? `not formatted
 
 const tooLong = files.filter((path) => path.endsWith(".ts")).flatMap((path) =>
   readFileSync(path, "utf8").split("\n").flatMap((line, at) =>
-    line.length > config.lineWidth ? [`${path}:${at + 1} has ${line.length} columns; the limit is ${config.lineWidth}`] : []
+    line.length > config.lineWidth
+      ? [`${path}:${at + 1} has ${line.length} columns; the limit is ${config.lineWidth}`]
+      : []
   )
 )
 for (const line of tooLong) console.error(line)

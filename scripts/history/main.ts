@@ -5,8 +5,8 @@
 import { readFileSync } from "node:fs"
 import { check } from "../../test/spec/history/Check.ts"
 import { parseHistory } from "../../test/spec/history/Operation.ts"
-import { tell } from "../../test/spec/history/Report.ts"
-import { calledWrongly, optionsOf } from "../CommandLine.ts"
+import { formatVerdict } from "../../test/spec/history/Report.ts"
+import { optionsOf, usageError } from "../CommandLine.ts"
 
 const usage = "npm run check -- history [--lease-ms MILLIS] FILE…"
 
@@ -23,7 +23,7 @@ const worst = (code: number): void => {
 const checkFile = (file: string): void => {
   try {
     const verdict = check(parseHistory(readFileSync(file, "utf8")), { leaseMs })
-    console.log(`${file}: ${tell(verdict)}`)
+    console.log(`${file}: ${formatVerdict(verdict)}`)
     if (verdict.undecided.length > 0) worst(2)
     if (verdict.faults.length > 0) worst(1)
   } catch (error) {
@@ -32,5 +32,5 @@ const checkFile = (file: string): void => {
   }
 }
 
-if (positionals.length === 0 || Number.isNaN(leaseMs)) calledWrongly(usage)
+if (positionals.length === 0 || Number.isNaN(leaseMs)) usageError(usage)
 positionals.forEach(checkFile)

@@ -4,7 +4,7 @@
  * survives.
  */
 import { availableParallelism } from "node:os"
-import { calledWrongly } from "../CommandLine.ts"
+import { usageError } from "../CommandLine.ts"
 import { mutants } from "./catalogue/all.ts"
 import { runMutants } from "./runner.ts"
 
@@ -12,7 +12,7 @@ const millisMax = 120_000
 const word = process.argv[2] ?? ""
 const wanted = mutants.filter(({ file, name }) => name.includes(word) || file.includes(word))
 if (wanted.length === 0) {
-  calledWrongly("npm run test:mutants [-- WORD]", `no mutant has ${word} in its name or file`)
+  usageError("npm run test:mutants [-- WORD]", `no mutant has ${word} in its name or file`)
 }
 
 let survivors = 0

@@ -25,7 +25,7 @@ export const withCluster = (project: string, work: Work): Promise<void> =>
     const { nodes } = yield* readDevJson(place)
     const all = (what: keyof Nodes) => nodes.map((node) => node[what]!)
     const found: Nodes = { rpc: all("rpc"), http: all("http"), redis: all("redis"), etcd: all("etcd") }
-    const worked = Effect.promise(() => Promise.all(found.http.map(ask)).then(() => work(found, nodes)))
+    const worked = Effect.promise(() => Promise.all(found.http.map(checkNode)).then(() => work(found, nodes)))
     yield* Effect.onError(
       worked,
       () => Effect.sync(() => console.error(`Output of the nodes:\n${dev.stdout()}${dev.stderr()}`))
@@ -55,25 +55,25 @@ export const startFromEnvironment = (project: string, runtime: string): Promise<
     const exited = Effect.promise(async () => {
       throw new Error(`a node configured by its environment exited on ${runtime}:\n${await stderr}`)
     })
-    yield* Effect.raceFirst(Effect.promise(() => ask(`127.0.0.1:${http}`)), exited)
+    yield* Effect.raceFirst(Effect.promise(() => checkNode(`127.0.0.1:${http}`)), exited)
   }).pipe(Effect.scoped, Effect.runPromise)
 
 const startMillisMax = 60_000
 
 /** Checks readiness, metrics, the dashboard, the API page, and an acquire. */
-const ask = async (address: string): Promise<void> => {
+const checkNode = async (address: string): Promise<void> => {
   const url = `http://${address}`
   await ready(`${url}/readyz`)
-  await Promise.all(["/metrics", "/", "/docs"].map((path) => answered(`${url}${path}`)))
+  await Promise.all(["/metrics", "/", "/docs"].map((path) => fetchOk(`${url}${path}`)))
   const body = JSON.stringify({ ttlMs: 5000, label: "check:package" })
   const headers = { "content-type": "application/json" }
-  await answered(`${url}/v1/locks/${encodeURIComponent(address)}/acquire`, { method: "POST", headers, body })
+  await fetchOk(`${url}/v1/locks/${encodeURIComponent(address)}/acquire`, { method: "POST", headers, body })
 }
 
 /** Polls until the node is listening and has a leader. */
 const ready = async (url: string, until = performance.now() + startMillisMax): Promise<void> => {
   try {
-    await answered(url)
+    await fetchOk(url)
   } catch (error) {
     if (performance.now() > until) throw error
     await setTimeout(100)
@@ -81,10 +81,10 @@ const ready = async (url: string, until = performance.now() + startMillisMax): P
   }
 }
 
-const answerMillisMax = 10_000
+const responseMillisMax = 10_000
 
-const answered = async (url: string, request: RequestInit = {}): Promise<void> => {
-  const response = await fetch(url, { ...request, signal: AbortSignal.timeout(answerMillisMax) }).catch((error) => {
+const fetchOk = async (url: string, request: RequestInit = {}): Promise<void> => {
+  const response = await fetch(url, { ...request, signal: AbortSignal.timeout(responseMillisMax) }).catch((error) => {
     throw new Error(`${url} does not respond: ${error}`)
   })
   const body = await response.text()

@@ -12,9 +12,9 @@ import { delimiter, dirname, join, resolve } from "node:path"
 import { optionsOf } from "../CommandLine.ts"
 import { startFromEnvironment, withCluster } from "./cluster.ts"
 import { runIn } from "./Command.ts"
-import { bundleElsewhere, installElsewhere, oldestNode, runElsewhere } from "./elsewhere.ts"
 import { assertAdvice, assertAlone, effectOldest, install, repositoryOf, useAlone, useWithEffect } from "./projects.ts"
-import { testElsewhere } from "./runners.ts"
+import { runTestRunners } from "./runners.ts"
+import { installToolchains, oldestNode, runBundled, runOnRuntimes } from "./toolchains.ts"
 import { compileEffects, compilePromises } from "./types.ts"
 
 const { values: { node = process.execPath } } = optionsOf("npm run check -- package [--node FILE]", {
@@ -52,20 +52,20 @@ try {
   assertAdvice(alone)
   await withCluster(alone.directory, async (nodes) => {
     await step("alone", () => useAlone(alone, nodes))
-    const elsewhere = await step("install runtimes and tools", () => installElsewhere(at("elsewhere"), file))
-    await step("with each Node, Bun and Deno", () => runElsewhere(elsewhere, nodes))
-    await step("start a node on the oldest Node", () => startFromEnvironment(elsewhere.directory, oldestNode))
-    await step("in bundles", () => bundleElsewhere(elsewhere))
-    await step("with each TypeScript", () => compilePromises(elsewhere))
-    await step("with Jest and Vitest", () => testElsewhere(elsewhere))
-    const beside = (effect: string) => {
+    const toolchains = await step("install runtimes and tools", () => installToolchains(at("elsewhere"), file))
+    await step("with each Node, Bun and Deno", () => runOnRuntimes(toolchains, nodes))
+    await step("start a node on the oldest Node", () => startFromEnvironment(toolchains.directory, oldestNode))
+    await step("in bundles", () => runBundled(toolchains))
+    await step("with each TypeScript", () => compilePromises(toolchains))
+    await step("with Jest and Vitest", () => runTestRunners(toolchains))
+    const extra = (effect: string) => {
       const project = install(at(effect.replace("@", "-")), file, effect, "@types/node@24")
       useWithEffect(project, nodes)
       return project
     }
-    await step(`with ${effectOldest}`, () => beside(effectOldest))
-    const newest = await step("with the newest effect 4", () => beside("effect@4"))
-    await step("with each TypeScript and effect 4", () => compileEffects(newest, elsewhere))
+    await step(`with ${effectOldest}`, () => extra(effectOldest))
+    const newest = await step("with the newest effect 4", () => extra("effect@4"))
+    await step("with each TypeScript and effect 4", () => compileEffects(newest, toolchains))
     await step("with effect 3", () => {
       const older = install(at("effect-3"), file, "effect@3")
       assertAdvice(older)

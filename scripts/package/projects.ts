@@ -6,7 +6,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:
 import { dirname, join } from "node:path"
 import packageJson from "../../package.json" with { type: "json" }
 import { type Run, runIn } from "./Command.ts"
-import { hasSaid, importAll, type Nodes, promiseUses, tsconfig, type Use, usesOf } from "./uses.ts"
+import { importAll, matchesOutput, type Nodes, promiseUses, tsconfig, type Use, usesOf } from "./uses.ts"
 
 const root = join(import.meta.dirname, "../..")
 /** The TypeScript of this repository. */
@@ -34,15 +34,15 @@ export const assertAlone = ({ directory }: Project): void => {
 
 /** Checks that importing the Effect entry without `effect` 4 suggests `holdfast/promise`. */
 export const assertAdvice = ({ run }: Project): void => {
-  const said = run("node", "-e", `import("holdfast").catch(({ message }) => console.log(message))`)
-  if (!said.includes("else-import-holdfast/promise")) throw new Error(`unexpected error without effect 4: ${said}`)
+  const output = run("node", "-e", `import("holdfast").catch(({ message }) => console.log(message))`)
+  if (!output.includes("else-import-holdfast/promise")) throw new Error(`unexpected error without effect 4: ${output}`)
 }
 
 /** Exercises the CLI, and the entries that need no `effect` through both `import` and `require`. */
 export const useAlone = ({ directory, run }: Project, nodes: Nodes): void => {
   const holdfast = join("node_modules/.bin/holdfast")
-  const said = run(holdfast, "run", "package", "--nodes", nodes.rpc.join(), "--", "echo", "under the lock")
-  if (said !== "under the lock\n") throw new Error(`holdfast run printed: ${said}`)
+  const output = run(holdfast, "run", "package", "--nodes", nodes.rpc.join(), "--", "echo", "under the lock")
+  if (output !== "under the lock\n") throw new Error(`holdfast run printed: ${output}`)
   run(holdfast, "status", "--nodes", nodes.rpc.join())
   const loaded = run("node", "--input-type=commonjs", "-p", `typeof require("holdfast/promise").createClient`)
   if (loaded !== "function\n") throw new Error(`require returned ${loaded}`)
@@ -58,21 +58,23 @@ export const useWithEffect = (project: Project, nodes: Nodes): void => {
   const imported = project.run("node", "-e", importAll)
   if (imported !== "true\n") throw new Error(`an entry point exports nothing: ${imported}`)
   const uses = usesOf(root, nodes)
-  use(project, uses.run, uses.beside, tsconfig.compilerOptions)
+  use(project, uses.run, uses.extra, tsconfig.compilerOptions)
 }
 
 const use = (
   { directory, run }: Project,
   uses: ReadonlyArray<Use>,
-  beside: ReadonlyArray<Use>,
+  extra: ReadonlyArray<Use>,
   compilerOptions: object
 ): void => {
   writeFileSync(join(directory, "tsconfig.json"), JSON.stringify({ ...tsconfig, compilerOptions }))
-  for (const { code, name } of [...uses, ...beside]) writeFileSync(join(directory, `${name}.ts`), code)
+  for (const { code, name } of [...uses, ...extra]) writeFileSync(join(directory, `${name}.ts`), code)
   run("node", tsc)
   for (const { name, ...use } of uses) {
-    const said = run("node", join("out", `${name}.js`))
-    if (!hasSaid({ name, ...use }, said)) throw new Error(`${name} should print: ${use.says}\nIt printed: ${said}`)
+    const output = run("node", join("out", `${name}.js`))
+    if (!matchesOutput({ name, ...use }, output)) {
+      throw new Error(`${name} should print: ${use.expected}\nIt printed: ${output}`)
+    }
   }
 }
 

@@ -35,7 +35,7 @@ const write = ({ directory }: Project, name: string, type: string, codeOf: (code
   return name
 }
 
-export const testElsewhere = (project: Project): void => {
+export const runTestRunners = (project: Project): void => {
   const { run } = project
   run("node_modules/.bin/vitest", "run", "--root", write(project, "vitest", "module", (code) => code))
   for (const type of ["commonjs", "module"]) {

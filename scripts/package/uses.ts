@@ -21,7 +21,7 @@ export interface Use {
   readonly name: string
   readonly code: string
   /** The expected output. */
-  readonly says: string
+  readonly expected: string
 }
 
 export const tsconfig = {
@@ -40,12 +40,12 @@ export const tsconfig = {
 
 /** As printed, except for the addresses and the name of the lock. */
 const readme = (root: string, nodes: Nodes): Use => {
-  const [, code = "", says = ""] = /```ts\n([\s\S]*?holdfast\/promise[\s\S]*?)```[\s\S]*?\n\n```\n([\s\S]*?)```/
+  const [, code = "", expected = ""] = /```ts\n([\s\S]*?holdfast\/promise[\s\S]*?)```[\s\S]*?\n\n```\n([\s\S]*?)```/
     .exec(readFileSync(join(root, "README.md"), "utf8")) ?? []
   if (!code.includes("withLock")) throw new Error("the README has no example of `withLock`")
   // The program may leave its lock held, and each project runs it once.
   const own = code.replace(/withLock\("[^"]+/, `$& ${randomUUID()}`)
-  return { name: "readme", code: at(nodes)(own), says }
+  return { name: "readme", code: at(nodes)(own), expected }
 }
 
 /** Replaces the addresses of `npm start` in a program with those of the test cluster. */
@@ -57,7 +57,7 @@ const at = ({ http, rpc }: Nodes) => (code: string): string => {
 
 const effectFace = (nodes: Nodes): Use => ({
   name: "effect",
-  says: "true LockLost\n",
+  expected: "true LockLost\n",
   code: `
     import { Effect, type Scope } from "effect"
     import { type AcquireError, CurrentLock, type Lock, LockClient, LockLost } from "holdfast"
@@ -77,7 +77,7 @@ const effectFace = (nodes: Nodes): Use => ({
 /** `nodes` are RPC addresses or HTTP URLs. */
 const promiseFace = (name: string, nodes: ReadonlyArray<string>): Use => ({
   name,
-  says: "LockHeld 1 true\n",
+  expected: "LockHeld 1 true\n",
   code: `
     import { createClient, LockHeld, type Lock } from "holdfast/promise"
     await using client = await createClient({ nodes: ${JSON.stringify(nodes)}, ttl: "30 seconds" })
@@ -92,7 +92,7 @@ const promiseFace = (name: string, nodes: ReadonlyArray<string>): Use => ({
 /** The first thing that a new user tries. */
 const obvious = (nodes: Nodes): Use => ({
   name: "obvious",
-  says: "done\n",
+  expected: "done\n",
   code: `
     import { createClient } from "holdfast"
     await using client = await createClient({ nodes: ${JSON.stringify(nodes.rpc)} })
@@ -103,7 +103,7 @@ const obvious = (nodes: Nodes): Use => ({
 /** The parts of `holdfast/fencing` that need no `effect`, and compile without it. */
 const fencing: Use = {
   name: "fencing",
-  says: "true HF001 412\n",
+  expected: "true HF001 412\n",
   code: `
     import { postgresqlFence, postgresqlStaleToken, requireLockToken } from "holdfast/fencing"
     import { makeFence, StaleToken, withFence } from "holdfast/fencing"
@@ -121,7 +121,7 @@ const fencing: Use = {
 /** Checks that an error from any entry, imported or required, is an instance of that class from every other entry. */
 const errors = (nodes: Nodes): Use => ({
   name: "errors",
-  says: Object.keys(entries).flatMap((entry) => [`import ${entry}: true\n`, `require ${entry}: true\n`]).join(""),
+  expected: Object.keys(entries).flatMap((entry) => [`import ${entry}: true\n`, `require ${entry}: true\n`]).join(""),
   code: `
     import { Effect } from "effect"
     import { LockClient } from "holdfast"
@@ -167,10 +167,14 @@ const errors = (nodes: Nodes): Use => ({
 
 /** Runs all examples in sequence in one program. Their own output is ignored. */
 const reference = (root: string, nodes: Nodes): ReadonlyArray<Use> => {
-  const examples = examplesOf(publicNamesOf(root)).map(({ code, name }) => ({ name, code: at(nodes)(code), says: "" }))
+  const examples = examplesOf(publicNamesOf(root)).map(({ code, name }) => ({
+    name,
+    code: at(nodes)(code),
+    expected: ""
+  }))
   const imports = examples.map(({ name }) => `await import(${JSON.stringify(`./${name}.js`)})`)
   return [
-    { name: "reference", code: `${imports.join("\n")}\nconsole.log("all ran")\nexport {}\n`, says: "all ran\n" },
+    { name: "reference", code: `${imports.join("\n")}\nconsole.log("all ran")\nexport {}\n`, expected: "all ran\n" },
     ...examples
   ]
 }
@@ -187,19 +191,20 @@ export const promiseUses = (root: string, nodes: Nodes): ReadonlyArray<Use> => [
 export const usesOf = (
   root: string,
   nodes: Nodes
-): { readonly run: ReadonlyArray<Use>; readonly beside: ReadonlyArray<Use> } => {
+): { readonly run: ReadonlyArray<Use>; readonly extra: ReadonlyArray<Use> } => {
   const [all, ...examples] = reference(root, nodes)
-  const manual = programsOfManual(root).map((program) => ({ ...program, says: "" }))
+  const manual = programsOfManual(root).map((program) => ({ ...program, expected: "" }))
   return {
     run: [...promiseUses(root, nodes), obvious(nodes), effectFace(nodes), errors(nodes), all!],
-    beside: [...examples, ...manual]
+    extra: [...examples, ...manual]
   }
 }
 
 /** Whether the output is as expected, ignoring tokens and any earlier output of examples. */
-export const hasSaid = ({ says }: Use, said: string): boolean => withoutToken(said).endsWith(withoutToken(says))
+export const matchesOutput = ({ expected }: Use, output: string): boolean =>
+  withoutToken(output).endsWith(withoutToken(expected))
 
-const withoutToken = (said: string) => said.replace(/(?<=fencing token )\d+/, "TOKEN")
+const withoutToken = (output: string) => output.replace(/(?<=fencing token )\d+/, "TOKEN")
 
 /** A script for `node -e` that imports every entry point, without being a file itself. */
 export const importAll = `Promise.all(${

@@ -9,17 +9,17 @@ import { join } from "node:path"
 import { text } from "node:stream/consumers"
 import { make as makeNetworks } from "../../bench/lib/Namespaces.ts"
 
-export interface Ended {
+export interface ScriptResult {
   readonly code: number | null
   /** Its stdout and stderr. */
-  readonly said: string
+  readonly output: string
 }
 
 export interface Host {
   readonly address: string
   readonly folder: string
   /** Runs a bash script until it exits or times out. */
-  readonly run: (script: string) => Promise<Ended>
+  readonly run: (script: string) => Promise<ScriptResult>
   /** Starts a script that runs until the scope closes. */
   readonly start: (script: string) => ChildProcess
 }
@@ -50,7 +50,7 @@ export const makeHosts = Effect.fnUntraced(function*(
         const timer = setTimeout(() => kill(child), millisMax)
         const [out, error] = await Promise.all([text(child.stdout!), text(child.stderr!), closed(child)])
         clearTimeout(timer)
-        return { code: child.exitCode, said: out + error }
+        return { code: child.exitCode, output: out + error }
       },
       start: (script) => {
         const child = begin(script)

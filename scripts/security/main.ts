@@ -10,8 +10,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { obstacle } from "../../bench/lib/Namespaces.ts"
-import { type Ended, type Host, makeHosts } from "./Hosts.ts"
-import { askEverything } from "./stranger.ts"
+import { type Host, makeHosts, type ScriptResult } from "./Hosts.ts"
+import { probeUnauthenticated } from "./unauthenticated.ts"
 
 const why = obstacle()
 if (why !== null) {
@@ -28,15 +28,15 @@ const commandsOf = (readme: string): ReadonlyArray<string> => {
 }
 
 const failures: Array<string> = []
-const expect = (what: string, isSo: boolean, { code, said }: Ended): void => {
-  console.log(`${isSo ? "ok    " : "FAILED"}  ${what}`)
-  if (!isSo) failures.push(`${what}: exited with ${code} and printed:\n${said}`)
+const expect = (what: string, passed: boolean, { code, output }: ScriptResult): void => {
+  console.log(`${passed ? "ok    " : "FAILED"}  ${what}`)
+  if (!passed) failures.push(`${what}: exited with ${code} and printed:\n${output}`)
 }
 
 /** Retries until the script succeeds, because a new cluster needs time to elect a leader. */
-const untilDone = async (host: Host, script: string, triesLeft = 40): Promise<Ended> => {
-  const ended = await host.run(script)
-  if (ended.code === 0 || triesLeft === 0) return ended
+const untilDone = async (host: Host, script: string, triesLeft = 40): Promise<ScriptResult> => {
+  const result = await host.run(script)
+  if (result.code === 0 || triesLeft === 0) return result
   await setTimeout(250)
   return untilDone(host, script, triesLeft - 1)
 }
@@ -64,9 +64,9 @@ const tryAll = async (hosts: ReadonlyArray<Host>): Promise<void> => {
   copyFileSync(join(first.folder, "worker.key"), join(fourth.folder, "worker.key"))
   writeFileSync(join(fourth.folder, "report.sh"), "#!/bin/sh\necho reported\n", { mode: 0o755 })
   const reported = await fourth.run(runReport)
-  expect("the client acquires a permitted lock", reported.said.includes("reported") && reported.code === 0, reported)
+  expect("the client acquires a permitted lock", reported.output.includes("reported") && reported.code === 0, reported)
   const other = await fourth.run(runReport.replace("jobs/nightly", "deploy/prod"))
-  const isRefused = other.code === 77 && other.said.includes("worker may not acquire")
+  const isRefused = other.code === 77 && other.output.includes("worker may not acquire")
   expect("the client is denied any other lock, with the reason", isRefused, other)
 
   // Creates state that could leak to an unauthenticated client.
@@ -77,13 +77,13 @@ const tryAll = async (hosts: ReadonlyArray<Host>): Promise<void> => {
   expect("an operator sees the holder", held.code === 0, held)
   rmSync(join(fourth.folder, "worker.key"))
   const secrets = ["jobs/nightly", "marked-label", "node2", "node3", `${net}2`, `${net}3`, "worker"]
-  const answers = await askEverything(fourth, first.address)
-  for (const { asked, ended } of answers) {
+  const responses = await probeUnauthenticated(fourth, first.address)
+  for (const { request, result } of responses) {
     // A response may echo parts of the request.
-    const told = secrets.filter((secret) => ended.said.includes(secret) && !asked.includes(secret))
-    if (told.length > 0) expect(`unauthenticated ${asked} does not reveal ${told.join(", ")}`, false, ended)
+    const leaked = secrets.filter((secret) => result.output.includes(secret) && !request.includes(secret))
+    if (leaked.length > 0) expect(`unauthenticated ${request} does not reveal ${leaked.join(", ")}`, false, result)
   }
-  console.log(`checked ${answers.length} unauthenticated requests`)
+  console.log(`checked ${responses.length} unauthenticated requests`)
 }
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-security-"))

@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from "node:os"
 import { Worker } from "node:worker_threads"
-import { calledWrongly, optionsOf } from "../CommandLine.ts"
+import { optionsOf, usageError } from "../CommandLine.ts"
 import type { Chunk, Report } from "./Chunk.ts"
 
 const usage = "npm run sim -- --seeds N [--from S] [--harness core|node], where N and S are positive integers"
@@ -22,7 +22,7 @@ const to = from + Number(values.seeds) - 1
 if (
   !Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to < from || (harness !== "core" && harness !== "node")
 ) {
-  calledWrongly(usage)
+  usageError(usage)
 }
 
 const chunkSeeds = harness === "core" ? 50 : 4

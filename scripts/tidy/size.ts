@@ -27,14 +27,14 @@ type AnyFunction = FunctionNode | ArrowFunctionExpression
 /** All functions except test suites: the bodies of `describe` and `layer`, and plain lists of tests. */
 const functionsOf = ({ program }: Source): ReadonlyArray<AnyFunction> => {
   const found: Array<AnyFunction> = []
-  const chapters = new Set<unknown>()
+  const suites = new Set<unknown>()
   const keep = (node: AnyFunction) => {
-    if (!chapters.has(node) && !isListOfTests(node)) found.push(node)
+    if (!suites.has(node) && !isListOfTests(node)) found.push(node)
   }
   new Visitor({
     CallExpression: ({ arguments: given, callee }) => {
       const names = namesOf(callee)
-      if (names[0] === "describe" || names.at(-1) === "layer") { for (const node of given) chapters.add(node) }
+      if (names[0] === "describe" || names.at(-1) === "layer") { for (const node of given) suites.add(node) }
     },
     FunctionDeclaration: keep,
     FunctionExpression: keep,

@@ -25,7 +25,7 @@ export const assertsSomething: Rule = {
   }
 }
 
-/** Every name that asserts, closed under "is defined with the help of". */
+/** Matches every name that asserts, directly or through helpers in the same file. */
 const assertionsIn = ({ program, text }: Source): RegExp => {
   const definitions: Array<readonly [name: string, text: string]> = []
   new Visitor({

@@ -18,7 +18,8 @@ describe("growth", () => {
   it("is not detected in a sawtooth", () =>
     assert.strictEqual(judge(growth(minutes(5, (second) => 100 + 30 * (second % 10) / 10))), "flat"))
 
-  it("is detected in a leak", () => assert.strictEqual(judge(growth(minutes(2, (second) => 100 + second / 4))), "rises"))
+  it("is detected in a leak", () =>
+    assert.strictEqual(judge(growth(minutes(2, (second) => 100 + second / 4))), "rises"))
 
   it("is tolerated if the value rises by less than a seventh", () =>
     assert.strictEqual(judge(growth(minutes(2, (second) => 200 + second / 5))), "flat"))

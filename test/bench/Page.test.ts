@@ -2,7 +2,7 @@
  * Tests the report generator: section markers, targets, axes and plots.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { judge } from "../../bench/lib/Verdict.ts"
+import { evaluate } from "../../bench/lib/Verdict.ts"
 import * as Lines from "../../bench/plot/Lines.ts"
 import { logarithmic } from "../../bench/plot/Scale.ts"
 import { replaced } from "../../bench/report/Page.ts"
@@ -16,17 +16,16 @@ describe("a section of the page", () => {
     assert.strictEqual(replaced(once, "x", "new"), once)
   })
 
-  it("throws if its markers are missing", () =>
-    assert.throws(() => replaced(page, "y", "new"), /no section "y"/))
+  it("throws if its markers are missing", () => assert.throws(() => replaced(page, "y", "new"), /no section "y"/))
 })
 
 describe("a verdict", () => {
   it("uses the median, and treats bounds as inclusive", () => {
     const ratio = { median: 1.5, min: 1, max: 9 }
-    assert.isTrue(judge("", ratio, { atMost: 1.5 }).isMet)
-    assert.isFalse(judge("", ratio, { atMost: 1.49 }).isMet)
-    assert.isTrue(judge("", ratio, { atLeast: 1.5 }).isMet)
-    assert.isFalse(judge("", ratio, { atLeast: 1.51 }).isMet)
+    assert.isTrue(evaluate("", ratio, { atMost: 1.5 }).isMet)
+    assert.isFalse(evaluate("", ratio, { atMost: 1.49 }).isMet)
+    assert.isTrue(evaluate("", ratio, { atLeast: 1.5 }).isMet)
+    assert.isFalse(evaluate("", ratio, { atLeast: 1.51 }).isMet)
   })
 })
 

@@ -27,7 +27,7 @@ const run = (rest: Partial<Chaos>): Chaos => ({
   nodes: 3,
   obstacle: null,
   recorder: new Recorder(),
-  deeds: new Map(),
+  actions: new Map(),
   lastRoundMillis: 0,
   verdict: check([]),
   watched: watched([]),
@@ -37,12 +37,12 @@ const run = (rest: Partial<Chaos>): Chaos => ({
 
 describe("the chaos report", () => {
   it("lists faults that were never exercised, with their last error", () => {
-    const deeds = new Map([
-      ["killed", { done: 3, refused: 0, lastRefusal: null }],
-      ["transfer", { done: 0, refused: 2, lastRefusal: "503 No leader" }],
-      ["snapshot", { done: 0, refused: 0, lastRefusal: null }]
+    const actions = new Map([
+      ["killed", { done: 3, refused: 0, lastError: null }],
+      ["transfer", { done: 0, refused: 2, lastError: "503 No leader" }],
+      ["snapshot", { done: 0, refused: 0, lastError: null }]
     ])
-    const lines = format(run({ deeds })).split("\n").filter((line) => line.includes("NOT EXERCISED"))
+    const lines = format(run({ actions })).split("\n").filter((line) => line.includes("NOT EXERCISED"))
     assert.deepStrictEqual(lines.map((line) => line.trim()), [
       "NOT EXERCISED: transfer (503 No leader)",
       "NOT EXERCISED: snapshot (never selected: the run was too short)"

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { ratio, summarize } from "../../bench/lib/Measured.ts"
-import { type Beside, fresh, verdicts } from "../../bench/throughput/Targets.ts"
+import { fresh, type PairedRuns, verdicts } from "../../bench/throughput/Targets.ts"
 import type { Run } from "../../bench/workload/Workload.ts"
 
 const run = (perSecond: number, p50Ms = 1, p99Ms = 2): Run => ({
@@ -19,7 +19,7 @@ const run = (perSecond: number, p50Ms = 1, p99Ms = 2): Run => ({
   busyShare: 1
 })
 
-const judged = (load: string, beside: Beside) => verdicts(new Map([[load, beside]])).map(({ isMet }) => isMet)
+const judged = (load: string, paired: PairedRuns) => verdicts(new Map([[load, paired]])).map(({ isMet }) => isMet)
 
 const floor = [run(100)]
 

@@ -16,6 +16,6 @@ describe("a cluster in trouble", () => {
     Effect.gen(function*() {
       const run = yield* cause({ minutes: seconds / 60, nodes: 3, seed: "ci", gauges: false })
       assert.match(format(run), /\nClean: nothing was found$/)
-      assert.isAbove([...run.deeds.values()].reduce((sum, { done }) => sum + done, 0), 0)
+      assert.isAbove([...run.actions.values()].reduce((sum, { done }) => sum + done, 0), 0)
     }), timeoutMillis)
 })

@@ -7,7 +7,7 @@
 import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs"
 import * as Net from "node:net"
 import { distribution } from "../../lib/Distribution.ts"
-import type { Asked, Figures } from "../Floor.ts"
+import type { Figures, RunRequest } from "../Floor.ts"
 
 const [, , role, path = "", ...ports] = process.argv
 
@@ -86,7 +86,7 @@ class Leader {
 }
 
 /** Each worker starts its next operation as soon as the previous one completes. */
-const load = (leader: Leader, { seconds, workers }: Asked, done: (figures: Figures) => void): void => {
+const load = (leader: Leader, { seconds, workers }: RunRequest, done: (figures: Figures) => void): void => {
   const start = performance.now()
   const end = start + seconds * 1000
   const millis: Array<number> = []
@@ -114,6 +114,6 @@ const connect = (port: string): Promise<Net.Socket> =>
 if (role === "follower") follow(Number(ports[0]))
 else {
   const leader = new Leader(await Promise.all(ports.map(connect)))
-  process.on("message", (asked: Asked) => load(leader, asked, (figures) => process.send?.(figures)))
+  process.on("message", (request: RunRequest) => load(leader, request, (figures) => process.send?.(figures)))
   process.send?.("ready")
 }

@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from "node:net"
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number
   readonly body: string
 }
@@ -12,7 +12,7 @@ export interface Answer {
 export class Connection {
   readonly #socket: Socket
   #text = ""
-  #answered: (answer: Answer) => void = () => {}
+  #onResponse: (answer: HttpResponse) => void = () => {}
 
   constructor(socket: Socket) {
     this.#socket = socket
@@ -22,8 +22,8 @@ export class Connection {
     })
   }
 
-  post(path: string, body: string, answered: (answer: Answer) => void): void {
-    this.#answered = answered
+  post(path: string, body: string, onResponse: (answer: HttpResponse) => void): void {
+    this.#onResponse = onResponse
     const head = `POST ${path} HTTP/1.1\r\nHost: bench\r\nContent-Type: application/json\r\n`
     this.#socket.write(`${head}Content-Length: ${body.length}\r\n\r\n${body}`, "latin1")
   }
@@ -43,7 +43,7 @@ export class Connection {
     if (this.#text.length < end) return
     const body = this.#text.slice(headEnd + 4, end)
     this.#text = this.#text.slice(end)
-    this.#answered({ status: Number(head.slice(9, 12)), body })
+    this.#onResponse({ status: Number(head.slice(9, 12)), body })
   }
 }
 

@@ -6,10 +6,10 @@ import { Effect } from "effect"
 import * as Net from "node:net"
 import { freePorts } from "../../../test/e2e/harness/FreePorts.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
-import type { Door } from "../../lib/BenchCluster.ts"
+import type { PortAddress } from "../../lib/BenchCluster.ts"
 import { distribution } from "../../lib/Distribution.ts"
 import { RedisConnection } from "../../lib/RedisConnection.ts"
-import { type Asked, daemon, type Figures, type Peer, type System } from "../System.ts"
+import { daemon, type Figures, type Peer, type RunRequest, type System } from "../System.ts"
 
 const free = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
 
@@ -19,18 +19,18 @@ type Servers = ReadonlyArray<RedisConnection>
 type Done = (isYes: boolean) => void
 
 /** Sends a command to all servers, waits for all replies, and reports whether a majority succeeded. */
-const ofAll = (connections: Servers, words: ReadonlyArray<string>, done: Done): void => {
-  let [answers, yes] = [0, 0]
+const ofAll = (connections: Servers, args: ReadonlyArray<string>, done: Done): void => {
+  let [replies, yes] = [0, 0]
   for (const connection of connections) {
-    connection.send(words, (answer) => {
-      answers += 1
-      if (answer === "+OK" || answer === ":1") yes += 1
-      if (answers === connections.length) done(yes > connections.length / 2)
+    connection.send(args, (reply) => {
+      replies += 1
+      if (reply === "+OK" || reply === ":1") yes += 1
+      if (replies === connections.length) done(yes > connections.length / 2)
     })
   }
 }
 
-const cycles = (programs: ReadonlyArray<Servers>, { seconds, workers }: Asked, done: (of: Figures) => void) => {
+const cycles = (programs: ReadonlyArray<Servers>, { seconds, workers }: RunRequest, done: (of: Figures) => void) => {
   const from = performance.now() + 1000
   const until = from + seconds * 1000
   const millis: Array<number> = []
@@ -54,10 +54,10 @@ const cycles = (programs: ReadonlyArray<Servers>, { seconds, workers }: Asked, d
   for (let worker = 0; worker < workers; worker++) work(`bench/${worker}`, programs[worker % programs.length]!)
 }
 
-const connect = (door: Door) =>
+const connect = (address: PortAddress) =>
   Effect.acquireRelease(
     Effect.callback<Net.Socket>((resume) => {
-      const socket = Net.connect({ ...door, noDelay: true }, () => resume(Effect.succeed(socket)))
+      const socket = Net.connect({ ...address, noDelay: true }, () => resume(Effect.succeed(socket)))
       socket.on("error", (error) => resume(Effect.die(error)))
     }),
     (socket) => Effect.sync(() => socket.destroy())
@@ -67,16 +67,16 @@ const connect = (door: Door) =>
 export const redlockOn = Effect.fnUntraced(function*(
   name: string,
   pids: ReadonlyArray<number>,
-  programs: ReadonlyArray<ReadonlyArray<Door>>
+  programs: ReadonlyArray<ReadonlyArray<PortAddress>>
 ) {
-  const connected = yield* Effect.forEach(programs, (doors) => Effect.forEach(doors, connect))
+  const connected = yield* Effect.forEach(programs, (addresses) => Effect.forEach(addresses, connect))
   const system: System = {
     name,
     pids,
-    run: (asked) =>
-      asked.hot
+    run: (request) =>
+      request.hot
         ? Effect.succeed(null)
-        : Effect.callback<Figures>((resume) => cycles(connected, asked, (of) => resume(Effect.succeed(of))))
+        : Effect.callback<Figures>((resume) => cycles(connected, request, (of) => resume(Effect.succeed(of))))
   }
   return system
 })
@@ -99,10 +99,10 @@ const make = Effect.gen(function*() {
     pids.push((yield* daemon("redis-server", given)).pid)
   }
   yield* Effect.sleep("1 second")
-  const doors = ports.map((port): Door => ({ host: "127.0.0.1", port }))
+  const addresses = ports.map((port): PortAddress => ({ host: "127.0.0.1", port }))
   return [
-    yield* redlockOn("Redlock over 3 Redis", pids, [doors]),
-    yield* redlockOn("Redlock on one Redis", pids.slice(0, 1), [doors.slice(0, 1)])
+    yield* redlockOn("Redlock over 3 Redis", pids, [addresses]),
+    yield* redlockOn("Redlock on one Redis", pids.slice(0, 1), [addresses.slice(0, 1)])
   ]
 })
 

@@ -6,7 +6,7 @@ import { existsSync, rmSync, writeFileSync } from "node:fs"
 import { Session } from "node:inspector/promises"
 import { createServer } from "node:net"
 import { monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks"
-import type { Asked, Pauses } from "../Probe.ts"
+import type { Pauses, ProbeRequest } from "../Probe.ts"
 
 /** The finest available resolution. The histogram records the time between ticks. */
 const delay = monitorEventLoopDelay({ resolution: 1 })
@@ -19,10 +19,10 @@ const collections = new PerformanceObserver((list) => {
 
 const pauses = (): Pauses => {
   const millis = (percent: number) => delay.percentile(percent) / 1e6
-  const told = { p50Ms: millis(50), p99Ms: millis(99), maxMs: delay.max / 1e6, collectorMaxMs }
+  const result = { p50Ms: millis(50), p99Ms: millis(99), maxMs: delay.max / 1e6, collectorMaxMs }
   delay.reset()
   collectorMaxMs = 0
-  return told
+  return result
 }
 
 const profileStart = async () => {
@@ -40,9 +40,9 @@ const profileStop = async (path: string) => {
   writeFileSync(path, JSON.stringify(profile))
 }
 
-const answer = async (asked: Asked): Promise<object> => {
-  if (asked.ask === "pauses") return pauses()
-  await (asked.ask === "profileStart" ? profileStart() : profileStop(asked.path))
+const respond = async (request: ProbeRequest): Promise<object> => {
+  if (request.ask === "pauses") return pauses()
+  await (request.ask === "profileStart" ? profileStart() : profileStop(request.path))
   return {}
 }
 
@@ -56,6 +56,6 @@ if (path !== undefined) {
     let text = ""
     socket.setEncoding("utf8").on("data", (some: string) => text += some)
     const failed = (error: unknown) => ({ failed: String(error) })
-    socket.on("end", async () => socket.end(JSON.stringify(await answer(JSON.parse(text)).catch(failed))))
+    socket.on("end", async () => socket.end(JSON.stringify(await respond(JSON.parse(text)).catch(failed))))
   }).listen(path).unref()
 }

@@ -11,7 +11,7 @@ import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
 import type { HeldLock } from "../../../src/client/engine/HeldLock.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
-import type { Asked, Came } from "../Crowd.ts"
+import type { ConnectTimes, RunRequest } from "../ReconnectStorm.ts"
 
 // Real clients have their own machines. These share CPUs with the nodes, so they use the cheapest TLS 1.3 key exchange.
 tls.DEFAULT_ECDH_CURVE = "X25519"
@@ -53,8 +53,8 @@ const timed = Effect.fnUntraced(
 )
 
 const program = Effect.gen(function*() {
-  const questions = yield* Queue.unbounded<Asked>()
-  process.on("message", (asked: Asked) => Queue.offerUnsafe(questions, asked))
+  const questions = yield* Queue.unbounded<RunRequest>()
+  process.on("message", (request: RunRequest) => Queue.offerUnsafe(questions, request))
   process.send?.("ready")
   const crowd: Array<Effect.Success<ReturnType<typeof join>>> = []
   while (true) {
@@ -64,9 +64,9 @@ const program = Effect.gen(function*() {
       ? crowd.map(({ client }, at) => acquired(client, `back/${at}`))
       : Array.from({ length: clients }, (_, at) => Effect.map(join(at), (one) => void crowd.push(one)))
     // The initial connections have bounded concurrency. After the failover, all clients reconnect at once.
-    const came = yield* timed(arrivals, isReturn ? Infinity : joining)
+    const times = yield* timed(arrivals, isReturn ? Infinity : joining)
     const lost = crowd.filter(({ lock }) => lock.state === "lost").length
-    process.send?.({ ...came, lost } satisfies Came)
+    process.send?.({ ...times, lost } satisfies ConnectTimes)
   }
 })
 

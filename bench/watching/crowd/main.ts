@@ -2,7 +2,7 @@
  * The watcher process: many clients that watch all events of one node over HTTP and discard them.
  */
 import { connect, type Socket } from "node:net"
-import type { Asked, Heard } from "../Watching.ts"
+import type { BytesRead, WatcherCount } from "../WatcherOverhead.ts"
 
 const port = Number(process.argv[2])
 const request = "GET /v1/events?words=2 HTTP/1.1\r\nHost: bench\r\n\r\n"
@@ -26,14 +26,14 @@ const join = (): Promise<void> =>
     crowd.add(socket)
   })
 
-const become = async ({ watchers }: Asked): Promise<Heard> => {
-  const heard = { bytes }
+const resize = async ({ watchers }: WatcherCount): Promise<BytesRead> => {
+  const read = { bytes }
   bytes = 0
   for (const socket of crowd) socket.destroy()
   crowd.clear()
   await Promise.all(Array.from({ length: watchers }, join))
-  return heard
+  return read
 }
 
-process.on("message", async (asked: Asked) => process.send?.(await become(asked)))
+process.on("message", async (count: WatcherCount) => process.send?.(await resize(count)))
 process.send?.("ready")

@@ -2,7 +2,7 @@
  * Generates Poisson arrivals, whose gaps are exponentially distributed. Arrivals within each half millisecond are
  * reported together at its end, to limit the number of messages.
  */
-import type { Due } from "./Pacing.ts"
+import type { Due } from "./Pacer.ts"
 
 export interface Options {
   readonly from: number

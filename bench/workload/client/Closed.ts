@@ -4,24 +4,24 @@
 import { Effect } from "effect"
 import type { Client } from "../../../src/client/engine/Client.ts"
 import { type Closed, warmUpMillis } from "../Workload.ts"
-import { Counting } from "./Counting.ts"
 import * as Cycle from "./Cycle.ts"
+import { CycleStats } from "./CycleStats.ts"
 
 export const run = Effect.fnUntraced(function*(client: Client["Service"], { hot, seconds, workers }: Closed) {
-  const counting = new Counting()
+  const stats = new CycleStats()
   let isOver = false
   const work = (name: string, ended: () => void): void => {
     const cycle = (): void => {
       if (isOver) return ended()
       const from = performance.now()
       Cycle.begin(client, name, {
-        granted: () => counting.acquired(performance.now() - from),
+        granted: () => stats.acquired(performance.now() - from),
         released: () => {
-          counting.ended()
+          stats.ended()
           cycle()
         },
         refused: () => {
-          counting.failed()
+          stats.failed()
           setTimeout(cycle, pauseMillis)
         }
       })
@@ -35,13 +35,13 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { hot,
   )
   const time = Effect.gen(function*() {
     yield* Effect.sleep(warmUpMillis)
-    counting.start()
+    stats.start()
     yield* Effect.sleep(seconds * 1000)
-    counting.stop()
+    stats.stop()
     isOver = true
   })
   yield* Effect.all([time, ended], { concurrency: 2 })
-  return counting.figures
+  return stats.figures
 })
 
 /** The backoff after a failed acquire. */

@@ -5,13 +5,13 @@
 import { requestOf } from "../../../src/cli/bench/Load.ts"
 import type { Client } from "../../../src/client/engine/Client.ts"
 
-export interface Told {
+export interface CycleCallbacks {
   readonly granted: () => void
   readonly released: () => void
   readonly refused: () => void
 }
 
-export const begin = (client: Client["Service"], name: string, { granted, refused, released }: Told): void =>
+export const begin = (client: Client["Service"], name: string, { granted, refused, released }: CycleCallbacks): void =>
   client.begin(requestOf(name, client.ttlMillis), {
     granted: (lock) => {
       granted()

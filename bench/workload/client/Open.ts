@@ -7,17 +7,17 @@ import { Effect } from "effect"
 import type { Client } from "../../../src/client/engine/Client.ts"
 import { nowMillis } from "../../lib/Now.ts"
 import { type Open, warmUpMillis } from "../Workload.ts"
-import { Counting } from "./Counting.ts"
 import * as Cycle from "./Cycle.ts"
-import * as Pacing from "./Pacing.ts"
+import { CycleStats } from "./CycleStats.ts"
+import * as Pacer from "./Pacer.ts"
 
 export const run = Effect.fnUntraced(function*(client: Client["Service"], { perSecond, seconds }: Open) {
-  const counting = new Counting()
+  const stats = new CycleStats()
   const free: Array<string> = []
   // Lock names created, cycles in flight, and measured acquires in flight.
   const now = { made: 0, inFlight: 0, counted: 0 }
   const begin = (dueAt: number, isCounted: boolean): void => {
-    if (now.inFlight >= inFlightMax) return isCounted ? counting.failed() : undefined
+    if (now.inFlight >= inFlightMax) return isCounted ? stats.failed() : undefined
     const name = free.pop() ?? `bench/${process.pid}/open/${now.made++}`
     now.inFlight++
     if (isCounted) now.counted++
@@ -29,31 +29,31 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { perS
       granted: () => {
         if (!isCounted) return
         now.counted--
-        counting.acquiredLate(nowMillis() - dueAt)
+        stats.acquiredLate(nowMillis() - dueAt)
       },
       released: () => {
-        counting.ended()
+        stats.ended()
         ended()
       },
       refused: () => {
         if (isCounted) {
           now.counted--
-          counting.failed()
+          stats.failed()
         }
         ended()
       }
     })
   }
   const [from, until] = [nowMillis() + warmUpMillis, nowMillis() + warmUpMillis + seconds * 1000]
-  const paced = Pacing.follow({ perSecond, until }, (dueAt, count) => {
+  const paced = Pacer.follow({ perSecond, until }, (dueAt, count) => {
     for (let left = count; left > 0; left--) begin(dueAt, dueAt >= from)
   })
-  const start = Effect.andThen(Effect.sleep(warmUpMillis), Effect.sync(() => counting.start()))
+  const start = Effect.andThen(Effect.sleep(warmUpMillis), Effect.sync(() => stats.start()))
   yield* Effect.all([paced, start], { concurrency: 2 })
-  counting.stop()
+  stats.stop()
   for (let waited = 0; now.inFlight > 0 && waited < endMillisMax; waited += 10) yield* Effect.sleep(10)
-  for (; now.counted > 0; now.counted--) counting.failed()
-  return counting.figures
+  for (; now.counted > 0; now.counted--) stats.failed()
+  return stats.figures
 })
 
 /** More than a cluster accepts from one client. Cycles scheduled beyond this limit count as failures. */

@@ -7,18 +7,18 @@ import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
 import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
-import type { Asked } from "../Workload.ts"
+import type { LoadSpec } from "../Workload.ts"
 import * as Closed from "./Closed.ts"
 import * as Open from "./Open.ts"
 
 const program = Effect.gen(function*() {
   const client = yield* Client
-  const questions = yield* Queue.unbounded<Asked>()
-  process.on("message", (asked: Asked) => Queue.offerUnsafe(questions, asked))
+  const requests = yield* Queue.unbounded<LoadSpec>()
+  process.on("message", (request: LoadSpec) => Queue.offerUnsafe(requests, request))
   process.send?.("ready")
   while (true) {
-    const asked = yield* Queue.take(questions)
-    const figures = yield* asked.kind === "closed" ? Closed.run(client, asked) : Open.run(client, asked)
+    const request = yield* Queue.take(requests)
+    const figures = yield* request.kind === "closed" ? Closed.run(client, request) : Open.run(client, request)
     process.send?.(figures)
   }
 })

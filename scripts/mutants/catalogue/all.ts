@@ -3,12 +3,12 @@
  */
 import type { Mutant } from "../Mutant.ts"
 import { accessMutants } from "./access.ts"
+import { advancedMutants } from "./advanced.ts"
 import { coreMutants } from "./core.ts"
 import { etcdMutants } from "./etcd.ts"
 import { lockMutants } from "./locks.ts"
 import { membershipMutants } from "./membership.ts"
 import { nodeMutants } from "./nodes.ts"
-import { powerMutants } from "./powers.ts"
 import { redisMutants } from "./redis.ts"
 import { snapshotMutants } from "./snapshots.ts"
 
@@ -16,7 +16,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   ...coreMutants,
   ...membershipMutants,
   ...lockMutants,
-  ...powerMutants,
+  ...advancedMutants,
   ...snapshotMutants,
   ...nodeMutants,
   ...accessMutants,

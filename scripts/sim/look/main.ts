@@ -8,7 +8,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { styleText } from "node:util"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
-import { calledWrongly, optionsOf } from "../../CommandLine.ts"
+import { optionsOf, usageError } from "../../CommandLine.ts"
 import { mutants } from "../../mutants/catalogue/all.ts"
 import { inject } from "../../mutants/inject.ts"
 
@@ -26,12 +26,12 @@ const { values } = optionsOf(usage, {
 const seed = Number(values.seed)
 const { harness } = values
 if (!Number.isSafeInteger(seed) || (harness !== "core" && harness !== "node")) {
-  calledWrongly(usage)
+  usageError(usage)
 }
 if (values.mutant !== undefined) {
   const [mutant, another] = mutants.filter(({ name }) => name.includes(values.mutant!))
   if (mutant === undefined || another !== undefined) {
-    calledWrongly(usage, `${values.mutant} must occur in the name of exactly one mutant`)
+    usageError(usage, `${values.mutant} must occur in the name of exactly one mutant`)
   }
   inject(mutant)
 }

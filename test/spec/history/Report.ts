@@ -8,11 +8,11 @@ import type { Operation } from "./Operation.ts"
 
 const faultsShownMax = 10
 
-export const tell = (verdict: Verdict): string => {
+export const formatVerdict = (verdict: Verdict): string => {
   const { faults, grants, locks, operations, undecided, unknown } = verdict
   return [
     `${operations} operations on ${locks} locks: ${grants} grants, ${unknown} of unknown outcome`,
-    ...faults.slice(0, faultsShownMax).flatMap((fault) => ["", ...tellFault(fault)]),
+    ...faults.slice(0, faultsShownMax).flatMap((fault) => ["", ...formatFault(fault)]),
     ...(faults.length > faultsShownMax ? ["", `and ${faults.length - faultsShownMax} more faults`] : []),
     ...undecided.map((lock) => `UNDECIDED lock ${JSON.stringify(lock)}: too many orders to try`),
     faults.length > 0
@@ -30,13 +30,13 @@ const titles: Readonly<Record<Fault["rule"], string>> = {
 }
 
 /** One fault, as lines of text. */
-export const tellFault = ({ core, lock, operations, rule }: Fault): ReadonlyArray<string> => [
+export const formatFault = ({ core, lock, operations, rule }: Fault): ReadonlyArray<string> => [
   `${lock === null ? "Two locks" : `Lock ${JSON.stringify(lock)}`}: ${titles[rule]}:`,
-  ...operations.map((operation, at) => `${String(at + 1).padStart(4)}. ${tellOperation(operation)}`),
-  ...(core === undefined ? [] : tellCore(core))
+  ...operations.map((operation, at) => `${String(at + 1).padStart(4)}. ${formatOperation(operation)}`),
+  ...(core === undefined ? [] : formatCore(core))
 ]
 
-const tellOperation = (operation: Operation): string => {
+const formatOperation = (operation: Operation): string => {
   const { client, end, leaseMs, op, owner, result, start, token, ttlMs, waitMs } = operation
   const wait = waitMs === undefined || waitMs === 0 ? "" : `, waiting ${waitMs} ms`
   const ttl = ttlMs === undefined ? "" : ` with a TTL of ${ttlMs} ms`
@@ -46,16 +46,16 @@ const tellOperation = (operation: Operation): string => {
   return `${time(start)} to ${time(end)}  ${client}  ${op} ${about}${wait}${ttl}${outcome}${lease}`
 }
 
-const tellCore = ({ about, operations, order, state }: Core): ReadonlyArray<string> => {
+const formatCore = ({ about, operations, order, state }: Core): ReadonlyArray<string> => {
   const placed = order.map((operation) => operations.indexOf(operation) + 1).join(", ")
   const stuck = placed === "" ? "Nothing of it can come first" : `After ${placed} nothing can come next`
   return [
-    ...about.map((operation) => `      to know: ${tellOperation(operation)}`),
-    `      ${stuck}: ${tellState(state)}.`
+    ...about.map((operation) => `      to know: ${formatOperation(operation)}`),
+    `      ${stuck}: ${formatState(state)}.`
   ]
 }
 
-const tellState = ({ holder, lastToken, until }: State): string => {
+const formatState = ({ holder, lastToken, until }: State): string => {
   if (holder === nobody) {
     return lastToken === 0
       ? "nobody has held it"

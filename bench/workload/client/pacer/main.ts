@@ -4,13 +4,13 @@
 import { parentPort, workerData } from "node:worker_threads"
 import { nowMillis } from "../../../lib/Now.ts"
 import { arrivals } from "../Arrivals.ts"
-import type { Due, Schedule } from "../Pacing.ts"
+import type { Due, Schedule } from "../Pacer.ts"
 
 const { perSecond, until }: Schedule = workerData
 
 const bell = new Int32Array(new SharedArrayBuffer(4))
 
-const tell = (due: Due): void => {
+const notify = (due: Due): void => {
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- the rule applies to browser windows
   parentPort?.postMessage(due)
 }
@@ -18,6 +18,6 @@ const tell = (due: Due): void => {
 for (const due of arrivals({ from: nowMillis(), until, perSecond, random: Math.random })) {
   const left = due.dueAt - nowMillis()
   if (left > 0) Atomics.wait(bell, 0, 0, left)
-  tell(due)
+  notify(due)
 }
-tell({ dueAt: until, count: 0 })
+notify({ dueAt: until, count: 0 })

@@ -4,8 +4,8 @@
 import { Effect } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
 import type { Operation } from "../../src/api/rpc/Conversation.ts"
+import type * as BatchClient from "./BatchClient.ts"
 import * as Sessions from "./Sessions.ts"
-import type * as Talk from "./Talk.ts"
 
 export interface Length {
   readonly waiters: number
@@ -13,8 +13,8 @@ export interface Length {
   readonly sessions: number
 }
 
-export class WaitingLine {
-  readonly #talk: Talk.Talk
+export class WaitQueues {
+  readonly #client: BatchClient.BatchClient
   readonly #options: Length
   #sessions: ReadonlyArray<SessionId> = []
   readonly #held: Array<{ readonly answer: Granted; readonly n: number }> = []
@@ -22,8 +22,8 @@ export class WaitingLine {
   #released = 0
   #outgoing: Array<{ readonly session: SessionId; readonly operation: (id: number) => Operation }> = []
 
-  constructor(talk: Talk.Talk, options: Length) {
-    this.#talk = talk
+  constructor(client: BatchClient.BatchClient, options: Length) {
+    this.#client = client
     this.#options = options
   }
 
@@ -34,15 +34,15 @@ export class WaitingLine {
   fill(queued: (count: number) => Effect.Effect<void>): Effect.Effect<void> {
     const { locks, sessions, waiters } = this.#options
     return Effect.gen({ self: this }, function*() {
-      this.#sessions = yield* Sessions.open(this.#talk, sessions, Sessions.endlessMillis)
+      this.#sessions = yield* Sessions.open(this.#client, sessions, Sessions.endlessMillis)
       for (let from = 0; from < locks + waiters; from += batch) {
         const some = Array.from({ length: Math.min(batch, locks + waiters - from) }, (_, at) => from + at)
-        yield* this.#talk.tell(
+        yield* this.#client.send(
           (id) => some.map((n) => ({ session: this.#sessionOf(n), operations: [this.#acquire(id(), n)] })),
-          (answer, at) => this.#heard(answer, from + at)
+          (answer, at) => this.#onOutcome(answer, from + at)
         )
-        const asked = from + some.length
-        if (asked % roomFor === 0 || asked === locks + waiters) yield* queued(asked - locks)
+        const request = from + some.length
+        if (request % roomFor === 0 || request === locks + waiters) yield* queued(request - locks)
       }
     })
   }
@@ -60,7 +60,7 @@ export class WaitingLine {
           yield* Effect.sleep(1)
           continue
         }
-        yield* this.#talk.tell(
+        yield* this.#client.send(
           (id) => going.map(({ operation, session }) => ({ session, operations: [operation(id())] })),
           ({ _tag }) => {
             if (_tag !== "Released") throw new Error(`expected Released, got ${_tag}`)
@@ -72,7 +72,7 @@ export class WaitingLine {
     })
   }
 
-  #heard(answer: { readonly _tag: string }, n: number): void {
+  #onOutcome(answer: { readonly _tag: string }, n: number): void {
     if (answer._tag !== "Granted") throw new Error(`a waiter was rejected: ${JSON.stringify(answer)}`)
     if (this.#isDraining) this.#release(answer as Granted, n)
     else this.#held.push({ answer: answer as Granted, n })

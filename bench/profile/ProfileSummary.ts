@@ -15,7 +15,7 @@ export interface Summary {
 export const read = (path: string): Summary => {
   const times = selfTimes(JSON.parse(readFileSync(path, "utf8")))
   const layers = shares(times).filter(({ name }) => name !== idle)
-  return { busy: layers.reduce((sum, { share }) => sum + share, 0), layers, functions: hottest(times, functionsTold) }
+  return { busy: layers.reduce((sum, { share }) => sum + share, 0), layers, functions: hottest(times, functionsShown) }
 }
 
-const functionsTold = 8
+const functionsShown = 8

@@ -4,7 +4,7 @@
 import { Console, Effect } from "effect"
 import * as Machine from "./Machine.ts"
 
-export const tell = (json: boolean, text: string, figures: object): Effect.Effect<void> =>
+export const printResults = (json: boolean, text: string, figures: object): Effect.Effect<void> =>
   Effect.suspend(() => {
     const machine = { ...Machine.machine(), load: Machine.load() }
     return Console.log(

@@ -12,7 +12,7 @@ interface Span {
   readonly millis: number
 }
 
-interface Piece extends Span {
+interface Step extends Span {
   readonly cpuMillis: number
 }
 
@@ -21,30 +21,30 @@ const observer = new PerformanceObserver((list) => {
   for (const { duration, startTime } of list.getEntries()) collections.push({ start: startTime, millis: duration })
 })
 
-export class Work {
-  readonly #pieces: Array<Piece> = []
+export class StepTimer {
+  readonly #steps: Array<Step> = []
   readonly #cpu = process.threadCpuUsage()
 
   constructor() {
     observer.observe({ entryTypes: ["gc"] })
   }
 
-  do<A>(piece: () => A): A {
+  do<A>(step: () => A): A {
     const cpu = process.threadCpuUsage()
     const start = performance.now()
-    const result = piece()
+    const result = step()
     const millis = performance.now() - start
     const { system, user } = process.threadCpuUsage(cpu)
-    this.#pieces.push({ start, millis, cpuMillis: (user + system) / 1_000 })
+    this.#steps.push({ start, millis, cpuMillis: (user + system) / 1_000 })
     return result
   }
 
-  async told(): Promise<string> {
+  async summary(): Promise<string> {
     const { system, user } = process.threadCpuUsage(this.#cpu)
     const cpu = ((user + system) / 1_000).toFixed(0)
     // Garbage collections are reported asynchronously.
     await sleep(20)
-    const { count, max, p50, p99 } = distribution(this.#pieces.map(({ millis }) => millis))
+    const { count, max, p50, p99 } = distribution(this.#steps.map(({ millis }) => millis))
     const [half, most, longest] = [p50, p99, max].map((millis) => millis.toFixed(2))
     const own = distribution(this.#withoutCollections()).max.toFixed(2)
     const pieces = `${count} steps, p50 ${half}, p99 ${most}, max ${longest} ms`
@@ -53,7 +53,7 @@ export class Work {
 
   #withoutCollections(): ReadonlyArray<number> {
     let next = 0
-    return this.#pieces.map(({ cpuMillis, millis, start }) => {
+    return this.#steps.map(({ cpuMillis, millis, start }) => {
       const end = start + millis
       while (next < collections.length && endOf(collections[next]!) <= start) next++
       let own = cpuMillis

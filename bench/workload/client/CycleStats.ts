@@ -5,7 +5,7 @@
 import { createHistogram } from "node:perf_hooks"
 import type { Figures } from "../Workload.ts"
 
-export class Counting {
+export class CycleStats {
   readonly #acquires = createHistogram({ lowest: 1, highest: microsMax, figures: 3 })
   #cycles = 0
   #errors = 0

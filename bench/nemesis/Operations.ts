@@ -7,7 +7,7 @@ import { rmSync } from "node:fs"
 import type { Reply } from "../../test/e2e/harness/Http.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { until } from "../../test/e2e/harness/Until.ts"
-import { leaderOf, statusOf } from "./Looking.ts"
+import { leaderOf, statusOf } from "./NodeStatus.ts"
 
 /** Null on success, otherwise the cluster's error. */
 type Outcome = string | null
@@ -16,16 +16,16 @@ export interface Operation {
   readonly name: string
   /** Whether the operation terminates a process. */
   readonly ends: boolean
-  readonly happen: (nodes: ReadonlyArray<TestNode>) => Effect.Effect<Outcome>
+  readonly run: (nodes: ReadonlyArray<TestNode>) => Effect.Effect<Outcome>
 }
 
-const answerMillisMax = 15_000
+const responseMillisMax = 15_000
 const promotionMillisMax = 60_000
 
 const ask = (node: TestNode, method: string, path: string, body?: object): Effect.Effect<Reply> =>
   node.request(method, path, body).pipe(
-    Effect.timeout(answerMillisMax),
-    Effect.orElseSucceed(() => ({ status: 0, body: { title: `no response within ${answerMillisMax} ms` } }))
+    Effect.timeout(responseMillisMax),
+    Effect.orElseSucceed(() => ({ status: 0, body: { title: `no response within ${responseMillisMax} ms` } }))
   )
 
 const refusal = ({ body, status }: Reply): string => `${status} ${String(body["title"])}: ${String(body["detail"])}`
@@ -43,7 +43,7 @@ const two = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
 const transfer: Operation = {
   name: "leadership transfer",
   ends: false,
-  happen: Effect.fnUntraced(function*(nodes) {
+  run: Effect.fnUntraced(function*(nodes) {
     const [, asked] = yield* two(nodes)
     return outcome(yield* ask(asked, "POST", "/cluster/leader/transfer", {}))
   })
@@ -52,7 +52,7 @@ const transfer: Operation = {
 const snapshot: Operation = {
   name: "snapshot",
   ends: false,
-  happen: Effect.fnUntraced(function*(nodes) {
+  run: Effect.fnUntraced(function*(nodes) {
     const [, asked] = yield* two(nodes)
     return outcome(yield* ask(asked, "POST", "/cluster/snapshot"))
   })
@@ -62,7 +62,7 @@ const snapshot: Operation = {
 const replace: Operation = {
   name: "removal and rejoin with an empty disk",
   ends: true,
-  happen: Effect.fnUntraced(function*(nodes) {
+  run: Effect.fnUntraced(function*(nodes) {
     const [node, asked] = yield* two(nodes)
     const others = nodes.filter((other) => other !== node)
     const answer = yield* ask(asked, "DELETE", `/cluster/members/${node.nodeId}`)

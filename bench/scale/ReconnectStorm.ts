@@ -14,12 +14,12 @@ import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Child from "../lib/Child.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 
-export interface Asked {
+export interface RunRequest {
   readonly clients: number
 }
 
 /** The milliseconds until 50%, 99% and all of the clients were connected. */
-export interface Came {
+export interface ConnectTimes {
   readonly halfMillis: number
   readonly mostMillis: number
   readonly allMillis: number
@@ -29,7 +29,7 @@ export interface Came {
   readonly lost: number
 }
 
-export interface Visit extends Came {
+export interface ConnectPhase extends ConnectTimes {
   /** The CPU time of each node, busiest first. */
   readonly nodesCpuMillis: ReadonlyArray<number>
 }
@@ -37,8 +37,8 @@ export interface Visit extends Came {
 export interface Results {
   readonly clients: number
   readonly isEncrypted: boolean
-  readonly joined: Visit
-  readonly returned: Visit
+  readonly joined: ConnectPhase
+  readonly returned: ConnectPhase
   /** Elections after the one that replaced the dead leader. */
   readonly elections: number
 }
@@ -50,32 +50,32 @@ export const measure = Effect.fnUntraced(function*(clients: number, isEncrypted:
   const addresses = BenchCluster.addressesOf(nodes)
   const shown = isEncrypted ? { HOLDFAST_KEY: yield* makeKey(addresses, env) } : {}
   const crowd = yield* Child.make(new URL("crowd/main.ts", import.meta.url), addresses, shown)
-  const joined = yield* visit(crowd, nodes, clients)
-  yield* told("connected", joined)
+  const joined = yield* measurePhase(crowd, nodes, clients)
+  yield* logPhase("connected", joined)
   yield* Effect.sleep(settlingMillis)
   const before = electionsOf(followers)
   yield* leader.kill("SIGKILL")
-  const returned = yield* visit(crowd, followers, clients)
+  const returned = yield* measurePhase(crowd, followers, clients)
   // An election that starts now would still be caused by the storm.
   yield* Effect.sleep(settlingMillis)
   const elections = electionsOf(followers) - before - 1
-  yield* told(`reconnected, ${returned.lost} locks lost, ${elections} further elections,`, returned)
+  yield* logPhase(`reconnected, ${returned.lost} locks lost, ${elections} further elections,`, returned)
   return { clients, isEncrypted, joined, returned, elections } satisfies Results as Results
 }, Effect.scoped)
 
 const settlingMillis = 3_000
 
-const told = (what: string, { allMillis, cpuMillis, nodesCpuMillis: [busiest = 0] }: Visit) => {
+const logPhase = (what: string, { allMillis, cpuMillis, nodesCpuMillis: [busiest = 0] }: ConnectPhase) => {
   const [all, own, node] = [allMillis, cpuMillis, busiest].map((millis) => (millis / 1000).toFixed(1))
   return Console.error(`all ${what} in ${all} s: ${own} s of client CPU, ${node} s of node CPU`)
 }
 
-const visit = Effect.fnUntraced(function*(crowd: Child.Child, nodes: ReadonlyArray<TestNode>, clients: number) {
+const measurePhase = Effect.fnUntraced(function*(crowd: Child.Child, nodes: ReadonlyArray<TestNode>, clients: number) {
   const cpuOf = () => nodes.map((node) => (cpuMicrosOf([node.process().pid]) ?? Number.NaN) / 1000)
   const before = cpuOf()
-  const came = yield* crowd.ask<Came>({ clients } satisfies Asked)
+  const times = yield* crowd.ask<ConnectTimes>({ clients } satisfies RunRequest)
   const nodesCpuMillis = cpuOf().map((millis, at) => millis - before[at]!).toSorted((a, b) => b - a)
-  return { ...came, nodesCpuMillis } satisfies Visit as Visit
+  return { ...times, nodesCpuMillis } satisfies ConnectPhase as ConnectPhase
 })
 
 const electionsOf = (nodes: ReadonlyArray<TestNode>): number =>

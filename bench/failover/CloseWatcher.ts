@@ -7,7 +7,7 @@ import { connect } from "node:net"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { nowMillis } from "../lib/Now.ts"
 
-export interface Parting {
+export interface CloseWatcher {
   /** When the connection closed, or null while it is open. */
   readonly at: () => number | null
 }
@@ -25,5 +25,5 @@ export const watch = ({ host = "127.0.0.1", httpPort }: TestNode) =>
       }),
       ({ socket }) => Effect.sync(() => socket.destroy())
     ),
-    ({ watched }): Parting => ({ at: () => watched.at })
+    ({ watched }): CloseWatcher => ({ at: () => watched.at })
   )

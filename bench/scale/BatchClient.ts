@@ -13,11 +13,11 @@ type Answer = Exclude<Outcome, { readonly _tag: "Leader" }>
 /** Builds the operations to send. Each must call `id` once, in order. */
 type Build = (id: () => number) => ReadonlyArray<Group>
 
-export interface Talk {
+export interface BatchClient {
   /** Sends a batch and waits for all outcomes. Dies if an operation is rejected. */
   readonly ask: (build: Build) => Effect.Effect<ReadonlyArray<Answer>>
   /** Sends a batch without waiting. Each outcome is passed to the callback with its position in the batch. */
-  readonly tell: (build: Build, hear: (answer: Answer, at: number) => void) => Effect.Effect<void>
+  readonly send: (build: Build, onOutcome: (answer: Answer, at: number) => void) => Effect.Effect<void>
 }
 
 /** The connection is closed when the scope closes. */
@@ -25,36 +25,36 @@ export const make = Effect.fnUntraced(function*(address: string) {
   const to = Option.getOrThrow(parseAddress(address))
   const transport = Context.get(yield* Layer.build(RpcTransport.layer([to])), ClientTransport)
   const waiting = new Map<number, (answer: Answer) => void>()
-  let wrong: unknown = null
-  const hear = (outcomes: ReadonlyArray<Outcome>): void => {
+  let failure: unknown = null
+  const onOutcome = (outcomes: ReadonlyArray<Outcome>): void => {
     for (const outcome of outcomes) {
       if (outcome._tag === "Leader" || outcome._tag === "RenewNow") continue
-      const heard = waiting.get(outcome.id)
+      const handler = waiting.get(outcome.id)
       waiting.delete(outcome.id)
       try {
-        heard?.(outcome)
+        handler?.(outcome)
       } catch (error) {
         // Raised by the next send. Throwing here would only close the link.
-        wrong ??= error
+        failure ??= error
       }
     }
   }
   // A node that accepts thousands of connections at once may be slow to respond.
-  const link = yield* transport.connect(address, hear).pipe(
+  const link = yield* transport.connect(address, onOutcome).pipe(
     Effect.retry({ times: connectTries, schedule: Schedule.spaced("1 second") }),
     Effect.mapError(({ why }) => new Error(`${address} does not respond: ${why}`)),
     Effect.orDie
   )
   let last = 0
-  const tell: Talk["tell"] = (build, hear) =>
+  const send: BatchClient["send"] = (build, onOutcome) =>
     Effect.suspend(() => {
-      if (wrong !== null) return Effect.die(wrong)
+      if (failure !== null) return Effect.die(failure)
       const first = last + 1
       const groups = build(() => ++last)
-      for (let id = first; id <= last; id++) waiting.set(id, (answer) => hear(answer, id - first))
+      for (let id = first; id <= last; id++) waiting.set(id, (answer) => onOutcome(answer, id - first))
       return Effect.orDie(link.send(groups))
     })
-  const ask: Talk["ask"] = Effect.fnUntraced(function*(build) {
+  const ask: BatchClient["ask"] = Effect.fnUntraced(function*(build) {
     const done = Deferred.makeUnsafe<ReadonlyArray<Answer>>()
     const answers: Array<Answer> = []
     const before = last
@@ -64,7 +64,7 @@ export const make = Effect.fnUntraced(function*(address: string) {
       left = last - before
       return groups
     }
-    yield* tell(counted, (answer, at) => {
+    yield* send(counted, (answer, at) => {
       answers[at] = answer
       left -= 1
       if (answer._tag === "Failed") Deferred.doneUnsafe(done, refused(answer))
@@ -72,9 +72,9 @@ export const make = Effect.fnUntraced(function*(address: string) {
     })
     return yield* Deferred.await(done)
   })
-  const ping = tell((id) => [{ operations: [{ _tag: "Ping", id: id() }] }], () => {})
+  const ping = send((id) => [{ operations: [{ _tag: "Ping", id: id() }] }], () => {})
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(pingMillis), ping)))
-  return { ask, tell } satisfies Talk as Talk
+  return { ask, send } satisfies BatchClient as BatchClient
 })
 
 const refused = ({ problem }: Extract<Answer, { readonly _tag: "Failed" }>) =>

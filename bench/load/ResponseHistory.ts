@@ -15,14 +15,14 @@ export interface Grant {
 }
 
 /** The final response to a request, and the send time of each attempt. */
-export interface Asked {
+export interface Exchange {
   readonly reply: Reply
   readonly attempts: ReadonlyArray<number>
   readonly end: number
   readonly isCertain: boolean
 }
 
-export type Question =
+export type LockRequest =
   | { readonly op: "open" }
   | { readonly op: "renew"; readonly held: Grant | undefined }
   | { readonly op: "acquire"; readonly name: string; readonly owner: string; readonly waitMs: number }
@@ -30,31 +30,40 @@ export type Question =
   | { readonly op: "get"; readonly name: string }
 
 /** Records the outcome. Returns the grant of a successful acquire, or the grant that a read returned. */
-export const judge = (recorder: Recorder, session: Session, question: Question, asked: Asked): Grant | undefined => {
-  const { isCertain, reply } = asked
+export const recordResponse = (
+  recorder: Recorder,
+  session: Session,
+  request: LockRequest,
+  exchange: Exchange
+): Grant | undefined => {
+  const { isCertain, reply } = exchange
   const problem = problemOf(reply)
-  if (!isCertain) recorder.fault("unanswered request", `${say(session, question)}: the last status was ${reply.status}`)
-  else if (problem !== undefined && !expected[question.op].includes(problem)) {
-    recorder.fault("unexpected answer", `${say(session, question)}: ${reply.status} ${JSON.stringify(reply.body)}`)
+  if (!isCertain) {
+    recorder.fault("unanswered request", `${describeRequest(session, request)}: the last status was ${reply.status}`)
+  } else if (problem !== undefined && !expected[request.op].includes(problem)) {
+    recorder.fault(
+      "unexpected answer",
+      `${describeRequest(session, request)}: ${reply.status} ${JSON.stringify(reply.body)}`
+    )
   }
-  if (problem === "session-expired") noteLost(recorder, session, asked)
+  if (problem === "session-expired") noteLost(recorder, session, exchange)
   // After an unknown outcome, the client cannot know what its session holds, so it opens a new one.
   if (!isCertain || problem === "session-expired") session.isLost = true
-  switch (question.op) {
+  switch (request.op) {
     case "open":
       return undefined
     case "renew":
-      return renewed(recorder, session, question.held, asked)
+      return renewed(recorder, session, request.held, exchange)
     case "acquire":
-      return acquired(recorder, session, question, asked)
+      return acquired(recorder, session, request, exchange)
     case "release":
-      return released(recorder, session, question.held, asked)
+      return released(recorder, session, request.held, exchange)
     case "get":
-      return looked(recorder, session, question.name, asked)
+      return recordRead(recorder, session, request.name, exchange)
   }
 }
 
-const expected: Readonly<Record<Question["op"], ReadonlyArray<string>>> = {
+const expected: Readonly<Record<LockRequest["op"], ReadonlyArray<string>>> = {
   open: [],
   renew: ["session-expired"],
   acquire: ["lock-held", "wait-timeout", "session-expired"],
@@ -66,10 +75,10 @@ const expected: Readonly<Record<Question["op"], ReadonlyArray<string>>> = {
 const problemOf = ({ body, status }: Reply): string | undefined =>
   status >= 200 && status < 300 ? undefined : String(body["type"]).replace("/problems/", "")
 
-const say = ({ client }: Session, question: Question): string => `${question.op} by ${client}`
+const describeRequest = ({ client }: Session, request: LockRequest): string => `${request.op} by ${client}`
 
 /** A session must not expire within its TTL of a successful renewal. */
-const noteLost = (recorder: Recorder, session: Session, { end }: Asked): void => {
+const noteLost = (recorder: Recorder, session: Session, { end }: Exchange): void => {
   const early = (session.livesUntil - end) / 1e6
   if (early > 0) recorder.fault("lost session", `${session.client}'s session ended ${early.toFixed(1)} ms early`)
 }
@@ -78,7 +87,7 @@ const renewed = (
   recorder: Recorder,
   session: Session,
   held: Grant | undefined,
-  { attempts, end, isCertain, reply }: Asked
+  { attempts, end, isCertain, reply }: Exchange
 ) => {
   const start = attempts.at(-1)!
   const isDone = isCertain && problemOf(reply) === undefined
@@ -93,8 +102,8 @@ const renewed = (
 const acquired = (
   recorder: Recorder,
   { client }: Session,
-  { name, owner, waitMs }: Question & { readonly op: "acquire" },
-  { attempts, end, isCertain, reply }: Asked
+  { name, owner, waitMs }: LockRequest & { readonly op: "acquire" },
+  { attempts, end, isCertain, reply }: Exchange
 ): Grant | undefined => {
   const line = { client, op: "acquire", name, owner, end } as const
   const last = attempts.at(-1)!
@@ -115,18 +124,23 @@ const acquired = (
 }
 
 /** On a retry, "not holder" may mean that the first attempt succeeded and the session has since ended. */
-const released = (recorder: Recorder, { client }: Session, held: Grant, { attempts, end, isCertain, reply }: Asked) => {
+const released = (
+  recorder: Recorder,
+  { client }: Session,
+  held: Grant,
+  { attempts, end, isCertain, reply }: Exchange
+) => {
   const isDone = isCertain && problemOf(reply) === undefined
   const result: Operation["result"] = isDone ? "ok" : isCertain && attempts.length === 1 ? "not_holder" : "unknown"
   recorder.note({ client, op: "release", ...held, result, start: attempts[0]!, end })
   return undefined
 }
 
-const looked = (
+const recordRead = (
   recorder: Recorder,
   { client }: Session,
   name: string,
-  { attempts, end, isCertain, reply }: Asked
+  { attempts, end, isCertain, reply }: Exchange
 ): Grant | undefined => {
   const line = { client, op: "get", name, start: attempts.at(-1)!, end } as const
   if (!isCertain || problemOf(reply) !== undefined) {

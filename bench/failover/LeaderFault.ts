@@ -7,35 +7,35 @@ import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { loopback, type Site } from "../lib/BenchCluster.ts"
 import * as Namespaces from "../lib/Namespaces.ts"
 
-export interface Strike {
+export interface LeaderFault {
   readonly name: "kill" | "freeze" | "cut"
-  readonly says: string
+  readonly description: string
   readonly sites: ReadonlyArray<Site>
-  readonly hit: (leader: TestNode) => void
+  readonly inject: (leader: TestNode) => void
   /** Returns the node to the cluster. */
-  readonly mend: (leader: TestNode) => Effect.Effect<void>
+  readonly heal: (leader: TestNode) => Effect.Effect<void>
 }
 
 const three = [loopback, loopback, loopback]
 
-export const kill: Strike = {
+export const kill: LeaderFault = {
   name: "kill",
-  says: "kill -9 of the leader",
+  description: "kill -9 of the leader",
   sites: three,
-  hit: (leader) => process.kill(leader.process().pid, "SIGKILL"),
-  mend: (leader) => Effect.andThen(leader.process().ended, Effect.asVoid(leader.start))
+  inject: (leader) => process.kill(leader.process().pid, "SIGKILL"),
+  heal: (leader) => Effect.andThen(leader.process().ended, Effect.asVoid(leader.start))
 }
 
-export const freeze: Strike = {
+export const freeze: LeaderFault = {
   name: "freeze",
-  says: "SIGSTOP of the leader",
+  description: "SIGSTOP of the leader",
   sites: three,
-  hit: (leader) => process.kill(leader.process().pid, "SIGSTOP"),
-  mend: (leader) => leader.kill("SIGCONT")
+  inject: (leader) => process.kill(leader.process().pid, "SIGSTOP"),
+  heal: (leader) => leader.kill("SIGCONT")
 }
 
 /** Needs network namespaces, which are removed when the scope closes. */
-export const cut: Effect.Effect<Strike, never, Scope.Scope> = Effect.map(Namespaces.make(3), (cables) => {
+export const cut: Effect.Effect<LeaderFault, never, Scope.Scope> = Effect.map(Namespaces.make(3), (cables) => {
   const cableOf = ({ host }: TestNode) => {
     const cable = cables.find(({ site }) => site.host === host)
     if (cable === undefined) throw new Error(`no network link for ${host}`)
@@ -43,9 +43,9 @@ export const cut: Effect.Effect<Strike, never, Scope.Scope> = Effect.map(Namespa
   }
   return {
     name: "cut",
-    says: "a partition of the leader",
+    description: "a partition of the leader",
     sites: cables.map(({ site }) => site),
-    hit: (leader) => cableOf(leader).pull(),
-    mend: (leader) => Effect.sync(() => cableOf(leader).plug())
+    inject: (leader) => cableOf(leader).pull(),
+    heal: (leader) => Effect.sync(() => cableOf(leader).plug())
   }
 })

@@ -8,16 +8,16 @@ import { Console, Effect } from "effect"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Child from "../lib/Child.ts"
 import { ratio } from "../lib/Measured.ts"
-import { judge, type Verdict } from "../lib/Verdict.ts"
+import { evaluate, type Verdict } from "../lib/Verdict.ts"
 import * as Workload from "../workload/Workload.ts"
 
 /** The request to the watcher process: the number of watchers to run from now on. */
-export interface Asked {
+export interface WatcherCount {
   readonly watchers: number
 }
 
 /** The bytes read since the previous request. */
-export interface Heard {
+export interface BytesRead {
   readonly bytes: number
 }
 
@@ -31,7 +31,7 @@ export interface Options {
 
 export interface Results {
   readonly alone: Array<Workload.Run>
-  readonly watched: Array<Workload.Run & Heard>
+  readonly watched: Array<Workload.Run & BytesRead>
 }
 
 export const measure = Effect.fnUntraced(function*({ nodes: count, runs, seconds, watchers, workers }: Options) {
@@ -41,19 +41,21 @@ export const measure = Effect.fnUntraced(function*({ nodes: count, runs, seconds
   const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))
   const load = { kind: "closed", workers, seconds, hot: false } as const
   const watched = Effect.gen(function*() {
-    yield* crowd.ask<Heard>({ watchers })
+    yield* crowd.ask<BytesRead>({ watchers })
     const run = yield* workload.run(load)
-    return { ...run, ...(yield* crowd.ask<Heard>({ watchers: 0 })) }
+    return { ...run, ...(yield* crowd.ask<BytesRead>({ watchers: 0 })) }
   })
   yield* Workload.warmUp(workload, warmUpSeconds)
   yield* watched
   const results: Results = { alone: [], watched: [] }
   for (let run = 1; run <= runs; run++) {
     const without = yield* workload.run(load)
-    const beside = yield* watched
+    const withWatchers = yield* watched
     results.alone.push(without)
-    results.watched.push(beside)
-    yield* Console.error(`${run}/${runs} ${without.perSecond.toFixed(0)}/s alone, ${beside.perSecond.toFixed(0)}/s`)
+    results.watched.push(withWatchers)
+    yield* Console.error(
+      `${run}/${runs} ${without.perSecond.toFixed(0)}/s alone, ${withWatchers.perSecond.toFixed(0)}/s`
+    )
   }
   return results
 }, Effect.scoped)
@@ -61,7 +63,7 @@ export const measure = Effect.fnUntraced(function*({ nodes: count, runs, seconds
 const warmUpSeconds = 2
 
 export const verdict = ({ alone, watched }: Results): Verdict =>
-  judge(
+  evaluate(
     "32 workers: throughput with 100 watchers / without",
     ratio(watched.map(({ perSecond }) => perSecond), alone.map(({ perSecond }) => perSecond)),
     { atLeast: 0.9 }

@@ -24,7 +24,7 @@ const tools = [
   "vitest@5"
 ]
 
-export const installElsewhere = (directory: string, file: string): Project => install(directory, file, ...tools)
+export const installToolchains = (directory: string, file: string): Project => install(directory, file, ...tools)
 
 export const oldestNode = "node_modules/oldest/bin/node"
 
@@ -45,7 +45,7 @@ const work = ({ rpc }: Nodes) => `
 `
 
 /** Loads the package with both `import` and `require` on each runtime. */
-export const runElsewhere = (project: Project, nodes: Nodes): void => {
+export const runOnRuntimes = (project: Project, nodes: Nodes): void => {
   writeFileSync(join(project.directory, "module.mjs"), `import { createClient } from "holdfast/promise"${work(nodes)}`)
   writeFileSync(
     join(project.directory, "common.cjs"),
@@ -57,14 +57,14 @@ export const runElsewhere = (project: Project, nodes: Nodes): void => {
 }
 
 const expectToken = ({ run }: Project, command: string, ...args: ReadonlyArray<string>): void => {
-  const said = run(command, ...args)
-  if (!/^token \d+\n$/.test(said)) throw new Error(`${command} ${args.join(" ")} printed: ${said}`)
+  const output = run(command, ...args)
+  if (!/^token \d+\n$/.test(output)) throw new Error(`${command} ${args.join(" ")} printed: ${output}`)
 }
 
 const endings = { es: "mjs", cjs: "cjs" } as const
 
 /** Bundles a program as ES modules and as CommonJS, and runs the bundles. */
-export const bundleElsewhere = (project: Project): void => {
+export const runBundled = (project: Project): void => {
   writeFileSync(join(project.directory, "vite.config.mjs"), viteConfig)
   for (const format of ["es", "cjs"] as const) {
     const ending = endings[format]

@@ -6,7 +6,7 @@ import * as Floor from "../floor/Floor.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Workload from "../workload/Workload.ts"
 import type { ClosedLoad, Load, OpenLoad } from "./Load.ts"
-import { type Beside, fresh } from "./Targets.ts"
+import { fresh, type PairedRuns } from "./Targets.ts"
 
 /** A hot lock serializes its operations, so its reference is a single worker. */
 const floorWorkers = ({ kind, workers }: ClosedLoad): number => kind === "hot" ? 1 : workers
@@ -25,11 +25,13 @@ export const measure = Effect.fnUntraced(function*({ closed, nodes: count, open,
   const nodes = yield* BenchCluster.make(Array.from({ length: count }, () => BenchCluster.loopback))
   yield* BenchCluster.caughtUp(nodes)
   const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))
-  const measured = new Map([...closed, ...open].map(({ name }): [string, Beside] => [name, { runs: [], floor: [] }]))
+  const measured = new Map(
+    [...closed, ...open].map(({ name }): [string, PairedRuns] => [name, { runs: [], floor: [] }])
+  )
   if (measured.has("256 workers")) measured.set(fresh, { runs: [yield* afterThreeSeconds(workload)], floor: [] })
   yield* floor.run({ workers: 4, seconds: 1 })
   yield* Workload.warmUp(workload, warmUpSeconds)
-  const note = ({ name }: Load, run: Workload.Run, below: Beside["floor"]) => {
+  const note = ({ name }: Load, run: Workload.Run, below: PairedRuns["floor"]) => {
     const before = measured.get(name)!
     measured.set(name, { runs: [...before.runs, run], floor: [...before.floor, ...below] })
     return Console.error(

@@ -3,7 +3,7 @@
  */
 import type { Mutant } from "../Mutant.ts"
 
-export const powerMutants: ReadonlyArray<Mutant> = [
+export const advancedMutants: ReadonlyArray<Mutant> = [
   {
     name: "a takeBackMs of 0 force-releases the lock",
     file: "lock/Wish.ts",

@@ -3,14 +3,14 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { Session } from "../../bench/load/HttpClient.ts"
-import { type Asked, judge, type Question } from "../../bench/load/Judging.ts"
-import { hollow, Recorder } from "../../bench/load/Recorder.ts"
+import { Recorder, vacuousRunFaults } from "../../bench/load/Recorder.ts"
+import { type Exchange, type LockRequest, recordResponse } from "../../bench/load/ResponseHistory.ts"
 
 const held = { name: "a", owner: "o", token: 7 }
-const acquire: Question = { op: "acquire", name: "a", owner: "o", waitMs: 50 }
-const release: Question = { op: "release", held }
-const renew: Question = { op: "renew", held }
-const get: Question = { op: "get", name: "a" }
+const acquire: LockRequest = { op: "acquire", name: "a", owner: "o", waitMs: 50 }
+const release: LockRequest = { op: "release", held }
+const renew: LockRequest = { op: "renew", held }
+const get: LockRequest = { op: "get", name: "a" }
 
 const granted = { status: 200, body: { token: 7, expiresInMs: 900 } }
 const done = { status: 200, body: {} }
@@ -18,10 +18,10 @@ const none = { status: 0, body: {} }
 const problem = (slug: string, status = 409) => ({ status, body: { type: `/problems/${slug}` } })
 
 /** Summarizes everything that one response records. */
-const told = (question: Question, reply: Asked["reply"], attempts: ReadonlyArray<number> = [10]) => {
+const recorded = (request: LockRequest, reply: Exchange["reply"], attempts: ReadonlyArray<number> = [10]) => {
   const recorder = new Recorder()
   const session: Session = { client: "c", id: "s", ttlMillis: 1, seq: 0, owners: 0, livesUntil: 0, isLost: false }
-  judge(recorder, session, question, { reply, attempts, end: 99, isCertain: reply.status !== 0 })
+  recordResponse(recorder, session, request, { reply, attempts, end: 99, isCertain: reply.status !== 0 })
   const lines = recorder.operations.map(({ end, leaseMs, op, result, start, token, waitMs }) =>
     [op, result, token, `${start}-${end}`, ...(leaseMs === undefined ? [] : [`for ${leaseMs}`]), waitMs].join(" ")
       .trim()
@@ -36,60 +36,60 @@ const told = (question: Question, reply: Asked["reply"], attempts: ReadonlyArray
 
 describe("the recorded history", () => {
   it("has the token and lease of a grant", () =>
-    assert.deepStrictEqual(told(acquire, granted).lines, ["acquire ok 7 10-99 for 900"]))
+    assert.deepStrictEqual(recorded(acquire, granted).lines, ["acquire ok 7 10-99 for 900"]))
 
   it("marks the first two attempts as unknown when the third is granted", () =>
-    assert.deepStrictEqual(told(acquire, granted, [10, 20, 30]).lines, [
+    assert.deepStrictEqual(recorded(acquire, granted, [10, 20, 30]).lines, [
       "acquire unknown  10-99",
       "acquire unknown  20-99",
       "acquire ok 7 10-99 for 900"
     ]))
 
   it("has the wait time of a rejected acquire only if it was not retried", () => {
-    assert.deepStrictEqual(told(acquire, problem("wait-timeout")).lines, ["acquire held  10-99 50"])
-    assert.deepStrictEqual(told(acquire, problem("lock-held"), [10, 20]).lines, [
+    assert.deepStrictEqual(recorded(acquire, problem("wait-timeout")).lines, ["acquire held  10-99 50"])
+    assert.deepStrictEqual(recorded(acquire, problem("lock-held"), [10, 20]).lines, [
       "acquire unknown  10-99",
       "acquire held  20-99"
     ])
   })
 
   it("marks an acquire in an expired session as failed", () => {
-    const { isLost, lines } = told(acquire, problem("session-expired", 404))
+    const { isLost, lines } = recorded(acquire, problem("session-expired", 404))
     assert.deepStrictEqual(lines, ["acquire fail  10-99"])
     assert.isTrue(isLost)
   })
 
   it("has the result of a release, or unknown if a retry was rejected", () => {
-    assert.deepStrictEqual(told(release, done, [10, 20]).lines, ["release ok 7 10-99"])
-    assert.deepStrictEqual(told(release, problem("not-holder")).lines, ["release not_holder 7 10-99"])
-    assert.deepStrictEqual(told(release, problem("not-holder"), [10, 20]).lines, ["release unknown 7 10-99"])
+    assert.deepStrictEqual(recorded(release, done, [10, 20]).lines, ["release ok 7 10-99"])
+    assert.deepStrictEqual(recorded(release, problem("not-holder")).lines, ["release not_holder 7 10-99"])
+    assert.deepStrictEqual(recorded(release, problem("not-holder"), [10, 20]).lines, ["release unknown 7 10-99"])
   })
 
   it("dates a renewal from the attempt that got the response", () => {
-    const { lines, livesUntil } = told(renew, done, [10, 20])
+    const { lines, livesUntil } = recorded(renew, done, [10, 20])
     assert.deepStrictEqual(lines, ["renew ok 7 20-99 for 1"])
     assert.strictEqual(livesUntil, 20 + 1e6)
-    assert.deepStrictEqual(told(renew, problem("session-expired", 404)).lines, ["renew not_holder 7 10-99"])
+    assert.deepStrictEqual(recorded(renew, problem("session-expired", 404)).lines, ["renew not_holder 7 10-99"])
   })
 
   it("has the holder that a read returned", () => {
     const free = { status: 200, body: { holders: [] } }
     const shown = { status: 200, body: { holders: [{ owner: "p", token: 8 }] } }
-    assert.deepStrictEqual(told(get, free).lines, ["get ok  10-99"])
-    assert.deepStrictEqual(told(get, shown, [10, 20]).lines, ["get ok 8 20-99"])
+    assert.deepStrictEqual(recorded(get, free).lines, ["get ok  10-99"])
+    assert.deepStrictEqual(recorded(get, shown, [10, 20]).lines, ["get ok 8 20-99"])
   })
 
   it("identifies a Redis holder in a read by its value", () => {
     const recorder = new Recorder()
     const session: Session = { client: "c", id: "s", ttlMillis: 1, seq: 0, owners: 0, livesUntil: 0, isLost: false }
     const reply = { status: 200, body: { holders: [{ owner: "", token: 8, value: "redis1/5" }] } }
-    judge(recorder, session, get, { reply, attempts: [10], end: 99, isCertain: true })
+    recordResponse(recorder, session, get, { reply, attempts: [10], end: 99, isCertain: true })
     assert.deepStrictEqual(recorder.operations.map(({ owner }) => owner), ["redis1/5"])
   })
 
   it("marks an uncertain response as unknown, and reports a fault", () => {
-    for (const question of [acquire, release, renew, get]) {
-      const { faults, isLost, lines } = told(question, none)
+    for (const request of [acquire, release, renew, get]) {
+      const { faults, isLost, lines } = recorded(request, none)
       assert.match(lines[0] ?? "", /^\w+ unknown /)
       assert.deepStrictEqual(faults, ["unanswered request"])
       assert.isTrue(isLost)
@@ -97,10 +97,10 @@ describe("the recorded history", () => {
   })
 
   it("reports an unexpected response as a fault", () => {
-    assert.deepStrictEqual(told(acquire, problem("mode-conflict")).faults, ["unexpected answer"])
-    assert.deepStrictEqual(told(get, problem("not-found", 404)).faults, ["unexpected answer"])
+    assert.deepStrictEqual(recorded(acquire, problem("mode-conflict")).faults, ["unexpected answer"])
+    assert.deepStrictEqual(recorded(get, problem("not-found", 404)).faults, ["unexpected answer"])
     const two = { status: 200, body: { holders: [{ owner: "p", token: 8 }, { owner: "q", token: 9 }] } }
-    assert.deepStrictEqual(told(get, two).faults, ["unexpected answer"])
+    assert.deepStrictEqual(recorded(get, two).faults, ["unexpected answer"])
   })
 })
 
@@ -109,7 +109,7 @@ describe("a session expiry", () => {
     const recorder = new Recorder()
     const session = { client: "c", id: "s", ttlMillis: 5, seq: 0, owners: 0, livesUntil: 5e6, isLost: false }
     const reply = problem("session-expired", 404)
-    judge(recorder, session, renew, { reply, attempts: [1e6], end, isCertain: true })
+    recordResponse(recorder, session, renew, { reply, attempts: [1e6], end, isCertain: true })
     return recorder.faults.map(({ rule }) => rule)
   }
 
@@ -129,13 +129,14 @@ describe("a run", () => {
   } as const))
 
   it("is vacuous with too few grants", () =>
-    assert.deepStrictEqual(hollow(grants, 3.1).map(({ rule }) => rule), ["vacuous run"]))
+    assert.deepStrictEqual(vacuousRunFaults(grants, 3.1).map(({ rule }) => rule), ["vacuous run"]))
 
-  it("is valid with enough grants", () => assert.deepStrictEqual(hollow(grants, 3), []))
+  it("is valid with enough grants", () => assert.deepStrictEqual(vacuousRunFaults(grants, 3), []))
 
   it("is vacuous if one kind of client never gets a lock", () => {
     const refused = [1, 2].map((at) => ({ ...grants[0]!, client: `redis${at}`, token: null, result: "held" } as const))
-    const messages = (operations: Parameters<typeof hollow>[0]) => hollow(operations, 3).map(({ message }) => message)
+    const messages = (operations: Parameters<typeof vacuousRunFaults>[0]) =>
+      vacuousRunFaults(operations, 3).map(({ message }) => message)
     assert.deepStrictEqual(messages([...grants, ...refused]), ["no redis was granted a lock"])
     assert.deepStrictEqual(messages([...grants, ...refused, { ...grants[0]!, client: "redis3" }]), [])
   })

@@ -6,7 +6,7 @@ import { Effect, Random } from "effect"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import type { Cable } from "../lib/Namespaces.ts"
 import type { Fault } from "./Faults.ts"
-import { leaderOf } from "./Looking.ts"
+import { leaderOf } from "./NodeStatus.ts"
 
 const cutMillisMin = 200
 const cutMillisMax = 5_000
@@ -18,7 +18,7 @@ const someMillis = (max: number) =>
 
 /** The network faults for a cluster connected by these links. */
 export const partitions = (cables: ReadonlyArray<Cable>): ReadonlyArray<Fault> => {
-  const fault = (name: string, happen: Fault["happen"]): Fault => ({ name, ends: false, happen })
+  const fault = (name: string, run: Fault["run"]): Fault => ({ name, ends: false, run })
   return [
     fault("node isolated", (nodes) => Effect.flatMap(victim(cables, nodes), cutOff)),
     fault("flapping link", (nodes) => Effect.flatMap(victim(cables, nodes), flap)),
@@ -55,8 +55,8 @@ const without = (cables: ReadonlyArray<Cable>, one: Cable): ReadonlyArray<Cable>
 const victim = Effect.fnUntraced(function*(cables: ReadonlyArray<Cable>, nodes: ReadonlyArray<TestNode>) {
   const leader = yield* leaderOf(nodes)
   const cable = cables.find(({ site }) => site.host === leader?.host)
-  const [somebody] = yield* shuffled(cables)
-  return cable !== undefined && (yield* Random.nextBoolean) ? cable : somebody!
+  const [anyNode] = yield* shuffled(cables)
+  return cable !== undefined && (yield* Random.nextBoolean) ? cable : anyNode!
 })
 
 const cutOff = (cable: Cable): Effect.Effect<void> => during(someMillis(cutMillisMax), [cable.pull], [cable.plug])

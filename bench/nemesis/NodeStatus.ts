@@ -5,11 +5,11 @@ import { Effect } from "effect"
 import type { Status } from "../../src/api/Cluster.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 
-const answerMillisMax = 1_000
+const responseMillisMax = 1_000
 
 export const statusOf = (node: TestNode): Effect.Effect<Status | null> =>
   node.status.pipe(
-    Effect.timeout(answerMillisMax),
+    Effect.timeout(responseMillisMax),
     Effect.orElseSucceed(() => null)
   )
 

@@ -4,20 +4,20 @@
  */
 import { Effect, Random } from "effect"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
-import { leaderOf } from "./Looking.ts"
+import { leaderOf } from "./NodeStatus.ts"
 
 export interface Fault {
   readonly name: string
   /** Whether the fault terminates a process. */
   readonly ends: boolean
-  readonly happen: (nodes: ReadonlyArray<TestNode>) => Effect.Effect<void>
+  readonly run: (nodes: ReadonlyArray<TestNode>) => Effect.Effect<void>
 }
 
 const downMillisMax = 3_000
 const frozenMillisMin = 300
 const frozenMillisMax = 4_000
 
-const somebody = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
+const anyNode = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const node = nodes[yield* Random.nextIntBetween(0, nodes.length - 1)]
   return node ?? (yield* Effect.die(new Error("there are no nodes")))
 })
@@ -25,7 +25,7 @@ const somebody = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
 /** Targets the leader at least half of the time, because that is the most disruptive. */
 const victim = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const leader = yield* leaderOf(nodes)
-  return leader !== null && (yield* Random.nextBoolean) ? leader : yield* somebody(nodes)
+  return leader !== null && (yield* Random.nextBoolean) ? leader : yield* anyNode(nodes)
 })
 
 const down = Effect.flatMap(Random.nextIntBetween(0, downMillisMax), (millis) => Effect.sleep(millis))
@@ -33,7 +33,7 @@ const down = Effect.flatMap(Random.nextIntBetween(0, downMillisMax), (millis) =>
 const endedBy = (name: string, signal: NodeJS.Signals): Fault => ({
   name,
   ends: true,
-  happen: Effect.fnUntraced(function*(nodes) {
+  run: Effect.fnUntraced(function*(nodes) {
     const node = yield* victim(nodes)
     yield* node.kill(signal)
     yield* down
@@ -44,7 +44,7 @@ const endedBy = (name: string, signal: NodeJS.Signals): Fault => ({
 const freeze: Fault = {
   name: "frozen (SIGSTOP)",
   ends: false,
-  happen: Effect.fnUntraced(function*(nodes) {
+  run: Effect.fnUntraced(function*(nodes) {
     const node = yield* victim(nodes)
     yield* node.kill("SIGSTOP")
     yield* Effect.sleep(yield* Random.nextIntBetween(frozenMillisMin, frozenMillisMax))
@@ -55,7 +55,7 @@ const freeze: Fault = {
 const killAll: Fault = {
   name: "all killed (SIGKILL)",
   ends: true,
-  happen: Effect.fnUntraced(function*(nodes) {
+  run: Effect.fnUntraced(function*(nodes) {
     yield* Effect.forEach(nodes, (node) => node.kill("SIGKILL"), { concurrency: "unbounded", discard: true })
     yield* Effect.forEach(nodes, ({ start }) => start, { concurrency: "unbounded", discard: true })
   })
