@@ -90,9 +90,9 @@ const waiterRows = (waiters: NonNullable<Results["waiters"]>): ReadonlyArray<Row
       `${count(waiters.waiters)} waiters on ${count(waiters.locks)} locks: time to enqueue`,
       `${waiters.queueSeconds.toFixed(1)} s`
     ],
-    ["  cycles/s of 32 workers on other locks with the waiters", rate(waiters.paired)],
+    ["  cycles/s of 32 workers on other locks with the waiters", rate(waiters.withWaiters)],
     ["  cycles/s without the waiters", rate(waiters.before)],
-    ["  p99 acquire latency with the waiters", `${p99(waiters.paired)} ms`],
+    ["  p99 acquire latency with the waiters", `${p99(waiters.withWaiters)} ms`],
     ["  p99 acquire latency without the waiters", `${p99(waiters.before)} ms`],
     ["  resident memory of the leader", `${mebibytes(waiters.residentBytes)} MiB`],
     ["  handoffs/s when each waiter releases immediately", waiters.handOversPerSecond.toFixed(0)]

@@ -25,7 +25,7 @@ export interface Results extends Options {
   readonly residentBytes: number
   /** Runs of 32 workers on other locks, before and while the waiters are queued. */
   readonly before: ReadonlyArray<Workload.Run>
-  readonly paired: ReadonlyArray<Workload.Run>
+  readonly withWaiters: ReadonlyArray<Workload.Run>
   readonly handOversPerSecond: number
 }
 
@@ -48,13 +48,22 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   })
   const queueSeconds = (performance.now() - since) / 1000
   yield* Console.error(`${options.waiters} waiters queued in ${queueSeconds.toFixed(1)} s`)
-  const paired = yield* runs
+  const withWaiters = yield* runs
   const residentBytes = NodeProbe.residentBytes(leader)
   const handOversPerSecond = yield* queue.drain
   yield* Console.error(
-    `${median(paired)} cycles/s with waiters, ${median(before)} without; ${handOversPerSecond.toFixed(0)} handoffs/s`
+    `${median(withWaiters)} cycles/s with waiters, ${median(before)} without; ${
+      handOversPerSecond.toFixed(0)
+    } handoffs/s`
   )
-  return { ...options, queueSeconds, residentBytes, before, paired, handOversPerSecond } satisfies Results as Results
+  return {
+    ...options,
+    queueSeconds,
+    residentBytes,
+    before,
+    withWaiters,
+    handOversPerSecond
+  } satisfies Results as Results
 }, Effect.scoped)
 
 const median = (runs: ReadonlyArray<Workload.Run>) => spread(runs.map(({ perSecond }) => perSecond)).median.toFixed(0)
