@@ -145,7 +145,9 @@ const firstGuess = Effect.fnUntraced(function*(context: Context, blind: Executio
   if (local._tag !== "Held") return null
   let run = yield* execute(context, new Map([[name, local]]))
   if (singleChange(run.plan) === undefined) return null
-  let canHandOver = run.view.hasReadValue(name) && local.value.length >= uniqueValueLengthMin
+  // If the command requires this unique value, a stale copy can only mean that there is nothing left to change.
+  let canHandOver = local.value.length >= uniqueValueLengthMin &&
+    (yield* execute(context, new Map([[name, { ...local, value: "" }]]))).plan.changes.length === 0
   if (!canHandOver && !turn.isAlone()) {
     run = yield* execute(context, yield* backend.read([name]))
     canHandOver = true

@@ -110,10 +110,6 @@ export class TransactionView {
     return !this.needsRead && this.names.every((name) => this.#known.has(name))
   }
 
-  hasReadValue(name: string): boolean {
-    return this.#access(name).hasReadValue
-  }
-
   has(name: string): boolean {
     const { write } = this.#access(name)
     return write === undefined ? (this.#known.get(name)?._tag ?? "Free") !== "Free" : write !== null

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
+import { Locks } from "../../../src/server/Locks.ts"
 import { ClientMemory } from "../../../src/server/redis/ClientMemory.ts"
 import { Pacer } from "../../../src/server/redis/CpuBudget.ts"
 import { cluster, connect, extend, type Line, release } from "./support/MemoryPort.ts"
@@ -49,6 +50,21 @@ describe("A pipeline", () => {
       assert.deepStrictEqual(client.operations, ["Acquire"])
       yield* client.resume
       assert.deepStrictEqual(yield* client.receive(4), [1, 1, 1, "2"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("does not run ahead on a stale copy of a lock whose value the command does not compare", () =>
+    Effect.gen(function*() {
+      const other = yield* connect()
+      yield* other.ask(`SETNX a ${unique}`)
+      const stale = Effect.succeed(yield* (yield* Locks).holders("a", "stale"))
+      yield* other.ask("SET a changed XX")
+      const client = yield* connect({
+        locks: (locks) => ({ holders: (name, how) => how === "stale" ? stale : locks.holders(name, how) })
+      })
+      yield* client.pause
+      yield* client.send("SETNX b v", "GETDEL a", "SETNX c v")
+      yield* client.resume
+      assert.deepStrictEqual(yield* client.receive(3), [1, "changed", 1])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("rejects a change that could only be retried after a later command", () =>

@@ -37,7 +37,8 @@ const compare = "redis.call('get', KEYS[1]) == ARGV[1]"
 const scripts: Words = [
   `if ${compare} then return redis.call('del', KEYS[1]) end return 0`,
   `if ${compare} then return redis.call('pexpire', KEYS[1], ARGV[2]) end return 0`,
-  `if ${compare} then return redis.call('pexpire', KEYS[1], redis.call('pttl', KEYS[1]) + 70000) end return 0`,
+  `local left = redis.call('pttl', KEYS[1])
+   if ${compare} and left > 0 then return redis.call('pexpire', KEYS[1], left + 70000) end return 0`,
   `if ${compare} then redis.call('pexpire', KEYS[1], ARGV[2]) return true end
    if redis.call('exists', KEYS[1]) == 1 then return false end
    redis.call('set', KEYS[1], ARGV[1], 'PX', ARGV[2]) return true`,
