@@ -17,7 +17,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 import { runDifferential } from "../../test/server/redis/differential/Runner.ts"
-import { calledWrongly, optionsOf } from "../CommandLine.ts"
+import { optionsOf, usageError } from "../CommandLine.ts"
 import { withCluster } from "../package/cluster.ts"
 import { runIn } from "../package/Command.ts"
 import { missingReleaseReason, released, unpackSource } from "../upgrade/release.ts"
@@ -187,7 +187,7 @@ const parts: Readonly<Record<string, () => Promise<void>>> = { clients, failover
 try {
   const chosen = options.only ?? Object.keys(parts)
   const areCounts = [options.sequences, options.seed].every((text) => /^[1-9]\d*$/.test(text))
-  if (!areCounts || !chosen.every((name) => Object.hasOwn(parts, name))) calledWrongly(usage)
+  if (!areCounts || !chosen.every((name) => Object.hasOwn(parts, name))) usageError(usage)
   if (chosen.some((name) => name !== "differential")) install()
   for (const name of chosen) await parts[name]!().finally(stopAll)
 } catch (error) {

@@ -226,11 +226,17 @@ class Worker {
 
   /** Whether the earlier release agrees with Redis up to this command and the end of its transaction. */
   async #wasAccepted(steps: ReadonlyArray<Step>, at: number, index: number): Promise<boolean> {
-    if (this.#released === null) return false
+    const links = this.#released
+    if (links === null) return false
     const { commands, connection } = steps[at]!
-    const upToHere = { connection, commands: [...commands.slice(0, index + 1), ["EXEC"]] }
-    const prefix = withFreshKeys([...steps.slice(0, at), upToHere])
-    const [released, theirs] = await Promise.all([play(this.#released, prefix), play(this.#redis, prefix)])
+    const playFirst = (count: number) => {
+      const last = { connection, commands: [...commands.slice(0, count), ["EXEC"]] }
+      const prefix = withFreshKeys([...steps.slice(0, at), last])
+      return Promise.all([play(links, prefix), play(this.#redis, prefix)])
+    }
+    // If the state was wrong before the command, a correct reply is a coincidence.
+    if (!isEqual(...await playFirst(index), false)) return false
+    const [released, theirs] = await playFirst(index + 1)
     const [reply, exec] = theirs[at]!.slice(index)
     const outcomes: ReadonlyArray<Reply> = reply === "+QUEUED" ? [exec!].flat() : [reply!]
     const isFailed = outcomes.some((one) => one === "*-1" || isError(one))
