@@ -139,10 +139,24 @@ const noSession = "" as SessionHash
 const submit = (backend: Backend, client: Client, keyTxn: KeyTxn) => {
   const write = (txn: KeyTxn) =>
     Effect.map(perform<"KeyTxnDone">(backend, client, noSession, { _tag: "KeyTxn", txn }), ({ outcome }) => outcome)
-  if (keyTxn.success.some(isWrite) || keyTxn.failure.some(isWrite)) return write(keyTxn)
-  const read = asClient(client, backend.locks.readKeys({ ...keyTxn, ...backend.node.sessionAccount(client.caller) }))
-  return Effect.flatMap(read, (outcome): ReturnType<typeof write> => {
+  const branches = [keyTxn.success, keyTxn.failure]
+  const canWrite = branches.some((branch) => branch.some(isWrite))
+  if (canWrite && !branches.some(readsHistory)) return write(keyTxn)
+  // Only a query can read history. It stops at a branch that writes, and the transaction is then sent as a command.
+  const [success, failure] = branches.map((branch) => branch.some(isWrite) ? [writingBranch] : branch)
+  const query = { ...keyTxn, success: success!, failure: failure!, ...backend.node.sessionAccount(client.caller) }
+  const read = asClient(client, backend.locks.readKeys(query))
+  const enabled = Effect.flatMap(read, (outcome): ReturnType<typeof write> => {
     const isOff = outcome._tag === "Rejected" && outcome.reason === "revisions-off"
     return isOff ? Effect.andThen(write(empty), read) : Effect.succeed<KeyOutcome>(outcome)
   })
+  return Effect.flatMap(enabled, (outcome): ReturnType<typeof write> => {
+    const writes = outcome._tag === "Rejected" && outcome.detail === writingBranch.message
+    return writes ? write(keyTxn) : Effect.succeed<KeyOutcome>(outcome)
+  })
 }
+
+const writingBranch = { _tag: "Unsupported", message: "This branch writes." } as const
+
+const readsHistory = (branch: KeyTxn["success"]): boolean =>
+  !branch.some(isWrite) && branch.some((one) => one._tag === "Get" && one.revision !== undefined)

@@ -53,6 +53,19 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       assert.strictEqual((yield* third.ahead("turns", three)).answer!.kvs[0]!.createRevision, two)
     }))
 
+  it.effect("reads at an earlier revision in a transaction whose other branch writes", () =>
+    Effect.gen(function*() {
+      const holder = yield* client
+      const [key, revision] = [queueKey("history", holder.lease), yield* holder.enqueue("history")]
+      const request = {
+        compare: [{ key, target: Messages.compareTargets.create }],
+        success: [{ range: { key, revision } }],
+        failure: [{ deleteRange: { key } }]
+      }
+      assert.strictEqual((yield* holder.txn(request)).answer!.responses[0]!.deleteRange!.deleted, 1)
+      assert.strictEqual((yield* holder.txn(request)).answer!.responses[0]!.range!.kvs[0]!.createRevision, revision)
+    }))
+
   it.effect("never reports an empty queue to a client whose own key is gone", () =>
     Effect.gen(function*() {
       const holder = yield* client

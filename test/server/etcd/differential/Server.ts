@@ -112,6 +112,7 @@ export class Server {
       isReported ||= responses.some(({ created, watchId }) => watchId === -1n && !created)
       return isReported
     })
+    if (!isReported) throw new Unavailable("The watch stream did not report its progress.")
     this.#collect()
   }
 
