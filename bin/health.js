@@ -5,7 +5,7 @@
 import { readlinkSync } from "node:fs"
 import { connect } from "node:net"
 
-// Whoever ends it without a word is about to stop. One that stands still is given up by whoever runs this check.
+// A node that closes the connection without a response is stopping. The caller's timeout covers a hung node.
 connect(`\0holdfast-${readlinkSync("/proc/self/ns/mnt")}`)
   .on("data", () => process.exit(0))
   .on("error", () => process.exit(1))

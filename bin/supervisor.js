@@ -1,13 +1,13 @@
 /**
- * The guardian of `holdfast run`: a small process that starts the command in a session and process group of its own,
- * and kills all of it at the deadline or when the command line that started it is gone. It goes by its own clock, and
- * what is sent to the command line's group does not reach it. It writes to nothing but the pipe.
+ * The supervisor of `holdfast run`: a small process that starts the command in a new session and process group, and
+ * kills all its processes at the deadline or when the CLI exits. It uses its own clock, is out of reach of signals
+ * sent to the CLI's process group, and writes only to its pipe.
  *
- * It is JavaScript, because Node strips no types inside `node_modules`, and to strip them would double its memory.
+ * It is JavaScript because Node does not strip types inside `node_modules`, and stripping would double its memory.
  *
- * Its argument is the file descriptor of a pipe, on which lines of JSON come: `{"deadline": {monotonicMs, uptimeMs,
- * graceMs}}` first and with every renewal, `{"start": {command, args, env, descriptors, ignored}}` once,
- * `{"signal": NAME}`, `{"kill": true}`. It answers with `{"ready": true}`, `{"started": PID}`, and at the end
+ * Its argument is the descriptor of a pipe that carries JSON lines. It receives `{"deadline": {monotonicMs, uptimeMs,
+ * graceMs}}` first and after every renewal, `{"start": {command, args, env, descriptors, ignored}}` once,
+ * `{"signal": NAME}` and `{"kill": true}`. It sends `{"ready": true}`, `{"started": PID}`, and finally
  * `{"ended": {code, signal, cause}}` or `{"cannot": ERRNO}`.
  */
 import { spawn } from "node:child_process"
@@ -15,13 +15,13 @@ import { readdirSync, readFileSync, readlinkSync } from "node:fs"
 import { Socket } from "node:net"
 import { constants, uptime } from "node:os"
 
-/** How long a look at the clocks may be put off: a timer stands still while the machine sleeps. */
+/** The longest interval between deadline checks. Timers do not advance while the machine is suspended. */
 const lookMillisMax = 250
 
-/** How long the rest of the group has to end by itself, once the command has, and then how long after SIGTERM. */
+/** How long leftover processes get to exit after the command, and again after SIGTERM. */
 const restMillis = 1000
 
-/** A process that SIGKILL has reached ends, unless it hangs in the kernel; then nobody can do more. */
+/** A process survives SIGKILL only if it is stuck in the kernel, and then nothing more can be done. */
 const killMillisMax = 5000
 
 /** @typedef {{ monotonicMs: number, uptimeMs: number, graceMs: number }} Deadline */
@@ -32,25 +32,25 @@ const cli = new Socket({ fd: Number(process.argv[2]) })
 
 /** @type {Deadline | null} */
 let deadline = null
-/** The command's pid, and so the id of its group and of its session. */
+/** The command's PID, which is also its process group ID and session ID. */
 let group = 0
 /** @type {{ code: number | null, signal: string | null } | null} */
 let commandEnd = null
-/** Why it is killed or told to end before its time. @type {"deadline" | "end-of-file" | "told" | null} */
+/** Why the command was stopped early. @type {"deadline" | "end-of-file" | "told" | null} */
 let cause = null
 let isWarned = false
 let isKilling = false
-/** The end has been told. */
+/** The final message has been sent. */
 let isOver = false
 /** @type {NodeJS.Timeout | undefined} */
 let nextLook
 
 const monotonicMillis = () => Number(process.hrtime.bigint()) / 1e6
 
-/** On other systems it has whole seconds, and the monotonic clock goes on while the machine sleeps. */
+/** On other systems, uptime has a resolution of seconds and the monotonic clock keeps running during suspend. */
 const isUptimeOfUse = process.platform === "linux" || process.platform === "win32"
 
-/** By the clock that has gone further: one of them may stand still while the machine sleeps. */
+/** Uses the clock that has advanced further, because the other may have stopped during suspend. */
 const millisLeft = () => {
   if (deadline === null) return 0
   const left = deadline.monotonicMs - monotonicMillis()
@@ -68,14 +68,14 @@ const look = () => {
   nextLook = setTimeout(look, Math.min(lookMillisMax, left > grace ? left - grace : left))
 }
 
-/** The renewals do not come: the command may still clean up, until the deadline. */
+/** Renewals have stopped. The command can clean up until the deadline. */
 const warn = () => {
   isWarned = true
   if (commandEnd === null) cause = "deadline"
   send("SIGTERM")
 }
 
-/** They come again, and the command goes on: what it ends with from now on is its own, and it may be warned anew. */
+/** Renewals have resumed and the command is still running. Its exit code counts again, and it can be warned again. */
 const forgetWarning = () => {
   isWarned = false
   if (commandEnd === null) cause = null
@@ -95,7 +95,7 @@ const kill = (/** @type {typeof cause} */ why) => {
   again()
 }
 
-/** The command has ended. What it has left in its group may be about to end too, like the end of a pipeline. */
+/** The command has exited. Other processes in its group, such as the end of a pipeline, may be about to exit too. */
 const drain = () => {
   const endedAt = monotonicMillis()
   let isTold = false
@@ -114,9 +114,9 @@ const drain = () => {
 }
 
 /**
- * Sends a signal to every process of the group and of the session, and returns how many are alive after that. A
- * stopped one is woken, or it would take no notice. The group comes first: to find those who have changed theirs, one
- * by one and where there is a /proc, takes long among many processes, and the deadline does not wait.
+ * Signals every process in the group and the session, and returns how many are still alive. Stopped processes are
+ * resumed so that they handle the signal. The group is signaled first, because scanning /proc for processes that have
+ * left it is slow on a busy machine, and the deadline is strict.
  */
 const send = (/** @type {NodeJS.Signals} */ signal) => {
   const signals = isFinal(signal) ? [signal, /** @type {const} */ ("SIGCONT")] : [signal]
@@ -138,7 +138,7 @@ const trySend = (/** @type {number} */ pid, /** @type {NodeJS.Signals | 0} */ si
   }
 }
 
-/** Who is alive in the group or the session. A process that has ended and that nobody has asked about is not. */
+/** The live processes in the group or the session, excluding zombies. */
 const members = () => {
   const pids = processes()
   if (pids === null) return trySend(-group, 0) ? [{ pid: group, pgid: group }] : []
@@ -149,7 +149,7 @@ const members = () => {
   })
 }
 
-/** Null where /proc shows no processes, or those of another container: then the kernel has to say who is alive. */
+/** Null if /proc is empty or belongs to another PID namespace. The caller then probes the group with signal 0. */
 const processes = () => {
   try {
     if (readlinkSync("/proc/self") !== String(process.pid)) return null
@@ -159,7 +159,7 @@ const processes = () => {
   }
 }
 
-/** State, parent, group, session. The name before them may hold anything. */
+/** State, parent, group and session. The process name before them may contain any character. */
 const statOf = (/** @type {number} */ pid) => {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1")
@@ -174,8 +174,8 @@ const tell = (/** @type {object} */ news) => cli.write(`${JSON.stringify(news)}\
 const report = () => end({ ended: { ...commandEnd ?? { code: null, signal: "SIGKILL" }, cause } })
 
 /**
- * It stays until the command line has closed its end or is gone: one that writes to who is gone loses what it has not
- * yet read, and with it how the command ended.
+ * Sends the final message, and stays alive until the CLI closes the pipe or exits. If the CLI wrote to a closed pipe,
+ * it would lose its unread input, including this message.
  */
 const end = (/** @type {object} */ news) => {
   if (!cli.writable) process.exit(0)
@@ -186,7 +186,7 @@ const end = (/** @type {object} */ news) => {
 const cannot = (/** @type {unknown} */ error) =>
   end({ cannot: error instanceof Error && "code" in error ? error.code : "EACCES" })
 
-/** By number: Node marks all others to be closed in what it starts. */
+/** Descriptors are passed by number, because Node marks all others close-on-exec. */
 const stdioOf = (/** @type {number[]} */ descriptors) =>
   Array.from(
     { length: Math.max(2, ...descriptors) + 1 },
@@ -194,8 +194,8 @@ const stdioOf = (/** @type {number[]} */ descriptors) =>
   )
 
 /**
- * Node resets what is ignored in what it starts, so a shell ignores it, and becomes the command. By number: not every
- * shell knows all names.
+ * Node resets signal dispositions in child processes, so a shell ignores the signals and then executes the command.
+ * Signals are given by number, because not every shell knows all the names.
  */
 const ignoring = (/** @type {Start} */ { args, command, ignored = [] }) =>
   ignored.length === 0
@@ -211,7 +211,7 @@ const ignoring = (/** @type {Start} */ { args, command, ignored = [] }) =>
       ]
     }
 
-/** Some of what the kernel says no to is thrown, and some comes as an event. */
+/** `spawn` throws some errors and emits others as events. */
 const trySpawn = (/** @type {Start} */ start) => {
   const { args, command } = ignoring(start)
   try {
@@ -263,12 +263,12 @@ cli.on("data", (/** @type {string} */ text) => {
 cli.on("error", () => goAway("end-of-file"))
 cli.on("close", () => goAway("end-of-file"))
 
-// A service manager that stops a service sends this to everybody in it. The command line passes it on.
+// A service manager signals every process of a service that it stops. The CLI forwards the signal to the command.
 for (const signal of /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"])) {
   process.on(signal, () => {})
 }
 
-// With a bug in here, nobody would keep the deadline.
+// After a crash here, nothing would enforce the deadline.
 process.on("uncaughtException", () => goAway("told"))
 
 tell({ ready: true })

@@ -1,6 +1,6 @@
 /**
- * `bin/holdfast.js`, in a directory of its own with stand-ins for the command line behind it: which one it
- * runs, and that arguments, exit codes and signals go through, also when it hands over to another Node.
+ * `bin/holdfast.js` in a temporary directory, with stubs in place of the CLI: which entry point it runs, and that
+ * arguments, exit codes and signals pass through, even when it re-runs itself under another Node.
  */
 import { afterAll, assert, beforeEach, describe, it } from "@effect/vitest"
 import { spawn, spawnSync } from "node:child_process"
@@ -40,7 +40,7 @@ interface Ending {
   readonly output: string
 }
 
-/** Runs the launcher to its end, and sends it a signal once it has printed something. */
+/** Runs the launcher to completion. If a signal is given, sends it after the first output. */
 const run = (args: ReadonlyArray<string>, options: { readonly old?: boolean; readonly signal?: NodeJS.Signals } = {}) =>
   runCommand(process.execPath, [...options.old === true ? asOldNode : [], launcher, ...args], options.signal)
 
@@ -60,7 +60,7 @@ const runCommand = (command: string, args: ReadonlyArray<string>, signal?: NodeJ
 
 const says = (name: string) => `console.log(${JSON.stringify(name)}, process.argv.slice(2).join("|"))\n`
 
-/** Puts a Node beside the project, as `npm ci` does. */
+/** Installs a Node in the project, as `npm ci` does. */
 const install = () => {
   mkdirSync(join(directory, "node_modules/.bin"), { recursive: true })
   symlinkSync(process.execPath, join(directory, "node_modules/.bin/node"))
@@ -76,18 +76,18 @@ beforeEach(() => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 describe("the launcher", () => {
-  it("runs the source of a clone, also when something has been built there", async () => {
+  it("runs the source in a clone, even if build output exists", async () => {
     standIn("dist/effect/own/cli.cjs", says("built"))
     assert.deepStrictEqual(await run(["a", "b c"]), { code: 0, signal: null, output: "source a|b c\n" })
   })
 
-  it("runs what is built in the package, which has no source", async () => {
+  it("runs the build output in the package, which has no source", async () => {
     rmSync(join(directory, "src"), { recursive: true })
     standIn("dist/effect/own/cli.cjs", says("built"))
     assert.deepStrictEqual(await run(["a"]), { code: 0, signal: null, output: "built a\n" })
   })
 
-  it("prints the warnings of a command, but not that Node 22 calls its SQLite experimental", async () => {
+  it("prints warnings, except Node 22's warning that SQLite is experimental", async () => {
     const warn = (text: string) => `process.emitWarning(${JSON.stringify(text)}, "ExperimentalWarning")\n`
     standIn("src/cli/main.ts", warn("SQLite is an experimental feature and might change at any time") + warn("Another"))
     const { output } = await run([])
@@ -95,7 +95,7 @@ describe("the launcher", () => {
     assert.notMatch(output, /SQLite/)
   })
 
-  it("keeps compiled modules where nobody else can write, or nowhere", async () => {
+  it("uses the compile cache only if no other user can write to it", async () => {
     const cache = join(directory, "cache")
     const env = { ...process.env, NODE_COMPILE_CACHE: "", XDG_CACHE_HOME: cache }
     const start = () => spawnSync(process.execPath, [launcher], { env, encoding: "utf8" }).stdout
@@ -108,12 +108,12 @@ describe("the launcher", () => {
     assert.deepStrictEqual([start(), kept()], ["source \n", 0])
   })
 
-  it("ends with the code of the command", async () => {
+  it("exits with the command's code", async () => {
     standIn("src/cli/main.ts", "process.exit(3)")
     assert.strictEqual((await run([])).code, 3)
   })
 
-  it("says what to do in a clone without its dependencies", async () => {
+  it("suggests npm ci in a clone without dependencies", async () => {
     standIn("src/cli/main.ts", `import "effect"`)
     const { code, output } = await run([])
     assert.strictEqual(code, 1)
@@ -121,8 +121,8 @@ describe("the launcher", () => {
   })
 })
 
-describe("the launcher under a Node that it does not support", () => {
-  it("asks no module of Node for a name that an old one may lack, for it would not even start", () => {
+describe("the launcher under an unsupported Node", () => {
+  it("has no named imports from node:module, which would fail to load", () => {
     assert.notMatch(readFileSync(launcher, "utf8"), /import \{[^}]*\} from "node:module"/)
   })
 
@@ -135,30 +135,30 @@ describe("the launcher under a Node that it does not support", () => {
     ["23.11.1", false],
     ["24.0.0", true],
     ["26.1.0", true]
-  ])("takes %s as package.json does: %s", async (version, isSupported) => {
+  ])("agrees with package.json on whether %s is supported: %s", async (version, isSupported) => {
     assert.strictEqual(engines.node, "^22.19 || >=24")
     const { code } = await runCommand(process.execPath, [...asNode(version), launcher])
     assert.strictEqual(code, isSupported ? 0 : 1)
   })
 
-  it("says what it needs, and in a clone where to get it", async () => {
-    const needs = "holdfast: needs Node 22.19 or later of 22, or Node 24 or later, and this is Node 22.18.0"
+  it("prints the required version and, in a clone, how to install it", async () => {
+    const needs = "holdfast: requires Node 22 (22.19 or later) or Node 24 or later, but this is Node 22.18.0"
     const inClone = await run([], { old: true })
     assert.deepStrictEqual(inClone, {
       code: 1,
       signal: null,
-      output: `${needs}. \`npm ci --include=dev\` in this clone brings one\n`
+      output: `${needs}. Run \`npm ci --include=dev\` in this clone to install one\n`
     })
     rmSync(join(directory, "src"), { recursive: true })
     assert.strictEqual((await run([], { old: true })).output, `${needs}\n`)
   })
 
-  it("hands over to the project's own", async () => {
+  it("re-runs itself under the project's Node", async () => {
     install()
     assert.deepStrictEqual(await run(["a", "b c"], { old: true }), { code: 0, signal: null, output: "source a|b c\n" })
   })
 
-  it("says where to get another if the project's own cannot run, as on Alpine Linux", async () => {
+  it("suggests another Node if the project's cannot run, as on Alpine Linux", async () => {
     standIn("node_modules/.bin/node", "#!/lib/there-is-no-such-loader\n")
     chmodSync(join(directory, "node_modules/.bin/node"), 0o755)
     const { code, output } = await run([], { old: true })
@@ -166,14 +166,14 @@ describe("the launcher under a Node that it does not support", () => {
     assert.match(output, /cannot run .*ENOENT\)\. On Alpine Linux, install Alpine's own Node\.\n$/)
   })
 
-  it("ends with the code of the command, or of the signal that ended it", async () => {
+  it("exits with the command's code, or with 128 plus its signal number", async () => {
     install()
     standIn("src/cli/main.ts", `process.argv[2] === "kill" ? process.kill(process.pid, "SIGKILL") : process.exit(3)`)
     assert.strictEqual((await run([], { old: true })).code, 3)
     assert.strictEqual((await run(["kill"], { old: true })).code, 128 + 9)
   })
 
-  it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("passes %s on", async (signal) => {
+  it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("forwards %s", async (signal) => {
     install()
     standIn(
       "src/cli/main.ts",
@@ -183,7 +183,7 @@ describe("the launcher under a Node that it does not support", () => {
   })
 })
 
-describe("the heap of a node", () => {
+describe("a node's heap limit", () => {
   const withMemory = (megabytes: number) => [
     "--import",
     `data:text/javascript,process.constrainedMemory=()=>${megabytes * 2 ** 20}`
@@ -194,12 +194,15 @@ describe("the heap of a node", () => {
     standIn("src/cli/main.ts", `console.log(process.execArgv.at(-1), process.argv.slice(2).join("|"))\n`)
   })
 
-  it.each([[512, 256], [1024, 582], [8192, 5361]])("fits the %s MB that its container has", async (memory, heap) => {
-    const { output } = await heapOf(...withMemory(memory))
-    assert.strictEqual(output, `--max-old-space-size=${heap} start|a\n`)
-  })
+  it.each([[512, 256], [1024, 582], [8192, 5361]])(
+    "is derived from a container limit of %s MB",
+    async (memory, heap) => {
+      const { output } = await heapOf(...withMemory(memory))
+      assert.strictEqual(output, `--max-old-space-size=${heap} start|a\n`)
+    }
+  )
 
-  it("is a part of that if `holdfast dev` runs several nodes", async () => {
+  it("is divided among the nodes of `holdfast dev`", async () => {
     const { output } = await runCommand("env", [
       "HOLDFAST_DEV_NODES=2",
       process.execPath,
@@ -210,7 +213,7 @@ describe("the heap of a node", () => {
     assert.strictEqual(output, "--max-old-space-size=582 start\n")
   })
 
-  it("is what the user says, by a flag or in NODE_OPTIONS", async () => {
+  it("is left alone if the user sets it by a flag or in NODE_OPTIONS", async () => {
     assert.match((await heapOf("--max-old-space-size=300")).output, /^--max-old-space-size=300 start/)
     assert.match((await heapOf("--max_old_space_size=300")).output, /^--max_old_space_size=300 start/)
     const variable = "NODE_OPTIONS=--max-old-space-size=300"
@@ -220,7 +223,7 @@ describe("the heap of a node", () => {
     )
   })
 
-  it("is left to V8 for all other commands", async () => {
+  it("does not apply to commands other than start", async () => {
     assert.strictEqual((await run(["status"])).output, "undefined status\n")
   })
 })
@@ -228,7 +231,7 @@ describe("the heap of a node", () => {
 describe("npm", () => {
   const { scripts } = JSON.parse(readFileSync(join(import.meta.dirname, "../package.json"), "utf8"))
 
-  it("says what comes before `npm pack` in a clone, and installs there without a word", async () => {
+  it("install succeeds silently in a fresh clone, and pack asks for `npm ci` first", async () => {
     cpSync(join(import.meta.dirname, "../scripts/build/prepare.js"), join(directory, "scripts/build/prepare.js"))
     const prepare = (command: string) =>
       runCommand("env", [`npm_command=${command}`, process.execPath, "scripts/build/prepare.js"])
@@ -238,7 +241,7 @@ describe("npm", () => {
     assert.include(output, "Run `npm ci` first")
   })
 
-  it("builds nothing for `npx holdfast` in a clone, and does where npx uses the folder elsewhere", async () => {
+  it("exec builds the package only when it is run from outside the clone", async () => {
     cpSync(join(import.meta.dirname, "../scripts/build/prepare.js"), join(directory, "scripts/build/prepare.js"))
     standIn("node_modules/rolldown/package.json", "{}")
     standIn("scripts/build/main.ts", says("built"))
@@ -253,8 +256,8 @@ describe("npm", () => {
     assert.match((await exec(tmpdir())).output, /^built/)
   })
 
-  // A shell in between would end, and leave behind what it has started.
-  it.each(["start", "node1", "node2", "node3"])("hands a SIGTERM on to what `npm run %s` starts", async (script) => {
+  // An intermediate shell would exit and orphan the process that it started.
+  it.each(["start", "node1", "node2", "node3"])("run %s forwards SIGTERM to the command", async (script) => {
     install()
     standIn("package.json", JSON.stringify({ type: "module", scripts }))
     standIn(

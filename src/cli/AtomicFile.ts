@@ -1,12 +1,12 @@
 /**
- * Writes a file completely and durably, or not at all: first beside its place, and then moves it there. An existing
- * file is replaced only if the caller says so.
+ * Writes a file atomically and durably: the content goes to a temporary file in the same directory, which is then moved
+ * into place. An existing file is replaced only on request.
  */
 import { Effect, FileSystem, Option, Path, type PlatformError, Schema, Stream } from "effect"
 import { randomBytes } from "node:crypto"
 import { fileFault, isUnsyncable } from "../node/config/FileFault.ts"
 
-/** Succeeds with the result of `check`, which reads the new file before it is moved into place. */
+/** Returns the result of `check`, which reads the temporary file before it is moved into place. */
 export const writeWhole = Effect.fnUntraced(function*<E, R, A, E2>(
   path: string,
   pieces: Stream.Stream<Uint8Array, E, R>,
@@ -15,7 +15,7 @@ export const writeWhole = Effect.fnUntraced(function*<E, R, A, E2>(
 ) {
   const fs = yield* FileSystem.FileSystem
   const directory = (yield* Path.Path).dirname(path)
-  // The name is unique to this call, because another one may write the same file at the same time.
+  // The random suffix keeps concurrent writers of the same path apart.
   const partial = `${path}.${randomBytes(4).toString("hex")}.part`
   const write = Effect.gen(function*() {
     const file = yield* orCannot(path, fs.open(partial, { flag: "wx", mode: privateMode }))
@@ -31,13 +31,10 @@ export const writeWhole = Effect.fnUntraced(function*<E, R, A, E2>(
   return found
 })
 
-/** A backup shows who holds which lock, so only its owner can read it. */
+/** These files are sensitive: a backup, for example, shows who holds which lock. */
 const privateMode = 0o600
 
-/**
- * The new file keeps the owner and the permissions of the old one: a node may run as another user than the one who
- * replaces the file.
- */
+/** Copies the old file's owner and mode, because the node may run as a different user than this command. */
 const keepReaders = Effect.fnUntraced(function*(path: string, partial: string) {
   const fs = yield* FileSystem.FileSystem
   const { gid, mode, uid } = yield* fs.stat(path)
@@ -50,14 +47,14 @@ const refuseExisting = Effect.fnUntraced(function*(path: string) {
   if (yield* orCannot(path, fs.exists(path))) return yield* isThere(path)
 })
 
-/** If several calls get here at the same time, one of them wins. */
+/** Moves the file into place without overwriting. Of several concurrent calls, exactly one succeeds. */
 const place = Effect.fnUntraced(function*(partial: string, path: string) {
   const fs = yield* FileSystem.FileSystem
   yield* fs.link(partial, path).pipe(
     Effect.catch((error) =>
       error.reason._tag === "AlreadyExists"
         ? Effect.fail(isThere(path))
-        // Some file systems have no links.
+        // Some file systems do not support hard links.
         : Effect.andThen(refuseExisting(path), orCannot(path, fs.rename(partial, path)))
     ),
     Effect.ensuring(Effect.ignore(fs.remove(partial)))
@@ -65,12 +62,10 @@ const place = Effect.fnUntraced(function*(partial: string, path: string) {
 })
 
 const isThere = (path: string) =>
-  new CannotWrite({ message: `${path} exists already; choose another name, or move it away` })
+  new CannotWrite({ message: `${path} already exists; choose another name or move the existing file` })
 
 const orCannot = <A, R>(path: string, done: Effect.Effect<A, PlatformError.PlatformError, R>) =>
   Effect.mapError(done, (error) => new CannotWrite({ message: `cannot write ${path}: ${fileFault(error)}` }))
 
-/**
- * A requested file could not be written. No part of it stays behind.
- */
+/** The file could not be written. No partial file is left behind. */
 class CannotWrite extends Schema.TaggedError<CannotWrite>()("CannotWrite", { message: Schema.String }) {}

@@ -1,17 +1,16 @@
 /**
- * Ends the process with an exit code of the command's own, and with a line on stderr if there is a message.
+ * Errors that determine how a command exits. `process/Teardown.ts` turns them into a message and an exit code.
  */
 import { Schema } from "effect"
 
+/** Exits with a specific code. */
 export class ExitWith extends Schema.TaggedError<ExitWith>()("ExitWith", {
   code: Schema.Int,
-  /** Empty if everything was printed before. */
+  /** Printed on stderr. Empty if there is nothing more to print. */
   message: Schema.String,
-  /** The process ends itself with this signal, as if it had never caught it. Then a shell stops its script. */
+  /** The process re-raises this signal, so that a calling shell aborts its script. */
   signal: Schema.optionalKey(Schema.String)
 }) {}
 
-/**
- * A wrong call that the parser of flags cannot recognise, such as a variable with a wrong value.
- */
+/** A usage error that the flag parser cannot detect, such as an invalid environment variable. */
 export class WrongCall extends Schema.TaggedError<WrongCall>()("WrongCall", { message: Schema.String }) {}

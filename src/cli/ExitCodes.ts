@@ -1,21 +1,21 @@
 /**
- * The exit codes of all commands, so that scripts can see why a command has failed.
+ * The exit codes of all commands. They are part of the public interface: scripts branch on them.
  */
 
-/** The command failed, or could not continue. */
+/** The command failed. */
 export const failed = 1
-/** The call is wrong. */
+/** Invalid flags or arguments. */
 export const usage = 64
-/** No node answers, no node can say whether the request was done, or no lock is granted yet after a restore. */
+/** No node is reachable, the request's outcome is unknown, or a restored cluster is not granting locks yet. */
 export const noCluster = 69
 /** A bug in Holdfast. */
 export const bug = 70
 /** The lock was lost, or is not held. */
 export const lost = 74
-/** The lock was not granted in time. A later attempt may succeed. */
+/** The lock was not granted in time. A retry may succeed. */
 export const notInTime = 75
-/** The caller has no valid access key, or its key lacks the right. */
+/** The access key is missing or invalid, or lacks a permission. */
 export const notAllowed = 77
-/** The command of `holdfast run` cannot be run, or was not found. */
+/** The command given to `holdfast run` is not executable (126) or was not found (127). */
 export const cannotRun = 126
 export const notFound = 127

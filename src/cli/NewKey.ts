@@ -1,6 +1,6 @@
 /**
- * Makes a cluster key with a self-signed certificate that has no end date (RFC 5280 §4.1.2.5). Only the command line
- * makes keys; a node only reads them.
+ * Generates a cluster key with a self-signed certificate that never expires (RFC 5280 §4.1.2.5). Only the CLI generates
+ * keys; nodes only read them.
  */
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema"
 import {
@@ -30,7 +30,7 @@ import { type ClusterKey, pinOf } from "../net/ClusterKey.ts"
 const ecdsaWithSha256 = "1.2.840.10045.4.3.2"
 const commonName = "2.5.4.3"
 
-/** The certificate is for the name `holdfast` and these hosts. */
+/** The certificate is valid for the name `holdfast` and for `hosts`. */
 export const newKey = (hosts: ReadonlyArray<string>): ClusterKey => {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" })
   const certificate = certificateOf(privateKey, publicKey, ["holdfast", ...hosts])
@@ -44,8 +44,8 @@ export const newKey = (hosts: ReadonlyArray<string>): ClusterKey => {
 const certificateOf = (privateKey: KeyObject, publicKey: KeyObject, names: ReadonlyArray<string>): string => {
   const publicBytes = publicKey.export({ type: "spki", format: "der" })
   const algorithm = new AlgorithmIdentifier({ algorithm: ecdsaWithSha256 })
-  // OpenSSL looks for a trusted certificate by its subject, and may take only the first one that it finds. During a
-  // change of keys a client trusts two, so each has a subject of its own. Names of hosts are in the extension.
+  // OpenSSL looks up trusted certificates by subject and may try only the first match. A client trusts two certificates
+  // during key rotation, so each needs a unique subject. Host names go into subjectAltName.
   const subject = `holdfast ${hash("sha256", publicBytes, "hex").slice(0, 8)}`
   const name = new Name([
     new RelativeDistinguishedName([
@@ -58,7 +58,7 @@ const certificateOf = (privateKey: KeyObject, publicKey: KeyObject, names: Reado
     signature: algorithm,
     issuer: name,
     subject: name,
-    // Valid for any clock. This end date is the standard's notation for a certificate without an end.
+    // Valid whatever the clock says. RFC 5280 reserves this `notAfter` for "no expiration date".
     validity: new Validity({ notBefore: new Date(0), notAfter: new Date("9999-12-31T23:59:59Z") }),
     subjectPublicKeyInfo: AsnConvert.parse(publicBytes, SubjectPublicKeyInfo),
     extensions: extensionsFor(names)
@@ -75,14 +75,14 @@ const certificateOf = (privateKey: KeyObject, publicKey: KeyObject, names: Reado
   return ["-----BEGIN CERTIFICATE-----", ...lines, "-----END CERTIFICATE-----", ""].join("\n")
 }
 
-/** Sixteen bytes that form a positive number, different for each key. */
+/** A positive 16-byte serial number, derived from the public key. */
 const serialOf = (publicBytes: Buffer): ArrayBuffer => {
   const serial = new Uint8Array(Buffer.from(hash("sha256", publicBytes, "hex"), "hex")).slice(0, 16)
   serial[0] = (serial[0]! & 0x3f) | 0x40
   return serial.buffer
 }
 
-/** The certificate is no authority: trusting the file means trusting this key only, and nothing that it may sign. */
+/** The certificate is not a CA: trusting it does not extend to any certificate that its key signs. */
 const extensionsFor = (names: ReadonlyArray<string>): Extensions => {
   const alternatives = names.map((name) => new GeneralName(isIP(name) === 0 ? { dNSName: name } : { iPAddress: name }))
   const extension = (extnID: string, critical: boolean, value: object) =>

@@ -1,5 +1,5 @@
 /**
- * The `holdfast` process: what it was called with, and how it ends.
+ * The entry point of the `holdfast` process.
  */
 import { run } from "./commands/Holdfast.ts"
 import { mend } from "./process/EnvNormalization.ts"

@@ -1,4 +1,4 @@
-/** `holdfast access` against a node with a cluster key, which closes and opens again. */
+/** `holdfast auth` and its older spelling `holdfast access`, against a node with a cluster key. */
 import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { join } from "node:path"
@@ -6,6 +6,11 @@ import { localTime } from "../../src/cli/output/LocalTime.ts"
 import { directory } from "./support/Directory.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
+
+const spellings = [
+  { account: "ann", status: "auth status", enable: "auth enable", disable: "auth disable", allow: "--allow" },
+  { account: "bob", status: "access", enable: "access close", disable: "access open", allow: "--may" }
+]
 
 const files = { clusterKeyFile: "" }
 
@@ -18,7 +23,7 @@ const node = Layer.effect(
   })
 )
 
-layer(node, { excludeTestServices: true, timeout: 60_000 })("Access", (it) => {
+layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it) => {
   const call = (variable: string, value: string, ...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) =>
       Effect.acquireUseRelease(
@@ -29,64 +34,72 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("Access", (it) => {
   const operate = (...args: ReadonlyArray<string>) => call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
   const come = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", "", ...args)
 
-  it.effect("closes the cluster to callers without a key, and opens it again", () =>
-    Effect.gen(function*() {
-      const { stdout: key } = yield* operate("key", "new", "ann", "--may=admin")
-      // Founded with a cluster key, it is closed from its first entry.
-      assert.strictEqual((yield* come("acquire", "jobs/a")).code, 77)
-      assert.strictEqual((yield* operate("access", "open")).code, 0)
-      assert.strictEqual((yield* come("access", "close")).code, 77)
-      assert.strictEqual((yield* come("acquire", "jobs/a", "--ttl=1m")).code, 0)
-      const seen = yield* operate("access")
-      assert.match(
-        seen.stdout,
-        /^The cluster is open\.\nsolo has noted .*127\.0\.0\.1 +solo .* --may 'acquire:jobs\/\*'/s
-      )
-      const early = yield* operate("access", "close")
-      assert.deepStrictEqual(
-        [early.code, early.stderr.includes("held without a key: jobs/a.")],
-        [1, true],
-        early.stderr
-      )
-      const closed = yield* operate("access", "close", "--now")
-      assert.strictEqual(closed.code, 0, closed.stderr)
-      for (const command of [["status"], ["locks"], ["history", "a"], ["acquire", "a"], ["explain", "a"], ["watch"]]) {
-        const { code, stderr } = yield* come(...command)
-        assert.deepStrictEqual([code, stderr.slice(0, 30)], [77, "the cluster requires a key: se"], command[0])
-        if (command[0] !== "watch") assert.strictEqual((yield* call("HOLDFAST_KEY", key, ...command)).code, 0)
-      }
-      const { http } = yield* RealNode.RealNode
-      const refused = yield* Effect.promise(() => fetch(`http://${http}/v1/locks`).then((answer) => answer.text()))
-      assert.match(refused, /"the cluster requires a key: send it in the header `Authorization: Bearer KEY`/)
-      assert.match((yield* call("HOLDFAST_KEY", key, "access", "open")).stderr, /^this requires the cluster key/)
-      const log = yield* operate("access", "log")
-      assert.match(log.stdout, /^[-\d]{10} [:\d]{8} +operator +127\.0\.0\.1 +make-key +ann +admin/m)
-      const [{ at }] = JSON.parse((yield* operate("access", "log", "--json")).stdout).acts
-      assert.include(log.stdout, `\n${localTime(Date.parse(at))} `)
-      assert.strictEqual((yield* operate("access", "open")).code, 0)
-      assert.strictEqual((yield* come("status")).code, 0)
-    }))
+  it.effect.each(spellings)(
+    "$enable locks out clients without a key, and $disable admits them again",
+    (spelling) =>
+      Effect.gen(function*() {
+        const { account, allow } = spelling
+        const [status, enable, disable] = [
+          spelling.status.split(" "),
+          spelling.enable.split(" "),
+          spelling.disable.split(" ")
+        ]
+        const lock = `jobs/${account}`
+        const { stdout: key } = yield* operate("key", "new", account, `${allow}=admin`)
+        assert.strictEqual((yield* come("acquire", lock)).code, 77)
+        assert.strictEqual((yield* operate(...disable)).code, 0)
+        assert.strictEqual((yield* come(...enable, "--now")).code, 77)
+        assert.strictEqual((yield* come("acquire", lock, "--ttl=1m")).code, 0)
+        assert.match(
+          (yield* operate(...status)).stdout,
+          /^Authentication is disabled\.\nsolo has recorded .*127\.0\.0\.1 +solo .* --allow 'acquire:jobs\/\*'/s
+        )
+        const early = yield* operate(...enable)
+        assert.strictEqual(early.code, 1, early.stderr)
+        assert.match(early.stderr, new RegExp(`held by unauthenticated clients: .*${lock}`))
+        const enabled = yield* operate(...enable, "--now")
+        assert.strictEqual(enabled.code, 0, enabled.stderr)
+        for (
+          const command of [["status"], ["locks"], ["history", "a"], ["acquire", account], ["explain", "a"], ["watch"]]
+        ) {
+          const { code, stderr } = yield* come(...command)
+          assert.deepStrictEqual([code, stderr.slice(0, 30)], [77, "the cluster requires a key: se"], command[0])
+          if (command[0] !== "watch") assert.strictEqual((yield* call("HOLDFAST_KEY", key, ...command)).code, 0)
+        }
+        const { http } = yield* RealNode.RealNode
+        const refused = yield* Effect.promise(() => fetch(`http://${http}/v1/locks`).then((answer) => answer.text()))
+        assert.match(refused, /"the cluster requires a key: send it in the header `Authorization: Bearer KEY`/)
+        assert.match((yield* call("HOLDFAST_KEY", key, ...disable)).stderr, /^this requires the cluster key/)
+        const log = yield* operate(...status.slice(0, 1), "log")
+        assert.match(log.stdout, /^[-\d]{10} [:\d]{8} +operator +127\.0\.0\.1 +make-key +ann +admin/m)
+        const [{ at }] = JSON.parse((yield* operate(...status.slice(0, 1), "log", "--json")).stdout).acts
+        assert.include(log.stdout, `\n${localTime(Date.parse(at))} `)
+        assert.strictEqual((yield* operate(...disable)).code, 0)
+        assert.strictEqual((yield* come("status")).code, 0)
+        assert.strictEqual((yield* operate(...enable, "--now")).code, 0)
+      })
+  )
 
-  it.effect("names a backup among those whom the closing would stop, and a key that is enough for it", () =>
+  it.effect("lists an unauthenticated backup job, and suggests a key with just the backup permission", () =>
     Effect.gen(function*() {
       const folder = yield* directory
-      assert.strictEqual((yield* operate("access", "open")).code, 0)
+      assert.strictEqual((yield* operate("auth", "disable")).code, 0)
       const { http } = yield* RealNode.RealNode
       const metrics = Effect.promise(() => fetch(`http://${http}/metrics`).then((answer) => answer.text()))
       assert.notInclude(yield* metrics, "backup_timestamp")
       assert.strictEqual((yield* come("snapshot", "save", join(folder, "without"))).code, 0)
       assert.match(yield* metrics, /^holdfast_backup_timestamp_seconds \d{10}/m)
-      assert.match((yield* operate("access")).stdout, /127\.0\.0\.1 +solo .* --may 'backup'/)
-      const closed = yield* operate("access", "close", "--now")
-      assert.match(closed.stderr, /^holdfast: these have come without a key, and will be refused .* --may 'backup'/s)
+      assert.match((yield* operate("auth")).stdout, /127\.0\.0\.1 +solo .* --allow 'backup'/)
+      const closed = yield* operate("auth", "enable", "--now")
+      assert.match(closed.stderr, /^holdfast: these clients have connected without a key, .* --allow 'backup'/s)
       assert.strictEqual((yield* come("snapshot", "save", join(folder, "refused"))).code, 77)
 
-      const { stdout: key } = yield* operate("key", "new", "nightly", "--may=backup")
+      const { stdout: key } = yield* operate("key", "new", "nightly", "--allow=backup")
       const nightly = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", key, ...args)
       assert.deepInclude(yield* nightly("snapshot", "save", join(folder, "with")), { code: 0, stderr: "" })
-      for (const args of [["locks"], ["members", "list"], ["acquire", "a"], ["key", "list"], ["access", "open"]]) {
+      for (const args of [["locks"], ["members", "list"], ["acquire", "a"], ["key", "list"], ["auth", "disable"]]) {
         assert.deepStrictEqual([args[0], (yield* nightly(...args)).code], [args[0], 77])
       }
-      assert.strictEqual((yield* operate("access", "open")).code, 0)
+      assert.strictEqual((yield* operate("auth", "disable")).code, 0)
     }))
 })

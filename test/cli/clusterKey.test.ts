@@ -1,5 +1,5 @@
 /**
- * `holdfast cluster-key`: the file that makes a machine a node, and what of it others may see.
+ * `holdfast cluster-key`: creating, showing and rotating the key file.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -9,24 +9,24 @@ import { join } from "node:path"
 import { directory } from "./support/Directory.ts"
 import { holdfast } from "./support/running.ts"
 
-describe("A cluster key", () => {
-  it.live("is a new file for its owner alone, and says what to do with it", () =>
+describe("holdfast cluster-key", () => {
+  it.effect("new creates a file with mode 600 and never overwrites one", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const file = join(folder, "cluster.pem")
       const made = yield* holdfast("cluster-key", "new", file, "--host=locks.example.com", "--host=10.0.0.1")
       assert.deepStrictEqual([made.code, made.stderr], [0, ""])
-      assert.match(made.stdout, /is the key of a cluster: sha256\/\/\S{44}\nCopy it to each node/)
+      assert.match(made.stdout, /^Created the cluster key \S+: sha256\/\/\S{44}\nCopy it to each node/)
       assert.strictEqual(statSync(file).mode & 0o777, 0o600)
       const before = readFileSync(file, "utf8")
       const again = yield* holdfast("cluster-key", "new", file)
       assert.strictEqual(again.code, 1)
-      assert.include(again.stderr, "exists already")
+      assert.include(again.stderr, "already exists")
       assert.strictEqual(readFileSync(file, "utf8"), before)
       assert.deepStrictEqual(readdirSync(folder), ["cluster.pem"])
     }))
 
-  it.live("is made once, however many make it at the same time", () =>
+  it.effect("new succeeds exactly once when run concurrently for the same file", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const file = join(folder, "cluster.pem")
@@ -39,7 +39,7 @@ describe("A cluster key", () => {
       assert.deepStrictEqual(readdirSync(folder), ["cluster.pem"])
     }))
 
-  it.live("has the same readers after a change", () =>
+  it.effect("rotate and drop-old preserve the file's mode", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "cluster.pem")
       yield* holdfast("cluster-key", "new", file)
@@ -50,7 +50,7 @@ describe("A cluster key", () => {
       }
     }))
 
-  it.live("is changed where it lies, also by the name of a link to it", () =>
+  it.effect("rotate replaces the target of a symbolic link and keeps the link", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const [file, link] = [join(folder, "cluster.pem"), join(folder, "link.pem")]
@@ -61,7 +61,7 @@ describe("A cluster key", () => {
       assert.strictEqual(readlinkSync(link), file)
     }))
 
-  it.live("is shown without its secret", () =>
+  it.effect("show prints the certificate and pin without the private key", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "cluster.pem")
       const { pin } = JSON.parse((yield* holdfast("cluster-key", "new", file, "--host=10.0.0.1", "--json")).stdout)
@@ -73,7 +73,7 @@ describe("A cluster key", () => {
       for (const said of [stdout, JSON.stringify(keys)]) assert.notInclude(said, "PRIVATE")
     }))
 
-  it.live("is changed in two steps, with both keys valid between them", () =>
+  it.effect("rotate adds a second key, and drop-old then removes the first", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const file = join(folder, "cluster.pem")
@@ -92,11 +92,11 @@ describe("A cluster key", () => {
       assert.deepStrictEqual(readdirSync(folder), ["cluster.pem"])
     }))
 
-  it.live("that is none is a wrong call", () =>
+  it.effect("show exits with 64 if the key file is missing or invalid", () =>
     Effect.gen(function*() {
       const none = yield* holdfast("cluster-key", "show")
       assert.deepStrictEqual([none.code, none.stdout], [64, ""])
-      assert.include(none.stderr, "name the key file, or let HOLDFAST_CLUSTER_KEY_FILE name it")
+      assert.include(none.stderr, "no key file given: pass it as an argument or set HOLDFAST_CLUSTER_KEY_FILE")
       const wrong = yield* holdfast("cluster-key", "show", "package.json")
       assert.strictEqual(wrong.code, 64)
       assert.include(

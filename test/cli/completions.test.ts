@@ -1,12 +1,12 @@
 /**
- * Completions as a shell makes them: the script that `holdfast --completions` prints, loaded by the shell itself.
+ * The scripts that `holdfast --completions` prints, loaded by real shells.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFileSync, spawnSync } from "node:child_process"
 import { holdfast } from "./support/running.ts"
 
-/** What bash offers at the end of a line, by the function that the script has registered. */
+/** The completions that bash offers at the end of `line`. */
 const bashOffers = (script: string, line: string): ReadonlyArray<string> => {
   const words = line.split(" ")
   const program = `
@@ -24,10 +24,10 @@ const bashOffers = (script: string, line: string): ReadonlyArray<string> => {
 }
 
 const hasZsh = spawnSync("zsh", ["--version"]).status === 0
-const whyNot = hasZsh ? "" : " (left out: there is no zsh on this machine)"
+const whyNot = hasZsh ? "" : " (skipped: zsh is not installed)"
 
-describe("Completions", () => {
-  it.effect("are made by bash: of commands, of their subcommands, and of flags", () =>
+describe("Shell completion", () => {
+  it.effect("completes commands, subcommands and flags in bash", () =>
     Effect.gen(function*() {
       const { code, stdout } = yield* holdfast("--completions", "bash")
       assert.strictEqual(code, 0)
@@ -37,7 +37,7 @@ describe("Completions", () => {
       assert.deepStrictEqual(bashOffers(stdout, "holdfast run --per"), ["--permits"])
     }))
 
-  it.effect.skipIf(!hasZsh)(`are taken by zsh as the functions they are${whyNot}`, () =>
+  it.effect.skipIf(!hasZsh)(`registers a completion function in zsh${whyNot}`, () =>
     Effect.gen(function*() {
       const { stdout } = yield* holdfast("--completions", "zsh")
       const program = `autoload -U compinit && compinit -u -D\n${stdout}\nprint -r -- $_comps[holdfast]`

@@ -1,4 +1,4 @@
-/** `holdfast cluster-key drop-old` asks the cluster which programs would no longer trust it. */
+/** `holdfast cluster-key drop-old` checks which programs would stop trusting the cluster. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
@@ -10,22 +10,22 @@ import { holdfast } from "./support/running.ts"
 const keysIn = (file: string) =>
   Effect.map(holdfast("cluster-key", "show", file), ({ stderr }) => stderr.split("\n").length)
 
-describe("The old cluster key", () => {
-  it.live("stays while access keys name it, unless that is meant", () =>
+describe("holdfast cluster-key drop-old", () => {
+  it.live("keeps the old key until no access key pins it", () =>
     Effect.gen(function*() {
       const { clusterKeyFile, rpc } = yield* KeyedNode.start
       const { id } = JSON.parse(
         (yield* holdfast("key", "new", "worker", "--may=see", "--json", `--nodes=${rpc}`)).stdout
       )
       yield* holdfast("cluster-key", "rotate", clusterKeyFile)
-      // The key file itself proves who asks.
+      // The key file itself serves as the credential.
       delete process.env["HOLDFAST_CLUSTER_KEY_FILE"]
       const drop = holdfast("cluster-key", "drop-old", clusterKeyFile, `--nodes=${rpc}`)
       const refused = yield* drop
       assert.deepStrictEqual([refused.code, refused.stdout, yield* keysIn(clusterKeyFile)], [1, "", 2])
       assert.include(
         refused.stderr,
-        `these access keys name the old cluster key, and open nothing without it: worker ${id}.`
+        `these access keys pin the old cluster key and stop working without it: worker ${id}.`
       )
       process.env["HOLDFAST_CLUSTER_KEY_FILE"] = clusterKeyFile
       yield* holdfast("key", "revoke", "worker", `--nodes=${rpc}`)
@@ -33,7 +33,7 @@ describe("The old cluster key", () => {
       assert.deepStrictEqual([dropped.code, yield* keysIn(clusterKeyFile)], [0, 1], dropped.stderr)
     }))
 
-  it.live("stays if no node answers, unless that is meant", () =>
+  it.live("keeps the old key if no node is reachable, unless --yes is given", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "cluster.pem")
       const [port] = yield* freePorts(1)

@@ -1,13 +1,13 @@
-/** A lock without an end on the command line: it says so, and shows no large number. */
+/** A lock that never expires is shown as "never", not as a large number. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { endless } from "../server/http/FakeLocks.ts"
 import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
 import { holdfast } from "./support/running.ts"
 
-layer(RpcTestServer.layer(), { excludeTestServices: true })("A lock without an end", (it) => {
+layer(RpcTestServer.layer(), { excludeTestServices: true })("A lock that never expires", (it) => {
   it.effect.each([["locks", endless, "--limit=2"], ["explain", endless]])(
-    "is shown as that by %s",
+    "is shown as \"never\" by %s",
     (args) =>
       Effect.gen(function*() {
         const port = yield* RpcTestServer.port

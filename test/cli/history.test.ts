@@ -1,4 +1,4 @@
-/** `holdfast history` against a real node: who held it, and who held it at a point in time. */
+/** `holdfast history` against a real node, with and without `--at`. */
 import { assert, layer } from "@effect/vitest"
 import { Deferred, Effect, Option } from "effect"
 import { parseAddress } from "../../src/api/Address.ts"
@@ -12,7 +12,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   const call = (...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => holdfast("history", ...args, `--nodes=${rpc}`))
 
-  it.effect("shows present and past holders, and those of a point in time", () =>
+  it.effect("shows current and past holders, and filters them with --at", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const ask = (target: string, body: object) =>
@@ -22,8 +22,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       yield* ask("/acquire", { ttlMs: 5000, label: "bob", owner: "x" })
       const { stdout } = yield* call("jobs/a")
       const [header, present, past] = stdout.split("\n")
-      assert.match(header ?? "", /^token +holder +mode +granted +ended +held +how$/)
-      assert.match(present ?? "", /^2 +bob\/x +exclusive +\d{4}-\d\d-\d\d \d\d:\d\d:\d\d +- +\d+m?s +holds it$/)
+      assert.match(header ?? "", /^token +holder +mode +granted +ended +held +status$/)
+      assert.match(present ?? "", /^2 +bob\/x +exclusive +\d{4}-\d\d-\d\d \d\d:\d\d:\d\d +- +\d+m?s +current$/)
       assert.match(past ?? "", /^1 +ann +exclusive +\d{4}-\d\d-\d\d .* \d+ms +released$/)
       const { history } = JSON.parse((yield* call("jobs/a", "--json")).stdout)
       const { grantedAt } = history[1]
@@ -33,13 +33,13 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       }
       assert.include(
         (yield* call("jobs/a", "--at=2001-01-01T00:00")).stdout,
-        "No holder is remembered for jobs/a at 2001-01-01T00:00."
+        "No holder is recorded for jobs/a at 2001-01-01T00:00."
       )
       const wrong = yield* call("jobs/a", "--at=tea")
       assert.deepStrictEqual([wrong.code, wrong.stdout], [64, ""])
     }))
 
-  it.effect("says of a lock that was taken back that it was freed, and to clients of release 0.1 what they know", () =>
+  it.effect("shows a force-release as freed, but as max-hold to clients of the first release", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.RealNode
       const ask = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
@@ -67,8 +67,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.strictEqual(yield* Deferred.await(reason), "freed")
     }))
 
-  it.effect("knows nothing of a lock that was never held", () =>
+  it.effect("reports no holder for a lock that was never held", () =>
     Effect.gen(function*() {
-      assert.include((yield* call("other")).stdout, "No holder is remembered for other.")
+      assert.include((yield* call("other")).stdout, "No holder is recorded for other.")
     }))
 })

@@ -1,6 +1,5 @@
 /**
- * `holdfast key` against a node with a cluster key: from the operator who has the key file to a program with a
- *   single right.
+ * `holdfast key` against a node with a cluster key: an operator creates, changes and revokes a program's key.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -22,14 +21,14 @@ const node = Layer.effect(
   })
 )
 
-/** What stands behind `--` is for the command that is run: the node has to be named before it. */
+/** Inserts `--nodes` before `--`, because later arguments belong to the command of `run`. */
 const toNode = (rpc: string, args: ReadonlyArray<string>): ReadonlyArray<string> => {
   const end = args.includes("--") ? args.indexOf("--") : args.length
   return [...args.slice(0, end), `--nodes=${rpc}`, ...args.slice(end)]
 }
 
-layer(node, { excludeTestServices: true, timeout: 60_000 })("Access keys", (it) => {
-  /** With one variable set as a shell would set it. */
+layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it) => {
+  /** Runs a command with one environment variable set. */
   const call = (variable: string, value: string, ...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) =>
       Effect.acquireUseRelease(
@@ -38,31 +37,34 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("Access keys", (it) 
         () => Effect.sync(() => void delete process.env[variable])
       ))
 
-  it.effect("go into a file that only their owner can read, or are not made", () =>
+  it.effect("new --file writes the key with mode 600, and creates no key if the file exists", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "worker.key")
       const operate = (...args: ReadonlyArray<string>) =>
         call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
-      const make = operate("key", "new", "filed", "--may=look:*", `--file=${file}`)
+      const make = operate("key", "new", "filed", "--allow=look:*", `--file=${file}`)
       const refused = yield* operate("key", "new", "filed", `--file=${file}`)
       assert.deepStrictEqual([refused.code === 0, existsSync(file)], [false, false], refused.stderr)
       const { code, stderr, stdout } = yield* make
       assert.deepStrictEqual([code, stdout], [0, file], stderr)
       assert.strictEqual(statSync(file).mode & 0o777, 0o600)
       assert.match((yield* call("HOLDFAST_KEY_FILE", file, "key", "whoami")).stdout, /^filed, key /)
-      // The file is there, so no second key is made.
-      assert.include((yield* make).stderr, "exists already")
+      // The file exists now, so no second key is created.
+      assert.include((yield* make).stderr, "already exists")
       const { accounts } = JSON.parse((yield* operate("key", "list", "--json")).stdout)
       assert.strictEqual(accounts[0].keys.length, 1)
       yield* operate("key", "revoke", "filed")
     }).pipe(Effect.scoped))
 
-  it.effect("are made by an operator with the cluster key, and have the given rights", () =>
+  it.effect("creates, restricts and revokes a key, and the cluster enforces each change", () =>
     Effect.gen(function*() {
       const operate = (...args: ReadonlyArray<string>) =>
         call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
-      assert.strictEqual((yield* operate("key", "list")).stdout, "There is no account. `holdfast key new` makes one.")
-      const made = yield* operate("key", "new", "worker", "--may=acquire:jobs/*")
+      assert.strictEqual(
+        (yield* operate("key", "list")).stdout,
+        "There are no accounts. Create one with `holdfast key new`."
+      )
+      const made = yield* operate("key", "new", "worker", "--allow=acquire:jobs/*")
       assert.deepStrictEqual([made.code, /^hfk_[\w-]{48}$/.test(made.stdout)], [0, true], made.stderr)
       const work = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", made.stdout, ...args)
       for (const name of ["Operator", "ANONYMOUS"]) {
@@ -70,7 +72,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("Access keys", (it) 
         assert.deepStrictEqual([code, stderr.startsWith(`${name} could be mistaken for `)], [1, true], stderr)
       }
 
-      assert.match((yield* work("key", "whoami")).stdout, /^worker, key [0-9a-f]{8}\. It may acquire:jobs\/\*$/)
+      assert.match((yield* work("key", "whoami")).stdout, /^worker, key [0-9a-f]{8}\. Permissions: acquire:jobs\/\*$/)
       assert.strictEqual((yield* work("acquire", "jobs/a", "--ttl=1m", "--json")).code, 0)
       for (const command of [["acquire", "deploy", "--ttl=1m"], ["run", "deploy", "--", "true"]]) {
         const { code, stderr } = yield* work(...command)
@@ -83,17 +85,22 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("Access keys", (it) 
       ])
       assert.strictEqual((yield* call("HOLDFAST_KEY", "", "key", "list")).code, 77)
 
-      const lessened = yield* operate("key", "may", "worker", "look:*")
+      const lessened = yield* operate("key", "set-permissions", "worker", "look:*")
       assert.deepStrictEqual([lessened.stdout, lessened.stderr], [
-        "worker may look:*",
-        "holdfast: worker may acquire these locks no more, and holds them until it releases them: jobs/a. " +
-        "To take one back: holdfast free NAME. To end all that it holds, and its keys: holdfast key revoke worker --now"
+        "Permissions of worker: look:*",
+        "holdfast: worker can no longer acquire these locks, but holds them until it releases them: jobs/a. " +
+        "To force-release one: holdfast free NAME. " +
+        "To revoke the account with all its keys and locks: holdfast key revoke worker --now"
       ])
       assert.match((yield* operate("key", "list")).stdout, /worker +look:\* +[0-9a-f]{8} +\d{4}-\d\d-\d\d +never/)
       const [{ keys: [{ lastUsedAt }] }] = JSON.parse((yield* operate("key", "list", "--json")).stdout).accounts
       assert.include((yield* operate("key", "list")).stdout, `  ${localTime(Date.parse(lastUsedAt))}`)
+      // `key may` is the older spelling of `key set-permissions`.
       const limited = yield* operate("key", "may", "worker", "acquire:jobs/*", "--sessions=1", "--rate=100")
-      assert.deepStrictEqual([limited.stdout, limited.stderr], ["worker may acquire:jobs/*, sessions 1, rate 100", ""])
+      assert.deepStrictEqual([limited.stdout, limited.stderr], [
+        "Permissions of worker: acquire:jobs/*, sessions 1, rate 100",
+        ""
+      ])
       assert.match((yield* work("key", "whoami")).stdout, /jobs\/\*, sessions 1, rate 100$/)
       const why = "worker has reached its limit of sessions: 1. " +
         "To raise it: holdfast key set-permissions worker PERMISSION… --sessions N"
@@ -107,23 +114,30 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("Access keys", (it) 
         assert.deepStrictEqual([code, stderr], [75, said])
       }
       assert.match((yield* operate("locks")).stdout, /jobs\/a .* worker/)
-      assert.strictEqual((yield* operate("key", "revoke", "worker", "--now")).stdout, "worker is revoked.")
+      assert.strictEqual((yield* operate("key", "revoke", "worker", "--now")).stdout, "Revoked worker.")
       assert.match((yield* operate("locks")).stdout, /^No lock/)
       const late = yield* work("key", "whoami")
       assert.deepStrictEqual([late.code, /was revoked on [-\d]{10} by operator/.test(late.stderr)], [77, true])
       assert.strictEqual((yield* operate("key", "revoke", "worker")).code, 1)
     }))
 
-  it.effect("are not made, changed or revoked by a call with a mistake in it, which is named at once", () =>
+  it.effect("exits with 64, names the invalid argument and changes nothing", () =>
     Effect.gen(function*() {
       const mistakes: ReadonlyArray<readonly [said: string, ...args: ReadonlyArray<string>]> = [
-        ["--may: \"aquire:a\". Expected: look:NAME", "key", "new", "typist", "--may=aquire:a"],
-        ["<right>: \"acquire:a*b\". Expected: look:NAME", "key", "may", "typist", "see", "acquire:a*b"],
+        ["--allow: \"aquire:a\". Expected: look:NAME", "key", "new", "typist", "--allow=aquire:a"],
+        [
+          "<permission>: \"acquire:a*b\". Expected: look:NAME",
+          "key",
+          "set-permissions",
+          "typist",
+          "see",
+          "acquire:a*b"
+        ],
         ["\"a b\"", "key", "new", "a b", "--may=see"],
         ["\"operator\"", "key", "may", "operator", "see"],
         ["\"..\"", "key", "revoke", ".."],
         ["\"..\"", "key", "revoke", "typist", ".."],
-        ["--expires must be a length of time", "key", "new", "typist", "--may=see", "--expires=20000d"]
+        ["--expires must be a duration", "key", "new", "typist", "--may=see", "--expires=20000d"]
       ]
       for (const [said, ...args] of mistakes) {
         const { code, stderr } = yield* call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)

@@ -1,6 +1,5 @@
 /**
- * The commands of an operator, against a node that is not there but answers: what they print for people and for
- * scripts, and the exit code of each way in which they fail.
+ * The administrative commands against a fake node: their text and JSON output, and the exit code of each failure.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -14,15 +13,15 @@ const recorder = makeAdminRecorder()
 const call = (...args: ReadonlyArray<string>) =>
   Effect.flatMap(RpcTestServer.port, (port) => holdfast(...args, `--nodes=127.0.0.1:${port}`))
 
-/** Of another node, for as long as the scope. */
+/** Starts another fake node for the duration of the scope, and returns its port. */
 const portOf = (says: Exclude<RpcTestServer.Options["says"], undefined>, goesBackTo?: string) =>
   Effect.flatMap(
     Layer.build(Layer.fresh(RpcTestServer.layer({ says, ...(goesBackTo === undefined ? {} : { goesBackTo }) }))),
     (context) => Effect.provide(RpcTestServer.port, context)
   )
 
-layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
-  it.effect("sees the members in a table", () =>
+layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) => {
+  it.effect("members list prints a table", () =>
     Effect.gen(function*() {
       const { code, stdout } = yield* call("members", "list")
       assert.strictEqual(code, 0)
@@ -34,18 +33,18 @@ layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
       ])
     }))
 
-  it.effect("adds a learner, removes it, and hands the leadership over", () =>
+  it.effect("members add, members remove and transfer-leader send their change and confirm it", () =>
     Effect.gen(function*() {
       recorder.changes.length = 0
       assert.deepStrictEqual(yield* call("members", "add", "node4", "[::1]:9084"), {
         code: 0,
-        stdout: "node4 is a member, at [::1]:9084. It becomes a voter once it has caught up.",
+        stdout: "Added node4 at [::1]:9084. It becomes a voter once it has caught up.",
         stderr: ""
       })
       assert.match((yield* call("members", "list")).stdout, /\nnode4 {2}learner {2}\[::1\]:9084/)
-      assert.strictEqual((yield* call("members", "remove", "node4")).stdout, "node4 is out.")
-      assert.strictEqual((yield* call("transfer-leader", "node1")).stdout, "node1 leads, in term 5.")
-      assert.strictEqual((yield* call("transfer-leader")).stdout, "node3 leads, in term 6.")
+      assert.strictEqual((yield* call("members", "remove", "node4")).stdout, "Removed node4.")
+      assert.strictEqual((yield* call("transfer-leader", "node1")).stdout, "node1 is the leader in term 5.")
+      assert.strictEqual((yield* call("transfer-leader")).stdout, "node3 is the leader in term 6.")
       assert.deepStrictEqual(recorder.changes.map(([operation]) => operation), [
         "addMember",
         "removeMember",
@@ -54,7 +53,7 @@ layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
       ])
     }))
 
-  it.effect("gets JSON for scripts", () =>
+  it.effect("--json prints the result as JSON", () =>
     Effect.gen(function*() {
       const json = (...args: ReadonlyArray<string>) =>
         Effect.map(call(...args, "--json"), ({ stdout }) => JSON.parse(stdout))
@@ -66,7 +65,7 @@ layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
       assert.deepInclude(node.status, { nodeId: "node1", state: "FOLLOWER", term: 3 })
     }))
 
-  it.effect("sees which nodes answer", () =>
+  it.effect("status shows reachable and unreachable nodes", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const { code, stdout } = yield* holdfast("status", `--nodes=127.0.0.1:${port},127.0.0.1:1`)
@@ -77,12 +76,12 @@ layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
       assert.match(silent ?? "", /^- {6}127\.0\.0\.1:1 +connection refused *$/)
     }))
 
-  it.effect("sees that a cluster made from a backup grants nothing yet", () =>
+  it.effect("status reports that a restored cluster grants no locks yet", () =>
     Effect.gen(function*() {
-      // The node that is behind has not heard of it.
+      // The lagging node has not applied that entry yet.
       const ports = yield* Effect.all([portOf({ lastApplied: 2 }), portOf({ grantsInMs: 42_000, lastApplied: 4 })])
       const { stdout } = yield* holdfast("status", `--nodes=${ports.map((port) => `127.0.0.1:${port}`).join()}`)
-      assert.include(stdout, "\n\nThe cluster is made from a backup, and grants no lock for another 42s.")
+      assert.include(stdout, "\n\nThe cluster was restored from a backup and grants no locks for another 42s.")
     }))
 
   it.effect("status names the oldest release to which all nodes can be downgraded", () =>
@@ -107,18 +106,18 @@ layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
       ])
     }))
 
-  it.effect("sees why a lock is not granted although it is not held", () =>
+  it.effect("explain shows why a lock without holders is not granted", () =>
     Effect.gen(function*() {
       const restored = yield* call("explain", "restored")
       assert.strictEqual(
         restored.stdout,
-        "restored: free, but this cluster was restored from a backup and grants nothing for 9m 51s"
+        "restored: free, but the cluster was restored from a backup and grants no locks for another 9m 51s"
       )
       const { stdout } = yield* call("explain", "delayed")
-      assert.strictEqual(stdout, "delayed: held back for 9m 51s after a holder that was lost")
+      assert.strictEqual(stdout, "delayed: in lock-delay for another 9m 51s, because its holder was lost")
     }))
 
-  it.effect("sees the nodes that it has not named, as those tell of them that it has", () =>
+  it.effect("status also queries the members that the given node reports", () =>
     Effect.gen(function*() {
       const other = yield* portOf({ nodeId: "node2" })
       const founder = { raft: "127.0.0.1:9081", http: null, voter: true }
@@ -143,30 +142,36 @@ layer(RpcTestServer.layer({ recorder }), live)("An operator", (it) => {
     [["transfer-leader", "no-leader"], 69, /has had no leader for too long/],
     [["members", "remove", "a b"], 64, /"a b"[^]*1 to 64 letters[^]*see holdfast members remove --help/],
     [["members", "add", "a", "b"], 64, /"b"[^]*host:port[^]*see holdfast members add --help/],
-    [["members", "add", "b@c:9081"], 64, /the name and the address as two words: b c:9081/],
+    [["members", "add", "b@c:9081"], 64, /the node ID and the address as two arguments: b c:9081/],
     [["members", "add", "b", "c:8081"], 64, /^8081 is the HTTP port of node1, whose Raft port is 9081: give the Raft/],
     [["members", "add", "b", "[::1]:7082"], 64, /^7082 is the RPC port of node2, whose Raft port is 9082/],
     [["members", "add", "a"], 64, /Missing required argument: host:port/]
   ]
 
-  it.effect.each(failures)("fails: %j", ([args, code, stderr]) =>
-    Effect.gen(function*() {
-      const ran = yield* call(...args)
-      assert.deepStrictEqual({ code: ran.code, stdout: ran.stdout }, { code, stdout: "" })
-      assert.match(ran.stderr, stderr)
-    }))
+  it.effect.each(failures)(
+    "a failure has its own exit code and message: %j",
+    ([args, code, stderr]) =>
+      Effect.gen(function*() {
+        const ran = yield* call(...args)
+        assert.deepStrictEqual({ code: ran.code, stdout: ran.stdout }, { code, stdout: "" })
+        assert.match(ran.stderr, stderr)
+      })
+  )
 })
 
 describe("Without a cluster", () => {
   const commands = ["status", "members list", "members remove a", "transfer-leader"]
 
-  it.live.each(commands)("a command says so, with exit code 69: %s", (command) =>
-    Effect.gen(function*() {
-      const ran = yield* holdfast(...command.split(" "), "--nodes=127.0.0.1:1,localhost:2")
-      assert.deepStrictEqual(ran, {
-        code: 69,
-        stdout: "",
-        stderr: "no node is reachable at 127.0.0.1:1 (connection refused), localhost:2 (connection refused)"
+  it.live.each(commands)(
+    "a command lists the unreachable nodes and exits with 69: %s",
+    (command) =>
+      Effect.gen(function*() {
+        const ran = yield* holdfast(...command.split(" "), "--nodes=127.0.0.1:1,localhost:2")
+        assert.deepStrictEqual(ran, {
+          code: 69,
+          stdout: "",
+          stderr: "no node is reachable at 127.0.0.1:1 (connection refused), localhost:2 (connection refused)"
+        })
       })
-    }))
+  )
 })

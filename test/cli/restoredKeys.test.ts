@@ -1,6 +1,6 @@
 /**
- * `holdfast snapshot restore` of a cluster with access keys: they work in the new one, unless they are forgotten. A
- * closed cluster stays closed in both cases.
+ * `holdfast snapshot restore` keeps access keys unless `--forget-keys` is given. Authentication stays enabled either
+ * way.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
@@ -20,7 +20,7 @@ import { directory } from "./support/Directory.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
-/** What a node knows of keys that starts there. */
+/** The access state that a node would load from `dataDir`. */
 const accessOf = Effect.fnUntraced(function*(dataDir: string) {
   const stores = yield* Layer.build(
     SnapshotStoreFile.layer({ dataDir }).pipe(
@@ -36,7 +36,7 @@ const accessOf = Effect.fnUntraced(function*(dataDir: string) {
 
 const asked = { request: "a/b/1", by: "operator", from: "::1" }
 
-/** A backup of a cluster where `ann` has a key, and what became of its accounts; and a way to restore it. */
+/** Writes a backup in which `ann` has a key and `commands` were applied, and returns a function to restore it. */
 const backupAfter = Effect.fnUntraced(function*(...commands: ReadonlyArray<AccessCommand>) {
   const path = yield* directory
   const access = new AccessTable()
@@ -53,8 +53,8 @@ const backupAfter = Effect.fnUntraced(function*(...commands: ReadonlyArray<Acces
   return { access, path, restore }
 })
 
-describe("A backup of a cluster with keys", () => {
-  it.live("brings them along, unless they are to be forgotten", () =>
+describe("Restoring a backup with access keys", () => {
+  it.live("keeps the keys unless --forget-keys is given", () =>
     Effect.gen(function*() {
       const { access, restore } = yield* backupAfter()
       const restored = (...flags: ReadonlyArray<string>) =>
@@ -63,7 +63,7 @@ describe("A backup of a cluster with keys", () => {
       assert.strictEqual((yield* restored("--forget-keys")).digest(), new AccessTable().digest())
     }))
 
-  it.live("makes a closed cluster of a closed one, whether its keys are forgotten or not", () =>
+  it.live("keeps authentication enabled, with or without --forget-keys", () =>
     Effect.gen(function*() {
       const { access, restore } = yield* backupAfter({ _tag: "Close", ...asked })
       const kept = yield* restore("kept")
@@ -71,12 +71,12 @@ describe("A backup of a cluster with keys", () => {
       const forgotten = yield* restore("forgotten", "--forget-keys")
       assert.strictEqual((yield* accessOf(forgotten.dataDir)).digest(), new AccessTable(foundedClosed).digest())
       for (const { stdout } of [kept, forgotten]) {
-        assert.match(stdout, /^The cluster is closed, as the old one was: /m)
+        assert.match(stdout, /^Authentication is enabled, as in the old cluster: /m)
         assert.match(stdout, / --peers solo@h:9081 --cluster-key-file FILE; /)
       }
     }))
 
-  it.live("asks for a key again where it runs, and runs nowhere without the cluster key", () =>
+  it.live("yields a node that requires a cluster key to start, and rejects unauthenticated requests", () =>
     Effect.gen(function*() {
       const { path, restore } = yield* backupAfter({ _tag: "Close", ...asked })
       const { dataDir } = yield* restore("data", "--forget-keys")

@@ -1,6 +1,5 @@
 /**
- * The commands of an operator against a real node, which is a whole cluster: each of them once, from the command line
- * through client RPC and the log to the disk.
+ * Each administrative command against a real single-node cluster, from the CLI through RPC and the log to the disk.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -10,7 +9,7 @@ import { directory } from "./support/Directory.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An operator of one node", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("On a single-node cluster", (it) => {
   const call = (...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => holdfast(...args, `--nodes=${rpc}`))
   const json = (...args: ReadonlyArray<string>) =>
@@ -19,7 +18,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An operat
       return Effect.sync(() => JSON.parse(stdout))
     })
 
-  it.effect("sees it lead", () =>
+  it.effect("members list and status show the node as leader", () =>
     Effect.gen(function*() {
       const { http, raft, rpc } = yield* RealNode.RealNode
       const member = { nodeId: "solo", raft, http, rpc, voter: true, self: true }
@@ -31,7 +30,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An operat
       assert.deepInclude(status, { nodeId: "solo", state: "LEADER", leaderId: "solo", members: [member] })
     }))
 
-  it.effect("shows where it can be reached, as addresses are written", () =>
+  it.effect("members list shows the advertised IPv6 addresses in brackets", () =>
     Effect.gen(function*() {
       const elsewhere = { host: "0.0.0.0", peers: "solo@[fd00::2]:9" }
       const { rpc } = yield* RealNode.start(yield* directory, elsewhere)
@@ -41,7 +40,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An operat
       assert.match(listed.members[0].rpc, /^\[fd00::2\]:\d+$/)
     }))
 
-  it.effect("may limit waits, and a client that wants to wait for longer asks again", () =>
+  it.effect("clients retry an acquire that exceeds the node's wait limit", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.start(yield* directory, { waitMillisMax: "1000" })
       const names = ["by RPC", "over HTTP", "by a script"]
@@ -65,7 +64,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An operat
       assert.sameMembers([...tokens], [4, 5, 6])
     }))
 
-  it.effect("adds a node that is not there yet, and removes it", () =>
+  it.effect("members add accepts a node that is not running, and members remove removes it", () =>
     Effect.gen(function*() {
       const rolesOf = Effect.map(
         json("members", "list"),
@@ -83,7 +82,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An operat
       assert.deepStrictEqual(yield* rolesOf, [["solo", true]])
     }))
 
-  it.effect("is refused what would end the cluster, and what cannot be", () =>
+  it.effect("removing the last voter or naming an unknown node exits with 1", () =>
     Effect.gen(function*() {
       const refusals = [["members", "remove", "solo"], ["members", "remove", "nobody"], ["transfer-leader", "nobody"]]
       for (const args of refusals) {
@@ -91,11 +90,11 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An operat
         assert.deepStrictEqual([code, stdout], [1, ""])
         assert.include(stderr, args.at(-1) ?? "")
       }
-      // It leads, and is asked to lead.
+      // Transferring leadership to the current leader succeeds.
       assert.include(yield* json("transfer-leader", "solo"), { leaderId: "solo" })
     }))
 
-  it.effect("backs it up, and makes a new cluster out of the backup, which grants when it may", () =>
+  it.effect("a saved snapshot restores into a new cluster, which grants locks after the longest TTL", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const held = yield* acquire(http)
@@ -130,6 +129,6 @@ const post = (http: string, name: string, body: object) =>
     }).then((answer) => answer.json() as Promise<Record<string, unknown>>)
   )
 
-/** A command that needs no node. */
+/** Runs a command that needs no node. */
 const local = (...args: ReadonlyArray<string>) =>
   Effect.map(holdfast(...args, "--json"), ({ stdout }) => JSON.parse(stdout))

@@ -1,6 +1,6 @@
 /**
- * The commands that acquire and release locks for scripts, and those that look at locks, against a real node: what
- * they print for people and for scripts, and the exit code of each failure.
+ * The commands that acquire, release and inspect locks, against a real node: their text and JSON output, and the exit
+ * code of each failure.
  */
 import { assert, layer } from "@effect/vitest"
 import { Clock, Effect } from "effect"
@@ -11,7 +11,7 @@ import { request } from "../e2e/harness/Http.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock commands", (it) => {
   const call = (...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => holdfast(...args, `--nodes=${rpc}`))
   const json = (...args: ReadonlyArray<string>) =>
@@ -21,7 +21,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
     })
   const codeOf = (...args: ReadonlyArray<string>) => Effect.map(call(...args), ({ code }) => code)
 
-  it.effect("takes a lock, checks and keeps it, and gives it back", () =>
+  it.effect("acquire, check, renew and release work in sequence", () =>
     Effect.gen(function*() {
       const grant = yield* json("acquire", "kept", "--ttl=1m", "--label=me")
       assert.deepInclude(grant, { name: "kept", mode: "exclusive", owner: "", ttlMs: 60_000 })
@@ -31,10 +31,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       const release = ["release", "kept", `--session=${session}`, `--token=${token}`]
       assert.deepStrictEqual(yield* json(...release), { released: true })
       const { code, stdout } = yield* call("check", "kept", `${token}`)
-      assert.deepStrictEqual([code, stdout], [74, `Token ${token} is not of a present holder of "kept".`])
+      assert.deepStrictEqual([code, stdout], [74, `Token ${token} does not belong to a current holder of "kept".`])
     }))
 
-  it.effect("asks for nothing by a URL that has its session in it", () =>
+  it.effect("no request has the session ID in its URL", () =>
     Effect.gen(function*() {
       const urls: Array<string> = []
       const note = (message: unknown) => urls.push((message as { readonly request: ClientRequest }).request.path)
@@ -50,12 +50,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       assert.deepStrictEqual(urls.filter((url) => url.includes(session)), [])
     }))
 
-  it.effect("gives a lock back on a machine whose clock is an hour behind, also one of the first release", () =>
+  it.effect("acquire and release work in a session that the first release used with a clock one hour ahead", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const later = (yield* Clock.currentTimeMillis) + 3_600_000
       const { session } = yield* json("acquire", "far", "--ttl=1m")
-      // Numbered by the clock, as scripts did, by a machine that is an hour ahead.
+      // The first release derived `seq` from the clock, here one that is an hour ahead.
       const old = { session, owner: "old", seq: later * 1000, seqDone: (later - 600_000) * 1000 }
       const { body: { token } } = yield* request("POST", `http://${http}/v1/locks/near/acquire`, old)
       assert.isNumber(token)
@@ -63,7 +63,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       assert.strictEqual(yield* codeOf("release", "near", `--session=${session}`, `--token=${token}`), 0)
     }))
 
-  it.effect("gets the variables for what it has taken in a form that any shell reads", () =>
+  it.effect("acquire --shell quotes the variables for a POSIX shell", () =>
     Effect.gen(function*() {
       const name = `it's "a" $HOME \`x\``
       const { stdout } = yield* call("acquire", name, "--ttl=1m", "--shell")
@@ -73,7 +73,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       assert.strictEqual(yield* codeOf("release", name, `--session=${session}`, `--token=${token}`), 0)
     }))
 
-  it.effect("gets words for `eval` that fail and clear the variables when it gets no lock", () =>
+  it.effect("a failed acquire --shell prints commands that unset the variables and fail", () =>
     Effect.gen(function*() {
       yield* json("acquire", "evaluated", "--ttl=1m")
       const cases = [[75, "--wait=0"], [74, "--session=unknown"], [64, "--no-such-flag"]] as const
@@ -85,7 +85,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       }
     }))
 
-  it.effect("fails if it names no session, or sets options that the session already has", () =>
+  it.effect("a missing session or token, or --ttl with an existing session, is a usage error", () =>
     Effect.gen(function*() {
       for (
         const [what, ...command] of [
@@ -97,9 +97,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       ) {
         const { code, stderr } = yield* call(...command)
         const variable = `HOLDFAST_${what?.toUpperCase()}`
-        const said =
-          `which ${what}? Give it with --${what}, or in the variable ${variable} as \`holdfast acquire --shell\``
-        assert.deepStrictEqual([code, stderr], [64, `${said} sets it`])
+        const expected = `no ${what} given: use --${what} or set ${variable}, as \`holdfast acquire --shell\` does`
+        assert.deepStrictEqual([code, stderr], [64, expected])
       }
       const { session } = yield* json("acquire", "mine", "--ttl=1m")
       const { code, stderr } = yield* call("acquire", "other", `--session=${session}`, "--ttl=10m", "--label=me")
@@ -108,18 +107,18 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       assert.deepInclude(yield* json("acquire", "other", `--session=${session}`), { ttlMs: 60_000 })
     }))
 
-  it.effect("may name a session whose id begins with a dash", () =>
+  it.effect("a session ID may start with a dash", () =>
     Effect.gen(function*() {
-      const gone = [74, "the session is gone, and with it all that it held"]
+      const gone = [74, "the session has ended, and all its locks are lost"]
       for (const command of [["renew"], ["acquire", "kept", "--wait", "0"]]) {
         const { code, stderr } = yield* call(...command, "--session", "-v1sGq-h")
         assert.deepStrictEqual([code, stderr], gone)
       }
-      assert.match((yield* call("renew", "--session", "--help")).stdout, /Start the TTL/)
+      assert.match((yield* call("renew", "--session", "--help")).stdout, /Restart a session's TTL/)
       assert.match((yield* call("renew", "--session", "--json")).stderr, /Missing value for flag --session/)
     }))
 
-  it.effect("learns by the exit code why it has no lock", () =>
+  it.effect("each kind of failure has its own exit code", () =>
     Effect.gen(function*() {
       const { session, token } = yield* json("acquire", "taken", "--ttl=1m", "--label=the other")
       const now = yield* call("acquire", "taken", "--wait=0")
@@ -141,16 +140,16 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       ) {
         assert.strictEqual(yield* codeOf(...wrong), 64, wrong.join(" "))
       }
-      const span = "--ttl must be a length of time from 1s to 1d, such as 15s"
+      const span = "--ttl must be a duration from 1s to 1d, such as 15s"
       assert.strictEqual((yield* call("acquire", "a", "--ttl=10ms")).stderr, span)
       const { rpc } = yield* RealNode.RealNode
       const sayOf = (ttl: string) =>
         Effect.map(holdfast("run", `--nodes=${rpc}`, "a", `--ttl=${ttl}`, "--", "true"), ({ stderr }) => stderr)
       assert.strictEqual(yield* sayOf("2d"), span)
-      assert.strictEqual(yield* sayOf("0"), "--ttl must be a length of time above 0, such as 15s")
+      assert.strictEqual(yield* sayOf("0"), "--ttl must be a duration above 0, such as 15s")
       assert.match((yield* call("acquire", "a", "--permits=x")).stderr, /"x"\. Expected: a number\n/)
       assert.match((yield* call("acquire", "a", "--permits=1.5")).stderr, /"1\.5"\. Expected: a whole number\n/)
-      // What no node accepts is refused at once, and is no lost request.
+      // An invalid request is rejected immediately, not reported as an unknown outcome.
       const refused = (...args: ReadonlyArray<string>) =>
         Effect.map(call(...args), ({ code, stderr }) => [code, stderr.split(" must be ")[0]])
       assert.deepStrictEqual(yield* refused("acquire", "a", "--permits=10001"), [64, "`permits`"])
@@ -160,7 +159,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       )
       assert.deepStrictEqual(yield* refused("free", "taken", "--within=100d"), [64, "--within"])
       assert.deepStrictEqual(yield* refused("free", "taken", `--reason=${"x".repeat(513)}`), [64, "`reason`"])
-      // The sessions that were made in vain are ended.
+      // The sessions of the failed acquires have ended.
       const { locks } = yield* json("locks", "taken")
       assert.deepInclude(locks[0], { name: "taken", queueLength: 0 })
     }))
@@ -172,10 +171,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       assert.strictEqual(yield* codeOf("free", "forced/a", "--now", "--session"), 64)
       const { code, stdout } = yield* call("free", "forced/a", "--now")
       assert.strictEqual(code, 0)
-      assert.include(stdout, `These locks of the holder end too: "forced/b".`)
+      assert.include(stdout, `The holder also loses these locks: "forced/b".`)
     }))
 
-  it.effect("sees which locks there are, page after page, and people see a table", () =>
+  it.effect("locks filters by prefix, honors --limit and prints a table", () =>
     Effect.gen(function*() {
       for (const name of ["list/a", "list/b", "list/c"]) yield* json("acquire", name, "--ttl=1m", "--label=lister")
       const namesOf = ({ locks }: { readonly locks: ReadonlyArray<{ readonly name: string }> }) =>
@@ -188,10 +187,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       const [header = "", first = ""] = stdout.split("\n")
       assert.match(header, /^lock +mode +holder +token +held +expires in +waiting$/)
       assert.match(first, /^list\/a +exclusive +lister +\d+ +\S+ +\d+s +0$/)
-      assert.include((yield* call("locks", "none/")).stdout, "No lock that begins with none/")
+      assert.include((yield* call("locks", "none/")).stdout, "No lock with the prefix none/")
     }))
 
-  it.effect("sees what others have written, and its terminal does not obey it", () =>
+  it.effect("control characters in names, labels and owners are escaped", () =>
     Effect.gen(function*() {
       const name = "odd\u001b[2J\nforged"
       yield* json("acquire", name, "--ttl=1m", "--label=\u009b2Jann\rx", "--owner=\u202ey")
@@ -213,14 +212,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       assert.include(ran.stderr, String.raw`is held by \u009b2Jann\u000dx (token`)
     }))
 
-  it.effect("sees how many permits are taken, and not by how many", () =>
+  it.effect("explain counts the permits taken, not the holders", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       yield* request("POST", `http://${http}/v1/locks/gpus/acquire`, { ttlMs: 60_000, permits: 8, take: 6 })
-      assert.match((yield* call("explain", "gpus")).stdout, /^gpus: 6 of 8 permits are taken; nobody waits$/m)
+      assert.match((yield* call("explain", "gpus")).stdout, /^gpus: 6 of 8 permits are taken; no waiters$/m)
     }))
 
-  it.effect("sees who waits for a lock and who holds it", () =>
+  it.effect("explain shows holders, waiters and revocation notices", () =>
     Effect.gen(function*() {
       assert.strictEqual((yield* call("explain", "unused")).stdout, "unused: free")
       yield* json("acquire", "wanted", "--ttl=1m", "--label=holder")
@@ -229,12 +228,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A script"
       while (explained.queueLength === 0) explained = yield* json("explain", "wanted")
       assert.deepInclude(explained.queue[0], { position: 1, label: "waiter" })
       const { stdout } = yield* call("explain", "wanted")
-      assert.match(stdout, /^wanted: held, exclusive; 1 wait$/m)
+      assert.match(stdout, /^wanted: held, exclusive; 1 waiting$/m)
       assert.match(stdout, /^holder +exclusive/m)
-      assert.match(stdout, /^waiting +place +mode +waited +waits at least +may take$/m)
+      assert.match(stdout, /^waiting +position +mode +waited +times out in +estimated wait$/m)
       assert.match(stdout, /^waiter +1 +exclusive/m)
       yield* call("free", "wanted", "--reason=it hangs")
-      assert.match((yield* call("explain", "wanted")).stdout, /^\S+ wants token \d+ back within 1m.*: it hangs$/m)
+      assert.match((yield* call("explain", "wanted")).stdout, /^\S+ is force-releasing token \d+ in 1m.*: it hangs$/m)
       waits.interruptUnsafe()
     }))
 })

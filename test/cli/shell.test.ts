@@ -1,5 +1,5 @@
 /**
- * `holdfast` in shell scripts, started as users start it: pipes, `eval`, `nohup`, and open files.
+ * `holdfast` in real shell scripts: pipes, `eval`, `nohup` and inherited file descriptors.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -14,14 +14,14 @@ import * as RealNode from "./support/RealNode.ts"
 
 const root = join(import.meta.dirname, "../..")
 
-/** For processes that share a busy machine. */
+/** A generous timeout, for processes on a busy machine. */
 const slow = 90_000
 
-/** Runs a command as a user without a name, who may read the files of this test. Only root can do that. */
+/** Runs a command under a UID without a passwd entry that can still read this test's files. Requires root. */
 const asNumber = "setpriv --reuid 12345 --inh-caps=+dac_override --ambient-caps=+dac_override"
 const canBeNumbered = spawnSync("sh", ["-c", `${asNumber} true`]).status === 0
 
-/** Runs a script in a directory of its own, where `holdfast` is on the path. */
+/** Runs a script in a temporary directory, with `holdfast` on the PATH. */
 const bash = Effect.fnUntraced(function*(script: string) {
   const { rpc } = yield* RealNode.RealNode
   const cwd = yield* directory
@@ -37,7 +37,7 @@ const bash = Effect.fnUntraced(function*(script: string) {
 })
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shell", (it) => {
-  it.effect("a long output comes whole, however late it is read", () =>
+  it.effect("a long output is not truncated if its reader is slow", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const { body: { session } } = yield* request("POST", `http://${http}/v1/sessions`, { ttlMs: 60_000 })
@@ -48,7 +48,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
       assert.lengthOf(JSON.parse(readFileSync(join(cwd, "all"), "utf8")).locks, 60)
     }), slow)
 
-  it.effect("an output that cannot be written is a failure", () =>
+  it.effect("a command exits with 1 if its output cannot be written", () =>
     Effect.gen(function*() {
       const { code, out } = yield* bash("holdfast locks > /dev/full")
       assert.deepStrictEqual([code, out.split(":", 2).join()], [1, "holdfast, cannot write the output"])
@@ -67,13 +67,13 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
         ${work} > ran & until grep -s token ran; do sleep 0.05; done
         ${second}
         ${look} backup; touch seen; wait`)
-      // A slow machine may need more than a minute, which is written in two parts.
+      // On a slow machine a duration may exceed a minute, and then has two units.
       const masked = (text = "") =>
         text.replaceAll(/\d+m (?=\d+s)/g, "").replaceAll(/\d+(ms|m|s)?\b/g, "0").replaceAll(/ +/g, " ")
       assert.strictEqual(masked(out), masked([nodes?.split("\n")[0], ran, refused, locks, ""].join("\n")))
     }), slow)
 
-  it.effect("`run` needs no -- before its command, and never takes a flag from it", () =>
+  it.effect("`run` needs no --, and rejects a trailing flag that would weaken the lock", () =>
     Effect.gen(function*() {
       const { out } = yield* bash(`
         exec 2>&1
@@ -81,7 +81,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
         holdfast run bare echo a --shared; echo $?`)
       assert.deepStrictEqual(out.split("\n"), [
         "-la --quiet",
-        "holdfast: who gets --shared: holdfast, or echo? Write one of these:",
+        "holdfast: is --shared meant for holdfast or for echo? Write one of these:",
         "  holdfast run --shared bare -- echo a",
         "  holdfast run bare -- echo a --shared",
         "64",
@@ -89,23 +89,27 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
       ])
     }), slow)
 
-  it.effect("commands go straight to the nodes, also where programs use a proxy", () =>
+  it.effect("commands connect to the nodes directly even if HTTP_PROXY is set", () =>
     Effect.gen(function*() {
       const proxy = "NODE_USE_ENV_PROXY=1 HTTP_PROXY=http://127.0.0.1:9 http_proxy=http://127.0.0.1:9"
       const { code, out } = yield* bash(`${proxy} holdfast acquire direct --wait 0`)
       assert.strictEqual(code, 0, out)
     }), slow)
 
-  it.effect.runIf(canBeNumbered)("a user whose number has no name can take a lock back", () =>
-    Effect.gen(function*() {
-      const { code, out } = yield* bash(`
+  it.effect.runIf(canBeNumbered)(
+    "a user without a passwd entry can force-release a lock",
+    () =>
+      Effect.gen(function*() {
+        const { code, out } = yield* bash(`
         holdfast acquire numbered --ttl 1m > /dev/null
         ${asNumber} holdfast free numbered --now`)
-      assert.strictEqual(code, 0, out)
-    }), slow)
+        assert.strictEqual(code, 0, out)
+      }),
+    slow
+  )
 
   it.effect(
-    "a command that goes on for ever ends with its reader, though nothing more happens",
+    "`watch` exits with 141 when its reader does, even without further events",
     () =>
       Effect.gen(function*() {
         const { out } = yield* bash(`holdfast watch quiet --json | head -1; echo "\${PIPESTATUS[0]}"`)
@@ -115,7 +119,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
   )
 
   it.effect(
-    "a failed acquire ends a script under `set -e`, and leaves the session of its other locks",
+    "a failed acquire ends a script under `set -e`, and keeps HOLDFAST_SESSION",
     () =>
       Effect.gen(function*() {
         const { code, out } = yield* bash(`
@@ -129,14 +133,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
   )
 
   it.effect.runIf(canLook)(
-    "a signal that was ignored at the start stays ignored, for the command too",
+    "a signal that was ignored at startup stays ignored, in the command too",
     () =>
       Effect.gen(function*() {
         const job = `sh -c 'touch up; until [ -e go ]; do sleep 0.05; done; grep SigIgn /proc/self/status'`
         const hungUp = "until [ -e up ]; do sleep 0.05; done; kill -HUP $!; sleep 0.5; touch go; wait $!; echo $?"
         const [ignoring, underNohup, plain] = yield* Effect.all([
           bash(`trap '' HUP; holdfast run ignoring -- ${job} & ${hungUp}`),
-          // As `nohup` leaves the standard input of a terminal, where nothing else is known.
+          // Simulates `nohup` in a terminal, where stdin is the only evidence.
           bash(`node "$LAUNCHER" run nohup -- ${job} 0> /dev/null & ${hungUp}`),
           bash(`holdfast run plain -- ${job} & ${hungUp}`)
         ], { concurrency: 3 })
@@ -148,10 +152,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
   )
 
   it.effect.runIf(canLook)(
-    "a command inherits the files that the script has opened, and no others",
+    "the command inherits exactly the descriptors that the script opened",
     () =>
       Effect.gen(function*() {
-        // A pipe of which both ends are open, as those of a job server of `make`.
+        // A pipe with both ends open, like the `make` jobserver's.
         const { cwd, out } = yield* bash(`
         exec 3> three 7> seven 8<> <(:) 9>&8
         list='echo hello >&7; echo token >&9; read token <&8; echo $token; echo /proc/self/fd/*'

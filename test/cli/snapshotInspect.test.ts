@@ -1,5 +1,5 @@
 /**
- * `holdfast snapshot inspect`: what a backup holds, and what is wrong with a file that is none.
+ * `holdfast snapshot inspect`: the summary of a backup, and the errors for invalid files.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -16,20 +16,20 @@ import { holdfast } from "./support/running.ts"
 
 const sha256 = createHash("sha256").update(backupBytes()).digest("hex")
 
-describe("A backup that is inspected", () => {
-  it.live("is shown to people", () =>
+describe("holdfast snapshot inspect", () => {
+  it.effect("prints a summary and the members", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       writeBackup(file)
       const { code, stderr, stdout } = yield* holdfast("snapshot", "inspect", file)
       assert.deepStrictEqual([code, stderr], [0, ""])
       assert.deepStrictEqual(stdout.split("\n"), [
-        `file      ${file}, ${backupBytes().length} B, whole; written by Holdfast 0.0.9`,
+        `file      ${file}, ${backupBytes().length} B, verified; written by Holdfast 0.0.9`,
         `SHA-256   ${sha256}`,
         "cluster   old",
         "entry     42 of term 7",
-        "locks     1, of 2 sessions; the longest TTL is 1m",
-        "token     1 is the last one that was given",
+        "locks     1, in 2 sessions; the longest TTL is 1m",
+        "token     1 is the last one issued",
         "",
         "node   role     Raft",
         "node1  voter    10.0.0.1:9081",
@@ -37,17 +37,17 @@ describe("A backup that is inspected", () => {
       ])
     }))
 
-  it.live("counts one session as one", () =>
+  it.effect("uses the singular for one session", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       const story = new Story({ ann: 15_000 })
       story.at(1_000, acquire("a", "ann"))
       writeFileSync(file, backupBytes(piecesOf(story.table.snapshot())))
       const { stdout } = yield* holdfast("snapshot", "inspect", file)
-      assert.include(stdout.split("\n"), "locks     1, of 1 session; the longest TTL is 15s")
+      assert.include(stdout.split("\n"), "locks     1, in 1 session; the longest TTL is 15s")
     }))
 
-  it.live("is shown to scripts", () =>
+  it.effect("prints JSON with --json", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       writeBackup(file)
@@ -72,8 +72,8 @@ describe("A backup that is inspected", () => {
     }))
 })
 
-describe("A file that is no backup", () => {
-  it.live.each(wrongFiles)("%s", ([, bytes, said]) =>
+describe("holdfast snapshot inspect rejects a file that", () => {
+  it.effect.each(wrongFiles)("%s", ([, bytes, said]) =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       writeFileSync(file, bytes())
@@ -84,7 +84,7 @@ describe("A file that is no backup", () => {
       assert.match(stderr, /Use another backup\.$/)
     }))
 
-  it.live("is one that another tool has packed, and hears what unpacks it", () =>
+  it.effect("is compressed, and names the tool to decompress it", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup.gz")
       writeFileSync(file, gzipSync(backupBytes()))
@@ -92,7 +92,7 @@ describe("A file that is no backup", () => {
       assert.deepStrictEqual([code, stderr], [1, `The backup ${file} is compressed: unpack it first with \`gunzip\`.`])
     }))
 
-  it.live("is not there, or is a directory", () =>
+  it.effect("is missing or is a directory", () =>
     Effect.gen(function*() {
       const path = yield* directory
       const inspect = (name: string) => holdfast("snapshot", "inspect", join(path, name))

@@ -1,5 +1,5 @@
 /**
- * `holdfast snapshot restore`: the data directory of a new cluster out of a backup, and nothing out of anything else.
+ * `holdfast snapshot restore` creates a new cluster's data directory from a valid backup, and nothing otherwise.
  */
 import { NodeServices } from "@effect/platform-node"
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
@@ -39,7 +39,7 @@ const place = Effect.map(directory, (path) => {
 const restore = ({ dataDir, file }: { readonly file: string; readonly dataDir: string }, ...flags: Array<string>) =>
   holdfast("snapshot", "restore", file, "--node-id=a", "--raft=h:9081", `--data-dir=${dataDir}`, ...flags)
 
-/** What a node finds that starts there. */
+/** What a node would load from `dataDir`. */
 const open = Effect.fnUntraced(function*(dataDir: string) {
   const nodeId = NodeId.make("a")
   const stores = yield* Layer.build(
@@ -53,28 +53,29 @@ const open = Effect.fnUntraced(function*(dataDir: string) {
   return { recovered, stored: snapshots.latest(), table: restoredTable(yield* Stream.runCollect(snapshots.blocks)) }
 }, Effect.scoped)
 
-describe("A backup that is restored", () => {
-  it.live("says what has become of tokens, sessions and locks, and how to go on", () =>
+describe("holdfast snapshot restore", () => {
+  it.effect("reports the effect on tokens, sessions and locks, and how to start the node", () =>
     Effect.gen(function*() {
       const at = yield* place
       const { code, stderr, stdout } = yield* restore(at)
       assert.deepStrictEqual([code, stderr], [0, ""])
       const [first, ...rest] = stdout.split("\n")
-      const pattern = /^(.+) is the data directory of a, alone in the new cluster [0-9a-f]{32},$/
+      const pattern = /^(.+) is the data directory of a, the only member of the new cluster [0-9a-f]{32},$/
       assert.strictEqual(pattern.exec(first ?? "")?.[1], at.dataDir)
       assert.deepStrictEqual(rest, [
-        `with what ${at.file} has of entry 42.`,
+        `restored from ${at.file} at entry 42.`,
         "Sessions ended: 2; locks freed: 1.",
-        `Tokens go on above ${range}; the last one in the backup is 1.`,
+        `Tokens continue above ${range}; the last token in the backup is 1.`,
         `To restore this backup again, or an older one, use --tokens-above ${range},`,
-        "or the other cluster grants the same tokens as this one.",
-        "Nothing is granted until it has run for 1m, the longest TTL in the backup.",
-        "The cluster is open, as the old one was: everybody may use it without a key.",
-        `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9081; further nodes start with --join.`
+        "or the two clusters will issue the same tokens.",
+        "No locks are granted until the node has run for 1m, the longest TTL in the backup.",
+        "Authentication is disabled, as in the old cluster: clients need no key.",
+        `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9081; ` +
+        "start additional nodes with --join."
       ])
     }))
 
-  it.live("is a log and a snapshot of a cluster of its own", () =>
+  it.effect("writes the log and snapshot of a new single-node cluster", () =>
     Effect.gen(function*() {
       const at = yield* place
       const { clusterId, ...said } = JSON.parse((yield* restore(at, "--json")).stdout)
@@ -104,7 +105,7 @@ describe("A backup that is restored", () => {
       assert.notStrictEqual(table.digest(), makeLockTable().digest())
     }))
 
-  it.live("gives each new cluster an id of its own", () =>
+  it.effect("gives each restored cluster a unique ID", () =>
     Effect.gen(function*() {
       const at = yield* place
       const ids = yield* Effect.forEach(["x", "y"], (name) =>
@@ -113,16 +114,16 @@ describe("A backup that is restored", () => {
       assert.notStrictEqual(ids[0], ids[1])
     }))
 
-  it.live("grants at once, and counts above a token, with these flags", () =>
+  it.effect("honors --grant-now and --tokens-above", () =>
     Effect.gen(function*() {
       const at = yield* place
       const above = 5 * range + 7
       const { stdout } = yield* restore(at, "--grant-now", `--tokens-above=${above}`)
-      assert.include(stdout, `Tokens go on above ${6 * range}; the last one in the backup is 1.`)
-      assert.include(stdout, "Locks are granted at once.")
+      assert.include(stdout, `Tokens continue above ${6 * range}; the last token in the backup is 1.`)
+      assert.include(stdout, "Locks are granted immediately.")
     }))
 
-  it.live("goes into a directory that is there and empty, such as a file system of its own", () =>
+  it.effect("accepts an existing directory that contains only lost+found", () =>
     Effect.gen(function*() {
       const at = yield* place
       mkdirSync(join(at.dataDir, "lost+found"), { recursive: true })
@@ -130,8 +131,8 @@ describe("A backup that is restored", () => {
     }))
 })
 
-describe("A backup that is restored twice", () => {
-  it.live("gives other tokens with the number that the first restore has printed", () =>
+describe("A second restore of a backup", () => {
+  it.effect("issues different tokens if --tokens-above is the number that the first restore printed", () =>
     Effect.gen(function*() {
       const at = yield* place
       const first = JSON.parse((yield* restore(at, "--json")).stdout).lastToken.restored
@@ -141,7 +142,7 @@ describe("A backup that is restored twice", () => {
     }))
 })
 
-describe("A restore that is cut short", () => {
+describe("An interrupted restore", () => {
   const mark = (dataDir: string) => join(dataDir, "restoring")
   const made = ["LOCK", "log.sqlite", "log.watermark", "snapshots"]
 
@@ -155,7 +156,7 @@ describe("A restore that is cut short", () => {
     Effect.provide([NodeServices.layer, SecureRandom.layerWebCrypto])
   )
 
-  /** Ends as soon as it has come to the snapshot. */
+  /** Fails when the restore starts to write the snapshot. */
   const cutShort = Effect.fnUntraced(function*(at: { readonly file: string; readonly dataDir: string }) {
     const full = () => {
       throw new Error("the disk is full")
@@ -164,13 +165,13 @@ describe("A restore that is cut short", () => {
     return yield* Effect.exit(restoreHere(at, { table: { ...table, snapshot: full } }))
   })
 
-  /** Of an entry far behind the one of the backup in the file. */
+  /** Restores the backup as if it were taken at a much later entry. */
   const restoreLater = Effect.fnUntraced(function*(at: { readonly file: string; readonly dataDir: string }) {
     const { snapshot } = yield* Backup.read(at.file)
     yield* restoreHere(at, { snapshot: { ...snapshot, index: LogIndex.make(99) } })
   })
 
-  it.live("has its mark on disk before there is anything else", () =>
+  it.effect("has synced its marker before writing anything else", () =>
     Effect.gen(function*() {
       const at = yield* place
       const seen = new Set<string>()
@@ -186,7 +187,7 @@ describe("A restore that is cut short", () => {
       assert.deepStrictEqual([...seen], [mark(at.dataDir), at.dataDir])
     }))
 
-  it.live("leaves a directory that no node starts on, and that the next one makes anew", () =>
+  it.effect("leaves a directory that no node starts on, and that the next restore recreates", () =>
     Effect.gen(function*() {
       const at = yield* place
       assert.strictEqual((yield* cutShort(at))._tag, "Failure")
@@ -200,9 +201,9 @@ describe("A restore that is cut short", () => {
       assert.strictEqual((yield* open(at.dataDir)).recovered.start.index, 42)
     }))
 
-  // As it is before the first step, and before the last one.
-  it.live.each(["nothing", "everything"])(
-    "when %s but its mark is there is begun anew",
+  // The states before the first step and before the last one.
+  it.effect.each(["nothing", "everything"])(
+    "starts over if it had written %s besides its marker",
     (what) =>
       Effect.gen(function*() {
         const at = yield* place
@@ -220,7 +221,7 @@ describe("A restore that is cut short", () => {
       })
   )
 
-  it.live("and finished by another process meanwhile is not touched", () =>
+  it.effect("leaves the directory alone if another process has completed it", () =>
     Effect.gen(function*() {
       const at = yield* place
       yield* restore(at)
@@ -231,8 +232,8 @@ describe("A restore that is cut short", () => {
     }))
 })
 
-describe("A restore that cannot be", () => {
-  it.live("touches no directory that holds anything", () =>
+describe("A failing restore", () => {
+  it.effect("leaves a non-empty directory untouched", () =>
     Effect.gen(function*() {
       const at = yield* place
       mkdirSync(at.dataDir, { recursive: true })
@@ -243,7 +244,7 @@ describe("A restore that cannot be", () => {
       assert.deepStrictEqual(readdirSync(at.dataDir), ["LOCK"])
     }))
 
-  it.live("does not go into a file", () =>
+  it.effect("rejects a file as the data directory", () =>
     Effect.gen(function*() {
       const at = yield* place
       const { code, stderr } = yield* restore({ ...at, dataDir: at.file })
@@ -251,7 +252,7 @@ describe("A restore that cannot be", () => {
       assert.match(stderr, /backup cannot be used: ENOTDIR: not a directory/)
     }))
 
-  it.live.each(wrongFiles)("makes no directory of a file that %s", ([, bytes, said]) =>
+  it.effect.each(wrongFiles)("creates no directory for a backup that %s", ([, bytes, said]) =>
     Effect.gen(function*() {
       const at = yield* place
       writeFileSync(at.file, bytes())
@@ -261,7 +262,7 @@ describe("A restore that cannot be", () => {
       assert.isFalse(existsSync(at.dataDir))
     }))
 
-  it.live("says that there are no tokens left", () =>
+  it.effect("reports that the token range is exhausted", () =>
     Effect.gen(function*() {
       const at = yield* place
       const { code, stderr } = yield* restore(at, `--tokens-above=${2 ** 53 - 1}`)
@@ -278,7 +279,7 @@ describe("A restore that cannot be", () => {
     ["--raft=h", /"h"[^]*host:port/]
   ]
 
-  it.live.each(wrongCalls)("is a wrong call with %s", ([flag, said]) =>
+  it.effect.each(wrongCalls)("is a usage error with %s", ([flag, said]) =>
     Effect.gen(function*() {
       const at = yield* place
       const flags = ["--node-id=a", "--raft=h:1"].filter((given) => !flag.startsWith(given.slice(0, 6)))

@@ -1,6 +1,6 @@
 /**
- * `holdfast snapshot save`, against a node that is not there but answers: a file that is there whole or not at all, and
- * never instead of another one.
+ * `holdfast snapshot save` against a fake node: the file is written completely or not at all, and never overwrites
+ * another.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -21,22 +21,25 @@ const save = (file: string, ...flags: ReadonlyArray<string>) =>
     (port) => holdfast("snapshot", "save", file, `--nodes=127.0.0.1:${port}`, ...flags)
   )
 
-layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("A backup", (it) => {
-  it.effect("is the snapshot of a node, for its owner's eyes", () =>
+layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfast snapshot save", (it) => {
+  it.effect("writes the node's snapshot with mode 600", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       const bytes = backupBytes()
       recorder.snapshot = { pieces: [bytes.subarray(0, 100), bytes.subarray(100)] }
       const { code, stderr, stdout } = yield* save(file)
-      assert.deepStrictEqual([code, stdout], [0, `${file} is a snapshot of node1 at entry 42, ${bytes.length} B long.`])
-      // The node that answers knows of no leader, and a backup of it may be old.
-      assert.match(stderr, /node1 knows of no leader; its snapshot may lack/)
+      assert.deepStrictEqual([code, stdout], [
+        0,
+        `Saved a snapshot of node1 at entry 42 to ${file} (${bytes.length} B).`
+      ])
+      // The fake node has no leader, so its snapshot may be stale.
+      assert.match(stderr, /node1 has no leader; its snapshot may lack/)
       assert.deepEqual(readFileSync(file), bytes)
       assert.strictEqual(statSync(file).mode & 0o777, 0o600)
       assert.deepStrictEqual(readdirSync(join(file, "..")), ["backup"])
     }))
 
-  it.effect("says for scripts what it is", () =>
+  it.effect("prints JSON with --json", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       recorder.snapshot = { pieces: [backupBytes()] }
@@ -44,17 +47,17 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("A backu
       assert.deepStrictEqual(JSON.parse(stdout), { file, nodeId: "node1", index: 42, bytes: backupBytes().length })
     }))
 
-  it.effect("never takes the place of a file", () =>
+  it.effect("never overwrites a file", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       writeFileSync(file, "last week's")
       const { code, stderr } = yield* save(file)
       assert.strictEqual(code, 1)
-      assert.include(stderr, `${file} exists already; choose another name, or move it away`)
+      assert.include(stderr, `${file} already exists; choose another name or move the existing file`)
       assert.strictEqual(readFileSync(file, "utf8"), "last week's")
     }))
 
-  it.effect("that breaks off leaves nothing behind", () =>
+  it.effect("leaves no file behind if the download fails", () =>
     Effect.gen(function*() {
       const path = yield* directory
       const cut = new SnapshotFailed({ detail: "The file is gone." })
@@ -65,7 +68,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("A backu
       assert.deepStrictEqual(readdirSync(path), [])
     }))
 
-  it.effect("that is not what it should be leaves nothing behind", () =>
+  it.effect("leaves no file behind if the snapshot is corrupt", () =>
     Effect.gen(function*() {
       const path = yield* directory
       recorder.snapshot = { pieces: [backupBytes().subarray(0, -1)] }
@@ -78,7 +81,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("A backu
       assert.deepStrictEqual(readdirSync(path), [])
     }))
 
-  it.effect("says why it cannot be written", () =>
+  it.effect("reports why the file cannot be written", () =>
     Effect.gen(function*() {
       recorder.snapshot = { pieces: [Buffer.alloc(10)] }
       const file = join(yield* directory, "no", "such", "place")

@@ -1,5 +1,5 @@
 /**
- * `holdfast watch` against a real node, and its way from a node that is lost to the next one.
+ * `holdfast watch` against a real node, and its failover to the next node.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Exit, Fiber, Layer, Schedule, Scope } from "effect"
@@ -22,12 +22,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   const hasPrinted = (count: number) =>
     Effect.repeat(printed, { until: ({ length }) => length >= count, schedule: Schedule.spaced("5 millis") })
 
-  /** A script gets only the events and the place where they begin; a person also sees the name of the node. */
+  /**
+   * With `--json` the first output is the starting position on stdout; otherwise it is the node's address on stderr.
+   */
   const hasBegun = Effect.all([TestConsole.errorLines, printed]).pipe(
     Effect.repeat({ until: (said) => said.flat().length > 0, schedule: Schedule.spaced("5 millis") })
   )
 
-  /** What it prints while two locks are acquired and one of them is released. */
+  /** The output while two locks are acquired and one of them is released. */
   const watch = Effect.fnUntraced(function*(count: number, ...args: ReadonlyArray<string>) {
     const { http, rpc } = yield* RealNode.RealNode
     const ask = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
@@ -41,7 +43,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     return lines
   }, Effect.provide(TestConsole.layer, { local: true }))
 
-  it.effect("prints a line for each event of the locks whose names begin so", () =>
+  it.effect("prints one line per event of the locks with the prefix", () =>
     Effect.gen(function*() {
       const lines = yield* watch(2, "doo")
       assert.match(
@@ -54,7 +56,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       )
     }))
 
-  it.effect("prints what others have written in the line of its event", () =>
+  it.effect("escapes control characters, so that a client cannot forge a line", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.RealNode
       const watching = yield* Effect.forkChild(run(["watch", `--nodes=${rpc}`]))
@@ -66,7 +68,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.include(line, String.raw`granted  odd\n1.1 granted  ann\u000d\u001b[2K1.1  token`)
     }).pipe(Effect.provide(TestConsole.layer, { local: true })))
 
-  it.effect("prints JSON lines for scripts, with the ids of the events", () =>
+  it.effect("prints JSON lines with event IDs for --json", () =>
     Effect.gen(function*() {
       const events = (yield* watch(4, "--json")).map((line) => JSON.parse(line))
       assert.deepStrictEqual(events.map(({ event, name = "" }) => `${event} ${name}`.trim()), [
@@ -79,8 +81,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     }))
 })
 
-describe("A watcher whose node is lost", () => {
-  /** A node with events of its own; closing its scope stops it. */
+describe("watchEvents", () => {
+  /** A fake node with its own event log. */
   const node = Effect.gen(function*() {
     const scope = yield* Scope.make()
     const eventLog = new EventLog(100, 0)
@@ -93,7 +95,7 @@ describe("A watcher whose node is lost", () => {
     return { address: { host: "127.0.0.1", port }, elect, stop: Scope.close(scope, Exit.void) }
   })
 
-  it.live("goes on at the next one, behind what it has heard", () =>
+  it.live("resumes on the next node after the last event that it received", () =>
     Effect.gen(function*() {
       const [first, second] = yield* Effect.all([node, node])
       const told: Array<WatchUpdate> = []
@@ -125,7 +127,7 @@ describe("A watcher whose node is lost", () => {
       yield* second.stop
     }))
 
-  it.live("does not begin where no node answers", () =>
+  it.live("fails if no node is reachable at the start", () =>
     Effect.gen(function*() {
       const { address, stop } = yield* node
       yield* stop

@@ -42,7 +42,7 @@ const startedByHand = Effect.fnUntraced(function*({ dataDir, firstPorts }: DevPl
   assert.strictEqual(refused.status, 409)
   assert.match(
     String(refused.body["detail"]),
-    /^node1 runs, and was not started by this holdfast dev but in another terminal: stop it there/
+    /^node1 is running in another terminal, outside this holdfast dev: stop it there/
   )
   const told = yield* until(
     "node1 hears from all",
@@ -58,7 +58,7 @@ const startedByHand = Effect.fnUntraced(function*({ dataDir, firstPorts }: DevPl
     occupy(httpPort),
     Effect.map(start, ({ body, status }) => {
       assert.strictEqual(status, 409)
-      assert.match(String(body["detail"]), /^node1 ended with exit code 1: Cannot serve HTTP on .* is in use/)
+      assert.match(String(body["detail"]), /^node1 exited with code 1: Cannot serve HTTP on .* is in use/)
     })
   ))
   yield* until("the failure is told", Effect.sync(() => warningsOf(dev).length === 2 ? true : null))
@@ -89,14 +89,14 @@ describe("a cluster on this machine", { concurrent: true }, () => {
         assert.deepInclude((yield* request("GET", `http://${node.http}/cluster/status`)).body, { nodeId: node.nodeId })
       }
       yield* until("a node's line", Effect.sync(() => dev.stderr().includes(`"node":"node2"`) ? true : null))
-      assert.deepStrictEqual(newsOf(dev), ["Starts 3 nodes"])
+      assert.deepStrictEqual(newsOf(dev), ["Starting 3 nodes"])
 
       const [victim, ...others] = yield* pidsOf(place)
       process.kill(victim ?? 0, "SIGKILL")
       yield* until("dev.json shows it", Effect.map(pidsOf(place), ({ length }) => length === 2 ? true : null))
       yield* until("it is told", Effect.sync(() => warningsOf(dev).length > 0 ? true : null))
       yield* Effect.sleep(300)
-      assert.deepStrictEqual(warningsOf(dev), ["node1 was killed by SIGKILL; it is not started again"])
+      assert.deepStrictEqual(warningsOf(dev), ["node1 was killed by SIGKILL; it will not be restarted"])
       assert.deepStrictEqual(yield* pidsOf(place), others)
       yield* startedByHand(place, dev)
 
@@ -105,10 +105,10 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       assert.deepStrictEqual(yield* pidsOf(place), [])
       assert.isFalse(others.some(isAlive))
       assert.deepStrictEqual(newsOf(dev), [
-        "Starts 3 nodes",
-        "node1 runs, and was not started by this holdfast dev but in another terminal: it is stopped there",
+        "Starting 3 nodes",
+        "node1 is running in another terminal, outside this holdfast dev: it can only be stopped there",
         "node1, which was started in another terminal, has stopped",
-        `Stopped; the data is still in ${place.dataDir}`
+        `Stopped; the data remains in ${place.dataDir}`
       ])
       assert.lengthOf(warningsOf(dev), 2)
     }))
@@ -127,14 +127,14 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       assert.isFalse(stopped.some(isAlive))
       rmSync(join(place.dataDir, "node2"), { recursive: true })
       const dev = yield* startDev(place)
-      assert.match(dev.stdout(), /^node2 +- +has ended /m)
+      assert.match(dev.stdout(), /^node2 +- +exited /m)
       assert.match(dev.stdout(), /^node1 +\d+ +http:/m)
       const { body } = yield* request("GET", `http://${node1?.http}/cluster/status`)
       assert.isString(body["leaderId"])
       yield* until("it is told", Effect.sync(() => warningsOf(dev).length > 0 ? true : null))
       assert.match(
         warningsOf(dev)[0] ?? "",
-        /^node2 ended with exit code 1: disk replaced: .*; it is not started again$/
+        /^node2 exited with code 1: disk replaced: .*; it will not be restarted$/
       )
       const left = yield* pidsOf(place)
       assert.lengthOf(left, 2)
@@ -150,8 +150,8 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       for (const pid of yield* pidsOf(place)) process.kill(pid, "SIGTERM")
       assert.deepStrictEqual(yield* dev.ended, { code: 1, signal: null })
       assert.deepStrictEqual(warningsOf(dev), [])
-      assert.include(newsOf(dev), "node1 ended with exit code 0; it is not started again")
-      assert.match(dev.stderr(), /^holdfast: no node is left$/m)
+      assert.include(newsOf(dev), "node1 exited with code 0; it will not be restarted")
+      assert.match(dev.stderr(), /^holdfast: all nodes have exited$/m)
     }))
 
   it.live("is secure when asked to be, and from then on, with one key for its administrator", () =>
@@ -165,7 +165,7 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       const first = yield* startDev({ ...place, args: [...place.args, "--secure"] })
       const { code, stdout } = yield* whoami(first)
       assert.strictEqual(code, 0)
-      assert.match(stdout, /^admin, key \w+\. It may admin$/m)
+      assert.match(stdout, /^admin, key \w+\. Permissions: admin$/m)
       yield* first.kill("SIGTERM")
       yield* first.ended
       assert.deepInclude(yield* whoami(yield* startDev(place)), { code, stdout })
@@ -182,12 +182,12 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       const open = yield* startDev(place)
       assert.match(
         open.stdout(),
-        /^The cluster is open, and takes everybody without a key: .* start it with --secure\.$/m
+        /^Authentication is disabled, so clients need no key: .* use --secure\.$/m
       )
       assert.strictEqual((yield* asked).status, 200)
       yield* stop(open)
       const secure = yield* startDev({ ...place, args: [...place.args, "--secure"] })
-      assert.notInclude(secure.stdout(), "The cluster is open")
+      assert.notInclude(secure.stdout(), "Authentication is disabled")
       assert.strictEqual((yield* asked).status, 401)
     }))
 
@@ -201,8 +201,8 @@ describe("a cluster on this machine", { concurrent: true }, () => {
         code: 1,
         signal: null,
         stdout: "",
-        stderr: `holdfast: another holdfast dev holds ${dataDir}; stop it (its pid is in ${dataDir}/dev.json), ` +
-          "or choose another with --data-dir\n"
+        stderr: `holdfast: another holdfast dev is using ${dataDir}; stop it (its pid is in ${dataDir}/dev.json), ` +
+          "or choose another directory with --data-dir\n"
       })
       assert.strictEqual((yield* readDevJson(place)).pid, dev.pid)
       const pids = yield* pidsOf(place)
@@ -225,7 +225,7 @@ describe("a cluster that cannot start", { concurrent: true }, () => {
       assert.strictEqual(
         stderr,
         `holdfast: nothing was started: cannot listen on 127.0.0.1 at ${http + 1} (HTTP of node2, in use), ` +
-          `${raft + 2} (Raft of node3, in use); --http-port, --raft-port, --rpc-port choose other ports\n`
+          `${raft + 2} (Raft of node3, in use); choose other ports with --http-port, --raft-port, --rpc-port\n`
       )
       assert.isFalse(existsSync(join(place.dataDir, "dev.json")))
       assert.isFalse(existsSync(join(place.dataDir, "node1")))
@@ -239,7 +239,7 @@ describe("a cluster that cannot start", { concurrent: true }, () => {
       const { code, stderr, stdout } = yield* runToEnd(place.args)
       assert.deepStrictEqual({ code, stdout }, { code: 1, stdout: "" })
       const [, words] = /^holdfast: (.*)$/m.exec(stderr) ?? []
-      assert.match(words ?? "", /^node2 ended with exit code 1: The data directory .*node2 cannot be written/)
+      assert.match(words ?? "", /^node2 exited with code 1: The data directory .*node2 cannot be written/)
       assert.deepStrictEqual(yield* pidsOf(place), [])
     }))
 })

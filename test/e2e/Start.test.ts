@@ -139,7 +139,7 @@ describe("a call that is wrong", { concurrent: true }, () => {
         { args: ["start", "--profile", "node9"], words: /Invalid value for flag --profile: "node9"/ },
         { args: ["start", "--htpp-port", "1"], words: /Unrecognized flag: --htpp-port[^]*--http-port/ },
         { args: ["strat"], words: /Unknown subcommand "strat"[^]*start/ },
-        { args: ["dev", "--nodes", "2"], words: /--nodes[^]*1, 3, 5 or 7; an even number survives no more failures/ }
+        { args: ["dev", "--nodes", "2"], words: /--nodes[^]*1, 3, 5 or 7; an even number adds no fault tolerance/ }
       ]
       const answers = yield* Effect.forEach(calls, ({ args }) => runToEnd(args), { concurrency: 2 })
       for (const [index, { code, stderr, stdout }] of answers.entries()) {

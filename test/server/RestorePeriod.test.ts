@@ -29,7 +29,7 @@ describe("After a restore from a backup", () => {
         const text = yield* Effect.promise(() =>
           fetch(`http://${http}/v1/locks/a/acquire`, request).then((response) => response.text())
         )
-        assert.include(text, "restored from a backup and grants no lock for another")
+        assert.include(text, "restored from a backup and grants no locks for another")
       }
       const commands = [["run", "--quiet", "--nodes", rpc, "--wait=0", "a", "--", "true"], [
         "acquire",
@@ -40,7 +40,7 @@ describe("After a restore from a backup", () => {
       ]]
       for (const command of commands) {
         const { code, stderr } = yield* holdfast(...command)
-        assert.include(stderr, "restored from a backup and grants no lock for another")
+        assert.include(stderr, "restored from a backup and grants no locks for another")
         assert.strictEqual(code, 69)
       }
     }))

@@ -1,11 +1,11 @@
 /**
- * Stores very many measured times in little memory: it counts them in classes, each at most 1/64 wider than the one
- * before. A percentile is the upper end of its class, so it is never too small, and at most 1.6 % too large.
+ * A compact latency histogram with log-linear buckets, each spanning at most 1/64 of its lower bound. A percentile is
+ * the upper bound of its bucket, so it is never too small, and at most 1.6% too large.
  */
 
-/** Classes for each doubling. */
+/** Buckets per power of two. */
 const steps = 64
-/** From 1 µs to some 17 minutes, in doublings. */
+/** Powers of two, which cover 1 µs to about 17 minutes. */
 const doublings = 30
 
 export class Latencies {
@@ -25,7 +25,7 @@ export class Latencies {
     this.#count++
   }
 
-  /** By the nearest rank, in milliseconds; 0 if nothing was measured. */
+  /** The nearest-rank percentile in milliseconds, or 0 if the histogram is empty. */
   percentile(share: number): number {
     if (this.#count === 0) return 0
     let left = Math.max(1, Math.ceil(share * this.#count))
@@ -33,7 +33,7 @@ export class Latencies {
       left -= count
       if (left <= 0) return upperMillis(place)
     }
-    throw new Error("broken invariant: the classes hold all that was counted")
+    throw new Error("broken invariant: the buckets add up to the count")
   }
 }
 

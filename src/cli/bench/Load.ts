@@ -1,6 +1,6 @@
 /**
- * Workers that acquire and release a lock over and over, as fast as they can. They run in this process, with
- * callbacks instead of fibers, because the load often shares its machine with the cluster.
+ * The workers of `holdfast bench`, which acquire and release locks as fast as they can. They use callbacks instead of
+ * fibers to save CPU, because the benchmark often shares a machine with the cluster.
  */
 import { Effect } from "effect"
 import type { AcquireError } from "../../client/ClientErrors.ts"
@@ -10,7 +10,7 @@ import { Latencies } from "./LatencyHistogram.ts"
 export interface LoadOptions {
   readonly workers: number
   readonly seconds: number
-  /** The lock of each worker. If it is the same for all, they queue. */
+  /** The lock of each worker. Workers with the same lock contend for it. */
   readonly lockOf: (worker: number) => string
 }
 
@@ -18,18 +18,18 @@ export interface Measured {
   readonly cycles: number
   readonly seconds: number
   readonly errors: number
-  /** The error of the last acquire that failed. */
+  /** The error of the last failed acquire. */
   readonly lastError: AcquireError | null
   readonly acquires: Latencies
 }
 
-/** Not counted: connections are opened, code is compiled, and batches reach their usual size. */
+/** Not measured: connections open, code is compiled, and batches reach their usual size. */
 const warmUpMillis = 1000
 
-/** How long the last cycles may take to end after the measurement. */
+/** How long to wait for in-flight cycles after the measurement. */
 const endMillisMax = 10_000
 
-/** After a failed acquire a worker pauses, instead of failing as fast as it can. */
+/** The backoff after a failed acquire. */
 const pauseMillis = 100
 
 export const run = Effect.fnUntraced(function*(client: Client["Service"], { lockOf, seconds, workers }: LoadOptions) {
@@ -80,7 +80,7 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { lock
   return { cycles, seconds: measuredSeconds, errors, lastError, acquires } satisfies Measured as Measured
 })
 
-/** What each acquire of the load asks for. */
+/** The acquire request that each worker sends. */
 export const requestOf = (name: string, ttlMillis: number) => ({
   name,
   ttlMillis,

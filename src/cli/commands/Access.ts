@@ -1,5 +1,6 @@
 /**
- * `holdfast access`: whether the cluster asks for keys, who comes without one, and who changed what.
+ * `holdfast auth`, and its older spelling `holdfast access`: enables and disables authentication, and lists
+ * unauthenticated clients and the access log.
  */
 import { Effect, type Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
@@ -17,7 +18,7 @@ import { askAccess as ask, askEach, firstOf, locksHeld } from "../requests/Acces
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
-/** Each member knows those who came to it. */
+/** Each member tracks only its own unauthenticated clients. */
 const everywhere = (nodes: Option.Option<string>) =>
   Effect.map(
     askEach(nodes, (client) => client.access.strangers()),
@@ -35,19 +36,19 @@ const overview = ({ json, nodes }: { readonly json: boolean; readonly nodes: Opt
 
 const wordsOf = (closed: boolean, seen: Seen): string => {
   const since = seen.map(({ access, nodeId }) =>
-    access === null ? `${nodeId} does not answer.` : access.since === null
+    access === null ? `${nodeId} did not respond.` : access.since === null
       ? `${nodeId} has no cluster key: start it with --cluster-key-file.`
-      : `${nodeId} has noted callers without a key since ${localTimeOf(access.since)}.`
+      : `${nodeId} has recorded unauthenticated clients since ${localTimeOf(access.since)}.`
   )
-  const state = closed ? "The cluster is closed: it asks everybody for a key." : "The cluster is open."
-  return [state, ...since, "", callersTable(seen) ?? "Nobody has come without a key."].join("\n")
+  const state = `Authentication is ${closed ? "enabled: every client needs a key" : "disabled"}.`
+  return [state, ...since, "", callersTable(seen) ?? "No unauthenticated clients were recorded."].join("\n")
 }
 
-/** Who came without a key, and the key that each would need; null if nobody did. */
+/** The unauthenticated clients and the key that each would need, or null if there are none. */
 const callersTable = (seen: Seen): string | null => {
   const callers = seen.flatMap(({ access, nodeId }) => access?.callers.map((caller) => ({ nodeId, ...caller })) ?? [])
   return callers.length === 0 ? null : table(
-    ["from", "node", "last", "a key for it"],
+    ["from", "node", "last seen", "suggested key"],
     callers.map(({ from, lastAt, may, nodeId }) => ({
       color: "yellow" as const,
       cells: [from, nodeId, lastAt ? localTimeOf(lastAt) : "-", newKeyFor(may)]
@@ -56,26 +57,26 @@ const callersTable = (seen: Seen): string | null => {
   )
 }
 
-/** Locks of one folder are taken together, and who may acquire one may look at it. */
+/** Groups locks by their prefix, and drops `look:` permissions that an `acquire:` permission implies. */
 const newKeyFor = (may: ReadonlyArray<string>): string => {
   const grouped = new Set(may.map((right) => right.replace(/\/[^/]*$/, "/*")))
   const needed = [...grouped].filter((right) =>
     !right.startsWith("look:") || !grouped.has(right.replace("look:", "acquire:"))
   )
-  return ["holdfast key new NAME", ...needed.map((right) => `--may '${right.replaceAll("'", "'\\''")}'`)].join(" ")
+  return ["holdfast key new NAME", ...needed.map((right) => `--allow '${right.replaceAll("'", "'\\''")}'`)].join(" ")
 }
 
 const heldByStrangers = (nodes: Option.Option<string>) =>
   locksHeld(nodes, (_, account = anonymous) => account === anonymous)
 
-/** Tells whom the closing would stop, before it does. A person at a terminal may then leave it. */
+/** Lists the clients that enabling authentication would lock out and, on a terminal, asks for confirmation. */
 const isMeant = Effect.fnUntraced(function*(seen: Seen, now: boolean) {
   const callers = seen.some(({ access }) => access?.closed) ? null : callersTable(seen)
   if (callers === null) return true
-  yield* warn(`these have come without a key, and will be refused if they still do:\n${callers}`)
+  yield* warn(`these clients have connected without a key, and will be rejected until they have one:\n${callers}`)
   if (now || !process.stdin.isTTY) return true
   return yield* Effect.orElseSucceed(
-    Prompt.run(Prompt.Confirm({ message: "Close the cluster?", initial: false })),
+    Prompt.run(Prompt.Confirm({ message: "Enable authentication?", initial: false })),
     () => false
   )
 })
@@ -87,31 +88,31 @@ const enable = (name: string) =>
       ...flags,
       wait: Flag.Boolean("wait").pipe(
         Flag.withDefault(false),
-        Flag.withDescription("Wait until nobody without a key holds a lock any more")
+        Flag.withDescription("Wait until unauthenticated clients hold no locks")
       ),
       now: Flag.Boolean("now").pipe(
         Flag.withDefault(false),
         Flag.withDescription(
-          "Close though locks are held without a key: their holders lose them when their sessions end"
+          "Proceed even if unauthenticated clients hold locks; they lose them when their sessions end"
         )
       )
     },
     ({ json, nodes, now, wait }) =>
       Effect.gen(function*() {
         let held = now ? [] : yield* heldByStrangers(nodes)
-        const words = `held without a key: ${firstOf(held)}`
+        const words = `held by unauthenticated clients: ${firstOf(held)}`
         if (held.length > 0 && !wait) {
-          const message = `locks are ${words}. Their holders may lose them: wait with --wait, or close with --now`
+          const message = `locks are ${words}. Their holders could lose them: wait with --wait, or proceed with --now`
           return yield* new ExitWith({ code: failed, message })
         }
         if (!(yield* isMeant(yield* everywhere(nodes), now))) return
-        if (held.length > 0) yield* warn(`waits for locks that are ${words}`)
+        if (held.length > 0) yield* warn(`waiting for locks ${words}`)
         while (held.length > 0) {
           yield* Effect.sleep("1 second")
           held = yield* heldByStrangers(nodes)
         }
         const closed = yield* ask(nodes, (client) => client.access.close())
-        yield* show(json, closed, "The cluster is closed: from now on it asks everybody for a key.")
+        yield* show(json, closed, "Authentication is enabled: every client now needs a key.")
       })
   ).pipe(Command.withDescription("Require authentication from now on"))
 
@@ -119,18 +120,18 @@ const disable = (name: string) =>
   Command.make(name, flags, ({ json, nodes }) =>
     Effect.flatMap(
       ask(nodes, (client) => client.access.open()),
-      (opened) => show(json, opened, "The cluster is open: it accepts requests without a key.")
-    )).pipe(Command.withDescription("Accept requests without a key again; this needs the cluster key"))
+      (opened) => show(json, opened, "Authentication is disabled: requests without a key are accepted.")
+    )).pipe(Command.withDescription("Accept requests without a key again (requires the cluster key)"))
 
 const log = Command.make("log", flags, ({ json, nodes }) =>
   Effect.flatMap(
     ask(nodes, (client) => client.access.acts()),
     (found) => show(json, found, actsTable(found.acts))
-  )).pipe(Command.withDescription("List the last 1,000 changes to accounts, keys and access"))
+  )).pipe(Command.withDescription("List the last 1,000 changes to accounts, keys and authentication"))
 
 const actsTable = (acts: ReadonlyArray<ActView>): string =>
   table(
-    ["at", "by", "from", "did", "account", "may", "keys"],
+    ["time", "by", "from", "action", "account", "permissions", "keys"],
     acts.map(({ account, at, by, does, from, keys, limits, may }) => ({
       color: "cyan" as const,
       cells: [
@@ -157,6 +158,6 @@ export const auth = Command.make("auth", flags, overview).pipe(
 
 /** The spelling of release 0.1.0. */
 export const access = Command.make("access", flags, overview).pipe(
-  Command.withDescription("The same as auth: close enables authentication, and open disables it"),
+  Command.withDescription("Older spelling of auth (close is enable, open is disable)"),
   Command.withSubcommands([enable("close"), disable("open"), log])
 )

@@ -1,6 +1,6 @@
 /**
- * `holdfast acquire`: takes a lock for a script, in a session that outlives this command. The script has to keep
- *   the session alive with `holdfast renew`: otherwise it ends with its TTL, together with its locks.
+ * `holdfast acquire`: acquires a lock for a script, in a session that outlives the command. The script must keep the
+ * session alive with `holdfast renew`, or the session and its locks expire with the TTL.
  */
 import { Effect, Option, Redacted, Schedule } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -29,19 +29,19 @@ const flags = {
   nodes: nodesFlag,
   json: jsonFlag,
   shell: Flag.Boolean("shell").pipe(
-    Flag.withDescription("Print variables for a shell: eval \"$(holdfast acquire NAME --shell)\""),
+    Flag.withDescription("Print shell variables: eval \"$(holdfast acquire NAME --shell)\""),
     Flag.withDefault(false)
   ),
   name: nameArgument,
   ttl: spanFlag("ttl").pipe(
-    Flag.withDescription("How long a new session lasts without a renewal (default 15s)"),
+    Flag.withDescription("TTL of a new session: how long it lasts without a renewal (default 15s)"),
     Flag.optional
   ),
   wait: waitFlag,
   shared: sharedFlag,
   permits: permitsFlag,
   session: sessionFlag.pipe(
-    Flag.withDescription("The session that will hold it (default: HOLDFAST_SESSION, or else a new one)")
+    Flag.withDescription("The session that holds the lock (default: HOLDFAST_SESSION, or a new session)")
   ),
   owner: ownerFlag,
   label: labelFlag
@@ -53,7 +53,7 @@ export const acquire = Command.make("acquire", flags, (given) =>
   Effect.gen(function*() {
     yield* refuseIdle(given)
     const signals = yield* makeSignals
-    // If a signal ends this process, a new session is ended first, so that nobody has to wait for its TTL.
+    // On a signal, a newly opened session is ended first, so that other clients need not wait for its TTL.
     const asked = Effect.flatMap(
       signals.asksToEnd,
       (signal) => new ExitWith({ code: codeOf(signal), message: "", signal })
@@ -63,23 +63,23 @@ export const acquire = Command.make("acquire", flags, (given) =>
     const session = Redacted.value(grant.session)
     const text = given.shell ? setting(grant, session) : textOf(grant, session)
     yield* show(given.json, { ...grant, session }, text)
-  }).pipe(Effect.scoped)).pipe(Command.withDescription("Take a lock for a script"))
+  }).pipe(Effect.scoped)).pipe(Command.withDescription("Acquire a lock for a script"))
 
-/** An existing session has its own TTL and label. To accept others here would mislead the caller. */
+/** An existing session has its own TTL and label, so silently accepting these flags would mislead the user. */
 const refuseIdle = ({ label, session, ttl }: Given): Effect.Effect<void, WrongCall> => {
   const idle = [...(Option.isSome(ttl) ? ["--ttl"] : []), ...(label === "" ? [] : ["--label"])]
   if (Option.isNone(session) || idle.length === 0) return Effect.void
-  const message = `${idle.join(" and ")} cannot be set here: the lock will be held in the session of --session or ` +
-    "HOLDFAST_SESSION, which has its own. Unset that variable for a new session"
+  const message = `${idle.join(" and ")} cannot be set here: the session in --session or HOLDFAST_SESSION has ` +
+    "its own TTL and label. Unset that variable to open a new session"
   return Effect.fail(new WrongCall({ message }))
 }
 
 const ttlMillisDefault = 15_000
-/** The session ends with its TTL anyway. */
+/** Ending the session is best effort: it expires with its TTL anyway. */
 const endMillisMax = 2_000
 
 const take = Effect.fnUntraced(function*(ask: Ask, given: Given) {
-  // A node would take an empty id for a field that is not set.
+  // A node would interpret an empty ID as "not set".
   if (Option.contains(given.session, "")) return yield* new SessionExpired({})
   if (Option.isSome(given.session)) return yield* acquireIn(ask, given, sessionOf(given.session.value))
   const { label } = given
@@ -98,7 +98,7 @@ const take = Effect.fnUntraced(function*(ask: Ask, given: Given) {
   )
 })
 
-/** The session is renewed while the acquire waits. Its TTL starts anew with the grant. */
+/** Renews the session while the acquire waits, and once more after the grant so that the full TTL remains. */
 const acquireIn = (ask: Ask, given: Given, session: SessionId) => {
   const renew = ask((client) => Effect.flatMap(probeVersion(client), (node) => renewSession(node, session)))
   const kept = Effect.gen(function*() {
@@ -114,9 +114,7 @@ const acquireIn = (ask: Ask, given: Given, session: SessionId) => {
   })
 }
 
-/**
- * Repeats the request until the time is over, because a node may limit a single wait. The place in the queue is kept.
- */
+/** Repeats the request until `--wait` has elapsed, because a node may cap a single wait. The queue position is kept. */
 const wait = (ask: Ask, given: Given, session: SessionId, began: number): Effect.Effect<Grant, unknown> => {
   const { name, owner, permits, shared } = given
   const mode = shared ? "shared" : "exclusive"
@@ -130,7 +128,7 @@ const wait = (ask: Ask, given: Given, session: SessionId, began: number): Effect
     }))
   return Effect.gen(function*() {
     const seq = yield* nextSeq
-    // A session that was used for very long may have no room for another numbered outcome.
+    // A long-lived session may have no capacity left to record the outcome of another `seq`.
     const answered = Effect.catchIf(asked({ seq }), isProblem("Overloaded"), () => asked({}))
     return yield* Effect.catchIf(answered, isProblem("WaitTimeout"), (error) =>
       Effect.flatMap(
@@ -145,7 +143,7 @@ const wait = (ask: Ask, given: Given, session: SessionId, began: number): Effect
 
 const lookMillisMax = 2_000
 
-/** As `run` does. If the lock is free by now, or nobody answers, there is nothing to say. */
+/** Prints the holder, as `run` does. Prints nothing if the lock is free by now or the query fails. */
 const sayWhoHolds = (ask: Ask, name: string): Effect.Effect<void> =>
   ask((client) => client.locks.getNamed({ query: { name, consistency: "linearizable" } })).pipe(
     Effect.timeout(lookMillisMax),
@@ -158,6 +156,6 @@ const isProblem = (tag: string) => (error: unknown): boolean => problemOf(error)
 
 const textOf = ({ expiresInMs, name, token }: Grant, session: string): string =>
   [
-    `${JSON.stringify(name)} is held with token ${token}, for ${duration(expiresInMs)} from now unless it is renewed.`,
+    `Acquired ${JSON.stringify(name)} with token ${token}. It expires in ${duration(expiresInMs)} unless renewed.`,
     `session ${session}`
   ].join("\n")

@@ -1,6 +1,6 @@
 /**
- * `holdfast bench`: how many times a second a running cluster grants and releases a lock, and how long a grant
- *   takes. It uses locks with names of its own, which are free again at the end.
+ * `holdfast bench`: measures a running cluster's lock throughput and acquire latency. It uses its own lock names, and
+ * releases all locks at the end.
  */
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -23,19 +23,19 @@ const flags = {
   nodes: nodesFlag,
   json: jsonFlag,
   workers: counted("workers", 100_000).pipe(
-    Flag.withDescription("How many workers acquire and release locks at the same time (default 32)"),
+    Flag.withDescription("Number of concurrent workers that acquire and release locks (default 32)"),
     Flag.withDefault(32)
   ),
   seconds: counted("seconds", 86_400).pipe(
-    Flag.withDescription("How long to measure, after one second that is not counted (default 10)"),
+    Flag.withDescription("Seconds to measure, after one second of warm-up (default 10)"),
     Flag.withDefault(10)
   ),
   hot: Flag.Boolean("hot").pipe(
-    Flag.withDescription("All workers want the same lock, instead of each its own"),
+    Flag.withDescription("Make all workers contend for one lock, instead of using one lock each"),
     Flag.withDefault(false)
   ),
   http: Flag.Boolean("http").pipe(
-    Flag.withDescription("Over HTTP, a request for each operation, instead of client RPC"),
+    Flag.withDescription("Use one HTTP request per operation instead of client RPC"),
     Flag.withDefault(false)
   )
 }
@@ -48,7 +48,7 @@ export const bench = Command.make(
       const addresses = yield* resolveNodes(nodes, process.env)
       yield* someAnswers(addresses)
       const places = http ? yield* httpOf(addresses) : addresses.map(formatAddress)
-      // Two runs never use the same lock, even with `--hot`.
+      // Separate runs never share a lock, even with `--hot`.
       const prefix = `bench/${process.pid}-${Date.now().toString(36)}/`
       const lockOf = (worker: number) => `${prefix}${hot ? "hot" : worker}`
       const measured = yield* Effect.provide(
@@ -58,9 +58,9 @@ export const bench = Command.make(
       if (measured.cycles === 0) yield* Effect.fail(nothingMeasured(measured, lockOf(0)))
       yield* show(json, reportOf(measured, workers, seconds), textOf(measured, workers, hot))
     })
-).pipe(Command.withDescription("Measure acquire and release cycles on a running cluster"))
+).pipe(Command.withDescription("Measure lock throughput and latency on a running cluster"))
 
-/** Without any grant there are no figures to show. */
+/** The error for a run without a single grant, which has no figures to report. */
 const nothingMeasured = ({ lastError, seconds }: Measured, lock: string) => {
   if (lastError !== null) return refusalOf(lock)(lastError)
   const message = `no lock was granted in ${
@@ -69,7 +69,7 @@ const nothingMeasured = ({ lastError, seconds }: Measured, lock: string) => {
   return new ExitWith({ code: noCluster, message })
 }
 
-/** The HTTP addresses of the nodes that answer. */
+/** The HTTP addresses of the reachable nodes. */
 const httpOf = (addresses: ReadonlyArray<HostAndPort>) =>
   Effect.flatMap(
     Effect.forEach(addresses, (address) => Effect.option(statusOf(address)), { concurrency: "unbounded" }),
@@ -100,7 +100,7 @@ const textOf = ({ acquires, cycles, errors, seconds }: Measured, workers: number
   const who = `${workers} ${workers === 1 ? "worker" : "workers"} on ${hot ? "one lock" : "a lock each"}`
   return [
     `${Math.round(cycles / seconds).toLocaleString("en-US")} cycles/s, ${who}, in ${seconds.toFixed(1)} s`,
-    `an acquire takes ${millis(0.5)} (p50), ${millis(0.99)} (p99), ${millis(0.999)} (p99.9)`,
+    `acquire latency: ${millis(0.5)} (p50), ${millis(0.99)} (p99), ${millis(0.999)} (p99.9)`,
     `${errors === 0 ? "no" : errors} acquires failed`
   ].join("\n")
 }

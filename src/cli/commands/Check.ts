@@ -1,5 +1,5 @@
 /**
- * `holdfast check`: does this token belong to a present holder? The exit code says so too.
+ * `holdfast check`: checks whether a token belongs to a current holder, and reports the result in its exit code too.
  */
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
@@ -27,7 +27,8 @@ export const check = Command.make("check", flags, ({ json, name, nodes, token })
       name,
       (ask) => ask((client) => client.locks.check({ params: { name }, payload: { token } }))
     )
-    const text = `Token ${token} is ${checked.valid ? "" : "not "}of a present holder of ${JSON.stringify(name)}.`
+    const belongs = checked.valid ? "belongs" : "does not belong"
+    const text = `Token ${token} ${belongs} to a current holder of ${JSON.stringify(name)}.`
     yield* show(json, checked, text)
     if (!checked.valid) return yield* new ExitWith({ code: lost, message: "" })
-  })).pipe(Command.withDescription("Check whether a token belongs to a present holder of the lock"))
+  })).pipe(Command.withDescription("Check whether a token belongs to a current holder of the lock"))

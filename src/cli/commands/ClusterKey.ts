@@ -1,5 +1,5 @@
 /**
- * `holdfast cluster-key`: makes and changes the secret that the nodes of a cluster share.
+ * `holdfast cluster-key`: creates, shows and rotates the secret that the nodes of a cluster share.
  */
 import { Console, Effect, FileSystem, Option, Schedule, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -19,7 +19,7 @@ import { askAccess, askEach, firstOf } from "../requests/AccessRequests.ts"
 import { proofsIn } from "../requests/CliCredentials.ts"
 
 const hosts = Flag.String("host").pipe(
-  Flag.withDescription("A name or an address of the nodes, for the certificate; may be given more than once"),
+  Flag.withDescription("A host name or IP address of the nodes, for the certificate; repeatable"),
   Flag.atLeast(0)
 )
 
@@ -28,17 +28,17 @@ const make = Command.make(
   {
     host: hosts,
     json: jsonFlag,
-    file: Argument.String("file").pipe(Argument.withDescription("The file to write, which must not be there yet"))
+    file: Argument.String("file").pipe(Argument.withDescription("The file to create; it must not exist"))
   },
   ({ file, host, json }) =>
     Effect.gen(function*() {
       const key = newKey(host)
       yield* writeWhole(file, Stream.make(Buffer.from(format([key]))), () => Effect.void)
-      const text = `${file} is the key of a cluster: ${curlPin(key.pin)}\n` +
-        `Copy it to each node and start them with --cluster-key-file ${word(file)}. This file is a secret of the nodes.`
+      const text = `Created the cluster key ${file}: ${curlPin(key.pin)}\n` +
+        `Copy it to each node and start the nodes with --cluster-key-file ${word(file)}. Keep this file secret.`
       yield* print(json, { file, pin: curlPin(key.pin) }, text)
     })
-).pipe(Command.withDescription("Make the key of a cluster"))
+).pipe(Command.withDescription("Create a cluster key"))
 
 const variable = "HOLDFAST_CLUSTER_KEY_FILE"
 
@@ -47,7 +47,7 @@ const show = Command.make(
   {
     json: jsonFlag,
     file: Argument.String("file").pipe(
-      Argument.withDescription(`The key file (default: the one that ${variable} names)`),
+      Argument.withDescription(`The key file (default: ${variable})`),
       Argument.optional
     )
   },
@@ -56,19 +56,22 @@ const show = Command.make(
       const keys = yield* keysIn(yield* namedFile(file))
       if (json) return yield* print(json, { keys: keys.map(shown) }, "")
       yield* Console.log(keys.map(({ certificate }) => certificate.trimEnd()).join("\n"))
-      // On stderr, so that stdout can be written to a file as it is.
+      // Pins go to stderr, so that stdout can be redirected to a certificate file.
       for (const { pin } of keys) yield* Console.error(curlPin(pin))
     })
-).pipe(Command.withDescription("Print the certificates without the keys, for clients, and their pins on stderr"))
+).pipe(Command.withDescription("Print the certificates for clients, without the private keys; pins go to stderr"))
 
 const shown = ({ certificate, pin }: ClusterKey) => ({ pin: curlPin(pin), certificate })
 
-const existing = Argument.String("file").pipe(Argument.withDescription("The key file, which is changed in its place"))
+const existing = Argument.String("file").pipe(Argument.withDescription("The key file, which is modified in place"))
 
-/** If the path is a link, its target is replaced and the link stays. */
+/** If the path is a symbolic link, replaces its target and keeps the link. */
 const replace = Effect.fnUntraced(function*(file: string, keys: ReadonlyArray<ClusterKey>) {
   const fs = yield* FileSystem.FileSystem
-  const path = yield* Effect.mapError(fs.realPath(file), (error) => unusable(file, `is not there: ${fileFault(error)}`))
+  const path = yield* Effect.mapError(
+    fs.realPath(file),
+    (error) => unusable(file, `cannot be found: ${fileFault(error)}`)
+  )
   yield* writeWhole(path, Stream.make(Buffer.from(format(keys))), () => Effect.void, { replaces: true })
 })
 
@@ -79,16 +82,18 @@ const rotate = Command.make(
     Effect.gen(function*() {
       const [present, ...older] = yield* keysIn(file)
       if (older.length > 0) {
-        return yield* new WrongCall({ message: `${file} has two keys already: end that change first, with drop-old` })
+        return yield* new WrongCall({
+          message: `${file} already has two keys: run drop-old to finish that rotation first`
+        })
       }
       const key = newKey(host)
       yield* replace(file, [key, ...present === undefined ? [] : [present]])
-      const text = `${file} has a new key, and the old one behind it: ${curlPin(key.pin)}\n` +
-        "Copy it to each node. Then make new access keys for your programs: those that they have name the old key.\n" +
-        `When all programs have theirs: holdfast cluster-key drop-old ${file}`
+      const text = `${file} now has a new key, followed by the old one: ${curlPin(key.pin)}\n` +
+        "Copy it to each node. Then create new access keys for your programs: their current keys pin the old key.\n" +
+        `When all programs have switched, run: holdfast cluster-key drop-old ${file}`
       yield* print(json, { file, pin: curlPin(key.pin) }, text)
     })
-).pipe(Command.withDescription("Put a new key in front of the old one"))
+).pipe(Command.withDescription("Start a key rotation: add a new key ahead of the old one"))
 
 const dropOld = Command.make(
   "drop-old",
@@ -97,7 +102,7 @@ const dropOld = Command.make(
     json: jsonFlag,
     yes: Flag.Boolean("yes").pipe(
       Flag.withDescription(
-        "Do not ask the cluster first whether a node lacks the new key, or an access key names the old one"
+        "Skip the checks that every node has the new key and that no access key pins the old one"
       ),
       Flag.withDefault(false)
     ),
@@ -107,23 +112,23 @@ const dropOld = Command.make(
     Effect.gen(function*() {
       const [present, ...older] = yield* keysIn(file)
       if (present === undefined || older.length === 0) {
-        return yield* new WrongCall({ message: `${file} has one key only: there is no old one to drop` })
+        return yield* new WrongCall({ message: `${file} has only one key: there is no old key to drop` })
       }
       if (!yes) {
         yield* checkNoneNames(older, file, nodes)
         yield* checkAllHave(present, file, nodes)
       }
       yield* replace(file, [present])
-      const text = `${file} has the new key alone: ${curlPin(present.pin)}\n` +
-        "Copy it to each node, and restart one after the other: this closes the connections that still use the old key."
+      const text = `${file} now has only the new key: ${curlPin(present.pin)}\n` +
+        "Copy it to each node and restart the nodes one at a time, to close connections that still use the old key."
       yield* print(json, { file, pin: curlPin(present.pin) }, text)
     })
-).pipe(Command.withDescription("End a change of keys: keep the new one alone"))
+).pipe(Command.withDescription("Finish a key rotation: keep only the new key"))
 
 const namedFile = (file: Option.Option<string>): Effect.Effect<string, WrongCall> => {
   const path = Option.getOrElse(file, () => process.env[variable] ?? "")
   return path === ""
-    ? Effect.fail(new WrongCall({ message: `name the key file, or let ${variable} name it` }))
+    ? Effect.fail(new WrongCall({ message: `no key file given: pass it as an argument or set ${variable}` }))
     : Effect.succeed(path)
 }
 
@@ -138,14 +143,14 @@ const keysIn = Effect.fnUntraced(function*(path: string) {
 const unusable = (path: string, fault: string) => new WrongCall({ message: `the key file ${path} ${fault}` })
 
 export const clusterKey = Command.make("cluster-key").pipe(
-  Command.withDescription("The key that the nodes of a cluster share and encrypt with"),
+  Command.withDescription("Manage the key that the nodes share for authentication and encryption"),
   Command.withSubcommands([make, show, rotate, dropOld])
 )
 
 /**
- * Who still needs an old cluster key: nodes that lack the new one, and the programs whose access keys name the old one.
+ * Fails if an access key still pins an old cluster key, or if that cannot be checked. The key file itself serves as the
+ * credential.
  */
-/** Fails if the cluster has such keys, or if it cannot be asked. The key file itself proves who asks. */
 const checkNoneNames = Effect.fnUntraced(function*(
   old: ReadonlyArray<ClusterKey>,
   file: string,
@@ -156,8 +161,8 @@ const checkNoneNames = Effect.fnUntraced(function*(
     Effect.mapError(({ message }) =>
       new ExitWith({
         code: noCluster,
-        message: `the cluster cannot say whether access keys still name the old key: ${message}. ` +
-          "Let --nodes name its nodes, or drop the old key without asking with --yes"
+        message: `cannot check whether access keys still pin the old key: ${message}. ` +
+          "Set --nodes to the cluster's nodes, or use --yes to skip the check"
       })
     )
   )
@@ -165,12 +170,12 @@ const checkNoneNames = Effect.fnUntraced(function*(
   if (names.length === 0) return
   return yield* new ExitWith({
     code: failed,
-    message: `these access keys name the old cluster key, and open nothing without it: ${firstOf(names)}. ` +
-      "Make new ones with holdfast key new and revoke these, or drop the old key all the same with --yes"
+    message: `these access keys pin the old cluster key and stop working without it: ${firstOf(names)}. ` +
+      "Replace them with holdfast key new and revoke them, or use --yes to drop the old key anyway"
   })
 })
 
-/** Fails if a member lacks the new key: without the old one it would be cut off from the others. */
+/** Fails if a member lacks the new key, because dropping the old key would disconnect it from the cluster. */
 const checkAllHave = Effect.fnUntraced(function*(
   { pin }: ClusterKey,
   file: string,
@@ -180,7 +185,7 @@ const checkAllHave = Effect.fnUntraced(function*(
     askEach(nodes, (client) => client.access.strangers()),
     (all) => all.filter(({ answer }) => answer?.pins?.includes(pin) !== true)
   )
-  // Nodes look at their files every ten seconds, and this one may have been copied just now.
+  // Nodes reload their key files every ten seconds, and the file may have been copied only just now.
   const left = yield* lacking.pipe(
     Effect.repeat({
       until: (all) => all.every(({ answer }) => answer === null),
@@ -190,11 +195,11 @@ const checkAllHave = Effect.fnUntraced(function*(
     Effect.provideService(CurrentCredentials, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file }))
   )
   if (left.length === 0) return
-  const names = left.map(({ answer, nodeId }) => answer === null ? `${nodeId}, which does not answer` : nodeId)
+  const names = left.map(({ answer, nodeId }) => answer === null ? `${nodeId} (no response)` : nodeId)
   return yield* new ExitWith({
     code: failed,
-    message: `these nodes do not have the new key, and would be cut off without the old one: ${names.join("; ")}. ` +
-      `Copy ${word(file)} to them first, or drop the old key all the same with --yes`
+    message: `these nodes lack the new key and would be disconnected without the old one: ${names.join("; ")}. ` +
+      `Copy ${word(file)} to them first, or use --yes to drop the old key anyway`
   })
 })
 

@@ -1,5 +1,5 @@
 /**
- * `holdfast dev`: runs a whole cluster on this machine, for trials and development. `npm start` runs it.
+ * `holdfast dev`: runs a local cluster for evaluation and development. `npm start` runs this command.
  */
 import { Effect, FileSystem } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -14,16 +14,16 @@ const isPort = Flag.filter((port: number) => port >= 1 && port <= 65_535, () => 
 const portFlag = (name: string, fallback: number, what: string) =>
   Flag.Int(name).pipe(
     isPort,
-    Flag.withDescription(`${what} of the first node; the others count up from it (default ${fallback})`),
+    Flag.withDescription(`${what} of the first node; the other nodes use the following ports (default ${fallback})`),
     Flag.withDefault(fallback)
   )
 
-/** Without it there is no such port. */
+/** A compatibility port, which is disabled unless the flag is given. */
 const doorFlag = (name: string, system: string) =>
   Flag.Int(name).pipe(
     isPort,
     Flag.withDescription(
-      `Port of the first node for programs that take locks with a client of ${system}; the others count up from it`
+      `Serve ${system} lock clients on this port of the first node; the other nodes use the following ports`
     ),
     Flag.withDefault(null)
   )
@@ -32,9 +32,9 @@ const flags = {
   nodes: Flag.Int("nodes").pipe(
     Flag.filter(
       (count) => [1, 3, 5, 7].includes(count),
-      () => "1, 3, 5 or 7; an even number survives no more failures"
+      () => "1, 3, 5 or 7; an even number adds no fault tolerance"
     ),
-    Flag.withDescription("How many nodes: 1, 3, 5 or 7 (default 3)"),
+    Flag.withDescription("Number of nodes: 1, 3, 5 or 7 (default 3)"),
     Flag.withDefault(3)
   ),
   httpPort: portFlag("http-port", 8081, "HTTP port"),
@@ -43,18 +43,18 @@ const flags = {
   redisPort: doorFlag("redis-port", "Redis"),
   etcdPort: doorFlag("etcd-port", "etcd"),
   dataDir: Flag.String("data-dir").pipe(
-    Flag.withDescription("Where the nodes keep their logs, and where dev.json is (default .holdfast)"),
+    Flag.withDescription("Directory for the nodes' data and dev.json (default .holdfast)"),
     Flag.withDefault(".holdfast")
   ),
   secure: Flag.Boolean("secure").pipe(
     Flag.withDescription(
-      "Let the cluster ask everybody for a key, and make that of its administrator; both are kept in the data directory"
+      "Require authentication; the cluster key and an admin access key are created in the data directory"
     ),
     Flag.withDefault(false)
   )
 }
 
-/** Longer than a node may take to stop before it is killed. */
+/** Longer than the time a node gets to stop before it is killed. */
 const stopMillisMax = 15_000
 
 export const dev = Command.make("dev", flags, (options) =>
@@ -66,7 +66,7 @@ export const dev = Command.make("dev", flags, (options) =>
       const stopSignal = yield* StopSignal.watch(stopMillisMax)
       yield* Effect.raceFirst(Cluster.run(options.dataDir, nodes, { hasKey, closes: options.secure }), stopSignal)
     })).pipe(
-      Effect.andThen(Effect.logInfo(`Stopped; the data is still in ${options.dataDir}`)),
+      Effect.andThen(Effect.logInfo(`Stopped; the data remains in ${options.dataDir}`)),
       Effect.provide(Logging.layer(nodes[0].logging))
     )
-  })).pipe(Command.withDescription("Start a whole cluster on this machine"))
+  })).pipe(Command.withDescription("Run a local cluster"))

@@ -1,5 +1,5 @@
 /**
- * `holdfast explain`: why an acquire waits: who holds the lock, the order of the queue, and how long it may take.
+ * `holdfast explain`: shows why an acquire is waiting: the lock's holders, its queue and the estimated wait.
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
@@ -35,7 +35,7 @@ export const explain = Command.make(
           (explained) => show(json, explained, textOf(explained, styleFor(process.stdout)))
         ))
     )
-).pipe(Command.withDescription("Show who holds a lock, who waits, and how long it may take"))
+).pipe(Command.withDescription("Show a lock's holders, waiters and estimated wait"))
 
 const textOf = (explained: Explanation, style: Style): string =>
   [
@@ -53,15 +53,14 @@ const stateOf = (explained: Explanation, style: Style): string => {
   if (holders.length > 0) {
     const taken = holders.reduce((sum, { take = 1 }) => sum + take, 0)
     const how = permits > 1 ? `${taken} of ${permits} permits are taken` : `held, ${mode}`
-    return `${lock}: ${how}; ${queueLength === 0 ? "nobody waits" : `${queueLength} wait`}`
+    return `${lock}: ${how}; ${queueLength === 0 ? "no waiters" : `${queueLength} waiting`}`
   }
   if (lockDelayLeftMs > 0) {
     const left = duration(lockDelayLeftMs)
-    // After the loss of a holder there is a last token. So without one this is the delay after a restore from a
-    // backup.
+    // A lock-delay after a lost holder always has a last token, so this delay follows a restore from a backup.
     return lastToken === null
-      ? `${lock}: free, but this cluster was restored from a backup and grants nothing for ${left}`
-      : `${lock}: held back for ${left} after a holder that was lost`
+      ? `${lock}: free, but the cluster was restored from a backup and grants no locks for another ${left}`
+      : `${lock}: in lock-delay for another ${left}, because its holder was lost`
   }
   return `${lock}: free${lastToken === null ? "" : `; its last token was ${lastToken}`}`
 }
@@ -89,20 +88,20 @@ const holdersOf = ({ holders }: Explanation, style: Style): string => {
 
 const keptOf = ({ holders }: Explanation): string =>
   holders.filter(({ kept }) => kept).map(({ expiresInMs, token }) =>
-    `Kept until ${localTime(Date.now() + expiresInMs)}: the work of token ${token} has ended.`
+    `Minimum hold until ${localTime(Date.now() + expiresInMs)}: the holder of token ${token} has finished.`
   ).join("\n")
 
 const noticesOf = ({ notices = [] }: Explanation): string =>
   notices.map(({ by, endsInMs, reason, token }) => {
     const why = reason === undefined ? "" : `: ${reason}`
-    return harmless(`${by || "Somebody"} wants token ${token} back within ${duration(endsInMs)}${why}`)
+    return harmless(`${by || "Another client"} is force-releasing token ${token} in ${duration(endsInMs)}${why}`)
   }).join("\n")
 
 const queueOf = ({ queue }: Explanation, style: Style): string => {
   if (queue.length === 0) return ""
   const account = accountColumn(queue)
   return table(
-    ["waiting", "place", "mode", "waited", "waits at least", "may take", ...account.header],
+    ["waiting", "position", "mode", "waited", "times out in", "estimated wait", ...account.header],
     queue.map(({ estimatedWaitMs, mode, position, waitEndsInMs, waitedMs, ...who }) => ({
       color: "yellow",
       cells: [
@@ -126,7 +125,7 @@ const estimateOf = ({ estimate, holders, queue }: Explanation): string => {
   if (waitMs === null || typicalHoldMs === null) return "The wait cannot be estimated yet."
   const most = atMostMs === null ? "" : `, and at most ${duration(atMostMs)}`
   const seen = holdsSeen === 1
-    ? "the holder before kept it for"
-    : `half of the last ${holdsSeen} holders kept it for up to`
-  return `A new request may wait for about ${duration(waitMs)}${most}: ${seen} ${duration(typicalHoldMs)}.`
+    ? "the previous hold lasted"
+    : `the median of the last ${holdsSeen} holds is`
+  return `A new request can expect to wait about ${duration(waitMs)}${most}: ${seen} ${duration(typicalHoldMs)}.`
 }

@@ -1,8 +1,8 @@
 /**
- * `holdfast free`: takes a lock back from its holder, such as a pipeline that was killed or a job that hangs.
+ * `holdfast free`: force-releases a lock, such as one held by a killed pipeline or a hung job.
  *
- * The holder gets a notice and has time to release the lock. If its client does not understand notices, its whole
- * session is taken back. So the command asks before it ends other locks.
+ * The holder receives a revocation notice and a grace period. If its client does not support notices, its entire
+ * session is revoked, so the command asks for confirmation before it ends other locks.
  */
 import { Effect, Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
@@ -23,30 +23,30 @@ const flags = {
   json: jsonFlag,
   name: nameArgument,
   within: spanFlag("within").pipe(
-    Flag.withDescription("How long the holder has to release the lock"),
+    Flag.withDescription("Grace period in which the holder can release the lock (default 30s)"),
     Flag.withDefault(30_000)
   ),
   now: Flag.Boolean("now").pipe(
-    Flag.withDescription("End the grant at once: then only the fencing token protects the resource"),
+    Flag.withDescription("End the grant immediately; only the fencing token then protects the resource"),
     Flag.withDefault(false)
   ),
   token: Flag.String("token").pipe(
-    Flag.withDescription("The fencing token of the grant, if several hold the lock"),
+    Flag.withDescription("The grant's fencing token, if the lock has several holders"),
     Flag.withMetavar("number"),
     Flag.filterMap(parseToken, tokenWords),
     Flag.optional
   ),
   reason: Flag.String("reason").pipe(
-    Flag.withDescription("Why, for the holder to read"),
+    Flag.withDescription("A reason, which is shown to the holder"),
     Flag.withMetavar("text"),
     Flag.optional
   ),
   session: Flag.Boolean("session").pipe(
-    Flag.withDescription("Take back all locks of the holder's session"),
+    Flag.withDescription("Force-release all locks in the holder's session"),
     Flag.withDefault(false)
   ),
   yes: Flag.Boolean("yes").pipe(
-    Flag.withDescription("Do not ask for confirmation if other locks end as well"),
+    Flag.withDescription("Do not ask for confirmation if other locks would also end"),
     Flag.withDefault(false)
   )
 }
@@ -55,7 +55,7 @@ export const free = Command.make(
   "free",
   flags,
   Effect.fnUntraced(function*({ json, name, nodes, now, reason, session, token, within, yes }) {
-    if (!now && within === 0) return yield* new WrongCall({ message: "to end the grant at once, say --now" })
+    if (!now && within === 0) return yield* new WrongCall({ message: "use --now to end the grant immediately" })
     const payload = {
       withinMs: now ? 0 : within,
       label: userLabel(),
@@ -76,7 +76,7 @@ export const free = Command.make(
     const freed = yield* post({})
     yield* show(json, freed, textOf(name, freed, believes))
   })
-).pipe(Command.withDescription("Take a lock back from its holder"))
+).pipe(Command.withDescription("Force-release a lock"))
 
 const notHeld = (name: string, token: Option.Option<number>) =>
   new ExitWith({ code: lost, message: notHeldMessage(name, Option.getOrUndefined(token)) })
@@ -84,17 +84,17 @@ const notHeld = (name: string, token: Option.Option<number>) =>
 const namesOf = (locks: Freed["alsoEnds"]): string =>
   locks.map((name) => name === null ? "another lock" : JSON.stringify(name)).join(", ")
 
-/** Only a person at a terminal can be asked. */
+/** Prompts on a terminal, and otherwise fails. */
 const isMeant = (alsoEnds: Freed["alsoEnds"]): Effect.Effect<boolean, WrongCall, Prompt.Environment> => {
   const others = namesOf(alsoEnds)
   if (process.stdin.isTTY) {
-    const message = `The holder's client cannot be notified of a single lock. This also ends ${others}. Go on?`
+    const message = `The holder's client does not support revoking a single lock. This also ends ${others}. Continue?`
     return Effect.orElseSucceed(Prompt.run(Prompt.Confirm({ message, initial: false })), () => false)
   }
-  return Effect.fail(new WrongCall({ message: `this also ends ${others}: say --yes if that is meant` }))
+  return Effect.fail(new WrongCall({ message: `this also ends ${others}: use --yes to confirm` }))
 }
 
-/** For how long the holder may still believe that it holds the lock; null if its work has ended. */
+/** How long the holder may still believe that it holds the lock, or null if only its minimum hold remains. */
 const leaseOf = (nodes: Option.Option<string>, name: string, token: Option.Option<number>) =>
   Effect.map(
     askHttp(nodes, name, (ask) => ask(({ locks }) => locks.getNamed({ query: { name, consistency: "linearizable" } }))),
@@ -102,17 +102,17 @@ const leaseOf = (nodes: Option.Option<string>, name: string, token: Option.Optio
       const meant = holders.filter((holder) => Option.isNone(token) || holder.token === token.value)
       if (meant.length > 0 && meant.every(({ kept }) => kept)) return null
       return meant.some(({ expires }) => expires === "never")
-        ? "ever"
-        : duration(Math.max(0, ...meant.map(({ expiresInMs }) => expiresInMs)))
+        ? "indefinitely"
+        : `for ${duration(Math.max(0, ...meant.map(({ expiresInMs }) => expiresInMs)))}`
     }
   )
 
-/** Without `--now` only a lock ends at once whose work has ended. */
+/** Without `--now`, a lock ends immediately only if its holder has finished. */
 const textOf = (name: string, { alsoEnds, endsInMs }: Freed, believesFor: string | null): string => {
   const lock = JSON.stringify(name)
-  const others = alsoEnds.length === 0 ? "" : ` These locks of the holder end too: ${namesOf(alsoEnds)}.`
-  if (endsInMs > 0) return `${lock} is taken back: its holder has it for ${duration(endsInMs)} at most.${others}`
+  const others = alsoEnds.length === 0 ? "" : ` The holder also loses these locks: ${namesOf(alsoEnds)}.`
+  if (endsInMs > 0) return `Force-releasing ${lock}: its holder keeps it for at most ${duration(endsInMs)}.${others}`
   return believesFor === null
-    ? `${lock} is taken back. Its work had ended, and nobody relies on it.${others}`
-    : `${lock} is taken back. Its holder may believe for ${believesFor} that it still holds.${others}`
+    ? `Force-released ${lock}. Its holder had already finished.${others}`
+    : `Force-released ${lock}. Its holder may believe that it still holds the lock ${believesFor}.${others}`
 }

@@ -1,5 +1,5 @@
 /**
- * `holdfast history`: the present and past holders of a lock, or those of a certain minute, second or day.
+ * `holdfast history`: lists a lock's current and past holders, optionally for one minute, second or day.
  */
 import { DateTime, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -18,7 +18,7 @@ const flags = {
   json: jsonFlag,
   at: Flag.String("at").pipe(
     Flag.withDescription(
-      "Only who held it then: 14:03 (that minute) or 14:03:20 of today, or a date and time as in 2026-01-31T14:03"
+      "Show only the holders at this time: 14:03 (that minute today), 14:03:20, or 2026-01-31T14:03"
     ),
     Flag.withMetavar("time"),
     Flag.optional
@@ -40,21 +40,21 @@ export const history = Command.make(
       const holds = then === null ? history : history.filter((hold) => isHeldIn(hold, then))
       yield* show(json, { name, history: holds }, holds.length === 0 ? nothing(name, then) : tableOf(holds))
     })
-).pipe(Command.withDescription("Show who holds a lock and who held it, the latest first"))
+).pipe(Command.withDescription("Show a lock's current and past holders, newest first"))
 
-/** Whether it was held during any part of the period. */
+/** Whether the hold overlaps the period. */
 const isHeldIn = ({ endedAt, grantedAt }: Hold, { from, to }: Period): boolean =>
   grantedAt !== null && Date.parse(grantedAt) <= to && (endedAt === null || from <= Date.parse(endedAt))
 
 const nothing = (name: string, then: Period | null): string =>
   then === null
-    ? `No holder is remembered for ${name}. The cluster remembers only the latest grants.`
-    : `No holder is remembered for ${name} at ${then.text}.`
+    ? `No holder is recorded for ${name}. The cluster keeps only the most recent grants.`
+    : `No holder is recorded for ${name} at ${then.text}.`
 
 const tableOf = (holds: ReadonlyArray<Hold>): string => {
   const account = accountColumn(holds)
   return table(
-    ["token", "holder", "mode", "granted", "ended", "held", "how", ...account.header],
+    ["token", "holder", "mode", "granted", "ended", "held", "status", ...account.header],
     holds.map((hold) => ({ color: colorOf(hold.ended), cells: [...cellsOf(hold), ...account.cell(hold)] })),
     styleFor(process.stdout)
   )
@@ -67,7 +67,7 @@ const cellsOf = ({ ended, endedAt, grantedAt, heldMs, mode, token, ...who }: Hol
   timeOf(grantedAt),
   ended === null ? "-" : timeOf(endedAt),
   duration(heldMs),
-  ended ?? "holds it"
+  ended ?? "current"
 ]
 
 const timeOf = (iso: string | null): string => iso === null ? "unknown" : localTimeOf(iso)

@@ -1,6 +1,6 @@
 /**
- * The `holdfast` command with all its subcommands, and the services that they need. Each subcommand has its own file
- * beside this one, which is loaded only when it is called: `holdfast acquire` does not load the server.
+ * The root `holdfast` command and the services that its subcommands need. Subcommands are loaded on demand, so that
+ * `holdfast acquire`, for example, does not load the server.
  */
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect, Layer, Logger } from "effect"
@@ -14,7 +14,7 @@ import { clearedOnFailure } from "../output/ShellOutput.ts"
 import { proofsIn } from "../requests/CliCredentials.ts"
 import { withCommandApart } from "../run/RunArgs.ts"
 
-/** By name, in the order of the help. */
+/** In the order in which the help lists them. */
 const commands = {
   dev: () => import("./Dev.ts").then(({ dev }) => dev),
   start: () => import("./Start.ts").then(({ start }) => start),
@@ -44,7 +44,7 @@ type Name = keyof typeof commands
 
 const isName = (name: string): name is Name => Object.hasOwn(commands, name)
 
-/** Only the called command, or all of them for the help, for completions, and to suggest a name. */
+/** The subcommands to load: the invoked one, or all of them for help, completions and spelling suggestions. */
 const namesIn = ([first = "", ...rest]: ReadonlyArray<string>): ReadonlyArray<Name> =>
   isName(first) && !rest.includes("--completions") ? [first] : Object.keys(commands).filter(isName)
 
@@ -56,18 +56,18 @@ const surroundings = Layer.mergeAll(
   Layer.succeed(Logger.LogToStderr, true)
 )
 
-/** As the parser of flags has to see them. */
+/** Rewrites the arguments into a form that the flag parser reads unambiguously. */
 const wordsOf = (args: ReadonlyArray<string>, flags: Flags) =>
   args[0] === "run" ? withCommandApart(args, flags) : Effect.succeed(partsOf(args, flags).map(joined))
 
-/** Runs the command that these arguments name. */
+/** Runs the subcommand that `args` invoke. */
 export const run = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
   const subcommands = yield* Effect.promise(() => Promise.all(namesIn(args).map((name) => commands[name]())))
   const holdfast = Command.make("holdfast").pipe(
     Command.withDescription("A distributed lock service: Raft, fencing tokens, FIFO queues"),
     Command.withSubcommands(subcommands)
   )
-  // The nodes of `dev` take everybody.
+  // `dev` ignores credentials in the environment, which belong to other clusters.
   const proofs = args[0] === "dev" ? Effect.succeed([]) : proofsIn(process.env)
   const called = Effect.flatMap(wordsOf(args, flagsFor(holdfast, args)), Command.runWith(holdfast, { version }))
   return yield* clearedOnFailure(args)(called).pipe(

@@ -1,6 +1,5 @@
 /**
- * `holdfast key`: makes, lists and revokes the keys with which programs prove their identity, and sets their
- *   rights.
+ * `holdfast key`: creates, lists and revokes access keys, and sets the permissions and limits of their accounts.
  */
 import { Console, Effect, FileSystem, Option, Result, Schema, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -26,7 +25,7 @@ const sentences = makeSentences(defaults)
 
 const account = Argument.String("account").pipe(
   Argument.filter(Schema.is(fields.account), () => sentences.account),
-  Argument.withDescription("Whose key it is: a name for the program")
+  Argument.withDescription("The account, typically named after the program that uses it")
 )
 
 const rightWords = `${words}; NAME may end in *`
@@ -36,21 +35,21 @@ const isRight = (text: string): boolean => Result.isSuccess(checked(text))
 const limit = (name: string, what: string) =>
   Flag.Int(name).pipe(
     Flag.filter((max) => max >= 0, () => "a whole number, 0 or more"),
-    Flag.withDescription(`How many ${what}; 0 for any number`),
+    Flag.withDescription(`Maximum number of ${what}; 0 means unlimited`),
     Flag.withMetavar("number"),
     Flag.optional
   )
 
 const limitFlags = {
-  sessions: limit("sessions", "sessions the account may have"),
-  locks: limit("locks", "locks the account may hold or wait for"),
-  waiters: limit("waiters", "acquires of the account may wait"),
-  rate: limit("rate", "acquires a second each node takes from the account")
+  sessions: limit("sessions", "sessions"),
+  locks: limit("locks", "locks held or waited for"),
+  waiters: limit("waiters", "waiting acquires"),
+  rate: limit("rate", "acquires per second on each node")
 }
 
 type Limits = { readonly [Name in keyof typeof limitFlags]: Option.Option<number> }
 
-/** Those that were said; nothing if none was. */
+/** The limits that were given, or undefined if there are none. */
 const limitsOf = ({ locks, rate, sessions, waiters }: Limits) => {
   const said = Object.entries({ sessions, locks, waiters, rate })
     .flatMap(([name, max]) => Option.isSome(max) ? [[name, max.value] as const] : [])
@@ -65,17 +64,17 @@ const make = Command.make(
     may: Flag.String("allow").pipe(
       Flag.withAlias("may"),
       Flag.filter(isRight, () => rightWords),
-      Flag.withDescription(`What a new account may do: ${rightWords}. May be given more than once`),
-      Flag.withMetavar("right"),
+      Flag.withDescription(`A permission for a new account: ${rightWords}. Repeatable`),
+      Flag.withMetavar("permission"),
       Flag.atLeast(0)
     ),
     file: Flag.String("file").pipe(
-      Flag.withDescription("A new file for the key, which only you can read (default: print the key)"),
+      Flag.withDescription("Write the key to a new file that only you can read (default: print the key)"),
       Flag.withMetavar("file"),
       Flag.optional
     ),
     expires: spanFlag("expires").pipe(
-      Flag.withDescription("After how long the key expires (default: never)"),
+      Flag.withDescription("Time until the key expires (default: never)"),
       Flag.optional
     ),
     ...limitFlags
@@ -92,13 +91,13 @@ const make = Command.make(
       const { endsAt, id, key } = Option.isNone(file) ? yield* made : yield* intoFile(file.value, made)
       const place = Option.match(file, { onNone: () => ({ key }), onSome: (file) => ({ file }) })
       yield* show(json, { account, id, endsAt, ...place }, Option.getOrElse(file, () => key))
-      // On stderr, so that stdout can be written to a file as it is.
-      const end = endsAt === null ? "" : ` It ends at ${localTimeOf(endsAt)}.`
-      if (!json) yield* Console.error(`Key ${id} of ${account}. Keep it: nobody can read it again.${end}`)
+      // The note goes to stderr, so that stdout can be redirected to a key file.
+      const end = endsAt === null ? "" : ` It expires at ${localTimeOf(endsAt)}.`
+      if (!json) yield* Console.error(`Created key ${id} for ${account}. Store it now: it cannot be shown again.${end}`)
     })
-).pipe(Command.withDescription("Make a key, and its account if that is new, and print the key once"))
+).pipe(Command.withDescription("Create an access key, and its account if necessary; the key is shown only once"))
 
-/** The file is there before the key, because a key that cannot be written would be lost. */
+/** Creates the file before the key, because a key that cannot be written would be lost. */
 const intoFile = Effect.fnUntraced(function*<E, R>(file: string, make: Effect.Effect<KeyMade, E, R>) {
   const fs = yield* FileSystem.FileSystem
   const write = (text: string, replaces: boolean) =>
@@ -109,7 +108,7 @@ const intoFile = Effect.fnUntraced(function*<E, R>(file: string, make: Effect.Ef
   return made
 })
 
-/** Each node knows when a key was last used there. */
+/** Queries every member, because each node records only its own last use of a key. */
 const list = Command.make("list", flags, ({ json, nodes }) =>
   Effect.gen(function*() {
     const { accounts } = yield* ask(nodes, (client) => client.access.accounts())
@@ -118,7 +117,7 @@ const list = Command.make("list", flags, ({ json, nodes }) =>
     const silent = each.flatMap(({ answer, nodeId }) => answer === null ? [nodeId] : [])
     yield* show(json, { accounts: found }, found.length === 0 ? noAccount : accountsTable(found))
     if (!json && found.length > 0) yield* Console.error(whenNoted(silent))
-  })).pipe(Command.withDescription("List accounts with their rights and keys, and when each key was last used"))
+  })).pipe(Command.withDescription("List accounts with their permissions and keys, and when each key was last used"))
 
 const latestUses = (accounts: ReadonlyArray<AccountView>, everywhere: ReadonlyArray<AccountView>) => {
   const latest = new Map<string, string>()
@@ -135,8 +134,8 @@ const latestUses = (accounts: ReadonlyArray<AccountView>, everywhere: ReadonlyAr
 }
 
 const whenNoted = (silent: ReadonlyArray<string>): string =>
-  "Each node notes the last use of a key since its own start." +
-  (silent.length === 0 ? "" : ` These do not answer: ${silent.join(", ")}.`)
+  "Nodes record the last use of a key only since they started." +
+  (silent.length === 0 ? "" : ` No response from: ${silent.join(", ")}.`)
 
 const whoAmI = Command.make(
   "whoami",
@@ -144,7 +143,7 @@ const whoAmI = Command.make(
   ({ json, nodes }) =>
     Effect.flatMap(ask(nodes, (client) => client.access.whoAmI()), (who) => show(json, who, wordsOf(who)))
 ).pipe(
-  Command.withDescription("Show what the key of this call may do")
+  Command.withDescription("Show the current key's account and permissions")
 )
 
 const setPermissions = (name: string) =>
@@ -153,7 +152,7 @@ const setPermissions = (name: string) =>
     {
       ...flags,
       account,
-      rights: Argument.String("right").pipe(
+      rights: Argument.String("permission").pipe(
         Argument.filter(isRight, () => rightWords),
         Argument.withDescription(rightWords),
         Argument.atLeast(1)
@@ -164,7 +163,7 @@ const setPermissions = (name: string) =>
       Effect.gen(function*() {
         const payload = { may: rights, ...limitsOf(limits) }
         const set = yield* ask(nodes, (client) => client.access.setRights({ params: { account }, payload }))
-        yield* show(json, set, `${account} may ${set.may.join(" ")}${limitWords(set.limits)}`)
+        yield* show(json, set, `Permissions of ${account}: ${set.may.join(" ")}${limitWords(set.limits)}`)
         const now = new Permissions(set.may)
         const held = yield* locksHeld(
           nodes,
@@ -174,12 +173,13 @@ const setPermissions = (name: string) =>
           yield* warn(stillHeld(account, held))
         }
       })
-  ).pipe(Command.withDescription("Replace what an account may do, at once"))
+  ).pipe(Command.withDescription("Replace an account's permissions, effective immediately"))
 
-/** A holder keeps its lock, because nothing else tells it to stop its work. */
+/** A holder keeps its lock, because nothing would notify it to stop working. */
 const stillHeld = (account: string, held: ReadonlyArray<string>): string =>
-  `${account} may acquire these locks no more, and holds them until it releases them: ${firstOf(held)}. ` +
-  `To take one back: holdfast free NAME. To end all that it holds, and its keys: holdfast key revoke ${account} --now`
+  `${account} can no longer acquire these locks, but holds them until it releases them: ${firstOf(held)}. ` +
+  "To force-release one: holdfast free NAME. " +
+  `To revoke the account with all its keys and locks: holdfast key revoke ${account} --now`
 
 const revoke = Command.make(
   "revoke",
@@ -188,11 +188,13 @@ const revoke = Command.make(
     account,
     id: Argument.String("id").pipe(
       Argument.filter(Schema.is(fields.key), () => sentences.key),
-      Argument.withDescription("One key, as `key list` shows it (default: the account with all its keys)"),
+      Argument.withDescription("A key ID from `key list` (default: the account and all its keys)"),
       Argument.optional
     ),
     now: Flag.Boolean("now").pipe(
-      Flag.withDescription("Free all that the account holds at once: only fencing tokens then protect what it is for"),
+      Flag.withDescription(
+        "Force-release the account's locks immediately; only fencing tokens then protect the resources"
+      ),
       Flag.withDefault(false)
     )
   },
@@ -207,19 +209,19 @@ const revoke = Command.make(
       show(
         json,
         { account, id: key, revoked: true },
-        `${key === null ? account : `Key ${key} of ${account}`} is revoked.`
+        `Revoked ${key === null ? account : `key ${key} of ${account}`}.`
       )
     )
   }
-).pipe(Command.withDescription("End one key, or an account with all its keys"))
+).pipe(Command.withDescription("Revoke one key, or an account and all its keys"))
 
-const noAccount = "There is no account. `holdfast key new` makes one."
+const noAccount = "There are no accounts. Create one with `holdfast key new`."
 
 const noKey: AccountView["keys"][number] = { id: "-", madeAt: null, endsAt: null, pin: null }
 
 const accountsTable = (accounts: ReadonlyArray<AccountView>): string =>
   table(
-    ["account", "may", "key", "made", "ends", "last use"],
+    ["account", "permissions", "key", "created", "expires", "last used"],
     accounts.flatMap(({ account, keys, limits, may }) =>
       (keys.length === 0 ? [noKey] : keys).map(({ endsAt, id, lastUsedAt, madeAt }) => ({
         color: "cyan" as const,
@@ -240,15 +242,15 @@ const dayOf = (iso: string): string => localTimeOf(iso).slice(0, "2026-01-31".le
 
 const wordsOf = ({ account, endsAt, id, limits, may }: WhoAmI): string =>
   account === null
-    ? `This call has no key. It may ${may.join(" ")}`
+    ? `Not authenticated. Permissions: ${may.join(" ")}`
     : `${account}${id === null ? "" : `, key ${id}`}${
-      endsAt === null ? "" : `, until ${localTimeOf(endsAt)}`
-    }. It may ${may.join(" ")}${limitWords(limits)}`
+      endsAt === null ? "" : `, expires ${localTimeOf(endsAt)}`
+    }. Permissions: ${may.join(" ")}${limitWords(limits)}`
 
 /** The spelling of release 0.1.0. */
-const may = Command.withDescription(setPermissions("may"), "The same as set-permissions")
+const may = Command.withDescription(setPermissions("may"), "Older spelling of set-permissions")
 
 export const key = Command.make("key").pipe(
-  Command.withDescription("Make, list and revoke access keys, and say what they may do"),
+  Command.withDescription("Manage access keys and their permissions"),
   Command.withSubcommands([make, list, whoAmI, setPermissions("set-permissions"), revoke, may])
 )

@@ -1,5 +1,5 @@
 /**
- * `holdfast locks`: the locks that are held or waited for, ordered by name.
+ * `holdfast locks`: lists the locks that have holders or waiters, sorted by name.
  */
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -19,7 +19,7 @@ const flags = {
   json: jsonFlag,
   watch: watchFlag,
   limit: Flag.Int("limit").pipe(
-    Flag.withDescription("How many to show at the most (default 1000)"),
+    Flag.withDescription("Maximum number of locks to show (default 1000)"),
     Flag.filter((limit) => limit >= 1, () => "a whole number above 0"),
     Flag.withDefault(1000)
   ),
@@ -39,11 +39,11 @@ export const locks = Command.make(
           yield* show(json, { locks, more }, textOf(locks, more, prefix, styleFor(process.stdout)))
         }))
     )
-).pipe(Command.withDescription("List the locks that are held or waited for"))
+).pipe(Command.withDescription("List the locks that have holders or waiters"))
 
 const pageLengthMax = 1000
 
-/** Reads one page after the other until there are enough locks. */
+/** Reads pages until it has `limit` locks or there are no more. */
 const firstOf = Effect.fnUntraced(function*(client: AdminClient["Service"], prefix: string, limit: number) {
   const locks: Array<LockView> = []
   let cursor: string | null = null
@@ -60,7 +60,7 @@ const firstOf = Effect.fnUntraced(function*(client: AdminClient["Service"], pref
 })
 
 const textOf = (locks: ReadonlyArray<LockView>, more: boolean, prefix: string, style: Style): string => {
-  if (locks.length === 0) return `No lock${prefix === "" ? "" : ` that begins with ${prefix}`} is held or waited for.`
+  if (locks.length === 0) return `No lock${prefix === "" ? "" : ` with the prefix ${prefix}`} has holders or waiters.`
   const account = accountColumn(locks.map(({ holders }) => holders[0]))
   const rows = locks.map((lock) => {
     const { cells, color } = rowOf(lock)
@@ -68,13 +68,13 @@ const textOf = (locks: ReadonlyArray<LockView>, more: boolean, prefix: string, s
   })
   const header = ["lock", "mode", "holder", "token", "held", "expires in", "waiting", ...account.header]
   const shown = table(header, rows, style)
-  return more ? `${shown}\n${style("dim", "… and more; --limit shows them")}` : shown
+  return more ? `${shown}\n${style("dim", "… and more; raise --limit to see them")}` : shown
 }
 
 const rowOf = ({ holders, lockDelayLeftMs, mode, name, permits, queueLength }: LockView): Row => {
   const [first, ...others] = holders
   const held = first === undefined
-    ? [lockDelayLeftMs > 0 ? `(held back for ${duration(lockDelayLeftMs)})` : "-", "-", "-", "-"]
+    ? [lockDelayLeftMs > 0 ? `(lock-delay ${duration(lockDelayLeftMs)})` : "-", "-", "-", "-"]
     : [
       `${whoOf(first)}${others.length === 0 ? "" : ` and ${others.length} more`}`,
       String(first.token),

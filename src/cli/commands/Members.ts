@@ -14,7 +14,7 @@ import { ask } from "../requests/AdminRequests.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
-const node = nodeArgument.pipe(Argument.withDescription("The name of the node"))
+const node = nodeArgument.pipe(Argument.withDescription("The node ID"))
 
 const list = Command.make(
   "list",
@@ -25,13 +25,13 @@ const list = Command.make(
       (client) => Effect.flatMap(client.members, (members) => show(json, inOrder(members), membersTable(members)))
     )
 ).pipe(
-  Command.withDescription("List the members, as the node that answers knows them")
+  Command.withDescription("List the members, as seen by the responding node")
 )
 
 const addFlags = {
   ...flags,
-  node: newNodeArgument.pipe(Argument.withDescription("The name of the node")),
-  raft: addressArgument.pipe(Argument.withDescription("Where the Raft port of the node is"))
+  node: newNodeArgument.pipe(Argument.withDescription("The node ID")),
+  raft: addressArgument.pipe(Argument.withDescription("The node's Raft address"))
 }
 
 const add = Command.make(
@@ -42,14 +42,14 @@ const add = Command.make(
       Effect.gen(function*() {
         yield* refuseOtherPort(yield* client.members, raft)
         yield* client.addMember({ nodeId, raft })
-        const text = `${nodeId} is a member, at ${raft}. It becomes a voter once it has caught up.`
+        const text = `Added ${nodeId} at ${raft}. It becomes a voter once it has caught up.`
         yield* show(json, { nodeId, raft }, text)
       }))
-).pipe(Command.withDescription("Add a node, which is started with --join on an empty data directory"))
+).pipe(Command.withDescription("Add a node; start it with --join and an empty data directory"))
 
 const portOf = (address: string | null): string | undefined => address?.slice(address.lastIndexOf(":") + 1)
 
-/** A node has three ports. If the others use this one for something else, it is a slip. */
+/** A port that the members use for HTTP or RPC, and none uses for Raft, is almost certainly a mistake. */
 const refuseOtherPort = ({ members }: Members, given: string): Effect.Effect<void, WrongCall> => {
   const port = portOf(given)
   const found = members.find(({ http, rpc }) => [portOf(http), portOf(rpc)].includes(port))
@@ -68,10 +68,10 @@ const remove = Command.make(
     ask(
       nodes,
       (client) =>
-        Effect.andThen(client.removeMember(nodeId), show(json, { nodeId, removed: true }, `${nodeId} is out.`))
+        Effect.andThen(client.removeMember(nodeId), show(json, { nodeId, removed: true }, `Removed ${nodeId}.`))
     )
 ).pipe(
-  Command.withDescription("Remove a node, whether it runs or not")
+  Command.withDescription("Remove a node, whether or not it is running")
 )
 
 export const members = Command.make("members").pipe(
@@ -79,7 +79,7 @@ export const members = Command.make("members").pipe(
   Command.withSubcommands([list, add, remove])
 )
 
-/** In the order of keys that HTTP has, which binary frames do not keep. */
+/** Restores the HTTP API's key order, which the binary encoding does not preserve. */
 const inOrder = ({ leaderId, members }: Members) => ({
   leaderId,
   members: members.map(({ http, nodeId, raft, rpc, self, voter }) => ({ nodeId, raft, http, rpc, voter, self }))

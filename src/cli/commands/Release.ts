@@ -1,6 +1,5 @@
 /**
- * `holdfast release`: releases a lock that `holdfast acquire` took. A session that was made for it stays until its
- *   TTL ends.
+ * `holdfast release`: releases a lock taken by `holdfast acquire`. The session remains until its TTL expires.
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
@@ -23,13 +22,13 @@ export const release = Command.make(
   ({ json, name, nodes, session, token }) =>
     Effect.gen(function*() {
       const id = yield* givenSession(session)
-      // A release needs no number, because a session remembers what it has released by token.
+      // A release needs no `seq`, because the session remembers the tokens that it has released.
       const payload = { session: id, token: yield* givenToken(token) }
       const released = yield* askHttp(
         nodes,
         name,
         (ask) => ask((client) => client.locks.release({ params: { name }, payload }))
       )
-      yield* show(json, released, `${JSON.stringify(name)} is released.`)
+      yield* show(json, released, `Released ${JSON.stringify(name)}.`)
     })
-).pipe(Command.withDescription("Give back a lock that was acquired"))
+).pipe(Command.withDescription("Release a lock taken by acquire"))

@@ -1,5 +1,5 @@
 /**
- * `holdfast renew`: starts the TTL of a session anew, and so keeps all its locks.
+ * `holdfast renew`: restarts a session's TTL, which keeps all its locks.
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
@@ -18,5 +18,5 @@ export const renew = Command.make("renew", flags, ({ json, nodes, session }) =>
       ask((client) =>
         Effect.flatMap(probeVersion(client), (node) => renewSession(node, id))
       ))
-    yield* show(json, renewed, `The session lasts for ${duration(renewed.expiresInMs)} from now.`)
-  })).pipe(Command.withDescription("Start the TTL of a session anew, so that it keeps its locks"))
+    yield* show(json, renewed, `Renewed the session. It expires in ${duration(renewed.expiresInMs)}.`)
+  })).pipe(Command.withDescription("Restart a session's TTL, so that it keeps its locks"))

@@ -1,6 +1,6 @@
 /**
- * `holdfast run`: runs a command while holding a lock. Even if the lock is lost, or a node or this process dies,
- *   the command ends before any other client can get the lock. `../run/` does the work.
+ * `holdfast run`: runs a command while holding a lock. Even if the lock is lost, or a node or this process dies, the
+ * command ends before another client can acquire the lock. The implementation is in `../run/`.
  */
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -20,21 +20,21 @@ import { codeOf, make as makeSignals, signalOf } from "../run/Signals.ts"
 
 const flags = {
   nodes: nodesFlag,
-  name: Argument.String("name").pipe(Argument.withDescription("The lock; leave it out if you use --lock")),
+  name: Argument.String("name").pipe(Argument.withDescription("The lock name; omit it if you use --lock")),
   locks: Flag.String("lock").pipe(
     Flag.withAlias("l"),
     Flag.withMetavar("name"),
-    Flag.withDescription("A lock; repeat the flag for several"),
+    Flag.withDescription("A lock name; repeat the flag to hold several locks"),
     Flag.atLeast(0)
   ),
   ttl: spanFlag("ttl").pipe(
-    Flag.withDescription("How long the lock stays taken if this process dies (default 15s)"),
+    Flag.withDescription("How long the lock stays held if this process dies (default 15s)"),
     Flag.withDefault(15_000)
   ),
   wait: waitFlag,
   atLeast: spanFlag("at-least").pipe(
     Flag.withDescription(
-      "Keep the lock for at least this long, also when the command has ended: a job of several hosts runs once"
+      "Minimum hold, even if the command exits earlier, so that a job scheduled on several hosts runs once"
     ),
     Flag.withDefault(0)
   ),
@@ -44,39 +44,42 @@ const flags = {
   resize: resizeFlag,
   takeBack: takeBackFlag,
   noticeSignal: Flag.String("notice-signal").pipe(
-    Flag.withDescription("The signal for the command when the lock is taken back (default SIGTERM)"),
+    Flag.withDescription("Signal sent to the command on a revocation notice (default SIGTERM)"),
     Flag.withMetavar("signal"),
-    Flag.filterMap(signalOf, () => "the name of a signal, such as SIGUSR1"),
+    Flag.filterMap(signalOf, () => "a signal name such as SIGUSR1"),
     Flag.withDefault("SIGTERM" as const)
   ),
   progress: spanFlag("progress").pipe(
-    Flag.withDescription("End the command if it does not touch the file $HOLDFAST_BEAT for this long"),
+    Flag.withDescription("Stop the command if it does not touch the file $HOLDFAST_BEAT for this long"),
     Flag.optional
   ),
   label: processLabelFlag,
   quiet: Flag.Boolean("quiet").pipe(
     Flag.withAlias("q"),
-    Flag.withDescription("Do not print that another client holds the lock"),
+    Flag.withDescription("Do not report that another client holds the lock"),
     Flag.withDefault(false)
   ),
   noKey: Flag.Boolean("no-key").pipe(
-    Flag.withDescription("Do not pass the key for the cluster on to the command"),
+    Flag.withDescription("Remove Holdfast credentials from the command's environment"),
     Flag.withDefault(false)
   ),
   command: Argument.String("command").pipe(
-    Argument.withDescription("The command to run, with its arguments; it runs without a shell"),
+    Argument.withDescription("The command and its arguments, run without a shell"),
     Argument.variadic({ min: 0 })
   )
 }
 
-/** The variables that may name a key. */
+/** The variables that can contain credentials. */
 const withoutKey = { HOLDFAST_KEY: undefined, HOLDFAST_KEY_FILE: undefined, HOLDFAST_CLUSTER_KEY_FILE: undefined }
 
 const noCommand = "the command is missing: holdfast run NAME -- COMMAND"
 
-/** `run NAME --lock OTHER -- COMMAND` takes the first word for the command. */
+/** In `run NAME --lock OTHER -- COMMAND`, NAME is read as the command. */
 const notALock = ({ code, message }: ExitWith) =>
-  new ExitWith({ code, message: `${message}. Beside --lock the first word is the command: name each lock with --lock` })
+  new ExitWith({
+    code,
+    message: `${message}. With --lock, the first argument is the command: name each lock with --lock`
+  })
 
 type Given = Command.Command.Config.Infer<typeof flags>
 
@@ -113,7 +116,7 @@ export const run = Command.make("run", flags, (given) =>
         )
       }
     )
-    // Once the command runs, it gets all signals itself.
+    // Once the command is running, signals are forwarded to it instead.
     const code = yield* Effect.raceFirst(withClient(given.nodes, given.label, Effect.scoped(held)), toldToEnd)
     if (code !== 0) {
       return yield* new ExitWith({ code, message: "" })
@@ -121,25 +124,28 @@ export const run = Command.make("run", flags, (given) =>
   }).pipe(Effect.scoped)).pipe(
     Command.withDescription("Run a command while holding a lock"),
     Command.withExamples([
-      { command: "holdfast run nightly-report -- ./report.sh", description: "One at a time; the others wait" },
+      {
+        command: "holdfast run nightly-report -- ./report.sh",
+        description: "Run one at a time; other invocations wait"
+      },
       {
         command: "holdfast run cron --wait 0 -- ./job.sh",
-        description: "Skip this run if one is under way (exit code 75)"
+        description: "Skip this run if another is in progress (exit code 75)"
       },
       {
         command: "holdfast run nightly --at-least 1h --wait 0 -- ./job.sh",
-        description: "Once a night, on whichever host is first"
+        description: "Run once a night, on whichever host starts first"
       }
     ])
   )
 
-/** The command has failed, and these locks stay taken. */
+/** For a failed command whose locks remain under their minimum hold. */
 const sayHowToTryAgain = (names: ReadonlyArray<string>, atLeastMillis: number) =>
   warn(harmless(
-    `the command has failed, and the lock is kept until ${duration(atLeastMillis)} after its grant. ` +
-      `To let it run again before: ${names.map((name) => `holdfast free ${JSON.stringify(name)}`).join("; ")}`
+    `the command failed, and the lock is kept until ${duration(atLeastMillis)} after its grant. ` +
+      `To run it again sooner: ${names.map((name) => `holdfast free ${JSON.stringify(name)}`).join("; ")}`
   ))
 
-/** If no flag names a lock, the first word is the name of the lock. */
+/** Separates lock names from the command. Without `--lock`, the first argument is the lock name. */
 const splitOf = ({ command, locks, name }: Given): readonly [ReadonlyArray<string>, ReadonlyArray<string>] =>
   locks.length === 0 ? [[name], command] : [locks, [name, ...command]]

@@ -1,6 +1,6 @@
 /**
- * `holdfast simulate`: simulates a cluster with clients and faults in this process, many times faster than real
- *   time. One seed decides everything. It needs no cluster, opens no port and writes no file.
+ * `holdfast simulate`: simulates a cluster with clients and faults in this process, much faster than real time. The
+ * seed determines the entire run. The command needs no cluster, opens no ports and writes no files.
  */
 import { Console, Effect, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -10,12 +10,12 @@ import { styleFor } from "../output/Style.ts"
 
 const flags = {
   seed: Flag.Int("seed").pipe(
-    Flag.withDescription("The same seed gives the same run; default: another one each time"),
+    Flag.withDescription("Random seed; the same seed reproduces a run (default: a new seed each time)"),
     Flag.optional
   ),
-  nodes: Flag.Int("nodes").pipe(Flag.withDescription("3 to 7"), Flag.withDefault(5)),
+  nodes: Flag.Int("nodes").pipe(Flag.withDescription("Number of nodes, 3 to 7 (default 5)"), Flag.withDefault(5)),
   hours: Flag.Finite("hours").pipe(
-    Flag.withDescription("Simulated hours, at most 24; a part of one is allowed"),
+    Flag.withDescription("Simulated hours, at most 24; fractions are allowed (default 1)"),
     Flag.withDefault(1)
   )
 }
@@ -37,23 +37,21 @@ export const simulate = Command.make(
     )
     yield* tell(shown, again, performance.now() - began)
   })
-).pipe(Command.withDescription("Simulate a cluster with failures, and check that it breaks no rule"))
+).pipe(Command.withDescription("Simulate a cluster with failures and check its invariants"))
 
 const tell = ({ broken, lines }: Shown, again: string, millis: number): Effect.Effect<void, RuleBroken> => {
   if (broken !== null) {
     return Effect.fail(
       new RuleBroken({
-        message: `a rule is broken: ${broken}\nThis is a bug of Holdfast, and this shows it again: ${again}`
+        message: `invariant violated: ${broken}\nThis is a bug in Holdfast. To reproduce it: ${again}`
       })
     )
   }
-  const took = `Nothing was broken. It took ${(millis / 1000).toFixed(1)} s; this shows it again: ${again}`
+  const took = `No invariant was violated. The run took ${(millis / 1000).toFixed(1)} s. To reproduce it: ${again}`
   return Console.log(["", ...lines, took].join("\n"))
 }
 
 const wrong = (message: string) => Effect.fail(new WrongCall({ message }))
 
-/**
- * A simulated cluster has broken a rule. That is a bug in Holdfast, and the message says how to repeat it.
- */
+/** The simulation found a bug in Holdfast. The message says how to reproduce it. */
 class RuleBroken extends Schema.TaggedError<RuleBroken>()("RuleBroken", { message: Schema.String }) {}

@@ -1,5 +1,5 @@
 /**
- * `holdfast snapshot`: makes, verifies and restores backups of a cluster.
+ * `holdfast snapshot`: saves, verifies and restores backups of a cluster.
  */
 import { Command } from "effect/cli"
 import { inspect } from "./SnapshotInspect.ts"
@@ -7,6 +7,6 @@ import { restore } from "./SnapshotRestore.ts"
 import { save } from "./SnapshotSave.ts"
 
 export const snapshot = Command.make("snapshot").pipe(
-  Command.withDescription("Back up a cluster, and make a new one out of a backup"),
+  Command.withDescription("Back up a cluster, or restore a backup into a new cluster"),
   Command.withSubcommands([save, inspect, restore])
 )

@@ -1,5 +1,5 @@
 /**
- * `holdfast snapshot inspect`: verifies a backup completely, and shows its contents.
+ * `holdfast snapshot inspect`: verifies an entire backup and summarizes its contents.
  */
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
@@ -12,26 +12,26 @@ import { table } from "../output/Table.ts"
 
 const flags = {
   json: jsonFlag,
-  file: Argument.String("file").pipe(Argument.withDescription("A file that `snapshot save` has written"))
+  file: Argument.String("file").pipe(Argument.withDescription("A file written by `snapshot save`"))
 }
 
 export const inspect = Command.make(
   "inspect",
   flags,
   ({ file, json }) => Effect.flatMap(inspectBackup(file), (facts) => show(json, facts, textOf(facts)))
-).pipe(Command.withDescription("Verify a backup and show what it holds"))
+).pipe(Command.withDescription("Verify a backup and summarize its contents"))
 
 const textOf = (facts: BackupFacts): string => {
   const { bytes, clusterId, file, index, lastToken, locks, longestTtlMs, release, sessions, sha256, term } = facts
   const style = styleFor(process.stdout)
   const longest = longestTtlMs === 0 ? "" : `; the longest TTL is ${duration(longestTtlMs)}`
   const lines = [
-    ["file", `${file}, ${size(bytes)}, whole; written by Holdfast ${release}`],
+    ["file", `${file}, ${size(bytes)}, verified; written by Holdfast ${release}`],
     ["SHA-256", sha256],
     ["cluster", clusterId],
     ["entry", `${index} of term ${term}`],
-    ["locks", `${locks}, of ${sessions} ${sessions === 1 ? "session" : "sessions"}${longest}`],
-    ["token", `${lastToken} is the last one that was given`]
+    ["locks", `${locks}, in ${sessions} ${sessions === 1 ? "session" : "sessions"}${longest}`],
+    ["token", `${lastToken} is the last one issued`]
   ].map(([name = "", value = ""]) => `${style("bold", name.padEnd(8))}  ${value}`)
   const members = table(
     ["node", "role", "Raft"],

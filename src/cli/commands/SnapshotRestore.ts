@@ -1,8 +1,8 @@
 /**
- * `holdfast snapshot restore`: makes a new cluster from a backup, with a single node at first.
+ * `holdfast snapshot restore`: creates a new single-node cluster from a backup.
  *
- * The old cluster went on after the backup, and may still be running. So the new token counter begins far above the
- * backup's, and no lock is granted until every holder of that time must have noticed that its lock is lost.
+ * The old cluster kept running after the backup, and may still be running. The new token counter therefore starts far
+ * above the backup's, and no lock is granted until every old holder must have noticed that its lock is lost.
  */
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -19,10 +19,10 @@ import { word } from "../output/ShellOutput.ts"
 
 const flags = {
   json: jsonFlag,
-  nodeId: nodeFlag.pipe(Flag.withDescription("The name of the first node of the new cluster")),
-  raft: addressFlag.pipe(Flag.withDescription("Where its Raft port will be, as the other nodes reach it")),
+  nodeId: nodeFlag.pipe(Flag.withDescription("The ID of the new cluster's first node")),
+  raft: addressFlag.pipe(Flag.withDescription("The node's Raft address, as other nodes will reach it")),
   dataDir: Flag.String("data-dir").pipe(
-    Flag.withDescription("Its data directory, which is made, or is there and empty"),
+    Flag.withDescription("The node's data directory, which must be empty or not exist yet"),
     Flag.withMetavar("directory")
   ),
   tokensAbove: Flag.Int("tokens-above").pipe(
@@ -32,16 +32,16 @@ const flags = {
     Flag.withDefault(0)
   ),
   grantNow: Flag.Boolean("grant-now").pipe(
-    Flag.withDescription("Grant at once: the old cluster and all its clients are known to have stopped"),
+    Flag.withDescription("Grant locks immediately; use only if the old cluster and all its clients have stopped"),
     Flag.withDefault(false)
   ),
   forgetKeys: Flag.Boolean("forget-keys").pipe(
     Flag.withDescription(
-      "Leave out accounts and access keys, for the cluster key to make new ones; a closed cluster stays closed"
+      "Omit accounts and access keys, and create new ones with the cluster key; authentication stays enabled if it was"
     ),
     Flag.withDefault(false)
   ),
-  file: Argument.String("file").pipe(Argument.withDescription("A file that `snapshot save` has written"))
+  file: Argument.String("file").pipe(Argument.withDescription("A file written by `snapshot save`"))
 }
 
 export const restore = Command.make(
@@ -53,7 +53,7 @@ export const restore = Command.make(
       const restored = yield* restoreBackup(backup, options)
       yield* show(json, scriptOf(restored, backup, options), textOf(restored, backup, options))
     }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
-).pipe(Command.withDescription("Make the first node of a new cluster out of a backup"))
+).pipe(Command.withDescription("Create the first node of a new cluster from a backup"))
 
 const scriptOf = (restored: Restored, { snapshot: { index } }: Backup.Backup, { dataDir, nodeId }: Options) => ({
   nodeId,
@@ -72,31 +72,31 @@ const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir
   const { clusterId, grantsAfterMillis, isClosed, locksFreed, locksKept, sessionsEnded, tokensBefore, tokensFrom } =
     restored
   const grants = grantsAfterMillis === 0
-    ? "Locks are granted at once."
-    : `Nothing is granted until it has run for ${duration(grantsAfterMillis)}, the longest TTL in the backup.`
+    ? "Locks are granted immediately."
+    : `No locks are granted until the node has run for ${duration(grantsAfterMillis)}, the longest TTL in the backup.`
   return [
-    `${dataDir} is the data directory of ${nodeId}, alone in the new cluster ${clusterId},`,
-    `with what ${path} has of entry ${snapshot.index}.`,
+    `${dataDir} is the data directory of ${nodeId}, the only member of the new cluster ${clusterId},`,
+    `restored from ${path} at entry ${snapshot.index}.`,
     `Sessions ended: ${sessionsEnded}; locks freed: ${locksFreed}.`,
     ...(locksKept === 0
       ? []
       : [
-        `Locks that stay taken: ${locksKept}. They have no end, or are kept after work; \`holdfast free\` frees one.`
+        `Locks still held: ${locksKept}. They never expire or have a minimum hold; \`holdfast free\` ends one.`
       ]),
-    `Tokens go on above ${tokensFrom}; the last one in the backup is ${tokensBefore}.`,
+    `Tokens continue above ${tokensFrom}; the last token in the backup is ${tokensBefore}.`,
     `To restore this backup again, or an older one, use --tokens-above ${tokensFrom},`,
-    "or the other cluster grants the same tokens as this one.",
+    "or the two clusters will issue the same tokens.",
     grants,
     isClosed
-      ? "The cluster is closed, as the old one was: it asks everybody for a key."
-      : "The cluster is open, as the old one was: everybody may use it without a key.",
+      ? "Authentication is enabled, as in the old cluster: every client needs a key."
+      : "Authentication is disabled, as in the old cluster: clients need no key.",
     `Start with --node-id ${nodeId}${hostFlag(raft)} --data-dir ${word(dataDir)} --peers ${nodeId}@${raft}${
       isClosed ? " --cluster-key-file FILE" : ""
-    }; further nodes start with --join.`
+    }; start additional nodes with --join.`
   ].join("\n")
 }
 
-/** Without it a node listens for its own machine alone. Services and containers have it in their environment. */
+/** Without `--host`, a node listens on loopback only. Services and containers set `HOLDFAST_HOST` instead. */
 const hostFlag = (raft: string): string => {
   const { host } = Option.getOrThrow(parseAddress(raft))
   return process.env["HOLDFAST_HOST"] || isLoopback(host) ? "" : ` --host ${host}`

@@ -1,5 +1,5 @@
 /**
- * `holdfast snapshot save`: writes a backup of one node of the running cluster to a file, and verifies it.
+ * `holdfast snapshot save`: downloads a backup from one node of a running cluster, and verifies it.
  */
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
@@ -13,7 +13,7 @@ import { ask } from "../requests/AdminRequests.ts"
 const flags = {
   nodes: nodesFlag,
   json: jsonFlag,
-  file: Argument.String("file").pipe(Argument.withDescription("The file to write, which must not be there yet"))
+  file: Argument.String("file").pipe(Argument.withDescription("The file to create; it must not exist"))
 }
 
 export const save = Command.make(
@@ -23,12 +23,12 @@ export const save = Command.make(
     ask(nodes, (client) =>
       Effect.gen(function*() {
         const { leaderId, nodeId } = yield* client.status
-        // Without a leader a backup is needed most, so it is made all the same, with a warning.
+        // A backup is needed most when there is no leader, so warn instead of failing.
         if (leaderId === null) {
-          yield* warn(`${nodeId} knows of no leader; its snapshot may lack what the others have decided since`)
+          yield* warn(`${nodeId} has no leader; its snapshot may lack entries that other nodes have committed`)
         }
         const { bytes, snapshot: { index } } = yield* writeWhole(file, client.downloadSnapshot, verify)
-        const text = `${file} is a snapshot of ${nodeId} at entry ${index}, ${size(bytes)} long.`
+        const text = `Saved a snapshot of ${nodeId} at entry ${index} to ${file} (${size(bytes)}).`
         yield* show(json, { file, nodeId, index, bytes }, text)
       }))
-).pipe(Command.withDescription("Take a snapshot of a node and write it to a file"))
+).pipe(Command.withDescription("Save a snapshot of a node to a file"))

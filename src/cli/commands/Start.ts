@@ -1,6 +1,6 @@
 /**
- * `holdfast start`: runs one node until it is asked to stop or cannot continue. Every setting of a node is a flag
- *   here; `node/config/Settings.ts` has the list.
+ * `holdfast start`: runs one node until it is stopped or fails. Every node setting in `node/config/Settings.ts` is also
+ * a flag.
  */
 import { Console, Context, Effect, Layer, Option, Stdio, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -45,7 +45,7 @@ const settingFlags = Object.fromEntries(
 
 const flags = {
   profile: Flag.Literals("profile", profileNames).pipe(
-    Flag.withDescription("One of three nodes on this machine; other settings override those of the profile"),
+    Flag.withDescription("Preset for one of three local nodes; other settings override the preset"),
     Flag.optional
   ),
   config: Flag.String("config").pipe(
@@ -55,16 +55,16 @@ const flags = {
   ),
   join: Flag.Boolean("join").pipe(
     Flag.withDescription(
-      "Join a running cluster with an empty data directory; --peers names at least one of its nodes"
+      "Join a running cluster with an empty data directory; --peers must list at least one of its nodes"
     ),
     Flag.withDefault(false)
   ),
   rejoin: Flag.Boolean("rejoin").pipe(
-    Flag.withDescription("Move the data of this node aside, once, and join its cluster as a new member"),
+    Flag.withDescription("Move this node's data aside, once, and rejoin its cluster as a new member"),
     Flag.withDefault(false)
   ),
   untilStdinEnds: Flag.Boolean("until-stdin-ends").pipe(
-    Flag.withDescription("Stop when standard input ends, because the process that started this node has gone"),
+    Flag.withDescription("Stop when stdin closes, which indicates that the parent process has exited"),
     Flag.withDefault(false)
   ),
   settings: settingFlags
@@ -96,7 +96,7 @@ export const start = Command.make(
     })
 ).pipe(Command.withDescription("Start one node"))
 
-/** How long a node may take to stop: it answers pending requests and closes its log. */
+/** The shutdown timeout. A stopping node responds to pending requests and closes its log. */
 const stopMillisMax = 10_000
 
 const serve = (warnings: ReadonlyArray<string>, untilStdinEnds: boolean) =>
@@ -110,10 +110,10 @@ const serve = (warnings: ReadonlyArray<string>, untilStdinEnds: boolean) =>
     yield* node.pipe(Effect.raceFirst(asked), Effect.raceFirst(stdinEnd))
   }).pipe(Effect.scoped)
 
-/** Nobody asked for this stop, so it counts as a failure: then a service manager starts the node again. */
+/** A hangup is not a requested stop. It counts as a failure, so that a service manager restarts the node. */
 const hungUp = new ExitWith({
   code: codeOf("SIGHUP"),
-  message: "stopped by SIGHUP. To keep a node when its terminal closes, start it with nohup or as a service"
+  message: "stopped by SIGHUP. To keep a node running after its terminal closes, start it with nohup or as a service"
 })
 
 const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
@@ -132,7 +132,7 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   return yield* node.join
 })
 
-/** Only a node that `holdfast dev` runs accepts requests to cause faults. */
+/** Only a node started by `holdfast dev` accepts fault injection requests. */
 const nodeLayer = (control: DevControl | null) => control === null ? SingleNode.layer : DevNode.layer(control)
 
 const awaitStdinEnd = Effect.gen(function*() {

@@ -1,6 +1,6 @@
 /**
- * `holdfast status`: the state of each given node, and which of them do not answer. It also asks the members that
- *   they report, so one address is enough to see the whole cluster.
+ * `holdfast status`: shows the state of each given node, or why it is unreachable. It also queries the members that
+ * those nodes report, so one address is enough to see the whole cluster.
  */
 import { Effect, Option, Result } from "effect"
 import { Command } from "effect/cli"
@@ -45,7 +45,7 @@ interface Answer extends Pick<NodeStatusReport, "goesBackTo"> {
 
 const lookAt = (nodes: ReadonlyArray<HostAndPort>) => Effect.forEach(nodes, look, { concurrency: "unbounded" })
 
-/** Members that were not asked yet and whose address is known. A node that never ran has not reported its address. */
+/** The members that have not been queried yet. A member that has never run has no known RPC address. */
 const othersOf = (given: ReadonlyArray<Answer>): ReadonlyArray<HostAndPort> => {
   const ids = new Set(statusesOf(given).map(({ nodeId }) => nodeId))
   const asked = new Set(given.map(({ address }) => address))
@@ -70,30 +70,30 @@ const entryOf = ({ address, status, ...more }: Answer) =>
     ? { address, status: status.success, ...more }
     : { address, status: null, error: status.failure.why }
 
-/** All nodes have the same locks, so the fullest one speaks for them. */
+/** All nodes have the same locks, so the node closest to its limit decides. */
 const memoryOf = (answers: ReadonlyArray<Answer>): string => {
   const share = Math.max(0, ...statusesOf(answers).map(({ memory }) => memory ? memory.usedBytes / memory.maxBytes : 0))
   if (share < warnedShare) return ""
   const what = share < fullShare
-    ? `${Math.floor(share * 100)} % full`
-    : "full: new sessions, locks and waiters are refused"
-  return `\n\nThe memory for locks is ${what}.`
+    ? `${Math.floor(share * 100)}% full`
+    : "full: new sessions, locks and waiters are rejected"
+  return `\n\nLock memory is ${what}.`
 }
 
 const warnedShare = 0.8
-/** The next lock may not fit, though a few bytes are left. */
+/** The next lock may not fit even though a few bytes are free. */
 const fullShare = 0.99
 
-/** Why there is no leader, by each node that waits for others; and whose disk is full. */
+/** What each node is waiting for: the peers that it needs to elect a leader, or disk space. */
 const waitingOf = (answers: ReadonlyArray<Answer>): string =>
   statusesOf(answers).map(({ nodeId, waitsFor }) => waitsFor === undefined ? "" : `\n\n${nodeId}: ${waitsFor}`).join("")
 
-/** The node that has applied the most knows it best. */
+/** The node that has applied the most entries has the most recent value. */
 const heldBackOf = (answers: ReadonlyArray<Answer>): string => {
   const [latest] = statusesOf(answers).toSorted((a, b) => b.lastApplied - a.lastApplied)
   return latest?.grantsInMs === undefined
     ? ""
-    : `\n\nThe cluster is made from a backup, and grants no lock for another ${duration(latest.grantsInMs)}.`
+    : `\n\nThe cluster was restored from a backup and grants no locks for another ${duration(latest.grantsInMs)}.`
 }
 
 /** Every node will apply what any node has applied, so the node with the newest format decides. */
@@ -114,7 +114,7 @@ const statusTable = (answers: ReadonlyArray<Answer>): string =>
     styleFor(process.stdout)
   )
 
-/** The name that the other nodes have for the node at this address. */
+/** The node ID that other members report for this address. */
 const nameOf = ({ address }: Answer, answers: ReadonlyArray<Answer>): string =>
   membersOf(answers).find(({ rpc }) => rpc === address)?.nodeId ?? "-"
 

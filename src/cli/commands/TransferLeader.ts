@@ -1,6 +1,5 @@
 /**
- * `holdfast transfer-leader`: transfers leadership to another node, for example before the leader is stopped for a
- *   while.
+ * `holdfast transfer-leader`: transfers leadership to another node, for example before maintenance on the leader.
  */
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
@@ -13,7 +12,7 @@ const flags = {
   nodes: nodesFlag,
   json: jsonFlag,
   node: nodeArgument.pipe(
-    Argument.withDescription("The node that becomes leader (default: the one with the newest log)"),
+    Argument.withDescription("The new leader (default: the node with the most up-to-date log)"),
     Argument.optional
   )
 }
@@ -25,6 +24,6 @@ export const transferLeader = Command.make(
     ask(nodes, (client) =>
       Effect.flatMap(
         client.transferLeadership(Option.getOrNull(node)),
-        (leadership) => show(json, leadership, `${leadership.leaderId} leads, in term ${leadership.term}.`)
+        (leadership) => show(json, leadership, `${leadership.leaderId} is the leader in term ${leadership.term}.`)
       ))
 ).pipe(Command.withDescription("Transfer leadership to another node"))

@@ -1,6 +1,6 @@
 /**
- * `holdfast watch`: prints a line for each event of a lock, until the user stops it. If a node is lost, it
- *   continues at the next one, and says so.
+ * `holdfast watch`: prints one line per lock event until it is interrupted. If its node fails, it prints a warning and
+ * resumes on the next node.
  */
 import { Console, Effect, Option } from "effect"
 import { Command } from "effect/cli"
@@ -34,7 +34,7 @@ export const watch = Command.make(
       })
       yield* Effect.raceFirst(events, untilReaderGone)
     })
-).pipe(Command.withDescription("Show what happens to locks, as it happens"))
+).pipe(Command.withDescription("Stream lock events"))
 
 const tellPeople = (watched: WatchUpdate, style: Style): Effect.Effect<void> => {
   switch (watched.event) {
@@ -43,7 +43,7 @@ const tellPeople = (watched: WatchUpdate, style: Style): Effect.Effect<void> => 
     case "watching":
       return warn(`watching ${watched.address}`)
     case "lost":
-      return warn(`${watched.message}; trying again`)
+      return warn(`${watched.message}; retrying`)
     case "cut-off":
       return warn(cutOffWords[watched.data.reason] ?? watched.data.reason)
     default: {
@@ -54,16 +54,16 @@ const tellPeople = (watched: WatchUpdate, style: Style): Effect.Effect<void> => 
   }
 }
 
-/** JSON lines for scripts: the data of `GET /v1/events`, with the event's id and name. */
+/** One JSON line per event: the data of `GET /v1/events`, with the event's ID and name. */
 const tellScript = (watched: WatchUpdate): Effect.Effect<void> => {
   if (watched.event === "watching") return Effect.void
-  if (watched.event === "lost") return warn(`${watched.message}; trying again`)
+  if (watched.event === "lost") return warn(`${watched.message}; retrying`)
   return Console.log(harmlessJson({ id: watched.id, event: watched.event, ...watched.data }))
 }
 
 type Shown = Exclude<WatchUpdate, { readonly event: "at" | "cut-off" | "watching" | "lost" }>
 
-/** The time by the leader's clock. The events of a new leader and of a gap have none. */
+/** The leader's timestamp. `leader` and `gap` events have none. */
 const timeOf = ({ data }: Shown): string => "at" in data && data.at !== undefined ? localTimeOf(data.at) : "-"
 
 const wordsOf = ({ data, event }: Shown): readonly [Color, string] => {
@@ -82,7 +82,7 @@ const wordsOf = ({ data, event }: Shown): readonly [Color, string] => {
       ]
     case "notice": {
       const why = data.reason === undefined ? "" : `: ${data.reason}`
-      const wants = `${data.by || "somebody"} wants it back within ${duration(data.endsInMs)}${why}`
+      const wants = `${data.by || "another client"} is force-releasing it in ${duration(data.endsInMs)}${why}`
       return ["yellow", `${nameOf(data)}  token ${data.token}  ${wants}`]
     }
     case "queued":
@@ -90,11 +90,11 @@ const wordsOf = ({ data, event }: Shown): readonly [Color, string] => {
     case "left":
       return ["yellow", `${nameOf(data)}${after("waited", data.waitedMs)}${because(data)}${waiting(data)}`]
     case "leader":
-      return ["magenta", `${data.leaderId ?? "an earlier node"} leads in term ${data.term}`]
+      return ["magenta", `${data.leaderId ?? "an earlier node"} is the leader in term ${data.term}`]
     case "gap":
-      return ["red", `events are missing between ${data.after} and here: ${gapWords[data.reason] ?? data.reason}`]
+      return ["red", `missed events after ${data.after}: ${gapWords[data.reason] ?? data.reason}`]
     default:
-      // The event comes from a node of a later release.
+      // An event type added by a later release.
       return ["white", JSON.stringify(data)]
   }
 }
@@ -113,12 +113,12 @@ const after = (what: string, millis: number): string => `  ${what} ${duration(mi
 const because = ({ reason }: { readonly reason: string }): string => reason === "released" ? "" : `  ${reason}`
 
 const waiting = ({ queueLength }: { readonly queueLength: number }): string =>
-  queueLength === 0 ? "" : `  ${queueLength} wait`
+  queueLength === 0 ? "" : `  ${queueLength} waiting`
 
 const gapWords = {
-  forgotten: "the node keeps no more",
-  snapshot: "the node was far behind, and got a snapshot of what they led to",
-  unknown: "the node does not know of so late an event; is it of another cluster?"
+  forgotten: "the node no longer retains them",
+  snapshot: "the node fell behind and caught up from a snapshot",
+  unknown: "the node has not reached that event; it may belong to another cluster"
 } as const
 
-const cutOffWords = { "too-slow": "this reader was too slow; going on", stopping: "the node is stopping" } as const
+const cutOffWords = { "too-slow": "this reader was too slow; resuming", stopping: "the node is stopping" } as const

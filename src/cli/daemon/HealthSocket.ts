@@ -1,16 +1,16 @@
 /**
- * Answers the health check of the image (`bin/health.js`), which has to find the node of its own container, whatever
- * settings that has, and no other one.
+ * The node's side of the container health check (`bin/health.js`). The check must reach the node in its own container,
+ * and no other, regardless of the node's settings.
  *
- * They meet at a socket of Linux that has a name and no file. So it needs no port and no place to write, and is gone
- * with the process. Containers may share the network, and such names with it, but never their mounts: the name has the
- * number of these.
+ * The two use a Linux abstract socket, which needs no port or writable directory and disappears with the process.
+ * Abstract names belong to the network namespace, which containers may share, so the name includes the ID of the mount
+ * namespace, which they never share.
  */
 import { Effect } from "effect"
 import { readlinkSync } from "node:fs"
 import { createServer, type Server } from "node:net"
 
-/** Answers until the scope closes. */
+/** Serves health checks until the scope closes. */
 export const answer = Effect.acquireRelease(
   Effect.sync(() => process.platform === "linux" ? open() : null),
   (server) => Effect.sync(() => void server?.close())
@@ -19,7 +19,7 @@ export const answer = Effect.acquireRelease(
 const open = (): Server => {
   const server = createServer((socket) => socket.on("error", ignore).end("alive"))
   server.maxConnections = 8
-  // Of several nodes outside of containers the first one has the name, and nobody asks for it.
+  // Outside containers several nodes may compete for the name. The first one wins, and nothing checks its health.
   server.on("error", ignore).unref()
   return server.listen(`\0holdfast-${readlinkSync("/proc/self/ns/mnt")}`)
 }

@@ -1,15 +1,15 @@
 /**
- * How much of this process's heap the state of the locks may take.
+ * Computes how much of the heap the lock state may use.
  *
- * The rest is for the program, for the log, the events and the history that a node keeps in memory, and for a second
- * state: a follower that is far behind loads the leader's state beside its own.
+ * The rest is reserved for the program, for the log, events and history kept in memory, and for a second copy of the
+ * state: a follower that is far behind loads the leader's snapshot while it still has its own state.
  */
 import { getHeapStatistics } from "node:v8"
 import type { NodeConfig } from "../../node/NodeConfig.ts"
 
 type Kept = Pick<NodeConfig["Service"], "eventsKept" | "historyKept" | "snapshots">
 
-/** In bytes. */
+/** The budget in bytes for a heap of `heapBytes`. */
 export const roomIn = (heapBytes: number, { eventsKept, historyKept, snapshots }: Kept): number => {
   const entries = Math.min(entriesMax, snapshots.entries + snapshots.retainedEntries)
   const kept = entries * entryBytes + eventsKept * eventBytes + historyKept * holdBytes
@@ -19,8 +19,8 @@ export const roomIn = (heapBytes: number, { eventsKept, historyKept, snapshots }
 export const own = (config: Kept): number => roomIn(oldSpaceBytes(), config)
 
 /**
- * V8 tells its limit only with the space for new objects, which differs between versions of Node. The launcher gives
- * every node a limit for the old space, unless a flag of the user does.
+ * V8's reported limit includes the young generation, whose size depends on the Node version. So prefer the old-space
+ * flag, which the launcher sets for every node unless the user has set a limit.
  */
 const oldSpaceBytes = (): number => {
   const options = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ")
@@ -31,13 +31,13 @@ const oldSpaceBytes = (): number => {
 const youngBytesMax = 192 * 2 ** 20
 
 const programBytes = 60 * 2 ** 20
-/** Beside their bytes, which are not in the heap. */
+/** Heap overhead per item. The payload bytes are stored outside the heap. */
 export const entryBytes = 350
 export const eventBytes = 400
 export const holdBytes = 600
 
-/** A log has no more before its bytes lead to a snapshot. */
+/** The log's size triggers a snapshot before it has more entries than this. */
 const entriesMax = 1_000_000
 
-/** In a heap that is too small for all of this, some locks must be possible still. */
+/** Allows some locks even if the heap is too small for the reserves. */
 const leastShare = 0.1

@@ -1,13 +1,13 @@
 /**
- * Warns when this process cannot open more files. Each connection counts as a file. If there are too many, Node
- * closes new connections at once without telling the program, so clients would be refused silently on all ports.
+ * Warns when the process runs out of file descriptors. Node then closes new connections without notifying the program,
+ * so clients on all ports would be rejected with nothing in the log.
  */
 import { Effect } from "effect"
 import { closeSync, openSync } from "node:fs"
 import { devNull } from "node:os"
 import * as Beat from "../../node/time/Beat.ts"
 
-/** The system's error code if no file can be opened now; null if one can. */
+/** Opens a file. Returns the error code, or null on success. */
 const tryOne = (): string | null => {
   try {
     closeSync(openSync(devNull, "r"))
@@ -18,13 +18,13 @@ const tryOne = (): string | null => {
 }
 
 const warnings: Readonly<Record<string, string>> = {
-  EMFILE: "This process can open no more files: new connections are closed, on all ports. Allow it more " +
-    "(`ulimit -n`, LimitNOFILE= of systemd), or let fewer clients connect",
-  ENFILE: "This machine can open no more files: new connections are closed, on all ports. Raise fs.file-max, or find " +
-    "the process that has so many"
+  EMFILE: "This process has too many open files, so new connections are closed on all ports. Raise the limit " +
+    "(`ulimit -n`, or LimitNOFILE= in systemd) or reduce the number of clients",
+  ENFILE: "This machine has too many open files, so new connections are closed on all ports. Raise fs.file-max or " +
+    "find the process that is using them"
 }
 
-/** Tries each second. It warns when the problem begins and again each minute, and logs when it is over. */
+/** Probes every second. Warns at the first failure and then once a minute, and logs the recovery. */
 export const watch = (attempt: () => string | null = tryOne): Effect.Effect<never> => {
   let seconds = 0
   const look = Effect.suspend(() => {
@@ -32,7 +32,7 @@ export const watch = (attempt: () => string | null = tryOne): Effect.Effect<neve
     if (warning !== undefined) return seconds++ % 60 === 0 ? Effect.logWarning(warning) : Effect.void
     if (seconds === 0) return Effect.void
     seconds = 0
-    return Effect.logInfo("Files can be opened again: new connections are taken")
+    return Effect.logInfo("File descriptors are available again: accepting new connections")
   })
   return Effect.forever(Effect.andThen(look, Beat.pause(1_000)))
 }

@@ -1,5 +1,5 @@
 /**
- * The line that a node prints on stdout once it serves. People read it, and `holdfast dev` waits for it.
+ * The line that a node prints on stdout once it is serving. `holdfast dev` parses it, so `listens: ` must not change.
  */
 import { openDoors } from "../../node/config/Doors.ts"
 import { formatAddress } from "../../node/config/Peers.ts"

@@ -1,14 +1,14 @@
 /**
- * What a node does on SIGHUP. If it has a key or a certificate in files, it reads them again, as service managers
- * expect of a server. If its terminal was closed, or if it has no such files, it stops. A unit of systemd goes on
- * without files too: `systemctl reload` must not stop it.
+ * Decides what SIGHUP does to a node. A node with key or certificate files reloads them, as service managers expect. A
+ * node stops if its terminal was closed or if it has no such files, except under systemd, where `systemctl reload` must
+ * never stop it.
  */
 import { Effect, Latch, Layer } from "effect"
 import { closeSync, openSync } from "node:fs"
 import { LookNow } from "../../node/keys/Watched.ts"
 
 export interface Reloading {
-  /** Whether the signal makes the node read its files again, instead of stopping. */
+  /** Triggers a reload and returns true, or returns false if the signal should stop the node. */
   readonly takes: (signal: NodeJS.Signals) => boolean
   readonly layer: Layer.Layer<never>
 }

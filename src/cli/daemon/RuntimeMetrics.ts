@@ -1,5 +1,5 @@
 /**
- * Metrics of the process in which a node runs: memory, CPU, and the delay of its event loop.
+ * Metrics of a node's process: memory, CPU and event loop lag.
  */
 import { Effect, Layer, type Scope } from "effect"
 import { monitorEventLoopDelay } from "node:perf_hooks"
@@ -28,8 +28,8 @@ const makeProbe = Effect.gen(function*() {
 export const layer = Layer.effect(RuntimeProbe, makeProbe)
 
 /**
- * How late the event loop of this process was in the last one to two minutes. Reading it changes nothing: two
- * Prometheus servers see the same peaks, and a server that asks every minute misses none.
+ * Event loop lag over the last one to two minutes. Reading does not reset it, so two Prometheus servers see the same
+ * peaks, and a scrape interval of one minute misses none.
  */
 export interface Lag {
   readonly p50: number
@@ -37,10 +37,10 @@ export interface Lag {
   readonly max: number
 }
 
-/** The measured delays between two turns of a timer, in nanoseconds. */
+/** A histogram of the intervals between timer ticks, in nanoseconds. */
 export type Delays = Pick<ReturnType<typeof monitorEventLoopDelay>, "percentile" | "max" | "reset">
 
-/** A finer one would wake an idle process more often than all of its other work. */
+/** A finer resolution would wake an idle process more often than all its other work does. */
 const resolutionMillis = 50
 
 const monitor = (): Delays => {
@@ -51,7 +51,7 @@ const monitor = (): Delays => {
 
 const windowMillis = 60_000
 
-/** Every minute one of two histograms is reset, in turns. The one that has measured for longer is read. */
+/** Keeps two histograms and resets them alternately, one each minute. Readers get the older one. */
 export const watch = (start: () => Delays = monitor): Effect.Effect<() => Lag, never, Scope.Scope> =>
   Effect.gen(function*() {
     let [longer, shorter] = [start(), start()]
@@ -67,5 +67,5 @@ export const watch = (start: () => Delays = monitor): Effect.Effect<() => Lag, n
     })
   })
 
-/** If nothing is late, the measured value is the timer's own resolution. */
+/** Without any lag, the measured interval equals the timer's resolution. */
 const secondsOf = (nanos: number): number => Math.max(0, nanos / 1e9 - resolutionMillis / 1000)

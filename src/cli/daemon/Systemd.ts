@@ -1,22 +1,19 @@
 /**
- * Tells systemd that a node serves, and that it is still alive: `Type=notify` and `WatchdogSec=` of its unit.
+ * Sends readiness and watchdog notifications to systemd, for `Type=notify` and `WatchdogSec=`.
  *
- * systemd listens on a datagram socket, which Node cannot open. So a shell beside the node reads the messages, and
- * runs `systemd-notify` for each line. It ends when the node ends, because its input does. If it ends before, another
- * one takes its place.
+ * systemd listens on a Unix datagram socket, which Node cannot open. A helper shell therefore reads the messages from a
+ * pipe and runs `systemd-notify` for each line. The shell exits when the node closes the pipe, and is restarted if it
+ * exits earlier.
  */
 import { Effect } from "effect"
 import { spawn } from "node:child_process"
 
-// `systemctl kill` sends a signal to all processes of a unit. What it means for the node is not for the shell.
+// `systemctl kill` signals every process in the unit, but the signal is meant for the node only.
 const script = "trap '' HUP INT TERM; while read -r line; do systemd-notify \"$line\" || exit; done"
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/**
- * Reports that the node serves, and then that it is alive, as often as the watchdog needs. Without systemd it ends at
- * once.
- */
+/** Reports readiness and then pings the watchdog. Returns immediately when not running under systemd. */
 export const watch = Effect.fnUntraced(function*(environment: Environment) {
   if (!environment["NOTIFY_SOCKET"]) return
   const beatMillis = Number(environment["WATCHDOG_USEC"] ?? 0) / 1_000 / beatsPerWait
@@ -26,20 +23,20 @@ export const watch = Effect.fnUntraced(function*(environment: Environment) {
     if (!isKilled && !isWarned) {
       isWarned = true
       yield* Effect.logWarning(
-        "systemd cannot be told that this node serves: `systemd-notify` fails or is missing. Install it, and set " +
-          "NotifyAccess=all in the unit, or take Type=exec there and leave WatchdogSec= out"
+        "Cannot notify systemd that this node is ready: `systemd-notify` failed or is missing. Install it and set " +
+          "NotifyAccess=all in the unit, or use Type=exec and remove WatchdogSec="
       )
     }
     yield* Effect.sleep(beatMillis > 0 ? beatMillis : againMillis)
   }
 })
 
-/** Succeeds when the shell has ended, and says whether a signal has ended it. */
+/** Runs one helper shell until it exits. Returns whether it was killed by a signal. */
 const tellUntilEnd = Effect.fnUntraced(function*(environment: Environment, beatMillis: number) {
   const shell = yield* Effect.acquireRelease(
     Effect.sync(() => {
       const child = spawn("/bin/sh", ["-c", script], { env: environment, stdio: ["pipe", "ignore", "ignore"] })
-      // If the shell ends before it gets a line, its end is what matters.
+      // A write fails if the shell has already exited. The exit itself is handled below.
       child.stdin.on("error", () => {})
       return child
     }),
@@ -55,8 +52,8 @@ const tellUntilEnd = Effect.fnUntraced(function*(environment: Environment, beatM
   return yield* Effect.raceFirst(end, beatMillis > 0 ? beat : Effect.never)
 })
 
-/** When to try again if there is no watchdog. */
+/** The retry interval when there is no watchdog. */
 const againMillis = 10_000
 
-/** On a busy machine one message may be late, and the next one is still in time. */
+/** Pings per watchdog timeout, so that one late ping on a busy machine is harmless. */
 const beatsPerWait = 3

@@ -1,11 +1,11 @@
 /**
- * `::` means every address of a machine, of IPv6 and of IPv4. A system without IPv6 refuses to listen there, and has
- * all its addresses behind `0.0.0.0`. So one setting serves both, as the image needs it.
+ * Falls back from `::` (all IPv6 and IPv4 addresses) to `0.0.0.0` on a system without IPv6, which cannot listen on
+ * `::`. The container image relies on this to use one setting for both kinds of system.
  */
 import { networkInterfaces } from "node:os"
 import { isWildcard } from "../../node/config/Peers.ts"
 
-/** Where to listen on this machine for what the settings say. */
+/** The address to listen on for the configured `host`. */
 export const hostHere = (host: string, interfaces: typeof networkInterfaces = networkInterfaces): string => {
   if (!isWildcard(host) || !host.includes(":")) return host
   const addresses = Object.values(interfaces()).flatMap((found) => found ?? [])

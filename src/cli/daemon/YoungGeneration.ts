@@ -1,25 +1,24 @@
 /**
- * Limits the part of a node's heap in which V8 puts new objects.
+ * Limits the size of V8's young generation, where new objects are allocated.
  *
- * To collect them V8 stops the program and copies those that are still in use. A busy node keeps many of them for a
- * while. V8 lets each half of the space grow to 64 MB, and then such a stop takes 20 ms as a rule. With 16 MB it takes
- * 7 ms, and all stops together take as long as before. The limit is set here and not by a flag of `node`, because a
- * container or a service may start `node` without flags.
+ * A minor collection pauses the program and copies the live objects, of which a busy node has many. V8 lets each
+ * semi-space grow to 64 MB, where a pause typically takes 20 ms. At 16 MB it takes 7 ms, and the total pause time is
+ * the same. The limit is set at runtime because a container or service may start `node` without flags.
  */
 import { Effect, type Scope } from "effect"
 import { PerformanceObserver } from "node:perf_hooks"
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8"
 
 export interface Space {
-  /** Both of its halves: V8 copies from one into the other. */
+  /** The size of both semi-spaces together. */
   readonly bytes: () => number
-  /** By how much it is multiplied when V8 next finds it too small. */
+  /** Sets the factor by which V8 next grows the space. */
   readonly growBy: (factor: 1 | 2) => void
-  /** Calls back after collections. What is returned ends that. */
+  /** Calls the listener after collections. Returns a function that unsubscribes. */
   readonly onCollected: (listener: () => void) => () => void
 }
 
-/** Of this process. V8 reads the flag each time that the space is to grow. */
+/** V8 reads the flag each time it grows the space, so it can be changed at runtime. */
 const own: Space = {
   bytes: () => getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")?.space_size ?? 0,
   growBy: (factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`),
@@ -30,7 +29,7 @@ const own: Space = {
   }
 }
 
-/** Holds it there. While a node has little to do V8 makes the space smaller, and then it may grow again. */
+/** Stops growth at the limit. V8 shrinks the space while a node is idle, and growth is then allowed again. */
 export const limit = (space: Space = own): Effect.Effect<void, never, Scope.Scope> => {
   let isFull = false
   const look = () => {

@@ -1,6 +1,5 @@
 /**
- * What `holdfast dev` prints once its cluster is up: the addresses of the nodes, and which of them have ended
- * already.
+ * The banner that `holdfast dev` prints once its cluster is up: the nodes' addresses, and which nodes have exited.
  */
 import { doors, openDoors } from "../../node/config/Doors.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
@@ -13,15 +12,15 @@ import type { PlannedNode } from "./ClusterPlan.ts"
 
 export interface ShownNode {
   readonly node: PlannedNode
-  /** Null if the node has ended. */
+  /** Null if the node has exited. */
   readonly pid: number | null
 }
 
-/** Of a cluster with a cluster key. */
+/** Present if the cluster has a cluster key. */
 export interface ShownSecurity {
-  /** Has the key of an administrator. */
+  /** The file with the admin access key. */
   readonly keyFile: string
-  /** Why the cluster asks nobody for a key; null if it does. */
+  /** Why authentication is disabled, or null if it is enabled. */
   readonly whyOpen: string | null
 }
 
@@ -32,7 +31,7 @@ export const banner = (
   style: Style
 ): string =>
   [
-    `Holdfast ${version} runs here until Ctrl-C; ${dataDir}/dev.json says the same to scripts.`,
+    `Holdfast ${version} runs here until you press Ctrl-C. Scripts can read this table from ${dataDir}/dev.json.`,
     "",
     table(["node", "pid", "HTTP", "Raft", "RPC", "data"], nodes.map(rowOf), style),
     "",
@@ -42,30 +41,30 @@ export const banner = (
   ].join("\n")
 
 const aboutKeys = ({ keyFile, whyOpen }: ShownSecurity, style: Style): ReadonlyArray<string> => [
-  "Its administrator has a key, for commands in another terminal and for the login of the dashboard:",
+  "Use the admin key for commands in another terminal, and to log in to the dashboard:",
   "",
   `  export HOLDFAST_KEY_FILE=${quoted(keyFile)}`,
   "",
   ...(whyOpen === null
     ? []
-    : [style("yellow", `The cluster is open, and takes everybody without a key: ${whyOpen}.`), ""])
+    : [style("yellow", `Authentication is disabled, so clients need no key: ${whyOpen}.`), ""])
 ]
 
-/** Commands find a cluster without this at the default ports only. */
+/** Commands need `HOLDFAST_NODES` unless the cluster uses the default ports. */
 const whereTheyAre = (rpc: string): ReadonlyArray<string> =>
   rpc.startsWith(fallback) || fallback.startsWith(rpc) ? [] : [
-    "Commands in another terminal find these nodes by a variable:",
+    "To use these nodes from another terminal:",
     "",
     `  export HOLDFAST_NODES=${quoted(rpc)}`,
     ""
   ]
 
-/** Where programs that lock with the clients of other systems find the cluster. */
+/** The addresses of the Redis and etcd ports, if enabled. */
 const doorsOf = (nodes: ReadonlyArray<ShownNode>): ReadonlyArray<string> => {
   const open = nodes.flatMap(({ node: { config } }) => openDoors(config))
   const lines = doors.flatMap(({ name, setting }) => {
     const addresses = open.filter((door) => door.setting === setting).map(({ address }) => address)
-    return addresses.length === 0 ? [] : [`Lock clients of ${name} find it at ${addresses.join(", ")}.`]
+    return addresses.length === 0 ? [] : [`${name} lock clients can connect to ${addresses.join(", ")}.`]
   })
   return lines.length === 0 ? [] : [...lines, ""]
 }
@@ -75,6 +74,6 @@ const rpcOf = ({ node: { config } }: ShownNode): string => formatAddress({ host:
 const rowOf = ({ node: { color, config }, pid }: ShownNode): Row => {
   const { dataDir, host, httpPort, nodeId, raftPort, rpcPort } = config
   const at = (port: number) => formatAddress({ host, port })
-  const places = pid === null ? ["has ended", "-", "-"] : [`http://${at(httpPort)}`, at(raftPort), at(rpcPort)]
+  const places = pid === null ? ["exited", "-", "-"] : [`http://${at(httpPort)}`, at(raftPort), at(rpcPort)]
   return { color, cells: [nodeId, pid === null ? "-" : String(pid), ...places, dataDir] }
 }

@@ -1,6 +1,6 @@
 /**
- * The nodes of a cluster on this machine, and the arguments of each. Before the first one starts, all of them go
- * through the same checks as any node.
+ * Computes the configuration and arguments of each node in a local cluster. All configurations are validated, as
+ * `holdfast start` would validate them, before the first node starts.
  */
 import { Array, Effect } from "effect"
 import { environment, preset } from "../../node/config/ConfigSource.ts"
@@ -18,12 +18,12 @@ export interface DevOptions extends Partial<DoorPorts> {
   readonly raftPort: number
   readonly rpcPort: number
   readonly dataDir: string
-  /** With the cluster key that lies in the data directory. */
+  /** Use the cluster key in the data directory. */
   readonly secure?: boolean
 }
 
 export interface PlannedNode extends Loaded {
-  /** The arguments with which `holdfast` starts it. */
+  /** The `holdfast` arguments that start the node. */
   readonly args: ReadonlyArray<string>
   readonly color: Color
 }
@@ -49,10 +49,10 @@ export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: 
   return nodes satisfies Plan
 })
 
-/** The colours that log levels do not use. */
+/** Colors that log levels do not use. */
 const colors: ReadonlyArray<Color> = ["cyan", "magenta", "white"]
 
-/** The settings in which the nodes differ. All others come from the environment or are the defaults. */
+/** The settings that differ between nodes. All others come from the environment or the defaults. */
 const valuesOf = (options: DevOptions, host: string) => {
   const { dataDir, httpPort, nodes, raftPort, rpcPort, secure = false } = options
   const positions = Array.range(0, nodes - 1)
@@ -73,13 +73,13 @@ const valuesOf = (options: DevOptions, host: string) => {
   }))
 }
 
-/** The address at which the nodes reach each other: the host on which they listen, unless that means every address. */
+/** The address at which the nodes reach each other: their listen address, or loopback if that is a wildcard. */
 const hostOf = (variables: Variables): string => {
   const host = environment(variables).values["host"]
   return typeof host === "string" && !isWildcard(host) ? host : "127.0.0.1"
 }
 
-/** A variable means the first node, as the flag does: the nodes cannot share a port. */
+/** Like the flag, the variable sets the first node's port, because the nodes cannot share one. */
 const doorsOf = (options: DevOptions, variables: Variables): Partial<DoorPorts> => {
   const { values } = environment(variables)
   return Object.fromEntries(doors.flatMap(({ setting }) => {
@@ -96,7 +96,7 @@ const argsOf = (values: Readonly<Record<string, unknown>>): ReadonlyArray<string
 export interface NamedPort {
   readonly port: number
   readonly name: string
-  /** The flag of `dev` that changes the port. */
+  /** The `dev` flag that changes the port. */
   readonly flag: string
 }
 
@@ -120,6 +120,6 @@ const clashes = (nodes: ReadonlyArray<PlannedNode>): ReadonlyArray<string> => {
     const earlier = ports.slice(0, position).find((other) => other.port === port)
     return earlier === undefined
       ? []
-      : [`port ${port} would be both ${earlier.name} and ${name}; ports count up from ${earlier.flag} and ${flag}`]
+      : [`port ${port} would be both ${earlier.name} and ${name}; ports are numbered from ${earlier.flag} and ${flag}`]
   })
 }

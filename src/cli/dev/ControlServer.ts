@@ -1,6 +1,6 @@
 /**
- * The requests of the dashboards to `holdfast dev`: list its nodes, and stop, freeze or start one of them. It listens
- * only on this machine, and answers only requests with the token that it has given to its nodes.
+ * The HTTP server through which dashboards control `holdfast dev`: list the nodes, and stop, freeze or start one. It
+ * listens on loopback only, and requires the bearer token that `dev` passes to its nodes.
  */
 import { Context, Effect, Exit, Scope } from "effect"
 import { randomBytes, timingSafeEqual } from "node:crypto"
@@ -9,26 +9,28 @@ import type { DevControl } from "../../server/DevNode.ts"
 
 export type Action = "stop" | "kill" | "freeze" | "resume" | "start"
 
-/** `elsewhere`: the node runs, and was started by another process. */
+/** `elsewhere`: the node is running, but was started by another process. */
 export type State = "running" | "frozen" | "stopped" | "elsewhere"
 
 export interface Controlled {
   readonly state: () => ReadonlyArray<{ readonly nodeId: string; readonly state: State }>
-  /** Fails with a sentence that says what is wrong with the request. */
+  /** Fails with a message that explains why the action is not possible. */
   readonly act: (nodeId: string, action: Action) => Effect.Effect<void, string>
 }
 
 const actions: ReadonlyArray<string> = ["stop", "kill", "freeze", "resume", "start"] satisfies ReadonlyArray<Action>
 
-/** Listens until the scope closes. The nodes are passed in later, once they are started. */
+/** Listens until the scope closes. Call `begin` once the nodes have started. */
 export const open = Effect.fnUntraced(function*() {
   const token = randomBytes(24).toString("base64url")
   const context = yield* Effect.context<never>()
   const scope = yield* Effect.scope
   let controlled: Controlled | null = null
   const server = createServer((request, response) => {
-    if (!isOurs(request, token)) return answer(response, 403, { detail: "Only the nodes of this cluster may ask." })
-    if (controlled === null) return answer(response, 503, { detail: "The nodes are not started yet." })
+    if (!isOurs(request, token)) {
+      return answer(response, 403, { detail: "Only the nodes of this cluster are authorized." })
+    }
+    if (controlled === null) return answer(response, 503, { detail: "The nodes have not started yet." })
     const work = respond(controlled, request, response)
     Effect.runForkWith(context as Context.Context<never>)(Scope.provide(work, scope))
   })
@@ -64,7 +66,9 @@ const respond = Effect.fnUntraced(function*(
   if (request.url === "/state") return answer(response, 200, { nodes: state() })
   const { action, nodeId } = yield* Effect.promise(() => bodyOf(request))
   if (request.url !== "/nodes" || typeof nodeId !== "string" || !isAction(action)) {
-    return answer(response, 400, { detail: `nodeId names a node, and action is one of ${actions.join(", ")}.` })
+    return answer(response, 400, {
+      detail: `nodeId must name a node, and action must be one of ${actions.join(", ")}.`
+    })
   }
   const exit = yield* Effect.exit(act(nodeId, action))
   if (Exit.isSuccess(exit)) return answer(response, 200, { done: true })

@@ -1,6 +1,6 @@
 /**
- * A whole cluster on this machine, each node in a process of its own. It starts all nodes or none, and reports when
- * one ends. It restarts none by itself, because ending a node may be the user's experiment.
+ * Runs a local cluster with one process per node. It starts either all nodes or none, and reports when one exits. It
+ * never restarts a node by itself, because the user may have stopped the node on purpose.
  */
 import { Console, Effect, Schedule } from "effect"
 import { createServer } from "node:net"
@@ -27,15 +27,15 @@ import * as StartLog from "./StartupLog.ts"
 export interface Security {
   /** Whether the nodes have a cluster key. */
   readonly hasKey: boolean
-  /** Whether to close a cluster that is open all the same. */
+  /** Whether to enable authentication if it is disabled. */
   readonly closes: boolean
 }
 
-/** Starts the nodes, and fails when none is left. Closing the scope stops them. */
+/** Starts the nodes, and fails once all of them have exited. Closing the scope stops them. */
 export const run = (dataDir: string, plan: Plan, security: Security) =>
   Effect.provideService(runAll(dataDir, plan, security), CurrentCredentials, proofsOf(plan[0]))
 
-/** The proofs in the environment are for other clusters. */
+/** Credentials in the environment belong to other clusters, so only this cluster's key is used. */
 const proofsOf = ({ config: { clusterKeyFile } }: PlannedNode) =>
   proofsIn(clusterKeyFile === null ? {} : { HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile })
 
@@ -44,7 +44,7 @@ const runAll = Effect.fnUntraced(function*(dataDir: string, plan: Plan, security
   if (security.hasKey) yield* Secrets.makeClusterKey(dataDir)
   yield* requireFree(plan[0].config.host, plan.flatMap(portsOf))
   const devJson = yield* DevJson.make(dataDir, plan)
-  yield* Effect.logInfo(`Starts ${plan.length === 1 ? "1 node" : `${plan.length} nodes`}`)
+  yield* Effect.logInfo(`Starting ${plan.length === 1 ? "1 node" : `${plan.length} nodes`}`)
   const { begin, control } = yield* Control.open()
   const format = yield* Logging.resolveFormat(plan[0].logging)
   const startLog = StartLog.make(format === "pretty" && plan[0].logging.level === "info")
@@ -57,14 +57,14 @@ const runAll = Effect.fnUntraced(function*(dataDir: string, plan: Plan, security
   yield* startLog.forget
   begin(running)
   yield* running.nobody
-  return yield* new DevFailed({ message: "no node is left" })
+  return yield* new DevFailed({ message: "all nodes have exited" })
 })
 
 const makeSpawn = (plan: Plan, control: DevControl, format: "json" | "pretty", startLog: StartLog.StartLog) => {
   const style = format === "pretty" ? styleFor(process.stderr) : plain
   const env = { ...(style === plain ? {} : { FORCE_COLOR: "1" }), ...environmentOf(control, plan.length) }
   return (node: PlannedNode) => {
-    // A JSON line contains the name of its node.
+    // JSON log lines already contain the node ID.
     const prefix = format === "json" ? "" : `${style(node.color, `${node.config.nodeId} |`)} `
     const onLine = startLog.lines(prefix)
     const logged = { ...node, args: [...node.args, `--log-format=${format}`] }
@@ -72,7 +72,7 @@ const makeSpawn = (plan: Plan, control: DevControl, format: "json" | "pretty", s
   }
 }
 
-/** Shows the cluster when it can be used, or when it is clear that it cannot, after the log that says why. */
+/** Prints the banner once the cluster is usable or, after the log that explains why, clearly is not. */
 const show = Effect.fnUntraced(function*(
   dataDir: string,
   processes: ReadonlyArray<NodeProcess.NodeProcess>,
@@ -92,7 +92,7 @@ const untilListening = ({ ended, listening, node }: NodeProcess.NodeProcess) =>
   listening.pipe(
     Effect.timeoutOrElse({
       duration: startMillisMax,
-      orElse: () => Effect.fail(`has not come up within ${startMillisMax / 1_000} s`)
+      orElse: () => Effect.fail(`did not start within ${startMillisMax / 1_000} s`)
     }),
     Effect.raceFirst(Effect.flatMap(ended, ({ how }) => Effect.fail(how))),
     Effect.mapError((how) => new DevFailed({ message: `${node.config.nodeId} ${how}` }))
@@ -100,7 +100,7 @@ const untilListening = ({ ended, listening, node }: NodeProcess.NodeProcess) =>
 
 const startMillisMax = 60_000
 
-/** Waits until a node has a leader. If the others refuse the node because its disk was replaced, it ends instead. */
+/** Waits until the node knows a leader or exits, which it does if its peers reject it after a disk replacement. */
 const untilLed = (showLog: Effect.Effect<void>) => ({ ended, node, pid }: NodeProcess.NodeProcess) => {
   const { host, rpcPort } = node.config
   const led = statusOf({ host, port: rpcPort }).pipe(
@@ -114,7 +114,7 @@ const untilLed = (showLog: Effect.Effect<void>) => ({ ended, node, pid }: NodePr
   )
 }
 
-/** Longer than any election takes. A cluster that cannot have a leader is shown all the same. */
+/** Longer than any election. After this timeout the banner is printed even without a leader. */
 const ledMillisMax = 10_000
 
 const stopAll = Effect.fnUntraced(function*(plan: Plan, running: RunningNodes.RunningNodes, devJson: DevJson.DevJson) {
@@ -123,42 +123,38 @@ const stopAll = Effect.fnUntraced(function*(plan: Plan, running: RunningNodes.Ru
 })
 
 /**
- * The data directory of a cluster on this machine, with the directories of the nodes and `dev.json` inside. It is
- * made if it is missing, and only one `holdfast dev` can use it at a time.
+ * Creates the data directory, which holds the nodes' directories and `dev.json`, and locks it until the scope closes so
+ * that only one `holdfast dev` uses it at a time.
  */
-/** Makes the directory and locks it until the scope closes, as a node locks its own. */
 const hold = (path: string) =>
   DataDirectory.acquire(path).pipe(
     Effect.catchIf(
       ({ reason }) => reason === "in-use",
       () =>
         new DevFailed({
-          message: `another holdfast dev holds ${path}; stop it (its pid is in ${path}/dev.json), ` +
-            "or choose another with --data-dir"
+          message: `another holdfast dev is using ${path}; stop it (its pid is in ${path}/dev.json), ` +
+            "or choose another directory with --data-dir"
         })
     )
   )
 
 /**
- * Whether a cluster on this machine with a cluster key asks everybody for one. If it ran before it had the key, it is
- * open until somebody closes it, and `--secure` does so: all of its nodes are at hand.
+ * A cluster that first ran without a cluster key has authentication disabled. `--secure` enables it, which is possible
+ * because all nodes are local. Returns why authentication remains disabled, or null if it is enabled.
  */
-/** Null if the cluster is closed, or is closed here; otherwise why it is not. */
 const whyOpen = Effect.fnUntraced(
   function*({ config: { host, httpPort } }: PlannedNode, closes: boolean) {
     const { access } = yield* makeApiClient(`https://${formatAddress({ host, port: httpPort })}`)
     if ((yield* access.strangers()).closed) return null
-    if (!closes) return "it ran before it had a key, or was opened. To close it, start it with --secure"
-    // A node that has just started may not be linked to all others yet.
+    if (!closes) return "the cluster first ran without a key, or `auth disable` was run. To enable it, use --secure"
+    // A node that has just started may not be connected to all its peers yet.
     yield* Effect.retry(access.close(), { schedule: Schedule.spaced("250 millis"), times: 20 })
     return null
   },
   Effect.catch((error) => Effect.succeed("detail" in error ? error.detail : error.message))
 )
 
-/**
- * Checks whether ports are free by listening on each for a moment, so that a cluster is not started by half.
- */
+/** Briefly listens on each port, so that a port conflict does not leave the cluster half started. */
 const requireFree = Effect.fnUntraced(function*(host: string, ports: ReadonlyArray<NamedPort>) {
   const faults = yield* Effect.forEach(
     ports,
@@ -169,11 +165,11 @@ const requireFree = Effect.fnUntraced(function*(host: string, ports: ReadonlyArr
   if (found.length === 0) return
   const flags = [...new Set(ports.map(({ flag }) => flag))].join(", ")
   return yield* new DevFailed({
-    message: `nothing was started: cannot listen on ${host} at ${found.join(", ")}; ${flags} choose other ports`
+    message: `nothing was started: cannot listen on ${host} at ${found.join(", ")}; choose other ports with ${flags}`
   })
 })
 
-/** Why this process cannot listen there; null if it can. */
+/** Why the port is unavailable, or null if it is free. */
 const listenFault = (host: string, port: number): Effect.Effect<string | null> =>
   Effect.callback((resume) => {
     const server = createServer()

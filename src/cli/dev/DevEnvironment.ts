@@ -1,5 +1,5 @@
 /**
- * How a node learns that `holdfast dev` runs it: from a variable in its environment, which users do not set.
+ * The internal environment variables through which a node detects that `holdfast dev` started it.
  */
 import type { DevControl } from "../../server/DevNode.ts"
 
@@ -10,11 +10,11 @@ export const environmentOf = (
   nodes: number
 ): Readonly<Record<string, string>> => ({
   [variable]: `${address} ${token}`,
-  // For the launcher: the nodes share the memory of this machine.
+  // The launcher divides the machine's memory among the nodes.
   HOLDFAST_DEV_NODES: String(nodes)
 })
 
-/** Null if the node was started in any other way. */
+/** Null unless `holdfast dev` started the node. */
 export const controlIn = (environment: Readonly<Record<string, string | undefined>>): DevControl | null => {
   const [address, token] = environment[variable]?.split(" ") ?? []
   return address === undefined || token === undefined ? null : { address, token }

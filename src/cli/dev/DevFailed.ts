@@ -1,5 +1,5 @@
 /**
- * Why `holdfast dev` did not start, or had to end.
+ * The error for a `holdfast dev` that cannot start or continue.
  */
 import { Schema } from "effect"
 

@@ -1,6 +1,6 @@
 /**
- * `dev.json`: the addresses of the nodes of a cluster on this machine, for scripts. A reader always sees a
- *   complete version of the file, never one that is being written.
+ * Writes `dev.json`, from which scripts read the addresses of a local cluster's nodes. The file is replaced atomically,
+ * so readers never see a partial version.
  */
 import { Effect, FileSystem, Path, Semaphore } from "effect"
 import { openDoors } from "../../node/config/Doors.ts"
@@ -10,7 +10,7 @@ import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
 
 export interface DevJson {
-  /** Records the process ids of nodes; null for a node that has ended. */
+  /** Records the nodes' process IDs, with null for a node that has exited. */
   readonly setPids: (
     pids: ReadonlyArray<readonly [nodeId: string, pid: number | null]>
   ) => Effect.Effect<void, DevFailed>
@@ -46,7 +46,7 @@ export const make = Effect.fnUntraced(function*(dataDir: string, nodes: Readonly
     oneAtATime.withPermits(1),
     Effect.mapError((error) => new DevFailed({ message: `cannot write ${target}: ${fileFault(error)}` }))
   )
-  // The file of an earlier run would lead scripts to nodes that are gone.
+  // A file from an earlier run would point scripts to nodes that no longer exist.
   yield* Effect.ignore(fs.remove(target))
 
   return {

@@ -1,9 +1,9 @@
 /**
- * One node of the cluster, in a process of its own, started by the same launcher as this process.
+ * Runs one node of a local cluster as a child process, through the same launcher as this process.
  *
- * Its stdin is a pipe to which nothing is written. If this process is killed, the kernel closes the pipe and the node
- * stops. The node has its own process group, so that Ctrl-C in the terminal does not reach it and this process can
- * stop it in order.
+ * The node's stdin is a pipe that is never written to. If this process is killed, the kernel closes the pipe and the
+ * node stops. The node has its own process group, so that Ctrl-C does not reach it and this process can shut it down
+ * gracefully.
  */
 import { Deferred, Effect, Fiber, type PlatformError, Stream } from "effect"
 import { ChildProcess } from "effect/process"
@@ -13,16 +13,16 @@ import type { PlannedNode } from "./ClusterPlan.ts"
 export interface NodeProcess {
   readonly node: PlannedNode
   readonly pid: number
-  /** Succeeds when the node serves. */
+  /** Succeeds once the node is serving. */
   readonly listening: Effect.Effect<void>
   readonly ended: Effect.Effect<Ended>
   readonly stop: Effect.Effect<void>
 }
 
 export interface Ended {
-  /** As text, such as `was killed by SIGKILL`. */
+  /** A description such as `was killed by SIGKILL`. */
   readonly how: string
-  /** Whether it was asked to stop and did so without an error. */
+  /** Whether the node exited with code 0, as it does on a requested stop. */
   readonly isInOrder: boolean
 }
 
@@ -33,7 +33,7 @@ export interface SpawnOptions {
   readonly onLine: (line: string) => Effect.Effect<void>
 }
 
-/** Longer than a node takes to stop by itself, so only a node that hangs is killed. */
+/** Longer than a node's own shutdown timeout, so only a hung node is killed. */
 const killMillis = 12_000
 
 export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOptions) {
@@ -50,7 +50,7 @@ export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOpt
   const onOutput = (line: string) => isListensLine(line) ? Deferred.succeed(isListening, undefined) : onLine(line)
   const lastWords: Array<string> = []
   const onLog = (line: string) => {
-    // The final message of a command. It is reported together with the end of the process.
+    // Hold back the final error message, to report it together with the exit.
     if (lastWords.length === 0 && !line.startsWith(lastWordsStart)) return onLine(line)
     lastWords.push(line)
     return Effect.void
@@ -59,7 +59,7 @@ export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOpt
   const log = yield* Effect.forkScoped(eachLine(handle.stderr, onLog))
   const ended = yield* handle.exitCode.pipe(
     Effect.match({
-      onSuccess: (code) => ({ how: `ended with exit code ${code}`, isInOrder: Number(code) === 0 }),
+      onSuccess: (code) => ({ how: `exited with code ${code}`, isInOrder: Number(code) === 0 }),
       onFailure: (error) => ({ how: killedBy(error), isInOrder: false })
     }),
     Effect.tap(Fiber.joinAll([output, log])),
@@ -88,5 +88,5 @@ const eachLine = <A>(
 // The error contains the signal only as text.
 const killedBy = (error: PlatformError.PlatformError): string => {
   const signal = /SIG[A-Z0-9]+/.exec(String(error.reason.cause))?.[0]
-  return signal === undefined ? `ended: ${error.message}` : `was killed by ${signal}`
+  return signal === undefined ? `exited: ${error.message}` : `was killed by ${signal}`
 }

@@ -1,6 +1,6 @@
 /**
- * The running nodes, and what the user can do to each: stop, kill, freeze, resume or start it. Nothing of this
- * happens automatically. A node that was started in another terminal meanwhile is recognised and left alone.
+ * Tracks the nodes of a local cluster, and stops, kills, freezes, resumes or starts them at the user's request, never
+ * automatically. A node that the user has restarted in another terminal is detected and left alone.
  */
 import { Deferred, Effect, type Scope } from "effect"
 import { statusOf } from "../../client/AdminClient.ts"
@@ -12,15 +12,15 @@ import type { NodeProcess } from "./NodeProcess.ts"
 interface Entry {
   readonly node: PlannedNode
   process: NodeProcess | null
-  /** The present process, or the one that ran last. */
+  /** The current or most recent process. */
   latest: NodeProcess
   isFrozen: boolean
-  /** The node runs, and was started by another process. */
+  /** The node is running, but was started by another process. */
   isElsewhere: boolean
 }
 
 export interface RunningNodes extends Controlled {
-  /** Succeeds when none of the nodes runs any more. */
+  /** Succeeds once all nodes have exited. */
   readonly nobody: Effect.Effect<void>
   readonly stopAll: Effect.Effect<void>
 }
@@ -37,7 +37,7 @@ export const make = Effect.fnUntraced(function*<E, R>(
   const entries = entriesOf(started)
   let isStopping = false
 
-  /** Reports the end of a node once, and then whether it runs elsewhere. */
+  /** Reports the node's exit, and then polls for a restart in another terminal. */
   const watch = Effect.fnUntraced(function*(entry: Entry, process: NodeProcess) {
     const { nodeId } = entry.node.config
     const { how, isInOrder } = yield* process.ended
@@ -45,7 +45,7 @@ export const make = Effect.fnUntraced(function*<E, R>(
     entry.isFrozen = false
     // The file is updated before the end is reported.
     yield* Effect.ignore(devJson.setPids([[nodeId, null]]))
-    const told = `${nodeId} ${how}; it is not started again`
+    const told = `${nodeId} ${how}; it will not be restarted`
     if (!isInOrder) yield* Effect.logWarning(told)
     else if (!isStopping) yield* Effect.logInfo(told)
     if ([...entries.values()].every((other) => other.process === null)) yield* Deferred.succeed(nobody, undefined)
@@ -62,7 +62,7 @@ export const make = Effect.fnUntraced(function*<E, R>(
     entry.latest = process
     yield* Effect.forkScoped(watch(entry, process))
     yield* Effect.ignore(devJson.setPids([[nodeId, process.pid]]))
-    // A node that cannot start ends soon.
+    // A node that cannot start exits quickly.
     const failed = Effect.flatMap(process.ended, ({ how }) => Effect.fail(`${nodeId} ${how}`))
     yield* process.listening.pipe(Effect.raceFirst(failed), Effect.timeoutOption(startMillisMax))
   })
@@ -79,7 +79,7 @@ export const make = Effect.fnUntraced(function*<E, R>(
     act: (nodeId, action) =>
       Effect.suspend(() => {
         const entry = entries.get(nodeId)
-        if (entry === undefined) return Effect.fail(`there is no ${nodeId} in this cluster`)
+        if (entry === undefined) return Effect.fail(`this cluster has no node ${nodeId}`)
         return act(entry, action, Effect.mapError(Effect.provideContext(start(entry), context), String))
       })
   } satisfies RunningNodes as RunningNodes
@@ -91,23 +91,23 @@ const entriesOf = (started: ReadonlyArray<NodeProcess>): ReadonlyMap<string, Ent
     { node: process.node, process, latest: process, isFrozen: false, isElsewhere: false }
   ]))
 
-/** Fails with the reason why not. */
+/** Fails with the reason if the action is not possible. */
 const act = (entry: Entry, action: Action, start: Effect.Effect<unknown, string>): Effect.Effect<void, string> => {
   const { nodeId } = entry.node.config
   if (entry.process === null) {
     return Effect.flatMap(lookElsewhere(entry), () => {
-      if (entry.isElsewhere) return Effect.fail(`${nodeId} runs, and ${notOurs}: stop it there, and start it here`)
-      return action === "start" ? Effect.asVoid(start) : Effect.fail(`${nodeId} does not run`)
+      if (entry.isElsewhere) return Effect.fail(`${nodeId} ${notOurs}: stop it there, then start it here`)
+      return action === "start" ? Effect.asVoid(start) : Effect.fail(`${nodeId} is not running`)
     })
   }
-  if (action === "start") return Effect.fail(`${nodeId} runs already`)
+  if (action === "start") return Effect.fail(`${nodeId} is already running`)
   if (action === "stop") return Effect.asVoid(Effect.forkDetach(stopOf(entry)))
   return Effect.sync(() => signal(entry, action))
 }
 
-const notOurs = "was not started by this holdfast dev but in another terminal"
+const notOurs = "is running in another terminal, outside this holdfast dev"
 
-/** Shorter than the time that a page waits for an answer. */
+/** Shorter than the dashboard's request timeout. */
 const startMillisMax = 15_000
 
 const stateOf = ({ isElsewhere, isFrozen, process }: Entry): State => {
@@ -116,8 +116,8 @@ const stateOf = ({ isElsewhere, isFrozen, process }: Entry): State => {
 }
 
 /**
- * Whether another process runs a node of that name at the same address. Logs changes. A node that is too busy to answer
- * has not stopped.
+ * Checks whether another process is running this node at the same address, and logs changes. A timeout leaves the state
+ * unchanged, because a busy node has not stopped.
  */
 const lookElsewhere = Effect.fnUntraced(function*(entry: Entry) {
   const { host, nodeId, rpcPort } = entry.node.config
@@ -129,7 +129,7 @@ const lookElsewhere = Effect.fnUntraced(function*(entry: Entry) {
   entry.isElsewhere = isElsewhere
   yield* Effect.logInfo(
     isElsewhere
-      ? `${nodeId} runs, and ${notOurs}: it is stopped there`
+      ? `${nodeId} ${notOurs}: it can only be stopped there`
       : `${nodeId}, which was started in another terminal, has stopped`
   )
 })
@@ -148,6 +148,6 @@ const signal = (entry: Entry, action: keyof typeof signals): void => {
   try {
     if (entry.process !== null) process.kill(entry.process.pid, signals[action])
   } catch {
-    // The node has just ended by itself. Its watcher reports that.
+    // The node has just exited, which its watcher reports.
   }
 }

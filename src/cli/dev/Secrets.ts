@@ -1,6 +1,6 @@
 /**
- * The secrets of a secure cluster on this machine: its cluster key, and the access key of its administrator. Each is
- * made once and stored beside the data of the nodes, so a secure cluster is secure again at its next start.
+ * The secrets of a secure local cluster: the cluster key and the admin access key. Both are created once and stored in
+ * the data directory, so the cluster remains secure when it is restarted.
  */
 import { Effect, FileSystem, Path, Result, Stream } from "effect"
 import { Buffer } from "node:buffer"
@@ -16,17 +16,17 @@ import { DevFailed } from "./DevFailed.ts"
 
 export const clusterKeyFileIn = (dataDir: string): string => `${dataDir}/cluster.pem`
 
-/** Makes the cluster key if it is missing. */
+/** Creates the cluster key if it is missing. */
 export const makeClusterKey = Effect.fnUntraced(function*(dataDir: string) {
   const fs = yield* FileSystem.FileSystem
   const file = clusterKeyFileIn(dataDir)
   if (!(yield* fs.exists(file))) yield* write(file, format([newKey(["localhost", "127.0.0.1"])]))
-  // The folder is often in a project, and `git add .` would take the keys along.
+  // The directory is often inside a project, where `git add .` would pick up the keys.
   const ignored = `${dataDir}/.gitignore`
   if (!(yield* fs.exists(ignored))) yield* write(ignored, "/cluster.pem\n/admin.key\n")
 })
 
-/** The file with a valid key of the administrator: the existing one, or a new one. */
+/** Returns the path of the admin key file, after creating a new key if the file has no valid one. */
 export const adminKeyFile = Effect.fnUntraced(function*(dataDir: string, { config: { host, httpPort } }: PlannedNode) {
   const fs = yield* FileSystem.FileSystem
   const file = (yield* Path.Path).resolve(dataDir, "admin.key")
@@ -41,6 +41,6 @@ export const adminKeyFile = Effect.fnUntraced(function*(dataDir: string, { confi
   yield* Effect.ignore(fs.remove(file))
   yield* write(file, `${key}\n`)
   return file
-}, Effect.mapError((error) => new DevFailed({ message: `cannot make the key of an administrator: ${error.message}` })))
+}, Effect.mapError((error) => new DevFailed({ message: `cannot create the admin key: ${error.message}` })))
 
 const write = (file: string, text: string) => writeWhole(file, Stream.make(Buffer.from(text)), () => Effect.void)

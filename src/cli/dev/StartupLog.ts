@@ -1,16 +1,17 @@
 /**
- * What the nodes log. While they start, a terminal shows only warnings and errors: elections and links that fail until
- * every node listens look like trouble to a first user, and are none. When a start goes wrong, all of it is shown.
+ * Filters the nodes' logs during startup. A terminal shows only warnings and errors, because elections and failed
+ * connections are normal until every node is listening, but look like faults to a new user. If startup fails, the
+ * buffered lines are printed too.
  */
 import { Console, Effect } from "effect"
 import { stripVTControlCharacters } from "node:util"
 
 export interface StartLog {
-  /** Makes what takes the lines of one node. */
+  /** Returns the handler for one node's log lines. */
   readonly lines: (prefix: string) => (line: string) => Effect.Effect<void>
-  /** Shows what was held back, and everything from then on. */
+  /** Prints the buffered lines and stops filtering. */
   readonly show: Effect.Effect<void>
-  /** Shows everything from then on. */
+  /** Discards the buffered lines and stops filtering. */
   readonly forget: Effect.Effect<void>
 }
 
@@ -21,7 +22,7 @@ export const make = (isQuiet: boolean): StartLog => {
     return (line: string) =>
       Effect.suspend(() => {
         const level = /^\d\d:\d\d:\d\d\.\d{3} ([A-Z]+)/.exec(stripVTControlCharacters(line))?.[1]
-        // A line without a level goes on with the entry before it.
+        // A line without a level continues the previous entry.
         if (level !== undefined) isNews = level === "INFO"
         if (held === null || !isNews) return Console.error(prefix + line)
         held.push(prefix + line)

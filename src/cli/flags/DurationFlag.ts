@@ -1,18 +1,18 @@
 /**
- * Durations as flags take them: `15s`, `1h30m` or `15 seconds`, and 0. Any other number needs a unit, because it
- * would be unclear what it counts.
+ * Flags that take a duration: `15s`, `1h30m`, `15 seconds` or `0`. Any other number requires a unit, because it would
+ * be ambiguous.
  */
 import { Option } from "effect"
 import { Flag } from "effect/cli"
 import { parseMillis } from "../../client/Durations.ts"
 
-/** In milliseconds. */
+/** Returns milliseconds. */
 export const parseSpan = (text: string): Option.Option<number> => {
   if (text === "0") return Option.some(0)
   return /^\d/.test(text) ? Option.map(parseMillis(text), Math.round) : Option.none()
 }
 
-const words = () => "a length of time such as 15s, 500ms or 1h30m"
+const words = () => "a duration such as 15s, 500ms or 1h30m"
 
 export const spanFlag = (name: string) =>
   Flag.String(name).pipe(Flag.filterMap(parseSpan, words), Flag.withMetavar("time"))

@@ -1,38 +1,38 @@
 /**
- * The flags and arguments for a lock and how to hold it, the same for all commands.
+ * Flags and arguments that name a lock and describe how to hold it, shared by several commands.
  */
 import { Option } from "effect"
 import { Argument, Flag } from "effect/cli"
 import { spanFlag } from "./DurationFlag.ts"
 
-export const nameArgument = Argument.String("name").pipe(Argument.withDescription("The lock"))
+export const nameArgument = Argument.String("name").pipe(Argument.withDescription("The lock name"))
 
 export const prefixArgument = Argument.String("prefix").pipe(
-  Argument.withDescription("Show only locks whose names begin with this"),
+  Argument.withDescription("Show only locks whose names start with this prefix"),
   Argument.optional
 )
 
 export const waitFlag = spanFlag("wait").pipe(
-  Flag.withDescription("How long to wait for the lock; 0 does not wait (default: for ever)"),
+  Flag.withDescription("How long to wait for the lock; 0 does not wait (default: wait indefinitely)"),
   Flag.optional
 )
 
 export const sharedFlag = Flag.Boolean("shared").pipe(
-  Flag.withDescription("Hold the lock together with others that use --shared"),
+  Flag.withDescription("Share the lock with other --shared holders"),
   Flag.withDefault(false)
 )
 
-/** A node would take 0 for a field that is not set. */
+/** Rejects 0, which a node would interpret as "not set". */
 const countFlag = (name: string) =>
   Flag.Int(name).pipe(Flag.filterMap(Option.liftPredicate((count) => count > 0), () => "a whole number above 0"))
 
 export const permitsFlag = countFlag("permits").pipe(
-  Flag.withDescription("How many can hold the lock at the same time, the same for all callers (default 1)"),
+  Flag.withDescription("Number of concurrent holders; all clients must pass the same number (default 1)"),
   Flag.withDefault(1)
 )
 
 export const takeFlag = countFlag("take").pipe(
-  Flag.withDescription("How many of the permits to take (default 1)"),
+  Flag.withDescription("Number of permits to take (default 1)"),
   Flag.withDefault(1)
 )
 
@@ -42,6 +42,6 @@ export const resizeFlag = Flag.Boolean("resize").pipe(
 )
 
 export const takeBackFlag = spanFlag("take-back").pipe(
-  Flag.withDescription("Ask the holders to release the lock, and force-release it after this time; 0 does so at once"),
+  Flag.withDescription("Notify the holders and force-release the lock after this grace period; 0 does so immediately"),
   Flag.optional
 )

@@ -1,5 +1,5 @@
 /**
- * The name of a node and an address, as arguments and flags, with an error message for mistyped ones.
+ * Arguments and flags for a cluster member's node ID and Raft address.
  */
 import { Option, Schema } from "effect"
 import { Argument, Flag } from "effect/cli"
@@ -7,20 +7,20 @@ import { parseAddress } from "../../api/Address.ts"
 import { NodeId } from "../../api/Fields.ts"
 
 const decodeNode = Schema.decodeUnknownOption(NodeId)
-const nodeWords = () => "1 to 64 letters, digits, dots, dashes or underscores, the first a letter or digit"
+const nodeWords = () => "1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit"
 
-/** `--peers` takes both in one word. */
+/** Recognizes `node@address`, the syntax of `--peers`, and suggests the correct form. */
 const twoWords = (text: string): string => {
   const [, node, address] = /^([^@]+)@(.+)$/.exec(text) ?? []
-  return node === undefined ? nodeWords() : `the name and the address as two words: ${node} ${address}`
+  return node === undefined ? nodeWords() : `the node ID and the address as two arguments: ${node} ${address}`
 }
 
 const isAddress = (text: string): boolean => Option.isSome(parseAddress(text))
-const addressWords = () => "host:port, and [host]:port for IPv6"
+const addressWords = () => "host:port, or [host]:port for IPv6"
 
 export const nodeArgument = Argument.String("node").pipe(Argument.filterMap(decodeNode, nodeWords))
 
-/** With an address as the next argument. */
+/** A node ID that is followed by an address argument. */
 export const newNodeArgument = Argument.String("node").pipe(Argument.filterMap(decodeNode, twoWords))
 
 export const addressArgument = Argument.String("host:port").pipe(Argument.filter(isAddress, addressWords))

@@ -1,6 +1,6 @@
 /**
- * Where a client command finds the cluster: in `--nodes`, else in `HOLDFAST_NODES`, else at the three nodes that `npm
- * start` runs. One node is enough; the others are used if it does not answer.
+ * The flags of every client command: `--nodes` and `--json`. Node addresses come from `--nodes`, then `HOLDFAST_NODES`,
+ * then the defaults of `holdfast dev`. One address is enough; the others are used for failover.
  */
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
@@ -9,19 +9,19 @@ import { NoNodeAnswers } from "../../client/ClientErrors.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { WrongCall } from "../CommandErrors.ts"
 
-/** Where commands look if nobody has named a node. */
+/** The RPC addresses of the default `holdfast dev` cluster. */
 export const fallback = "127.0.0.1:7081,127.0.0.1:7082,127.0.0.1:7083"
 
 export const nodesFlag = Flag.String("nodes").pipe(
   Flag.withDescription(
-    `RPC addresses of nodes, with commas between them (default HOLDFAST_NODES, or else ${fallback})`
+    `Comma-separated RPC addresses of nodes (default: HOLDFAST_NODES, or ${fallback})`
   ),
   Flag.withMetavar("host:port,…"),
   Flag.optional
 )
 
 export const jsonFlag = Flag.Boolean("json").pipe(
-  Flag.withDescription("Print JSON, for scripts"),
+  Flag.withDescription("Print JSON"),
   Flag.withDefault(false)
 )
 
@@ -38,7 +38,7 @@ export const resolveNodes = (
   return Effect.andThen(checked, Effect.forEach(text.split(","), (address) => parsed(address.trim(), place)))
 }
 
-/** Says how to get a cluster, or to name one, if none answers and the caller has not said where it is. */
+/** Adds a hint on starting or selecting a cluster if no node is reachable at the default addresses. */
 export const orHowToFindOne = (
   args: ReadonlyArray<string>,
   { HOLDFAST_NODES: variable = "" }: Readonly<Record<string, string | undefined>>
@@ -46,12 +46,12 @@ export const orHowToFindOne = (
 <E>(error: E): E | NoNodeAnswers => {
   const isNamed = variable !== "" || args.some((arg) => /^--nodes(=|$)/.test(arg))
   if (isNamed || !(error instanceof NoNodeAnswers)) return error
-  const how = "`holdfast dev` starts a cluster on this machine; --nodes or HOLDFAST_NODES name another one"
+  const how = "Run `holdfast dev` to start a local cluster, or select a cluster with --nodes or HOLDFAST_NODES"
   return new NoNodeAnswers({ message: `${error.message}. ${how}` })
 }
 
 const parsed = (address: string, place: string) =>
   Effect.mapError(
     Effect.fromOption(parseAddress(address)),
-    () => new WrongCall({ message: `${place} must be addresses host:port, and ${JSON.stringify(address)} is none` })
+    () => new WrongCall({ message: `${place} must be a list of host:port addresses; got ${JSON.stringify(address)}` })
   )

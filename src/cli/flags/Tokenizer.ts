@@ -1,16 +1,16 @@
 /**
- * The words of a call, as the parser of flags reads them: which of them are flags, and which are the values of flags.
- * The flags come from the descriptions of the commands, so none can be forgotten here.
+ * Splits a command line into flags, flag values and positional arguments, as the flag parser would. The flags are taken
+ * from the command definitions, so the two cannot disagree.
  */
 import { Command, Completions, GlobalFlag } from "effect/cli"
 
-/** By all that a user can type for them: `--quiet`, `-q` and `--no-quiet`. */
+/** Flags by every accepted spelling: `--quiet`, `-q` and `--no-quiet`. */
 export type Flags = ReadonlyMap<string, Completions.FlagDescriptor>
 
-/** A flag, with its value if that is the next word; or any other word. */
+/** A flag and its value, if the value is the next word; or any other single word. */
 export type Part = readonly [word: string, ...value: ReadonlyArray<string>]
 
-/** Here the log level is a setting of the node, and no flag of every command. */
+/** Omits the built-in `--log-level`: the log level is a node setting, not a global flag. */
 export const builtIns = [GlobalFlag.Help, GlobalFlag.Version, GlobalFlag.Completions]
 
 const flagsIn = (command: Completions.CommandDescriptor): Flags =>
@@ -24,7 +24,7 @@ const spellings = ({ aliases, name, negation = `no-${name}`, type }: Completions
 
 const flagsOfAll = flagsIn(Completions.fromCommand(Command.make("all", { flags: builtIns.map(({ flag }) => flag) })))
 
-/** The flags of the command or subcommand that these words call. */
+/** The flags of the command or subcommand that `words` invoke. */
 export const flagsFor = (holdfast: Command.Command.Any, words: ReadonlyArray<string>): Flags => {
   let called = Completions.fromCommand(holdfast)
   for (const word of words) {
@@ -39,7 +39,7 @@ const isNegative = /^-(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i
 
 export const isFlag = (word: string): boolean => /^-(?!-=)./s.test(word) && !isNegative.test(word)
 
-/** The flags that one word names: `-qs` are two. */
+/** The flags in one word: `-qs` contains two. */
 export const namedBy = (word: string): ReadonlyArray<string> => {
   const [name = ""] = word.split("=", 1)
   return name.startsWith("--") ? [name] : Array.from(name.slice(1), (letter) => `-${letter}`)
@@ -56,10 +56,10 @@ export const partsOf = (words: ReadonlyArray<string>, flags: Flags): ReadonlyArr
   return [...parts, ...words.slice(read.length).map((word) => [word] as const)]
 }
 
-/** What the parser lets stand behind a flag that needs no value: `--quiet yes`. */
+/** The optional value that the parser accepts after a boolean flag: `--quiet yes`. */
 const isYesOrNo = (word: string): boolean => /^(?:true|yes|on|1|y|false|no|off|0|n)$/.test(word)
 
-/** A value may begin with a dash, as some ids do, unless it is a flag of the command. */
+/** A value may start with a dash, as some IDs do, unless it is one of the command's flags. */
 const isValueOf = (word: string, next: string, flags: Flags): boolean => {
   const flag = isFlag(word) && !word.includes("=") ? flags.get(namedBy(word).at(-1) ?? "") : undefined
   if (flag === undefined) return false
@@ -67,5 +67,5 @@ const isValueOf = (word: string, next: string, flags: Flags): boolean => {
   return !flags.has(next) && !flagsOfAll.has(next)
 }
 
-/** The parser takes a word with a dash for a flag. It takes it for a value if it stands behind `=`. */
+/** Joins a flag and its value with `=`, because the parser would read a separate `-value` as a flag. */
 export const joined = ([word, value]: Part): string => value === undefined ? word : `${word}=${value}`

@@ -1,6 +1,6 @@
 /**
- * `--watch`: shows the output of a command again and again in the same place, until the user stops it. Without a
- *   terminal, each output follows the last.
+ * `--watch`: repeats a command until it is interrupted. On a terminal each output overwrites the previous one;
+ * otherwise the outputs are appended.
  */
 import { Console, Effect } from "effect"
 import { Flag } from "effect/cli"
@@ -9,11 +9,11 @@ import { readerKeepsUp, untilReaderGone } from "../output/Stdout.ts"
 
 export const watchFlag = Flag.Boolean("watch").pipe(
   Flag.withAlias("w"),
-  Flag.withDescription("Show it again every second, until Ctrl-C"),
+  Flag.withDescription("Refresh every second until Ctrl-C"),
   Flag.withDefault(false)
 )
 
-/** Runs the effect once or repeatedly. Ends with the first failure. */
+/** Runs `show` once, or repeatedly until it fails. */
 export const watched = <E, R>(
   isWatched: boolean,
   show: Effect.Effect<void, E, R>,
@@ -33,5 +33,5 @@ const inPlace = <E, R>(show: Effect.Effect<void, E, R>, console: Console.Console
     log: (...said: ReadonlyArray<unknown>) => console.log(overwriting(said.join(" ")))
   })
 
-/** Writes from the top of the screen: clears the rest of each line, and everything below the last one. */
+/** Writes from the top of the screen, clearing the rest of each line and everything below the last line. */
 const overwriting = (text: string): string => `\u001b[H${text.replaceAll("\n", "\u001b[K\n")}\u001b[K\n\u001b[J`

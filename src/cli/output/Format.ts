@@ -1,8 +1,9 @@
 /**
- * Durations for people, in at most two units: `3d 4h`, `5m 12s`, `250ms`.
+ * Formats durations, sizes, expiry times and account limits for display.
  */
 import type { AccountLimits } from "../../access/AccessState.ts"
 
+/** Rounds down to at most two units: `3d 4h`, `5m 12s`, `250ms`. */
 export const duration = (millis: number): string => {
   if (millis < 1000) return `${millis}ms`
   const parts = units.map(({ millisEach, name, wrap }) => ({ count: Math.floor(millis / millisEach) % wrap, name }))
@@ -18,9 +19,7 @@ const units = [
   { name: "s", millisEach: 1000, wrap: 60 }
 ]
 
-/**
- * File sizes for people, in the sizeUnits of `ls -h`: `812 B`, `1.2 MiB`.
- */
+/** Uses binary units, like `ls -h`: `812 B`, `1.2 MiB`. */
 export const size = (bytes: number): string => {
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), sizeUnits.length - 1)
   return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${sizeUnits[power]}`
@@ -28,19 +27,17 @@ export const size = (bytes: number): string => {
 
 const sizeUnits = ["B", "KiB", "MiB", "GiB", "TiB"]
 
-/**
- * How long a grant still lasts, as the tables of the command line show it.
- */
 interface Lasting {
   readonly expiresInMs: number
   readonly expires?: "never"
-  /** Its client has done its work. */
+  /** The holder has finished, and only its minimum hold remains. */
   readonly kept?: true
 }
 
+/** The "expires in" cell of a grant. */
 export const lasting = ({ expires, expiresInMs, kept }: Lasting): string =>
   expires ?? `${duration(expiresInMs)}${kept ? ", kept" : ""}`
 
-/** The limits of an account, behind its rights: `, sessions 5, rate 100`, or nothing. */
+/** The suffix for a list of permissions: `, sessions 5, rate 100`, or an empty string. */
 export const limitWords = (limits: AccountLimits = {}): string =>
-  Object.entries(limits).map(([name, max]) => `, ${name} ${max === 0 ? "any" : max}`).join("")
+  Object.entries(limits).map(([name, max]) => `, ${name} ${max === 0 ? "unlimited" : max}`).join("")

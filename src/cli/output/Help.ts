@@ -1,13 +1,13 @@
 /**
- * Help, as wide as the terminal; and the answer to a wrong call: what is wrong, and where to find help, on stderr. The
- * whole help text would push the important line off the screen.
+ * Prints help, wrapped to the terminal's width, and usage errors. A usage error only points to `--help`, because the
+ * full help text would push the error off the screen.
  */
 import { Console, Effect } from "effect"
 import { CliOutput } from "effect/cli"
 import { stripVTControlCharacters } from "node:util"
 import { widthOf } from "./TextWidth.ts"
 
-/** The parser of flags says of numbers what a programmer would. */
+/** Simplifies the flag parser's messages about numbers. */
 const inWords = (message: string): string =>
   message
     .replace(/Expected a string representing a finite number$/, "Expected: a number")
@@ -32,19 +32,15 @@ export const presenter: CliOutput.Presenter = {
   }
 }
 
-/**
- * Help that fits into a terminal. What a row says of a flag or a command goes on below its own beginning, between two
- * words.
- */
-/** A name, the gap behind it, and what is said of it. */
+/** Matches a help row: the name with its trailing gap, and the description. */
 const row = /^( +\S.*? {2,})(\S.*)$/
 
-/** With less room a terminal does better alone. */
+/** If the description column is narrower than this, wrapping is left to the terminal. */
 const roomMin = 20
 
 const widthShown = (text: string): number => widthOf(stripVTControlCharacters(text))
 
-/** A word that is wider than the room has a line for itself. */
+/** A word that is wider than the column gets its own line. */
 const linesOf = (text: string, room: number): ReadonlyArray<string> => {
   const lines: Array<string> = []
   let line = ""
@@ -59,6 +55,7 @@ const linesOf = (text: string, room: number): ReadonlyArray<string> => {
   return [...lines, line]
 }
 
+/** Wraps the descriptions of flags and commands at word boundaries, with a hanging indent. */
 export const fitted = (help: string, columns: number): string =>
   help
     .split("\n")

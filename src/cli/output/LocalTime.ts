@@ -1,5 +1,5 @@
 /**
- * Points in time for people, in the reader's time zone: printed and parsed.
+ * Formats and parses timestamps in the user's time zone.
  */
 import { DateTime, Effect } from "effect"
 import { WrongCall } from "../CommandErrors.ts"
@@ -10,20 +10,17 @@ export const localTime = (millis: number): string => {
   return `${year}-${two(month)}-${two(day)} ${two(hour)}:${two(minute)}:${two(second)}`
 }
 
-/** The same for a time as JSON has it. */
+/** The same for an ISO 8601 timestamp. */
 export const localTimeOf = (iso: string): string => localTime(Date.parse(iso))
 
-/** From its first to its last millisecond, with the text as it was typed. */
+/** An inclusive range of milliseconds, with the text that it was parsed from. */
 export interface Period {
   readonly from: number
   readonly to: number
   readonly text: string
 }
 
-/**
- * The period that a typed time stands for, in local time unless it names a zone: a minute, a second if there is one,
- * or a whole day for a date alone.
- */
+/** Parses the minute, second or day that `text` denotes. The time is local unless it includes a zone. */
 export const period = (text: string, now: DateTime.Utc): Effect.Effect<Period, WrongCall> => {
   const { day, month, year } = DateTime.toParts(local(now.epochMilliseconds))
   const today = `${year}-${two(month)}-${two(day)}T`
@@ -32,13 +29,13 @@ export const period = (text: string, now: DateTime.Utc): Effect.Effect<Period, W
   const from = Date.parse(isDay ? `${given}T00:00` : given)
   const end = isDay ? Date.parse(`${given}T23:59`) + minute - 1 : from + lengthOf(given) - 1
   return Number.isNaN(from)
-    ? Effect.fail(new WrongCall({ message: `--at must be ${words}, and ${JSON.stringify(text)} is none` }))
+    ? Effect.fail(new WrongCall({ message: `--at must be ${words}; got ${JSON.stringify(text)}` }))
     : Effect.succeed({ from, to: end, text })
 }
 
 const minute = 60_000
 
-/** Decided by the smallest unit that is given. A zone may follow. */
+/** The period is as long as the smallest unit given. A time zone may follow that unit. */
 const lengthOf = (given: string): number => {
   const [, second, fraction] = /T\d{2}:\d{2}(:\d{2})?(\.\d+)?/.exec(given) ?? []
   if (fraction !== undefined) return 1

@@ -1,6 +1,6 @@
 /**
- * Logs go to stderr, so that stdout has only the result of a command. A terminal gets a short line for people,
- * anything else a JSON object for programs.
+ * Configures logging. Logs go to stderr, so that stdout contains only a command's result. By default a terminal gets
+ * one short line per event, and anything else gets JSON.
  */
 import { Cause, Effect, Formatter, Layer, Logger, References, Stdio } from "effect"
 import type { Logging } from "../../node/NodeConfig.ts"
@@ -33,14 +33,14 @@ const minimumLevels = {
 } as const
 
 /**
- * Logs each event as one short line for people: time, level, message, and details. Text of others, such as the name
- * of a lock or a peer's message, cannot move the cursor or fake a line.
+ * Formats an event as time, level, message and annotations. Untrusted text, such as a lock name or a peer's message, is
+ * escaped so that it cannot move the cursor or forge a line.
  */
 export const prettyLogger = (style: Style): Logger.Logger<unknown, string> =>
   Logger.make(({ cause, date, fiber, logLevel, message }) => {
     const words = (Array.isArray(message) ? message : [message]).map(textOf)
     const facts = Object.entries(fiber.getRef(References.CurrentLogAnnotations))
-      // A terminal shows only one node, or `dev` has put the node's name in front.
+      // Redundant: a terminal shows a single node, or `dev` prefixes each line with the node ID.
       .filter(([name]) => name !== "node")
       .map(([name, value]) => style("dim", `${harmless(name)}=${textOf(value)}`))
     const level = style(colors[logLevel] ?? "red", logLevel.toUpperCase().padEnd(5))

@@ -1,6 +1,6 @@
 /**
- * Makes sure that a command's output reaches its reader. Node writes to a pipe in the background, so a process that
- * exits at once would lose what the pipe had no room for.
+ * Flushes stdout and handles its errors. Node writes to pipes asynchronously, so a process that exits immediately would
+ * lose whatever did not fit in the pipe's buffer.
  */
 import { Effect } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
@@ -12,7 +12,7 @@ const isReaderGone = (error: Error | null | undefined): boolean =>
 
 let fault: Error | null = null
 
-/** From now on an error of an output stream does not end the process: a node goes on if nobody reads its log. */
+/** Keeps output errors from crashing the process: a node must keep running when nothing reads its log. */
 export const keepFaults = (): void => {
   process.stderr.on("error", () => {})
   process.stdout.on("error", (error: Error) => {
@@ -21,24 +21,24 @@ export const keepFaults = (): void => {
 }
 
 /**
- * Calls back when all output was written or can never be, with the error of stdout if there was one. If the reader
- * has closed the pipe, that is no error: it had what it wanted.
+ * Calls `done` once all output is flushed or has failed, with the first stdout error. A closed pipe is not an error:
+ * the reader has all that it wanted.
  */
 export const whenWritten = (done: (fault: Error | null) => void): void => {
-  // An error is reported after the callback of its write.
+  // A write's error is emitted after its callback.
   process.stdout.write("", () => process.stderr.write("", () => setImmediate(() => done(fault))))
 }
 
-/** Waits for a slow reader if much output is pending. */
+/** Applies backpressure: waits while stdout's buffer is full. */
 export const readerKeepsUp: Effect.Effect<void> = Effect.callback((resume) => {
   if (process.stdout.writableNeedDrain) whenWritten(() => resume(Effect.void))
   else resume(Effect.void)
 })
 
-/** The exit code that a shell shows for a program whose reader has gone: 128 plus the number of SIGPIPE. */
+/** 128 + SIGPIPE, which a shell reports for a program that wrote to a closed pipe. */
 const readerGoneCode = 141
 
-/** For commands that never end by themselves: fails without a message when the reader of stdout has gone. */
+/** For commands that run indefinitely: fails silently when the reader closes stdout. */
 export const untilReaderGone: Effect.Effect<never, ExitWith> = Effect.callback((resume) => {
   const end = () => resume(Effect.fail(new ExitWith({ code: readerGoneCode, message: "" })))
   const onError = (error: Error) => {
@@ -53,8 +53,8 @@ export const untilReaderGone: Effect.Effect<never, ExitWith> = Effect.callback((
 })
 
 /**
- * Node notices only at the next write that the reader of a pipe has gone, which may be hours later. GNU `tail`
- * notices at once, and ends by SIGPIPE. With another `tail` the next write has to show it.
+ * Node detects a closed pipe only at the next write, which may be hours away. GNU `tail` detects it immediately and
+ * dies of SIGPIPE. With other implementations of `tail`, detection falls back to the next write.
  */
 const startLookout = (end: () => void): ChildProcess => {
   const tail = spawn("tail", ["-f", `--pid=${process.pid}`, "/dev/null"], { stdio: ["ignore", "inherit", "ignore"] })

@@ -1,5 +1,5 @@
 /**
- * Colours, if the stream can show them: on a terminal, unless NO_COLOR or FORCE_COLOR says otherwise.
+ * Colors text if the stream is a terminal. NO_COLOR and FORCE_COLOR override the detection.
  */
 import type { WriteStream } from "node:tty"
 import { styleText } from "node:util"

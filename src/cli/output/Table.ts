@@ -1,6 +1,7 @@
 /**
- * Rows under a header. Each column is as wide as its widest cell, and the first cell of a row is coloured. Columns
- * stand closer together if only so a row fits into the terminal. Cells may contain text of others.
+ * Renders a table. Each column is as wide as its widest cell, and the first cell of each row is colored. The gap
+ * between columns shrinks if that makes the table fit the terminal. Cells are escaped, so they may contain untrusted
+ * text.
  */
 import type { Color, Style } from "./Style.ts"
 import { harmless } from "./TerminalEscape.ts"
@@ -18,7 +19,7 @@ export const table = (
   columns: number = process.stdout.columns ?? Infinity
 ): string => {
   const rows = given.map(({ cells, color }): Row => ({ color, cells: cells.map(harmless) }))
-  // The last cell of a row that ends early has the rest of the line.
+  // The last cell of a short row spans the remaining columns.
   const widths = header.map((title, column) =>
     rows
       .filter(({ cells }) => column < cells.length - 1 || cells.length === header.length)
@@ -27,7 +28,7 @@ export const table = (
   const gaps = widths.length - 1
   const tight = widths.reduce((sum, width) => sum + width, gaps)
   const gap = tight <= columns && columns < tight + gaps ? " " : "  "
-  // Padded before it is coloured, because escape codes have a length but no width.
+  // Pad before coloring, because escape codes have length but no width.
   const line = (cells: ReadonlyArray<string>, color: Color) =>
     cells
       .map((cell, column) => column === cells.length - 1 ? cell : cell + " ".repeat(widths[column]! - widthOf(cell)))
@@ -37,8 +38,8 @@ export const table = (
 }
 
 /**
- * The last column of a table: the accounts that clients have proved, which no label can fake. Without accounts there
- * is no such column.
+ * An optional last column with each client's authenticated account, which unlike a label cannot be forged. The column
+ * is omitted if no client has an account.
  */
 export const accountColumn = (all: ReadonlyArray<{ readonly account?: string } | undefined>) => {
   const isThere = all.some((one) => one?.account !== undefined)
@@ -48,6 +49,6 @@ export const accountColumn = (all: ReadonlyArray<{ readonly account?: string } |
   }
 }
 
-/** A holder or waiter as a cell. */
+/** The cell that identifies a holder or waiter. */
 export const whoOf = ({ label, owner }: { readonly label: string; readonly owner: string }): string =>
   [label, owner].filter((part) => part !== "").join("/") || "-"

@@ -1,20 +1,19 @@
 /**
- * Makes text of others safe for a terminal, such as the name of a lock, a label, or a peer's message: it cannot move
- * the cursor, fake a line, reverse the direction of the text beside it, or look like another name by what is invisible
- * in it.
+ * Escapes untrusted text, such as lock names, labels and peers' messages, for a terminal. Escaped text cannot move the
+ * cursor, forge a line, reverse the text direction, or impersonate another name with invisible characters.
  */
 
-/** Shows such a character as `\u001b` instead of sending it to the terminal. */
+/** Replaces control and format characters with escapes such as `\u001b`. */
 export const harmless = (text: string): string => text.replace(commands, escaped).replace(joiners, escaped)
 
 const commands = /[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu
 
-/** Emoji and some scripts have them within. Behind other letters they are nothing but invisible. */
+/** Emoji and some scripts need zero-width joiners. After these letters, a joiner is merely invisible. */
 const joiners = /(?<=^|[\0-\x7f\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrillic}])[\u200c\u200d]/gu
 
 /**
- * JSON in one line or several, with the same meaning. Characters that JSON leaves as they are could be commands to a
- * terminal, so they are escaped too.
+ * Like `JSON.stringify`, but also escapes the characters that JSON allows and a terminal could interpret. The output
+ * parses to the same value.
  */
 export const harmlessJson = (value: object, indent = 0): string =>
   JSON.stringify(value, null, indent).split("\n").map(harmless).join("\n")
@@ -22,5 +21,5 @@ export const harmlessJson = (value: object, indent = 0): string =>
 const escaped = (character: string): string =>
   character === "\n" ? String.raw`\n` : character.split("").map(unitOf).join("")
 
-/** As JSON has it: two of them for a character beyond U+FFFF. */
+/** Escapes one UTF-16 code unit. As in JSON, a character beyond U+FFFF takes two. */
 const unitOf = (unit: string): string => String.raw`\u` + unit.charCodeAt(0).toString(16).padStart(4, "0")

@@ -1,11 +1,10 @@
 /**
- * How many columns of a terminal a text takes: two for a Japanese character or an emoji, none for an accent that joins
- * the letter before it.
+ * Measures text in terminal columns: two for a CJK character or an emoji, none for a combining accent.
  */
 import { createInterface } from "node:readline"
 import { PassThrough } from "node:stream"
 
-// Node knows the widths of all characters, but tells them only of a line that somebody edits.
+// Node knows the width of every character, but exposes it only through readline's cursor position.
 const line = createInterface({ input: new PassThrough() })
 
 const columnsOf = (text: string): number => {
@@ -13,7 +12,7 @@ const columnsOf = (text: string): number => {
   return line.getCursorPos().cols
 }
 
-/** What a person takes for one character may have several characters in it, such as a flag or a family. */
+/** One grapheme, such as a flag or a family emoji, may consist of several code points. */
 const characters = new Intl.Segmenter()
 
 const isEmoji = /^\p{RGI_Emoji}$/v

@@ -1,13 +1,13 @@
 /**
- * The variables of Holdfast as they were meant. If a shell reads them from a file that was saved on Windows, each value
- * ends with a carriage return, which no terminal shows, and the first name begins with a byte-order mark.
+ * Repairs `HOLDFAST_*` variables that a shell has read from a file saved on Windows: each value ends with an invisible
+ * carriage return, and the first name starts with a byte order mark.
  */
 type Variables = Record<string, string | undefined>
 
 const carriageReturn = /\r+$/
 const byteOrderMark = "\ufeff"
 
-/** Changes the variables in place. A lock may have any name, so `HOLDFAST_LOCK` stays as it is. */
+/** Modifies `variables` in place. `HOLDFAST_LOCK` is left alone, because a lock name may contain any character. */
 export const mend = (variables: Variables): void => {
   for (const [name, value = ""] of Object.entries(variables)) {
     const meant = name.startsWith(byteOrderMark) ? name.slice(1) : name

@@ -1,8 +1,7 @@
 /**
- * The signals that were ignored when this process was started: SIGHUP by `nohup`, SIGINT by `&` in a script. Node
- * forgets them when it starts, so the first lines of `bin/holdfast.js`, which run as a shell script, record them in a
- * variable. If `node` is started with that file directly, only a `nohup` in a terminal can be recognised, by its
- * standard input.
+ * The signals that were ignored when this process started: SIGHUP under `nohup`, SIGINT after `&` in a script. Node
+ * resets them at startup, so the shell preamble of `bin/holdfast.js` records them in a variable. If that file is run
+ * with `node` directly, only `nohup` in a terminal can be detected, from its stdin.
  */
 import { constants as fsConstants, readFileSync, readlinkSync } from "node:fs"
 import { constants } from "node:os"
@@ -11,7 +10,7 @@ const variable = "HOLDFAST_STARTED_IGNORING"
 
 const hexadecimal = (text: string): bigint => BigInt(`0x${/^SigIgn:\s*([0-9a-f]+)$/m.exec(text)?.[1] ?? "0"}`)
 
-/** The signals in the line `SigIgn` of a process's status, by name. */
+/** Parses the `SigIgn` line of `/proc/PID/status`. */
 const signalsOf = (status: string): ReadonlySet<NodeJS.Signals> => {
   const mask = hexadecimal(status)
   const entries = Object.entries(constants.signals) as ReadonlyArray<[NodeJS.Signals, number]>
@@ -19,7 +18,7 @@ const signalsOf = (status: string): ReadonlySet<NodeJS.Signals> => {
   return new Set(entries.flatMap(([name, number]) => isIgnored(number) && !ofNode.has(name) ? [name] : []))
 }
 
-/** Instead of a terminal, GNU `nohup` opens /dev/null as standard input, for writing only. */
+/** GNU `nohup` replaces a terminal on stdin with /dev/null, opened write-only. */
 const isOfNohup = (): boolean => {
   try {
     const flags = /^flags:\s*([0-7]+)$/m.exec(readFileSync("/proc/self/fdinfo/0", "utf8"))?.[1] ?? "0"
@@ -31,12 +30,12 @@ const isOfNohup = (): boolean => {
 }
 
 const status = process.env[variable]
-// The processes that this one starts get the information in another way.
+// Child processes receive the ignored signals by other means.
 delete process.env[variable]
 
 /**
- * Node handles these signals itself, and the processes that it starts have the default behaviour. So a pipeline in a
- * command ends as in a terminal, also under systemd, which ignores SIGPIPE for its services.
+ * Node handles these signals itself, and its children get the default disposition. A pipeline in a command therefore
+ * ends as it would in a terminal, even under systemd, which ignores SIGPIPE for its services.
  */
 const ofNode = new Set(["SIGPIPE", "SIGXFSZ", "SIGCHLD"])
 
@@ -44,7 +43,7 @@ export const ignored: ReadonlySet<NodeJS.Signals> = status === undefined
   ? new Set(isOfNohup() ? ["SIGHUP"] : [])
   : signalsOf(status)
 
-/** Ignores these signals again in this process. */
+/** Restores the ignored signals in this process. */
 export const keepIgnoring = (): void => {
   for (const signal of ignored) process.on(signal, () => {})
 }

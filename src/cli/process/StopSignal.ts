@@ -1,16 +1,13 @@
 /**
- * The signals that ask a server to stop: Ctrl-C, the service manager, a terminal that closes. They are caught until
- * the scope closes, so that a second one cannot interrupt the stop. A stop that takes too long is ended here.
+ * Handles the signals that stop a server: SIGINT, SIGTERM and SIGHUP. They are caught until the scope closes, so that a
+ * second signal cannot interrupt the shutdown. A shutdown that exceeds its timeout is cut short.
  */
 import { Deferred, Effect } from "effect"
 import { ignored } from "./IgnoredSignals.ts"
 
 const signals = (["SIGINT", "SIGTERM", "SIGHUP"] as const).filter((signal) => !ignored.has(signal))
 
-/**
- * Returns an effect that succeeds when the first of these signals arrives. A signal for which `isOther` returns true is
- * passed over.
- */
+/** Returns an effect that succeeds with the first stop signal, skipping those for which `isHandled` returns true. */
 export const watch = Effect.fnUntraced(function*(
   stopMillisMax: number,
   isOther: (signal: NodeJS.Signals) => boolean = () => false
@@ -31,7 +28,7 @@ export const watch = Effect.fnUntraced(function*(
     () =>
       Effect.sync(() => {
         signals.forEach((signal) => process.off(signal, onSignal))
-        // Everything is stopped. The last log lines may wait for a reader that does not read.
+        // Shutdown is complete, but the last log lines may still be blocked on a stalled reader.
         cutShort()
       })
   )
@@ -40,7 +37,7 @@ export const watch = Effect.fnUntraced(function*(
 
 const giveUp = (millis: number) => {
   if (process.exitCode === undefined) {
-    process.stderr.write(`holdfast: has not stopped within ${millis / 1_000} s, and ends without\n`)
+    process.stderr.write(`holdfast: shutdown did not finish within ${millis / 1_000} s; exiting anyway\n`)
   }
   process.exit(process.exitCode ?? 1)
 }

@@ -1,6 +1,5 @@
 /**
- * How a command ends: with one line on stderr if something went wrong, and with an exit code for scripts. Only a bug
- * shows a stack trace.
+ * Turns a command's result into an exit code and, on failure, one message on stderr. Only a bug prints a stack trace.
  */
 import { Cause, Exit, Option, Predicate, Runtime } from "effect"
 import { CliError } from "effect/cli"
@@ -15,12 +14,12 @@ interface Ending {
   readonly signal?: string
 }
 
-/** What to print, if it was not printed before, and the exit code. */
+/** The exit code, and the message that remains to be printed. */
 export const ending = <A, E>(exit: Exit.Exit<A, E>): Ending => {
   if (Exit.isSuccess(exit)) return { message: null, code: 0 }
   const error = Option.getOrNull(Cause.findErrorOption(exit.cause))
   if (error === null) return { message: `this is a bug: ${Cause.pretty(exit.cause)}`, code: bug }
-  // The presenter has answered a wrong call already. Help that was asked for is no error.
+  // The presenter has already printed the usage error. Requested help is a success.
   if (CliError.isCliError(error)) {
     const isAskedFor = error._tag === "ShowHelp" && error.errors.length === 0
     return { message: null, code: isAskedFor ? 0 : usage }
@@ -35,7 +34,7 @@ export const ending = <A, E>(exit: Exit.Exit<A, E>): Ending => {
 const codeOf = (error: unknown): number =>
   Predicate.hasProperty(error, "_tag") ? codes[String(error._tag)] ?? failed : failed
 
-/** Exit codes by the tags of errors, where a script should react in a special way. */
+/** Errors, by tag, that have a more specific exit code than 1. */
 const codes: Readonly<Record<string, number>> = {
   WrongCall: usage,
   InvalidRequest: usage,
@@ -50,7 +49,7 @@ const teardown: Runtime.Teardown = (exit, onExit) => {
   const { code, message, signal } = ending(exit)
   const say = (text: string) => process.stderr.write(`holdfast: ${text}\n`)
   if (message !== null) say(message)
-  // The stop may be cut short if the output is closed.
+  // Set early, because the shutdown timeout may end the process while the output is blocked.
   process.exitCode = code
   Output.whenWritten((fault) => {
     if (signal !== undefined) process.kill(process.pid, signal)
@@ -60,7 +59,7 @@ const teardown: Runtime.Teardown = (exit, onExit) => {
   })
 }
 
-/** Runs a command as the main program. Commands that run for long handle signals themselves. */
+/** Runs a command as the main program. Long-running commands install their own signal handlers. */
 export const runMain = Runtime.makeRunMain(({ fiber, teardown: end }) => {
   keepIgnoring()
   Output.keepFaults()

@@ -1,5 +1,5 @@
 /**
- * Asks a node about accounts, keys, and whether requests without a key are accepted.
+ * The requests behind the `auth`, `key` and `cluster-key` commands.
  */
 import { Effect, type Option } from "effect"
 import type { LockPage } from "../../api/Locks.ts"
@@ -9,7 +9,7 @@ import { failed, notAllowed } from "../ExitCodes.ts"
 import { harmless } from "../output/TerminalEscape.ts"
 import { askHttp } from "./HttpRequests.ts"
 
-/** The message of a node's refusal is shown as it is. */
+/** Sends one request. If the node rejects it, the node's message is shown unchanged. */
 export const askAccess = <A>(
   nodes: Option.Option<string>,
   operation: (client: ApiClient) => Effect.Effect<A, unknown>
@@ -22,15 +22,13 @@ const toldAs = (error: unknown): unknown => {
   return status === 404 || status === 409 ? new ExitWith({ code: failed, message: String(error.detail) }) : error
 }
 
-/**
- * Asks each member of the cluster for what only that node knows.
- */
 export interface Answered<A> {
   readonly nodeId: string
-  /** Null if the node does not answer. */
+  /** Null if the node did not respond. */
   readonly answer: A | null
 }
 
+/** Sends a request to every member, for state that is not replicated. */
 export const askEach = Effect.fnUntraced(function*<A, E>(
   nodes: Option.Option<string>,
   question: (client: ApiClient) => Effect.Effect<A, E>
@@ -51,9 +49,9 @@ export const askEach = Effect.fnUntraced(function*<A, E>(
 })
 
 /**
- * The locks that a change of access concerns: those that somebody holds who may soon hold them no more.
+ * The names of the locks with a matching holder, to show what a change of access affects. An unauthenticated holder has
+ * no account.
  */
-/** The names of the locks with such a holder. A holder without a key has no account. */
 export const locksHeld = Effect.fnUntraced(function*(
   nodes: Option.Option<string>,
   isMeant: (name: string, account: string | undefined) => boolean

@@ -1,11 +1,11 @@
 /**
- * Runs a command against the cluster: with a client that has found a node, and output for people or for scripts.
+ * Provides an `AdminClient` to the commands that inspect or administer the cluster over RPC.
  */
 import { Effect, type Option } from "effect"
 import { AdminClient } from "../../client/AdminClient.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
 
-/** Uses the first node that answers. */
+/** Connects to the first node that responds. */
 export const ask = <A, E, R>(
   nodes: Option.Option<string>,
   use: (client: AdminClient["Service"]) => Effect.Effect<A, E, R>

@@ -1,7 +1,7 @@
 /**
- * How client commands prove their identity: with the access key in `HOLDFAST_KEY` or `HOLDFAST_KEY_FILE`, or else
- * with the cluster key that `HOLDFAST_CLUSTER_KEY_FILE` names, which gives the caller the rights of an operator.
- * Secrets are never flags, because other users of the machine could see them.
+ * Loads the credentials of client commands: the access key in `HOLDFAST_KEY` or `HOLDFAST_KEY_FILE`, or else the
+ * cluster key in `HOLDFAST_CLUSTER_KEY_FILE`, which grants operator permissions. Secrets are never passed as flags,
+ * because other users of the machine could see them.
  */
 import { Effect, Result } from "effect"
 import type { CredentialsError } from "../../client/ClientErrors.ts"
@@ -23,13 +23,13 @@ export const proofsIn = (variables: Readonly<Record<string, string | undefined>>
   if (clusterKeyFile !== undefined) {
     return Effect.flatMap(textOf(clusterKeyFile), (text) => ofClusterKeys(text, clusterKeyFile))
   }
-  // A node may have such files for HTTP alone, which says nothing of its clients.
+  // Without a CA file, these may be just a node's HTTPS certificate, which is not a client credential.
   const [certFile, ownKeyFile] = [given("HOLDFAST_TLS_CERT_FILE"), given("HOLDFAST_TLS_KEY_FILE")]
   const isOperator = given("HOLDFAST_CA_FILE") !== undefined && certFile !== undefined && ownKeyFile !== undefined
   return isOperator ? ofCertificate(certFile, ownKeyFile) : Effect.succeed([])
 }
 
-/** Of an operator, where the cluster has a PKI in place of the cluster key. */
+/** An operator's client certificate, for a cluster that uses a PKI instead of a cluster key. */
 const ofCertificate = (certFile: string, keyFile: string): CredentialsLookup =>
   Effect.all([textOf(certFile), textOf(keyFile)]).pipe(
     Effect.flatMap(([cert, key]) => withTrustRoots({ pin: null, key: null, own: { key, cert } }))

@@ -1,6 +1,6 @@
 /**
- * Traces a command if its environment names a collector in the variables of OpenTelemetry. Its spans are children of
- * the span in `TRACEPARENT`. Without these variables none of this code is loaded.
+ * Traces a command if the OpenTelemetry variables configure a collector. Its spans are children of the span in
+ * `TRACEPARENT`. Without those variables, the tracing code is not loaded.
  */
 import { Effect, Option, Tracer } from "effect"
 import { hostname } from "node:os"
@@ -18,14 +18,14 @@ export const traced = Effect.fnUntraced(function*<A, E, R>(use: Effect.Effect<A,
   const parent = parentOf(process.env["TRACEPARENT"])
   const isSampled = Otlp.samplerOf(settings)
   const tracer = yield* Otlp.makeTracer(settings, `${hostname()}/${process.pid}`)
-  // Spans are recorded if their parent is. The node gets the same decision, so it begins no trace of its own.
+  // Child spans inherit the sampling decision. The node receives it too, and so does not start its own trace.
   const under = parent === null
     ? use
     : Effect.withParentSpan(use, Tracer.externalSpan({ ...parent, sampled: isSampled(parent) }))
   return yield* Effect.provideService(under, Tracer.Tracer, sampling(tracer, isSampled))
 }, Effect.scoped)
 
-/** Records a trace that begins here only if the sampler selects it. */
+/** Applies the sampler to root spans. */
 const sampling = (tracer: Tracer.Tracer, isSampled: Sampler): Tracer.Tracer => ({
   ...tracer,
   span: (options) => {

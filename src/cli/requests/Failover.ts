@@ -1,6 +1,6 @@
 /**
- * Sends a request to one node after the other until one of them knows the outcome. Only for requests that are safe to
- * repeat: reads, requests with a `seq`, and those that do no harm when done twice.
+ * Retries a request on one node after another until the outcome is known. Use it only for requests that are safe to
+ * retry: reads, requests with a `seq`, and idempotent writes.
  */
 import { Clock, Deferred, Effect, Fiber, Random, type Scope } from "effect"
 import { OutcomeUnknown } from "../../api/Problems.ts"
@@ -8,7 +8,7 @@ import { type ApiClient, problemOf } from "../../client/transport/HttpOperations
 
 export interface Ask {
   <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>): Effect.Effect<A, unknown>
-  /** The same for requests that a node may leave unanswered for long, because they wait. */
+  /** The same for a blocking request, which has no response timeout. */
   readonly waiting: <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>) => Effect.Effect<A, unknown>
 }
 
@@ -17,30 +17,30 @@ interface Node<Address> {
   readonly client: ApiClient
 }
 
-/** How long it goes on trying while no node knows the outcome. */
+/** How long to keep retrying while the outcome is unknown. */
 const tryMillisMax = 15_000
-/** How long a node may take to answer. */
+/** The response timeout of one attempt. */
 const answerMillisMax = 5_000
 const pauseMillis = 200
 
-/** A clock for durations, which changes of the time of day do not affect. */
+/** A clock for measuring durations, unaffected by changes to the wall clock. */
 export const monotonicMillis = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
 
-/** Fails if no node answers at the start. All requests go to the same node until that one is given up. */
+/** Fails if no node is reachable initially. All requests use the same node until one of them fails over. */
 export const makeAsk = Effect.fnUntraced(function*<Address, E>(
   addresses: ReadonlyArray<Address>,
-  /** Returns the first of these nodes that answers. */
+  /** Returns the first reachable node. */
   find: (addresses: ReadonlyArray<Address>) => Effect.Effect<Node<Address>, E>
 ) {
   const present = (node: Node<Address>) => ({ node, left: Deferred.makeUnsafe<never, NodeLeft>() })
   let now = present(yield* find(addresses))
 
-  /** Chooses another node. If none answers now, it keeps the same one, which may answer later. */
+  /** Switches to another node. If none is reachable, keeps the current one, which may recover. */
   const leave = Effect.fnUntraced(function*(one: typeof now) {
     if (now !== one) return
     const others = addresses.filter((address) => address !== one.node.at)
     const next = yield* Effect.orElseSucceed(find([...others, one.node.at]), () => one.node)
-    // Another request may have changed the node meanwhile.
+    // A concurrent request may have failed over already.
     if (now !== one) return
     now = present(next)
     Deferred.doneUnsafe(one.left, Effect.fail(new NodeLeft()))
@@ -58,13 +58,13 @@ export const makeAsk = Effect.fnUntraced(function*<Address, E>(
           duration: millisMax,
           orElse: () => Effect.fail(new NodeLeft())
         })
-        // If a wait is interrupted, its node takes it out of the queue, unless it was sent again before that.
+        // Interrupting a wait removes it from the queue, so it stays open until its retry has completed.
         const answered = isWait ? Effect.flatMap(Effect.forkScoped(answer), Fiber.join) : answer
         const again = isWait ? Effect.delay(Effect.fail(new AskedLongAgo()), waitAgainMillis) : Effect.never
         const failed = Effect.fnUntraced(function*(error: unknown) {
           if (error instanceof AskedLongAgo) return yield* attempt(null, true)
           const failedAt = yield* monotonicMillis
-          // The node had answered well until then, so the time of the wait does not count.
+          // Time spent waiting on a healthy node does not count against the retry timeout.
           const since = triedSince ?? (failedAt - began > answerMillisMax ? failedAt : began)
           const isNotDone = saysNotDone(error)
           if (!isToAskAgain(error) || failedAt - since >= tryMillisMax) {
@@ -82,20 +82,20 @@ export const makeAsk = Effect.fnUntraced(function*<Address, E>(
   return Object.assign(asking(answerMillisMax), { waiting: asking(Infinity) }) satisfies Ask as Ask
 })
 
-/** A long wait is sent again and keeps its place in the queue, because Node's fetch gives up after five minutes. */
+/** Node's `fetch` times out after five minutes, so a long wait is resent earlier. It keeps its queue position. */
 class AskedLongAgo extends Error {}
 const waitAgainMillis = 120_000
 
-/** The node is silent, or another request has given it up. */
+/** The node timed out, or a concurrent request has failed over to another node. */
 class NodeLeft extends Error {}
 
-/** This node has done nothing. An earlier one may have done the request. */
+/** This attempt had no effect, although an earlier attempt may have had one. */
 const saysNotDone = (error: unknown): boolean => {
   const problem = problemOf(error)
   return problem?._tag === "NoLeader" || problem?._tag === "Overloaded"
 }
 
-/** The node was lost, or does not know the outcome. */
+/** The node is unreachable, has no leader, or does not know the outcome. */
 const isToAskAgain = (error: unknown): boolean => {
   const problem = problemOf(error)
   return problem === null || problem._tag === "NoLeader" || problem._tag === "OutcomeUnknown"

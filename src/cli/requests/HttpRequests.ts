@@ -1,7 +1,6 @@
 /**
- * The operations of the HTTP API for scripts. Each request goes to one node after the other until one knows the
- * outcome, and each kind of failure has its own exit code. A lock outlives the command that acquired it, so the
- * script has to renew the session: otherwise that ends with its TTL.
+ * Sends a command's requests to the HTTP API, with failover, and maps each kind of failure to an exit code. A lock
+ * acquired this way outlives the command, so the calling script must renew the session before its TTL expires.
  */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Config, Effect, Layer, Option, Random, Redacted, Schema } from "effect"
@@ -28,7 +27,7 @@ import { checkForRestore, overloadOf, refusalOf } from "./LockClient.ts"
 
 export const sessionFlag = Flag.String("session").pipe(
   Flag.withDescription(
-    "The session (default: the variable HOLDFAST_SESSION, which other users of the machine cannot see)"
+    "The session ID (default: HOLDFAST_SESSION, which is hidden from other users of the machine)"
   ),
   Flag.withMetavar("id"),
   Flag.withFallbackConfig(Config.String("HOLDFAST_SESSION")),
@@ -36,7 +35,7 @@ export const sessionFlag = Flag.String("session").pipe(
 )
 
 export const ownerFlag = Flag.String("owner").pipe(
-  Flag.withDescription("Tells the holders of one session apart (default: empty)"),
+  Flag.withDescription("Distinguishes holders within one session (default: empty)"),
   Flag.withMetavar("text"),
   Flag.withDefault("")
 )
@@ -51,7 +50,7 @@ export const parseToken = (text: string): Option.Option<number> => {
 export const tokenWords = () => "a fencing token, a whole number above 0"
 
 export const tokenFlag = Flag.String("token").pipe(
-  Flag.withDescription("The fencing token of the grant (default: the variable HOLDFAST_TOKEN)"),
+  Flag.withDescription("The grant's fencing token (default: HOLDFAST_TOKEN)"),
   Flag.withMetavar("number"),
   Flag.withFallbackConfig(Config.String("HOLDFAST_TOKEN")),
   Flag.filterMap(parseToken, tokenWords),
@@ -60,10 +59,7 @@ export const tokenFlag = Flag.String("token").pipe(
 
 export const sessionOf = (id: string): SessionId => Redacted.make(id)
 
-/**
- * Sends a request to the nodes over HTTP, starting with the first that answers. `name` is the lock that it is about,
- * if any.
- */
+/** Starts with the first reachable node. `name` is the lock that the requests concern, if any. */
 export const askHttp = Effect.fnUntraced(function*<A>(
   nodes: Option.Option<string>,
   name: string | null,
@@ -85,50 +81,48 @@ const firstOverHttp = (addresses: ReadonlyArray<HostAndPort>) =>
     }
   }))
 
-/** The base URL of a node's HTTP. A key is shown only over an encrypted connection. */
+/** The base URL of a node's HTTP API. Credentials are sent only over TLS. */
 export const urlOf = (http: string | null | undefined): Effect.Effect<string, CredentialsError> =>
   Effect.map(Effect.flatten(CurrentCredentials), (proofs) => `${proofs.length === 0 ? "http" : "https"}://${http}`)
 
-/** Above the numbers of scripts of earlier releases, which came from the clock and may be used in the same session. */
+/** Exceeds the clock-based sequence numbers of earlier releases, whose scripts may share the session. */
 const seqMin = 2 ** 52
 
 /**
- * A number for a request, so that a late copy does nothing. The commands of a script do not know each other, and the
- * clocks of their machines differ, so the numbers are random.
+ * A sequence number that lets the cluster discard a late duplicate. It is random because a script's commands share no
+ * state, and may run on machines whose clocks differ.
  */
 export const nextSeq = Effect.map(Random.next, (share) => seqMin + Math.floor(share * seqMin))
 
-/** Fails if no session is given. */
 export const givenSession = (session: Option.Option<string>): Effect.Effect<SessionId, WrongCall> =>
   Effect.map(given("session", session), sessionOf)
 
-/** Fails if no token is given. */
 export const givenToken = (token: Option.Option<number>): Effect.Effect<number, WrongCall> => given("token", token)
 
 const given = <A>(what: "session" | "token", value: Option.Option<A>): Effect.Effect<A, WrongCall> =>
   Effect.mapError(Effect.fromOption(value), () =>
     new WrongCall({
-      message: `which ${what}? Give it with --${what}, or in the variable HOLDFAST_${what.toUpperCase()} as ` +
-        "`holdfast acquire --shell` sets it"
+      message: `no ${what} given: use --${what} or set HOLDFAST_${what.toUpperCase()}, as ` +
+        "`holdfast acquire --shell` does"
     }))
 
-/** A read has other words, because it does nothing anyway. */
+/** A failed read has a different `detail`, and needs no assurance that nothing changed. */
 const isOfChange = ({ detail }: NoLeader): boolean => detail === new NoLeader({}).detail
 
-/** The failure of any request, also of those that are not about locks. */
+/** Maps the failure of any request, whether or not it concerns a lock, to a message and an exit code. */
 export const failureOf = (name: string, error: unknown) => {
   if (error instanceof ExitWith) return error
   const unproven = describeCredentialsError(error)
-  if (unproven !== null) return new ExitWith({ code: noCluster, message: `the node ${unproven}. Nothing was done` })
+  if (unproven !== null) return new ExitWith({ code: noCluster, message: `the node ${unproven}. Nothing was changed` })
   const problem = problemOf(error)
   if (problem === null || problem._tag === "OutcomeUnknown") {
-    return new ExitWith({ code: noCluster, message: "no node knows the outcome; the request may have been done" })
+    return new ExitWith({ code: noCluster, message: "the outcome is unknown; the request may have taken effect" })
   }
   switch (problem._tag) {
     case "NoLeader":
       return new ExitWith({
         code: noCluster,
-        message: `the cluster has no leader: see holdfast status${isOfChange(problem) ? ". Nothing was done" : ""}`
+        message: `the cluster has no leader: see holdfast status${isOfChange(problem) ? ". Nothing was changed" : ""}`
       })
     case "Overloaded":
       return new ExitWith({ code: notInTime, message: overloadOf(problem) })
@@ -141,7 +135,7 @@ export const failureOf = (name: string, error: unknown) => {
       return new ExitWith({
         code: lost,
         message: problem.detail === new SessionExpired({}).detail
-          ? "the session is gone, and with it all that it held"
+          ? "the session has ended, and all its locks are lost"
           : harmless(problem.detail)
       })
     case "RequestStale":
@@ -151,9 +145,7 @@ export const failureOf = (name: string, error: unknown) => {
   }
 }
 
-/**
- * HTTP that goes straight to a node, as client RPC does. `fetch` may use a proxy instead, if HTTP_PROXY is set.
- */
+/** Connects directly to a node, as client RPC does. `fetch` might use the proxy in HTTP_PROXY instead. */
 const directHttp: Layer.Layer<HttpClient.HttpClient> = NodeHttpClient.layerNodeHttpNoAgent.pipe(
   Layer.provide(Layer.sync(NodeHttpClient.HttpAgent, () => ({ http: new Agent(), https: new SecureAgent() })))
 )

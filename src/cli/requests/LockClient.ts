@@ -1,6 +1,5 @@
 /**
- * What the commands that hold a lock share: how they find the cluster, their label, and their exit codes for a lock
- * that was not granted.
+ * Provides a lock client to the commands that hold a lock, and maps a failed acquire to a message and an exit code.
  */
 import { Effect, Layer, Logger, type Option } from "effect"
 import { Flag } from "effect/cli"
@@ -24,7 +23,7 @@ import { traced } from "./CommandTracing.ts"
 
 const label = (whatElse: string) =>
   Flag.String("label").pipe(
-    Flag.withDescription(`What others see as the holder (default: ${whatElse})`),
+    Flag.withDescription(`Holder name shown to other clients (default: ${whatElse})`),
     Flag.withMetavar("text"),
     Flag.withDefault("")
   )
@@ -34,7 +33,7 @@ export const labelFlag = label("user and host")
 
 export const processLabelFlag = label("user, host and process")
 
-/** Fails if no node answers. A client waits for a cluster that is down, but a command should not. */
+/** Fails if no node is reachable: the client would wait for the cluster to return, but a command should not. */
 export const withClient = Effect.fnUntraced(function*<A, E, R>(
   nodes: Option.Option<string>,
   label: string,
@@ -50,8 +49,8 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
 })
 
 /**
- * Scripts read exit code 75 as "another client has the lock" and ignore it. After a restore from a backup no client
- * gets any lock, so that case has another exit code and always a message.
+ * Scripts interpret exit code 75 as "another client holds the lock" and ignore it. A restored cluster initially grants
+ * no locks at all, so that case gets a different exit code and always a message.
  */
 export const checkForRestore = <A, E, R>(
   nodes: ReadonlyArray<HostAndPort>,
@@ -71,16 +70,16 @@ const heldBackMillis = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<number
 const restored = (leftMillis: number) =>
   new ExitWith({
     code: noCluster,
-    message: `the cluster was restored from a backup and grants no lock for another ${duration(leftMillis)}: ` +
+    message: `the cluster was restored from a backup and grants no locks for another ${duration(leftMillis)}: ` +
       "see holdfast status"
   })
 
-/** What the client warns of is told as everything else that is no result. */
+/** Prints the client's warnings on stderr, in the same format as the command's own. */
 const warnings = Logger.layer([
   Logger.withConsoleError(Logger.make(({ message }) => `holdfast: ${harmless([message].flat().join(" "))}`))
 ])
 
-/** Fails if none of the nodes answers. */
+/** Fails if none of the nodes responds. */
 export const someAnswers = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<void, NoNodeAnswers | NotAllowed> => {
   const silent: Array<NoAnswer> = []
   const looks = nodes.map((node) =>
@@ -89,7 +88,7 @@ export const someAnswers = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<vo
   return Effect.asVoid(Effect.mapError(Effect.raceAll(looks), () => unreachableError(silent)))
 }
 
-/** Turns the error into a line for the user, with the exit code of its kind. */
+/** Maps an acquire error to a message and an exit code. */
 export const refusalOf = (name: string) => (error: AcquireError): AcquireError | ExitWith | WrongCall => {
   const lock = JSON.stringify(name)
   switch (error._tag) {
@@ -107,12 +106,12 @@ export const refusalOf = (name: string) => (error: AcquireError): AcquireError |
     case "Unavailable":
       return new ExitWith({
         code: noCluster,
-        message: `${lock} was not granted: the cluster did not answer in time; see holdfast status`
+        message: `${lock} was not granted: the cluster did not respond in time; see holdfast status`
       })
     case "ModeConflict":
       return new ExitWith({
         code: failed,
-        message: `${lock} is used in another way: ${error.mode}, ${
+        message: `${lock} is in use with a different mode or limit: ${error.mode}, ${
           error.permits === 1 ? "one permit" : `${error.permits} permits`
         }`
       })
@@ -126,21 +125,21 @@ export const refusalOf = (name: string) => (error: AcquireError): AcquireError |
   }
 }
 
-/** If an account or a session has reached a limit of its own, the node names it and says what to do. */
+/** If an account or session limit was reached, the node's message names the limit and the remedy. */
 export const overloadOf = ({ detail }: Overloaded): string =>
-  detail === new Overloaded({}).detail ? "the cluster is overloaded. Nothing was done" : harmless(detail)
+  detail === new Overloaded({}).detail ? "the cluster is overloaded. Nothing was changed" : harmless(detail)
 
-/** Rewrites an error about a duration as one about the flag. */
+/** Rephrases an error about a request's duration field in terms of the corresponding flag. */
 const asFlag = ({ detail, field }: InvalidRequest): string => {
   const flag = timeFlags.get(field.replace(/Ms$/, ""))
   if (flag === undefined) return detail
   const [, least, most] = /from ([\d,]+) to ([\d,]+)/.exec(detail) ?? []
   const spanOf = (millis: string) => duration(Number(millis.replaceAll(",", "")))
   const range = least === undefined || most === undefined ? "above 0" : `from ${spanOf(least)} to ${spanOf(most)}`
-  return `--${flag} must be a length of time ${range}, such as 15s`
+  return `--${flag} must be a duration ${range}, such as 15s`
 }
 
-/** The flags with a length of time, by the fields of requests that they set. */
+/** Duration flags, by the request field that they set. */
 const timeFlags: ReadonlyMap<string, string> = new Map([
   ["ttl", "ttl"],
   ["wait", "wait"],

@@ -1,17 +1,17 @@
 /**
- * A moment on the two clocks that all processes of a machine share: the monotonic clock, and the time since the
- * machine started, which goes on while the machine sleeps. A deadline has passed when either clock has passed it.
+ * A deadline on the two clocks that all processes on a machine share: the monotonic clock, and the uptime, which keeps
+ * running during suspend. The deadline expires as soon as either clock reaches it.
  */
 import { uptime } from "node:os"
 
 export interface Deadline {
   readonly monotonicMs: number
   readonly uptimeMs: number
-  /** How long before the deadline the command is asked to end. */
+  /** How long before the deadline the command receives SIGTERM. */
   readonly graceMs: number
 }
 
-/** The command has a fifth of a lease to clean up. */
+/** The command gets a fifth of the lease to clean up. */
 const graceShare = 0.2
 
 interface Moment {
@@ -22,8 +22,8 @@ interface Moment {
 export const now = (): Moment => ({ monotonicMs: Number(process.hrtime.bigint()) / 1e6, uptimeMs: uptime() * 1000 })
 
 /**
- * A deadline after so many milliseconds, for a lease of this length. Read the clock (`Moment`) before you compute
- * `millisLeft`: if the process is paused between the two, the pause must not count as time that is left.
+ * Read the clocks (`Moment`) before computing `millisLeft`. If the process is paused between the two, the pause must
+ * not count as remaining time.
  */
 export const deadlineAt = ({ monotonicMs, uptimeMs }: Moment, millisLeft: number, leaseMillis: number): Deadline => ({
   monotonicMs: monotonicMs + millisLeft,

@@ -1,6 +1,6 @@
 /**
- * The locks of `holdfast run`. They are acquired one after the other, in the same order for all callers, and held
- * together. The lease ends with the first of them.
+ * Acquires and holds the locks of `holdfast run`. All callers acquire them one at a time in the same order, which
+ * prevents deadlocks. The combined lease ends as soon as any of the locks is lost.
  */
 import { Effect, Option, Schema, Stream } from "effect"
 import type { Holder } from "../../api/Holder.ts"
@@ -25,7 +25,7 @@ export interface Asked {
   readonly nodes: Option.Option<string>
   /** At least one. */
   readonly names: ReadonlyArray<string>
-  /** The limit for all of them together. */
+  /** The timeout for all locks together. */
   readonly wait: Option.Option<number>
   readonly ttlMillis: number
   readonly progressMillis: number | undefined
@@ -34,16 +34,16 @@ export interface Asked {
 }
 
 interface Held extends Lock {
-  /** Lets the lock stay taken for the rest of `atLeast`, or releases it. Returns whether it stays taken. */
+  /** Keeps the lock for the rest of its minimum hold, or releases it. Returns whether it is still held. */
   readonly finish: Effect.Effect<boolean>
 }
 
-/** The lease, and what to do when the command has ended. `finish` returns the names of the locks that stay taken. */
+/** Run `finish` after the command exits. It returns the names of the locks that are still held. */
 interface Hold extends Lease {
   readonly finish: Effect.Effect<ReadonlyArray<string>>
 }
 
-/** Waits for all locks. They are released with the scope, unless they were finished before. */
+/** Waits for all locks. Closing the scope releases those that were not finished. */
 export const hold = Effect.fnUntraced(
   function*(asked: Asked) {
     const { names, wait } = asked
@@ -69,12 +69,12 @@ export const hold = Effect.fnUntraced(
 
 const acquire = (asked: Asked, name: string, wait: WorkOptions["wait"]) =>
   Effect.gen(function*() {
-    // Each session has a single holder here, so it needs no owner.
+    // The session has a single holder, so it needs no owner.
     const options = { ...asked.options, ttl: asked.ttlMillis, progress: asked.progressMillis, owner: "", wait }
     const acquired = options.takeBack === 0
       ? preempt(name, { ...options, takeBack: undefined })
       : acquireToFinish(name, options)
-    // If the wait is shorter, the user soon sees why there is no lock.
+    // A short wait needs no progress message, because its error follows soon.
     const isLong = !asked.quiet && Option.getOrElse(asked.wait, () => Infinity) > silentMillis
     const waiting = isLong ? Effect.andThen(sayThatItWaits(asked.nodes, name), Effect.never) : Effect.never
     return yield* Effect.mapError(Effect.raceFirst(acquired, waiting), refusalOf(name))
@@ -134,14 +134,11 @@ const lostAs = ({ message }: LockLost) => new ExitWith({ code: codes.lost, messa
 
 const silentMillis = 1_000
 
-/**
- * A job that runs on several hosts expects that another one has the lock, so that is not reported. All other errors
- * are.
- */
+/** For `--quiet`: a job scheduled on several hosts expects contention, so only other errors are reported. */
 const withoutWords = (error: ExitWith): ExitWith =>
   error.code === codes.notInTime ? new ExitWith({ code: codes.notInTime, message: "" }) : error
 
-/** Prints one line, so that a terminal or a log shows why nothing happens. */
+/** After a short delay, prints one line that explains what the command is waiting for. */
 const sayThatItWaits = Effect.fnUntraced(function*(nodes: Option.Option<string>, name: string) {
   yield* Effect.sleep(silentMillis)
   const explained = yield* ask(nodes, ({ explainLock }) => explainLock(name)).pipe(
@@ -151,19 +148,19 @@ const sayThatItWaits = Effect.fnUntraced(function*(nodes: Option.Option<string>,
     Effect.option
   )
   const problem = (yield* Client).problem()
-  // Then this command is not among the waiters.
+  // The acquire was rejected, so this command is not in the queue.
   if (problem?._tag === "Overloaded") {
     return yield* warn(`waiting for ${harmless(JSON.stringify(name))}: ${overloadOf(problem)}`)
   }
   const words = Option.match(explained, {
     onNone: () => `waiting for ${JSON.stringify(name)}`,
-    // This command is one of the waiters.
+    // Do not count this command among the waiters.
     onSome: (lock) => `waiting: ${heldMessage(name, { ...lock, queueLength: Math.max(0, lock.queueLength - 1) })}`
   })
   yield* warn(harmless(words))
 })
 
-/** The client relies on nine tenths of the TTL. The guardian gets a new deadline at each of these steps. */
+/** The client trusts a lease for 90% of its TTL. The supervisor gets a new deadline every twentieth of the TTL. */
 const leaseOf = Effect.fnUntraced(function*(
   locks: ReadonlyArray<Lock>,
   kept: Kept,
@@ -173,7 +170,7 @@ const leaseOf = Effect.fnUntraced(function*(
   const deadline = Effect.suspend(() => {
     const from = Deadline.now()
     const lefts = Effect.forEach(locks, ({ leftMillis }) => leftMillis)
-    // A command that was asked to end is not asked again shortly before the deadline.
+    // A command that has received the notice signal gets no second signal before the deadline.
     const leaseMillis = notices().length > 0 ? 0 : ttlMillis
     return Effect.map(lefts, (all) => Deadline.deadlineAt(from, Math.min(...all), leaseMillis))
   })
@@ -201,7 +198,7 @@ const leaseOf = Effect.fnUntraced(function*(
   } satisfies Lease as Lease
 })
 
-/** Reports who takes the lock back. Succeeds if there is time to end in. */
+/** Reports a revocation notice. Succeeds only if the notice has a grace period. */
 const noticed = ({ name, notice }: Lock, quiet: boolean): Effect.Effect<void> =>
   Effect.callback<Notice>((resume) => {
     const tell = () => resume(Effect.succeed(notice.reason))
@@ -209,19 +206,18 @@ const noticed = ({ name, notice }: Lock, quiet: boolean): Effect.Effect<void> =>
     notice.addEventListener("abort", tell, { once: true })
     return Effect.sync(() => notice.removeEventListener("abort", tell))
   }).pipe(Effect.flatMap(({ by, endsInMs, reason }) => {
-    const who = by === "" ? "somebody" : by
+    const who = by === "" ? "another client" : by
     const lock = JSON.stringify(name)
     const words = endsInMs === 0
-      ? `${who} has taken ${lock} back`
-      : `${who} wants ${lock} back within ${duration(endsInMs)}`
+      ? `${who} force-released ${lock}`
+      : `${who} is force-releasing ${lock} in ${duration(endsInMs)}`
     const said = quiet ? Effect.void : warn(harmless(reason === null ? words : `${words}: ${reason}`))
     return endsInMs === 0 ? Effect.andThen(said, Effect.never) : said
   }))
 
 /**
- * The locks that outer `holdfast run` commands keep while an inner one waits. They are passed on as JSON in a
- * variable, so that the cluster can find deadlocks. Set the variable to an empty text for a command that the outer
- * one does not wait for.
+ * Passes the locks of enclosing `holdfast run` commands to a nested one, as JSON, so that the cluster can detect
+ * deadlocks. Set it to an empty string for a command that the outer one does not wait for.
  */
 const variable = "HOLDFAST_HOLDING"
 
@@ -230,5 +226,5 @@ type Kept = typeof Kept.Type
 
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Kept))
 
-/** None if the variable has any other content. */
+/** Empty if the variable is missing or invalid. */
 const inherited = (env: NodeJS.ProcessEnv): Kept => Option.getOrElse(decode(env[variable]), () => [])

@@ -1,10 +1,10 @@
 /**
- * The file descriptors above 2 that this process was started with, such as a log that a script has opened, or the job
- * server of `make -j`. Node closes them in the processes that it starts, so they have to be passed on by number.
+ * Finds the file descriptors above 2 that this process inherited, such as a log file opened by a script or the `make
+ * -j` jobserver. Node closes them in child processes unless they are passed explicitly.
  */
 import { readdirSync, readlinkSync } from "node:fs"
 
-/** What each descriptor of a process refers to, if there is a /proc. */
+/** The target of each descriptor of a process. Empty without /proc. */
 const descriptorsOf = (pid: number | "self"): ReadonlyMap<number, string> => {
   try {
     return new Map(
@@ -12,7 +12,7 @@ const descriptorsOf = (pid: number | "self"): ReadonlyMap<number, string> => {
         try {
           return [[fd, readlinkSync(`/proc/${pid}/fd/${fd}`)] as const]
         } catch {
-          // It was open only to read the directory.
+          // This descriptor was open only for reading the directory.
           return []
         }
       })
@@ -24,16 +24,16 @@ const descriptorsOf = (pid: number | "self"): ReadonlyMap<number, string> => {
 
 const loop = "anon_inode:"
 
-/** Call this before the process opens files or connections: then it has only those that Node itself has opened. */
+/** Call this before opening any file or connection, while the only other descriptors are Node's own. */
 export const inherited = (): ReadonlyArray<number> => {
   const own = descriptorsOf("self")
   const ofParent = descriptorsOf(process.ppid)
   const targets = [...own.values()]
-  // The kernel assigns the lowest free number, so every descriptor below the first one of Node was there before.
+  // The kernel assigns the lowest free number, so every descriptor below Node's first one was inherited.
   const first = Math.min(...[...own].filter(([, target]) => target.startsWith(loop)).map(([fd]) => fd))
   const isWholePipe = (target: string) =>
     target.startsWith("pipe:") && targets.indexOf(target) !== targets.lastIndexOf(target)
-  // Node opens pipes to itself, and a device for each terminal. The pipe of a job server looks the same, but `make`
+  // Node opens internal pipes, and a device for each terminal. A jobserver pipe looks the same, except that the parent
   // has it open too.
   const isOfNode = (fd: number, target: string) =>
     target.startsWith(loop) ||

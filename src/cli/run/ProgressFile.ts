@@ -1,6 +1,6 @@
 /**
- * The file with which a command shows that its work makes progress: each `touch` of it is a beat. The file is checked
- * now and then, because not every file system reports changes.
+ * The file in `HOLDFAST_BEAT`, which a command touches to report progress. It is polled, because not every file system
+ * supports change notifications.
  */
 import { Clock, Effect, Schedule } from "effect"
 import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs"
@@ -9,11 +9,11 @@ import { join } from "node:path"
 
 export interface BeatFile {
   readonly path: string
-  /** Whether the last beat is too long ago. */
+  /** Whether the progress timeout has elapsed since the last touch. */
   readonly isSilent: Effect.Effect<boolean>
 }
 
-/** Runs `beat` whenever the file was touched. The file is deleted with the scope. */
+/** Runs `beat` whenever the file has been touched. Closing the scope deletes the file. */
 export const make = Effect.fnUntraced(function*(progressMillis: number, beat: Effect.Effect<void>) {
   const folder = yield* Effect.acquireRelease(
     Effect.sync(() => mkdtempSync(join(tmpdir(), "holdfast-"))),
@@ -38,5 +38,5 @@ export const make = Effect.fnUntraced(function*(progressMillis: number, beat: Ef
 
 const lookMillisMax = 1_000
 
-/** The command may delete the file, and touch it again. */
+/** The command may delete the file and create it again. */
 const touchedAt = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0

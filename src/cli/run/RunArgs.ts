@@ -1,6 +1,6 @@
 /**
- * Where the command of `holdfast run` begins. All that follows its first word belongs to it, as with `flock` and
- * `timeout`, with `--` before it or without. The exception is a call that release 0.1.0 read differently.
+ * Finds where the command starts in the arguments of `holdfast run`. As with `flock` and `timeout`, everything from its
+ * first word on belongs to the command, with or without `--`, unless release 0.1.0 read the call differently.
  */
 import { Effect } from "effect"
 import { readBefore, weakensExclusion } from "../../older/cli/TrailingRunFlags.ts"
@@ -10,7 +10,7 @@ import { warn } from "../output/Print.ts"
 import { word as quoted } from "../output/ShellOutput.ts"
 import { harmless } from "../output/TerminalEscape.ts"
 
-/** Puts `--` between the words of `run` and the command, if the caller has not. */
+/** Inserts `--` before the command if it is missing. */
 export const withCommandApart = (
   [run = "", ...words]: ReadonlyArray<string>,
   flags: Flags
@@ -22,10 +22,10 @@ export const withCommandApart = (
   const ownWords = [run, ...own.map(joined)]
   if (command.length === 0 || command[0] === "--") return Effect.succeed([...ownWords, ...command])
   const { left, taken } = readBefore(command, flags)
-  // The value of a misspelt flag would pass for the command. The parser refuses the flag, and proposes the right one.
+  // The value of a misspelled flag looks like the command. The parser rejects the flag and suggests a correction.
   const isMisspelt = own.some(([word]) => isFlag(word) && !namedBy(word).every((flag) => flags.has(flag)))
   if (taken.length === 0 || isMisspelt) return Effect.succeed([...ownWords, "--", ...command])
-  // Beside --lock the first word is the command, so the name needs a --lock too.
+  // With --lock, the first argument is the command, so the lock name needs its own --lock.
   const isLockTaken = taken.some((word) => namesLock(word, flags))
   const losesName = isLockTaken && !own.some(([word]) => namesLock(word, flags))
   const named = losesName ? own.flatMap((part) => isFlag(part[0]) ? part : ["--lock", ...part]) : own.flat()
@@ -43,7 +43,7 @@ export const withCommandApart = (
   )
 }
 
-/** It comes after the name of the lock, which is the first word if no `--lock` is there. */
+/** The command follows the lock name, which is the first positional argument unless `--lock` is given. */
 const commandAt = (parts: ReadonlyArray<Part>, flags: Flags): number => {
   let isNamed = false
   for (const [at, [word]] of parts.entries()) {

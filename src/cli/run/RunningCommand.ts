@@ -1,8 +1,8 @@
 /**
- * Runs a command while a lock is held. The guardian runs the command, each renewal moves the guardian's deadline, and
- * signals are passed on. This ends when no process of the command is left; only then may the lock be released.
+ * Runs a command under a lease. The supervisor runs the command, each renewal extends the supervisor's deadline, and
+ * signals are forwarded. The lock may be released only once all of the command's processes have exited.
  *
- * The command never starts after the lock is lost or a signal has asked to end.
+ * The command never starts after the lock is lost or a termination signal has arrived.
  */
 import { Effect, Stream } from "effect"
 import { ExitWith } from "../CommandErrors.ts"
@@ -12,20 +12,20 @@ import type { Deadline } from "./Deadline.ts"
 import { codeOf, type Signals } from "./Signals.ts"
 import * as Guardian from "./Supervisor.ts"
 
-/** The held lock, and for how long it is held. */
+/** The held locks, and how long they remain valid. */
 export interface Lease {
-  /** The variables with which the command gets the lock's data; one that is undefined is not passed on. */
+  /** Overrides for the command's environment. An undefined value removes the variable. */
   readonly env: Readonly<Record<string, string | undefined>>
   readonly deadline: Effect.Effect<Deadline>
-  /** Each later deadline, as renewals move it. */
+  /** The new deadline after each renewal. */
   readonly renewals: Stream.Stream<Deadline>
   /** Succeeds when the lock is lost. */
   readonly lost: Effect.Effect<void>
-  /** Succeeds when the lock is taken back. */
+  /** Succeeds on a revocation notice. */
   readonly noticed: Effect.Effect<void>
   /**
-   * Why the command was ended, if it was: the lock was lost, the work showed no progress, the command did not end in
-   * time after a notice, or the lock was taken at once.
+   * Why the command was stopped, if it was: the lock was lost, the progress timeout elapsed, the grace period of a
+   * revocation notice ran out, or the lock was force-released without a grace period.
    */
   readonly why: Effect.Effect<"lost" | "silent" | "freed" | "taken">
 }
@@ -34,8 +34,8 @@ export interface Lease {
 export type CommandLine = readonly [string, ...ReadonlyArray<string>]
 
 /**
- * Succeeds with the exit code of the command, and fails with another code if there is none. If a signal asks to end
- * before the command is started, the caller has to interrupt this.
+ * Succeeds with the command's exit code, or fails with one of Holdfast's own. If a termination signal arrives before
+ * the command starts, the caller must interrupt this effect.
  */
 export const runUnder = Effect.fnUntraced(function*(
   lease: Lease,
@@ -68,16 +68,18 @@ const exitOf = (
   why: "lost" | "silent" | "freed" | "taken"
 ): Effect.Effect<number, ExitWith> => {
   if (outcome._tag === "CannotRun") return cannotRun(command, outcome.errno)
-  if (outcome._tag === "GuardianLost") return lost("the guardian of the command was killed, and so was the command")
+  if (outcome._tag === "GuardianLost") return lost("the command's supervisor was killed, so the command was killed too")
   if (outcome.cause !== null) {
     if (why === "silent") {
-      return lost("the command did not touch $HOLDFAST_BEAT in time, and was ended; the lock is free")
+      return lost("the command did not touch $HOLDFAST_BEAT in time and was stopped; the lock is free")
     }
-    if (why === "freed") return lost("the lock was taken back, and the command was killed: it did not end in time")
+    if (why === "freed") return lost("the lock was force-released, and the command was killed: it did not exit in time")
     if (why === "taken") {
-      return lost("the lock was taken at once, and the command was ended: another client may have it")
+      return lost(
+        "the lock was force-released without a grace period, and the command was stopped: another client may hold it"
+      )
     }
-    return lost("the lock was lost, and the command was ended before another client can get the lock")
+    return lost("the lock was lost, and the command was stopped before another client could acquire the lock")
   }
   return Effect.succeed(outcome.signal === null ? outcome.code ?? 0 : codeOf(outcome.signal))
 }

@@ -1,28 +1,28 @@
 /**
- * The signals that `holdfast run` gets. While it waits for the lock, a signal that would end a process ends the wait.
- * Once the command runs, all signals go to the command. None is lost in between, and none ends this process by
- * itself.
+ * Routes the signals that `holdfast run` receives. While it waits for the lock, a termination signal cancels the wait.
+ * Once the command is running, all signals are forwarded to it. No signal is lost in between, and none terminates this
+ * process directly.
  */
 import { Deferred, Effect, Option } from "effect"
 import { constants } from "node:os"
 import { ignored } from "../process/IgnoredSignals.ts"
 
-/** They end a process that does not catch them. */
+/** Signals that terminate a process by default. */
 const ending = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const
 
-/** They do not end the wait. */
+/** Signals that are forwarded, but do not cancel the wait. */
 const others = ["SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGCONT"] as const
 
 export interface Signals {
-  /** Waits for the first signal that asks to end. */
+  /** Waits for the first termination signal. */
   readonly asksToEnd: Effect.Effect<NodeJS.Signals>
-  /** Whether one has arrived, for a check in the same turn. */
+  /** Whether a termination signal has arrived, for a synchronous check. */
   readonly hasAsked: () => boolean
-  /** Sends all signals there from now on; with null, nowhere. */
+  /** Forwards all later signals to `to`, or stops forwarding if it is null. */
   readonly passOn: (to: ((signal: NodeJS.Signals) => void) | null) => void
 }
 
-/** Catches signals until the scope closes. If one arrives twice while nothing receives it, it ends the process. */
+/** Catches signals until the scope closes. While none are forwarded, a second termination signal exits at once. */
 export const make = Effect.gen(function*() {
   const asked = yield* Deferred.make<NodeJS.Signals>()
   let hasAsked = false
@@ -34,8 +34,8 @@ export const make = Effect.gen(function*() {
     hasAsked = true
     Deferred.doneUnsafe(asked, Effect.succeed(signal))
   }
-  // Ctrl-Z stops the command and then this process, as a shell expects of a job. While it is stopped, the lock is not
-  // renewed. The command has a session of its own and would ignore SIGTSTP, so it gets SIGSTOP.
+  // Ctrl-Z suspends the command and then this process, as a shell expects of a job. The lock is not renewed meanwhile.
+  // The command runs in its own session and would ignore SIGTSTP, so it gets SIGSTOP.
   const onStop = () => {
     target?.("SIGSTOP")
     process.kill(process.pid, "SIGSTOP")
@@ -62,7 +62,7 @@ export const make = Effect.gen(function*() {
 
 const isEnding = (signal: NodeJS.Signals): boolean => ending.some((each) => each === signal)
 
-/** The exit code that a shell shows for a process that this signal has ended. */
+/** The exit code that a shell reports for a process killed by this signal. */
 export const codeOf = (signal: string): number =>
   128 + (Object.entries(constants.signals).find(([name]) => name === signal)?.[1] ?? constants.signals.SIGKILL)
 

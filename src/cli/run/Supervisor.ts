@@ -1,8 +1,8 @@
 /**
- * The command line's side of the guardian, a separate process (`bin/supervisor.js`) that runs the command. It kills the
- * command with its whole process group at the latest deadline that it got, or when this side of the pipe closes.
+ * The CLI's interface to the supervisor (`bin/supervisor.js`), a separate process that runs the command. The supervisor
+ * kills the command's process group at the last deadline that it received, or when the pipe closes.
  *
- * So even if this process dies or hangs, the command does not outlive the deadline.
+ * The command therefore cannot outlive the deadline, even if this process dies or hangs.
  */
 import { Data, Deferred, Effect, Schema } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
@@ -12,10 +12,10 @@ import type { Deadline } from "./Deadline.ts"
 
 /** How the command ended. */
 export type Outcome = Data.TaggedEnum<{
-  /** `cause` says why it was killed or asked to end early; null if it was not. */
+  /** `cause` is why the command was killed or signaled to exit, or null if it exited by itself. */
   Ended: { readonly code: number | null; readonly signal: NodeJS.Signals | null; readonly cause: string | null }
   CannotRun: { readonly errno: string }
-  /** The guardian has ended without a message. This process has killed the command, as far as that was possible. */
+  /** The supervisor exited without a report. This process has killed the command, as far as possible. */
   GuardianLost: {}
 }>
 export const Outcome = Data.taggedEnum<Outcome>()
@@ -31,20 +31,20 @@ export interface Command {
 export interface Guardian {
   readonly setDeadline: (deadline: Deadline) => void
   readonly start: (command: Command) => void
-  /** Sends a signal to the command's whole group. */
+  /** Sends a signal to the command's process group. */
   readonly signal: (signal: NodeJS.Signals) => void
-  /** The lock is lost: kills the whole group at once. */
+  /** Kills the process group immediately, because the lock is lost. */
   readonly kill: () => void
   readonly outcome: Effect.Effect<Outcome>
-  /** The process id of the guardian itself. */
+  /** The supervisor's own process ID. */
   readonly pid: number
 }
 
 const path = fileURLToPath(new URL("../../../bin/supervisor.js", import.meta.url))
 
 /**
- * Starts the guardian, and succeeds when it is ready to start the command. It ends with the scope, together with the
- * command. The command inherits these file descriptors beside the standard ones.
+ * Starts the supervisor and waits until it is ready. Closing the scope ends both the supervisor and the command. The
+ * command inherits `descriptors` in addition to stdio.
  */
 export const make = Effect.fnUntraced(function*(descriptors: ReadonlyArray<number> = []) {
   const ready = yield* Deferred.make<void>()
@@ -82,8 +82,8 @@ interface Launched {
 }
 
 /**
- * The guardian has a session of its own, so that signals of the terminal or to this process group do not reach it. It
- * does not get this process's environment, because NODE_OPTIONS is not meant for it.
+ * The supervisor runs in its own session, out of reach of signals sent by the terminal or to this process group. Its
+ * environment is empty, because NODE_OPTIONS is not meant for it.
  */
 const launch = (descriptors: ReadonlyArray<number>): Launched => {
   let own = 3
@@ -92,11 +92,11 @@ const launch = (descriptors: ReadonlyArray<number>): Launched => {
   for (let fd = 3; fd <= Math.max(own, ...descriptors); fd++) stdio.push(descriptors.includes(fd) ? fd : "ignore")
   stdio[own] = "pipe"
   const guardian = spawn(process.execPath, [path, String(own)], { detached: true, env: {}, stdio })
-  // If the process cannot be started, `close` reports its end.
+  // A failed spawn also emits `close`, which is handled.
   guardian.on("error", () => {})
   const pipe = (guardian.stdio as ReadonlyArray<unknown>)[own]
-  if (!(pipe instanceof Duplex)) throw new Error("the guardian has no pipe")
-  // If the guardian has gone, its end is reported elsewhere.
+  if (!(pipe instanceof Duplex)) throw new Error("the supervisor has no pipe")
+  // A write fails if the supervisor has exited, which `close` reports.
   pipe.on("error", () => {})
   return { process: guardian, pipe }
 }
@@ -127,6 +127,6 @@ const killGroup = (group: number): void => {
   try {
     process.kill(-group, "SIGKILL")
   } catch {
-    // The guardian has ended.
+    // The group no longer exists.
   }
 }

@@ -1,10 +1,10 @@
 /**
- * Release 0.1.0 accepted the flags of `holdfast run` anywhere on the command line, even behind the command. Such calls
+ * Release 0.1.0 accepted the flags of `holdfast run` anywhere on the command line, even after the command. Such calls
  * keep that meaning, with a deprecation warning, unless a flag meant for the command could weaken mutual exclusion.
  */
 import { type Flags, isFlag, namedBy, type Part, partsOf } from "../../cli/flags/Tokenizer.ts"
 
-/** Splits the command into the words that 0.1.0 took and those that it left. It took nothing if the call failed. */
+/** Splits the command into the words that 0.1.0 took and those that it left. Takes none if 0.1.0 rejected the call. */
 export const readBefore = (command: ReadonlyArray<string>, flags: Flags) => {
   const end = command.indexOf("--")
   const parts = partsOf(end === -1 ? command : command.slice(0, end), flags)
@@ -22,5 +22,5 @@ const wasAccepted = ([word, value]: Part, flags: Flags): boolean => {
 
 const weakening: ReadonlySet<string> = new Set(["--shared", "--permits", "--resize", "--take-back"])
 
-/** Whether the flag lets the command run beside another holder of the lock. */
+/** Whether the flag lets the command run concurrently with another holder of the lock. */
 export const weakensExclusion = (word: string): boolean => namedBy(word).some((flag) => weakening.has(flag))

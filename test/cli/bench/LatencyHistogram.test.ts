@@ -1,11 +1,11 @@
 /**
- * Percentiles of times that are counted in classes: never too small, and at most 1.6 % too large.
+ * The histogram's percentiles are never too small, and at most 1.6% too large.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Latencies } from "../../../src/cli/bench/LatencyHistogram.ts"
 
-describe("Latencies", () => {
-  it("tell percentiles within a class of the exact ones", () => {
+describe("LatencyHistogram", () => {
+  it("reports percentiles within one bucket of the exact values", () => {
     const latencies = new Latencies()
     for (let rank = 1; rank <= 10_000; rank++) latencies.add(rank / 100)
     for (const share of [0.0001, 0.5, 0.9, 0.99, 0.999, 1]) {
@@ -15,7 +15,7 @@ describe("Latencies", () => {
     }
   })
 
-  it("take times of all sizes, and none at all", () => {
+  it("handles an empty histogram and values outside its range", () => {
     const latencies = new Latencies()
     assert.deepStrictEqual([latencies.count, latencies.percentile(0.5)], [0, 0])
     for (const millis of [0, 1e-9, 3_600_000]) latencies.add(millis)

@@ -1,6 +1,5 @@
 /**
- * `holdfast bench` against a real node: the JSON that others read, over both ways to the node, and that no lock is
- * left behind.
+ * `holdfast bench` against a real node, over RPC and HTTP: its JSON output, and that it leaves no locks behind.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -13,7 +12,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   const call = (...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => holdfast(...args, `--nodes=${rpc}`))
 
-  it.effect("tells scripts its figures, over RPC and over HTTP, and leaves no lock behind", () =>
+  it.effect("prints its figures as JSON over RPC and HTTP, and releases all locks", () =>
     Effect.gen(function*() {
       for (const way of [[], ["--http", "--hot"]]) {
         const { code, stderr, stdout } = yield* call("bench", "--seconds=1", "--workers=4", "--json", ...way)
@@ -26,14 +25,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepStrictEqual(JSON.parse((yield* call("locks", "bench/", "--json")).stdout), { locks: [], more: false })
     }))
 
-  it.effect("measures a cluster that asks for a key, over HTTP too", () =>
+  it.effect("measures a cluster that requires authentication over HTTP", () =>
     Effect.gen(function*() {
       const { rpc } = yield* KeyedNode.start
       const { code, stderr } = yield* holdfast("bench", "--http", "--seconds=1", "--workers=1", `--nodes=${rpc}`)
       assert.deepStrictEqual([code, stderr], [0, ""])
     }))
 
-  it.effect("says why it has measured nothing, and does not tell figures of it", () =>
+  it.effect("prints the error instead of figures if no lock was granted", () =>
     Effect.gen(function*() {
       const { rpc } = yield* RealNode.start(yield* directory, { nameBytesMax: "4" })
       const { code, stderr, stdout } = yield* holdfast("bench", "--seconds=1", "--json", `--nodes=${rpc}`)
@@ -41,7 +40,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.include(stderr, "`name` must be")
     }))
 
-  it.effect("refuses numbers that make no sense", () =>
+  it.effect("rejects invalid --workers and --seconds", () =>
     Effect.gen(function*() {
       for (const wrong of ["--workers=0", "--workers=x", "--seconds=0", "--seconds=1.5"]) {
         assert.strictEqual((yield* call("bench", wrong)).code, 64, wrong)

@@ -1,4 +1,4 @@
-/** What a node keeps back of its heap, beside what V8 says that the things take for which it does so. */
+/** Compares the heap reserves with the memory that V8 reports for the reserved items. */
 import { assert, describe, it } from "@effect/vitest"
 import { entryBytes, eventBytes, holdBytes, roomIn } from "../../../src/cli/daemon/HeapBudget.ts"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
@@ -10,7 +10,7 @@ import { heapBytes } from "../../lock/support/heap.ts"
 const count = 10_000
 const note = { wallMillis: 1_700_000_000_000, historyMax: count }
 
-/** Each lock is taken once, in an entry of its own, and given back. */
+/** One log entry per lock, which acquires and releases it. */
 const cycles = () =>
   Array.from({ length: count }, (_, at) => {
     const lock = { lock: `nightly/report-of-customer-${at}` }
@@ -18,8 +18,8 @@ const cycles = () =>
     return Codec.batch.encode({ commands, note })
   })
 
-describe("What a node keeps back of its heap", () => {
-  it("is enough for the entries of its log, its events and its history", () => {
+describe("The heap budget", () => {
+  it("reserves enough for log entries, events and history", () => {
     const table = makeLockTable()
     table.apply(0, [open("s", 3_600_000)], note)
     const atFirst = heapBytes()
@@ -35,11 +35,11 @@ describe("What a node keeps back of its heap", () => {
     const [entry, rest] = [(withLog - atFirst) / count, (withAll - withLog) / count]
     assert.isTrue(entry > entryBytes / 2 && entry <= entryBytes, `${entry} for an entry`)
     assert.isTrue(rest > (eventBytes + holdBytes) / 2 && rest <= eventBytes + holdBytes, `${rest} for event and hold`)
-    // All three are in use until here.
+    // Keeps all three alive until the measurements are done.
     assert.deepStrictEqual([log.length, events.end.index, table.time], [count, count, count - 1])
   })
 
-  it("leaves less than half of it for locks, and something even in the smallest", () => {
+  it("gives locks at most half of the heap, and a tenth of even the smallest heap", () => {
     const kept = {
       eventsKept: 10_000,
       historyKept: 10_000,

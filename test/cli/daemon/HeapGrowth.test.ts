@@ -1,11 +1,11 @@
-/** When the heap of a node may grow how far. */
+/** The heap growth limit at different heap sizes. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as HeapGrowth from "../../../src/cli/daemon/HeapGrowth.ts"
 
-describe("The heap of a node", () => {
-  it.effect("is left to V8 while it is small, and may grow by a quarter while it is large", () =>
+describe("Heap growth", () => {
+  it.effect("uses V8's default for a small heap and 25% for a large one, with hysteresis", () =>
     Effect.gen(function*() {
       let mebibytes = 20
       const allowed: Array<number> = []

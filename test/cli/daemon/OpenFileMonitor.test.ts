@@ -1,11 +1,11 @@
-/** What a node says when it can open no more files. */
+/** The log messages of a node that has run out of file descriptors. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import * as OpenFiles from "../../../src/cli/daemon/OpenFileMonitor.ts"
 
-describe("A process that can open no more files", () => {
-  it.effect("warns at once and then once a minute, and says when it is over", () => {
+describe("The open file monitor", () => {
+  it.effect("warns immediately and then once a minute, and logs the recovery", () => {
     const said: Array<string> = []
     const logger = Logger.make(({ message }) => void said.push(String(message)))
     return Effect.gen(function*() {
@@ -15,16 +15,14 @@ describe("A process that can open no more files", () => {
         fault = next
         return Effect.map(TestClock.adjust(`${seconds} seconds`), () => said.splice(0).map((line) => line.slice(0, 40)))
       }
-      const warning = "This process can open no more files: new"
+      const warning = "This process has too many open files, so"
+      const recovery = "File descriptors are available again: ac"
       assert.deepStrictEqual(yield* saidWith(null, 100), [])
       assert.deepStrictEqual(yield* saidWith("EMFILE", 60), [warning])
       assert.deepStrictEqual(yield* saidWith("EMFILE", 1), [warning])
-      assert.deepStrictEqual(
-        yield* saidWith(null, 9),
-        ["Files can be opened again: new connection"].map((s) => s.slice(0, 40))
-      )
-      assert.deepStrictEqual(yield* saidWith("ENFILE", 9), ["This machine can open no more files: new"])
-      assert.deepStrictEqual(yield* saidWith("EACCES", 1), ["Files can be opened again: new connectio"])
+      assert.deepStrictEqual(yield* saidWith(null, 9), [recovery])
+      assert.deepStrictEqual(yield* saidWith("ENFILE", 9), ["This machine has too many open files, so"])
+      assert.deepStrictEqual(yield* saidWith("EACCES", 1), [recovery])
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 })

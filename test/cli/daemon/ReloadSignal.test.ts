@@ -1,5 +1,5 @@
 /**
- * Which signals leave a node running: SIGHUP, where there is something to read again, or where systemd reloads it.
+ * SIGHUP leaves a node running if it has files to reload, or runs under systemd.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { make } from "../../../src/cli/daemon/ReloadSignal.ts"
@@ -8,10 +8,10 @@ const systemd = { NOTIFY_SOCKET: "/run/systemd/notify" }
 
 describe("A node", () => {
   it.each([
-    ["with keys in files reads them again", true, {}, true],
-    ["without such files stops, so that whoever looks after it starts it anew", false, {}, false],
-    ["under systemd goes on, because a reload is no stop", false, systemd, true]
-  ])("%s, on SIGHUP", (_, hasFiles, environment, isTaken) => {
+    ["with key files reloads them", true, {}, true],
+    ["without key files stops, so that its service manager restarts it", false, {}, false],
+    ["under systemd keeps running even without key files", false, systemd, true]
+  ])("%s on SIGHUP", (_, hasFiles, environment, isTaken) => {
     const { takes } = make(hasFiles, environment)
     assert.deepStrictEqual([takes("SIGHUP"), takes("SIGTERM"), takes("SIGINT")], [isTaken, false, false])
   })

@@ -1,12 +1,12 @@
 /**
- * The period over which the lag of the event loop is measured, however often it is read.
+ * The window over which event loop lag is measured, regardless of how often it is read.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as EventLoopLag from "../../../src/cli/daemon/RuntimeMetrics.ts"
 
-/** Histograms that all measure what `late` says. */
+/** Fake histograms that all record the lag passed to `late`. */
 const makeClock = () => {
   const all: Array<{ max: number }> = []
   const start = (): EventLoopLag.Delays => {
@@ -20,8 +20,8 @@ const makeClock = () => {
   return { start, late }
 }
 
-describe("A peak of the event loop", () => {
-  it.effect("is reported at once, to all readers, for at least one and at most two minutes", () =>
+describe("A peak in event loop lag", () => {
+  it.effect("is reported immediately to all readers, for between one and two minutes", () =>
     Effect.gen(function*() {
       const { late, start } = makeClock()
       const read = yield* EventLoopLag.watch(start)

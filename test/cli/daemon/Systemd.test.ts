@@ -1,4 +1,4 @@
-/** What a node tells systemd, by a `systemd-notify` that writes down what it is called with. */
+/** A node's notifications to systemd, observed through a fake `systemd-notify` that records its arguments. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Logger } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
@@ -15,17 +15,17 @@ const environmentWith = (script: string) =>
     return { PATH: `${path}:/usr/bin:/bin`, NOTIFY_SOCKET: "/run/systemd/notify", TOLD: join(path, "told") }
   })
 
-describe("A node that systemd has started", () => {
-  it.live("tells that it serves, and then that it lives, as often as the watchdog asks", () =>
+describe("The systemd notifier", () => {
+  it.live("sends READY=1 and then pings the watchdog", () =>
     Effect.gen(function*() {
       const environment = yield* environmentWith("echo \"$1\" >> \"$TOLD\"")
       yield* Effect.forkScoped(Systemd.watch({ ...environment, WATCHDOG_USEC: "3000" }))
       const told = () => readFileSync(environment.TOLD, "utf8").split("\n")
-      yield* until("two signs of life", Effect.sync(() => told().length > 3 || null))
+      yield* until("two watchdog pings", Effect.sync(() => told().length > 3 || null))
       assert.deepStrictEqual(told().slice(0, 3), ["READY=1", "WATCHDOG=1", "WATCHDOG=1"])
     }))
 
-  it.live("goes on with it after any signal to all processes of the unit", () =>
+  it.live("survives signals sent to the whole unit, and restarts its shell after SIGKILL", () =>
     Effect.gen(function*() {
       const environment = yield* environmentWith("echo \"$PPID $1\" >> \"$TOLD\"")
       yield* Effect.forkScoped(Systemd.watch({ ...environment, WATCHDOG_USEC: "30000" }))
@@ -38,10 +38,10 @@ describe("A node that systemd has started", () => {
       assert.deepStrictEqual(new Set(heard.map(([pid]) => pid)), new Set([shell]))
       process.kill(Number(shell), "SIGKILL")
       const isNext = ([pid, message]: ReadonlyArray<string>) => pid !== shell && message === "READY=1"
-      yield* until("another shell begins anew", Effect.sync(() => told().some(isNext) || null))
+      yield* until("a new shell sends READY=1", Effect.sync(() => told().some(isNext) || null))
     }))
 
-  it.live("warns once if systemd cannot be told, and goes on trying", () => {
+  it.live("warns once and keeps retrying if systemd-notify fails", () => {
     const said: Array<string> = []
     const logger = Logger.make(({ message }) => void said.push(String(message)))
     return Effect.gen(function*() {
@@ -50,11 +50,11 @@ describe("A node that systemd has started", () => {
       const told = () => readFileSync(environment.TOLD, "utf8").split("\n")
       yield* until("three attempts", Effect.sync(() => told().length > 3 || null))
       assert.deepStrictEqual(told().slice(0, 3), ["READY=1", "READY=1", "READY=1"])
-      assert.match(said.join("\n"), /^systemd cannot be told that this node serves: [^\n]*$/)
+      assert.match(said.join("\n"), /^Cannot notify systemd that this node is ready: [^\n]*$/)
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 
-  it.live("is silent where systemd has not asked to be told", () =>
+  it.effect("returns immediately without NOTIFY_SOCKET", () =>
     Effect.gen(function*() {
       const watching = yield* Effect.forkScoped(Systemd.watch({ PATH: "/nowhere" }))
       assert.isUndefined(yield* Fiber.join(watching))

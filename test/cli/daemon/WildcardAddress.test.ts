@@ -1,4 +1,4 @@
-/** Where a node listens that is to listen everywhere. */
+/** The listen address for a wildcard host, with and without IPv6. */
 import { assert, it } from "@effect/vitest"
 import type { NetworkInterfaceInfo } from "node:os"
 import { hostHere } from "../../../src/cli/daemon/WildcardAddress.ts"
@@ -15,6 +15,9 @@ it.each([
   ["0:0::0", withoutIpv6, "0.0.0.0"],
   ["0.0.0.0", withBoth, "0.0.0.0"],
   ["fd00::1", withoutIpv6, "fd00::1"]
-])("A node for %s listens at every address that the machine has", (host, interfaces, expected) => {
-  assert.strictEqual(hostHere(host, interfaces), expected)
-})
+])(
+  "host %s falls back to 0.0.0.0 only if it is the IPv6 wildcard and IPv6 is unavailable",
+  (host, interfaces, expected) => {
+    assert.strictEqual(hostHere(host, interfaces), expected)
+  }
+)

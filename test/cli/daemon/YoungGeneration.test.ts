@@ -1,4 +1,4 @@
-/** How large the part of a node's heap becomes in which V8 puts what is new. */
+/** The size limit of V8's young generation. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFile } from "node:child_process"
@@ -7,7 +7,7 @@ import * as YoungSpace from "../../../src/cli/daemon/YoungGeneration.ts"
 
 const module = new URL("../../../src/cli/daemon/YoungGeneration.ts", import.meta.url).href
 
-/** Keeps a hundred megabytes of what is new, and says how large the space for it has become. */
+/** Allocates 100 MB of live objects, and prints the young generation's size in MiB. */
 const program = `
   import { Effect } from "effect"
   import { getHeapSpaceStatistics } from "node:v8"
@@ -28,14 +28,14 @@ const mebibytes = (how: string) =>
     Effect.map(({ stdout }) => Number(stdout))
   )
 
-describe("The space for what is new", () => {
-  it.live("grows to 32 MiB and not further, as it would by itself", () =>
+describe("The young generation", () => {
+  it.live("stops growing at 32 MiB with the limit, and grows further without it", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* mebibytes("limited"), 32)
       assert.isAbove(yield* mebibytes("free"), 32)
     }))
 
-  it.effect("may grow again when V8 has made it smaller", () =>
+  it.effect("may grow again after V8 has shrunk it", () =>
     Effect.gen(function*() {
       const factors: Array<number> = []
       let collected = () => {}

@@ -1,5 +1,5 @@
 /**
- * Which nodes `holdfast dev` would start, and how it tells each of them who it is.
+ * The nodes that `holdfast dev` would start, and their arguments.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -8,8 +8,8 @@ import { NodeId } from "../../../src/raft/Membership.ts"
 
 const defaults = { nodes: 3, httpPort: 8081, raftPort: 9081, rpcPort: 7081, dataDir: ".holdfast" }
 
-describe("the plan of a cluster on this machine", () => {
-  it.effect.each([1, 3, 5, 7])("has %d nodes whose ports count up", (nodes) =>
+describe("The plan of a local cluster", () => {
+  it.effect.each([1, 3, 5, 7])("has %d nodes on consecutive ports", (nodes) =>
     Effect.gen(function*() {
       const planned = yield* plan({ ...defaults, nodes }, {})
       assert.lengthOf(planned, nodes)
@@ -28,7 +28,7 @@ describe("the plan of a cluster on this machine", () => {
       }
     }))
 
-  it.effect("tells each node by flags what sets it apart", () =>
+  it.effect("passes each node's own settings as flags", () =>
     Effect.gen(function*() {
       const [, second] = yield* plan({ ...defaults, dataDir: "/d" }, {})
       assert.deepStrictEqual(second?.args, [
@@ -42,7 +42,7 @@ describe("the plan of a cluster on this machine", () => {
       ])
     }))
 
-  it.effect("leaves the rest to the environment, and nothing of what sets nodes apart", () =>
+  it.effect("takes shared settings from the environment, but not per-node settings", () =>
     Effect.gen(function*() {
       const planned = yield* plan(defaults, {
         HOLDFAST_NODE_ID: "x",
@@ -61,14 +61,14 @@ describe("the plan of a cluster on this machine", () => {
     ["::", "127.0.0.1:9081"],
     ["10.1.2.3", "10.1.2.3:9081"],
     ["::1", "[::1]:9081"]
-  ])("lets nodes that listen on %s meet at %s", ([host, address]) =>
+  ])("connects nodes that listen on %s at %s", ([host, address]) =>
     Effect.gen(function*() {
       const [first] = yield* plan({ ...defaults, nodes: 1 }, { HOLDFAST_HOST: host })
       assert.strictEqual(first.config.host, host)
       assert.strictEqual(first.args.at(-1), `--peers=node1@${address}`)
     }))
 
-  it.effect("is refused when a setting is wrong or the ports do not fit, before anything starts", () =>
+  it.effect("fails on an invalid setting or a port conflict", () =>
     Effect.gen(function*() {
       const refused = (options: Partial<typeof defaults>, variables: Record<string, string> = {}) =>
         Effect.map(Effect.flip(plan({ ...defaults, ...options }, variables)), ({ message }) => message)
@@ -82,11 +82,11 @@ describe("the plan of a cluster on this machine", () => {
       )
       assert.strictEqual(
         yield* refused({ raftPort: 8083 }),
-        "port 8083 would be both Raft of node1 and HTTP of node3; ports count up from --raft-port and --http-port"
+        "port 8083 would be both Raft of node1 and HTTP of node3; ports are numbered from --raft-port and --http-port"
       )
     }))
 
-  it.effect("names each port and the flag that moves it", () =>
+  it.effect("names each port and the flag that changes it", () =>
     Effect.gen(function*() {
       const [first] = yield* plan(defaults, {})
       assert.deepStrictEqual(portsOf(first).map(({ flag, name, port }) => `${port} ${name} ${flag}`), [

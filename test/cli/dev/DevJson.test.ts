@@ -1,5 +1,5 @@
 /**
- * `dev.json` as scripts read it: whole at any moment, and never of an earlier run.
+ * `dev.json` is always complete, and never left over from an earlier run.
  */
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
@@ -20,7 +20,7 @@ const read = Effect.fnUntraced(function*(dataDir: string) {
 })
 
 describe("dev.json", () => {
-  it.effect("says what the contract says", () =>
+  it.effect("lists each node's ID, PID, addresses and data directory", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const devJson = yield* makeIn(dataDir)
@@ -40,7 +40,7 @@ describe("dev.json", () => {
       })
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 
-  it.effect("of an earlier run is gone before anything is known of this one", () =>
+  it.effect("is removed at startup if an earlier run left it behind", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const fs = yield* FileSystem.FileSystem
@@ -49,7 +49,7 @@ describe("dev.json", () => {
       assert.isFalse(yield* fs.exists(`${dataDir}/dev.json`))
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 
-  it.live("is complete whenever it is read", () =>
+  it.effect("is complete whenever it is read during concurrent writes", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const devJson = yield* makeIn(dataDir)
@@ -64,7 +64,7 @@ describe("dev.json", () => {
       assert.strictEqual((yield* read(dataDir)).nodes[0].pid, 199)
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 
-  it.effect("that cannot be written is reported", () =>
+  it.effect("reports an error if it cannot be written", () =>
     Effect.gen(function*() {
       const devJson = yield* makeIn("/no/such/directory")
       const { message } = yield* Effect.flip(devJson.setPids([]))

@@ -1,5 +1,5 @@
 /**
- * What a terminal shows of the log of nodes that start: of a good start only what somebody has to look at.
+ * Which of the nodes' log lines a terminal shows during startup.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Logger } from "effect"
@@ -8,7 +8,7 @@ import * as StartLog from "../../../src/cli/dev/StartupLog.ts"
 import { prettyLogger } from "../../../src/cli/output/LogOutput.ts"
 import { colored } from "../../../src/cli/output/Style.ts"
 
-/** A node logs an election, and a failure that has a second line. */
+/** A node logs an election, an error with a second line, and its shutdown. */
 const start = Effect.fnUntraced(function*(log: StartLog.StartLog) {
   const written: Array<string> = []
   const logger = Logger.map(prettyLogger(colored), (text) => written.push(...text.split("\n")))
@@ -21,7 +21,7 @@ const start = Effect.fnUntraced(function*(log: StartLog.StartLog) {
   for (const line of written) yield* onLine(line)
 })
 
-/** What is shown of that start, and of a line after it. */
+/** The lines printed for that startup and for one later line. */
 const shown = (isQuiet: boolean, then: (log: StartLog.StartLog) => Effect.Effect<void>) =>
   Effect.gen(function*() {
     const log = StartLog.make(isQuiet)
@@ -32,18 +32,18 @@ const shown = (isQuiet: boolean, then: (log: StartLog.StartLog) => Effect.Effect
     return lines.map((line) => /stands|ends|disk full|stops|serves/.exec(line)?.[0])
   }).pipe(Effect.provide(TestConsole.layer, { local: true }))
 
-describe("the log of nodes that start", () => {
-  it.effect("is told in a terminal only as far as it needs somebody, if all goes well", () =>
+describe("The startup log", () => {
+  it.effect("shows only warnings and errors of a successful startup", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* shown(true, ({ forget }) => forget), ["ends", "disk full", "serves"])
     }))
 
-  it.effect("is told whole when the start goes wrong", () =>
+  it.effect("shows the buffered lines too if startup fails", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* shown(true, ({ show }) => show), ["ends", "disk full", "stands", "stops", "serves"])
     }))
 
-  it.effect("is told line by line to a program, and to somebody who asks for more", () =>
+  it.effect("shows every line in order if filtering is off", () =>
     Effect.gen(function*() {
       const all = ["stands", "ends", "disk full", "stops", "serves"]
       assert.deepStrictEqual(yield* shown(false, ({ forget }) => forget), all)

@@ -1,11 +1,11 @@
 /**
- * Lengths of time as flags take them: what is one, and that nothing else is taken for one.
+ * The durations that flags accept and reject.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Option } from "effect"
 import { parseSpan } from "../../../src/cli/flags/DurationFlag.ts"
 
-describe("A length of time", () => {
+describe("A duration flag", () => {
   it.each([
     ["0", 0],
     ["500ms", 500],
@@ -18,12 +18,12 @@ describe("A length of time", () => {
     ["1 minute", 60_000],
     ["1.5 hours", 5_400_000],
     ["250 millis", 250]
-  ])("%s is %d ms", (text, millis) => {
+  ])("parses %s as %d ms", (text, millis) => {
     assert.deepStrictEqual(parseSpan(text), Option.some(millis))
   })
 
   it.each(["", "15", "s", "-1s", "1 s", "15S", "1e3s", "1.s", "1y", "forever", "15 fortnights", "-15 seconds"])(
-    "%s is none",
+    "rejects %j",
     (text) => {
       assert.deepStrictEqual(parseSpan(text), Option.none())
     }

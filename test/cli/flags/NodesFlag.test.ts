@@ -1,5 +1,5 @@
 /**
- * Where client commands look for the cluster: a flag over a variable over the ports of `npm start`.
+ * Node addresses come from `--nodes`, then `HOLDFAST_NODES`, then the defaults.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
@@ -8,8 +8,8 @@ import { NoNodeAnswers } from "../../../src/client/ClientErrors.ts"
 
 const flag = Option.some
 
-describe("The nodes", () => {
-  it.effect("are those of the flag, or of the variable, or of `npm start`", () =>
+describe("Node addresses", () => {
+  it.effect("come from --nodes, then HOLDFAST_NODES, then the defaults", () =>
     Effect.gen(function*() {
       const variables = { HOLDFAST_NODES: "a:1, [::1]:2" }
       assert.deepStrictEqual(yield* resolveNodes(flag("b:3"), variables), [{ host: "b", port: 3 }])
@@ -23,19 +23,19 @@ describe("The nodes", () => {
       }
     }))
 
-  it("are asked for if none answers and nobody has named one", () => {
+  it("get a hint in the error only if the defaults are unreachable", () => {
     const silent = new NoNodeAnswers({ message: "no node answers" })
     const unnamed = orHowToFindOne(["run", "a", "--", "true"], {})
-    assert.match(unnamed(silent).message, /^no node answers\. `holdfast dev` starts .* HOLDFAST_NODES name/)
+    assert.match(unnamed(silent).message, /^no node answers\. Run `holdfast dev` .* HOLDFAST_NODES$/)
     assert.strictEqual(orHowToFindOne(["locks", "--nodes=a:1"], {})(silent), silent)
     assert.strictEqual(orHowToFindOne(["locks"], { HOLDFAST_NODES: "a:1" })(silent), silent)
   })
 
-  it.effect("are refused with the place where they were written", () =>
+  it.effect("are rejected with the name of their source if invalid", () =>
     Effect.gen(function*() {
       const fromFlag = yield* Effect.flip(resolveNodes(flag("a:1,b"), {}))
-      assert.strictEqual(fromFlag.message, `--nodes must be addresses host:port, and "b" is none`)
+      assert.strictEqual(fromFlag.message, `--nodes must be a list of host:port addresses; got "b"`)
       const fromVariable = yield* Effect.flip(resolveNodes(Option.none(), { HOLDFAST_NODES: "," }))
-      assert.strictEqual(fromVariable.message, `HOLDFAST_NODES must be addresses host:port, and "" is none`)
+      assert.strictEqual(fromVariable.message, `HOLDFAST_NODES must be a list of host:port addresses; got ""`)
     }))
 })

@@ -1,4 +1,4 @@
-/** `--watch`: again every second, in place on a terminal, and over as soon as a look fails. */
+/** `--watch` repeats a command every second, in place on a terminal, until the command fails. */
 import { assert, describe, it } from "@effect/vitest"
 import { Console, Effect, Fiber } from "effect"
 import { TestClock, TestConsole } from "effect/testing"
@@ -19,23 +19,23 @@ const shown = (isTerminal: boolean) =>
     return yield* TestConsole.logLines
   }).pipe(Effect.provide(TestConsole.layer, { local: true }))
 
-describe("A command that is watched", () => {
-  it.effect("shows it again a second later, each line over the one that was there", () =>
+describe("--watch", () => {
+  it.effect("overwrites the previous output after one second on a terminal", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* shown(true), [1, 2].map((n) => `\u001b[Hlook ${n}\u001b[K\nmore\u001b[K\n\u001b[J`))
     }))
 
-  it.effect("shows one after the other where no terminal reads it", () =>
+  it.effect("appends each output if stdout is not a terminal", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* shown(false), ["look 1\nmore", "look 2\nmore"])
     }))
 
-  it.effect("is over when it fails", () =>
+  it.effect("stops at the first failure", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* Effect.flip(watched(true, Effect.fail("no node"), true)), "no node")
     }))
 
-  it.effect("shows it once unless it is asked to go on", () =>
+  it.effect("runs the command only once if it is not given", () =>
     Effect.gen(function*() {
       yield* watched(false, counting(), true)
       assert.deepStrictEqual(yield* TestConsole.logLines, ["look 1\nmore"])

@@ -1,5 +1,5 @@
 /**
- * Help in a terminal: each line ends before its edge, between two words, and nothing is lost.
+ * Help text wraps at word boundaries to fit the terminal, without losing any words.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -8,7 +8,7 @@ import { fitted } from "../../../src/cli/output/Help.ts"
 import { holdfast } from "../support/running.ts"
 
 describe("Help", () => {
-  it("goes on below the beginning of its own column", () => {
+  it("wraps a description with a hanging indent", () => {
     assert.deepStrictEqual(fitted("FLAGS\n  --ttl time    How long the lock stays taken", 40).split("\n"), [
       "FLAGS",
       "  --ttl time    How long the lock stays",
@@ -16,19 +16,19 @@ describe("Help", () => {
     ])
   })
 
-  it("measures what is seen, and no colours", () => {
+  it("ignores color codes when it measures a line", () => {
     const green = "  \u001b[32m--ttl\u001b[0m    How long the \u001b[2m(optional)\u001b[0m lock"
     assert.deepStrictEqual(fitted(green, 36).split("\n"), [green.slice(0, -5), `${" ".repeat(11)}lock`])
     assert.strictEqual(fitted(green, 41), green)
   })
 
-  it("is left as it is where commands stand, which people copy, and where there is no room", () => {
+  it("leaves example commands and very narrow columns unwrapped", () => {
     const example = `  holdfast run nightly --at-least 1h -- ./${"job".repeat(20)}.sh --all`
     assert.strictEqual(fitted(example, 60), example)
     assert.strictEqual(fitted("  --long-name    says something", 30), "  --long-name    says something")
   })
 
-  it.effect("of all settings fits into 80 columns, word for word", () =>
+  it.effect("for `start` fits 80 columns without losing a word", () =>
     Effect.gen(function*() {
       const { stdout } = yield* holdfast("start", "--help")
       const shown = fitted(stdout, 80)

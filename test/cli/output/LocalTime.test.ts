@@ -1,4 +1,4 @@
-/** Points in time as people type and read them. */
+/** Parsing and formatting of timestamps in the local time zone. */
 import { assert, describe, it } from "@effect/vitest"
 import { DateTime, Effect } from "effect"
 import { localTime, period } from "../../../src/cli/output/LocalTime.ts"
@@ -7,8 +7,8 @@ const now = DateTime.makeUnsafe(new Date(2026, 0, 31, 18, 0).getTime())
 
 const [second, minute, day] = [1_000, 60_000, 86_400_000]
 
-describe("A point in time", () => {
-  it.effect("is the whole minute of a time, or the second, today or another day, where the reader is", () =>
+describe("A timestamp", () => {
+  it.effect("denotes a whole day, minute or second, in local time unless it has a zone", () =>
     Effect.gen(function*() {
       const cases = [
         ["14:03", new Date(2026, 0, 31, 14, 3), minute],
@@ -27,15 +27,15 @@ describe("A point in time", () => {
       }
     }))
 
-  it.effect("is nothing else", () =>
+  it.effect("is rejected if it is malformed or out of range", () =>
     Effect.gen(function*() {
       for (const text of ["noon", "25:00", "14", "", "2026-13-01"]) {
         const { message } = yield* Effect.flip(period(text, now))
-        assert.include(message, `${JSON.stringify(text)} is none`)
+        assert.include(message, `got ${JSON.stringify(text)}`)
       }
     }))
 
-  it("is shown where the reader is", () => {
+  it("is formatted in local time", () => {
     assert.strictEqual(localTime(new Date(2026, 0, 3, 4, 5, 6).getTime()), "2026-01-03 04:05:06")
   })
 })

@@ -1,5 +1,5 @@
 /**
- * Log lines: short for people, JSON for programs, on stderr, and from the level that was asked for.
+ * Log formats, log levels, and that logs go to stderr.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Console, Effect, Logger, Stdio } from "effect"
@@ -7,7 +7,7 @@ import { TestConsole } from "effect/testing"
 import { layer, prettyLogger } from "../../../src/cli/output/LogOutput.ts"
 import { colored, plain, type Style } from "../../../src/cli/output/Style.ts"
 
-/** What people read of this, after the time. */
+/** The line that the pretty logger prints for `log`. */
 const prettyLine = (log: Effect.Effect<void>, style: Style = plain) =>
   Effect.gen(function*() {
     const lines: Array<string> = []
@@ -17,8 +17,8 @@ const prettyLine = (log: Effect.Effect<void>, style: Style = plain) =>
     return lines[0] ?? ""
   })
 
-describe("a line for people", () => {
-  it.effect("is the time, the level, the words and the facts", () =>
+describe("A pretty log line", () => {
+  it.effect("contains the time, level, message and annotations", () =>
     Effect.gen(function*() {
       const line = yield* prettyLine(
         Effect.logWarning("lost a peer", { tries: 2 }).pipe(
@@ -28,7 +28,7 @@ describe("a line for people", () => {
       assert.match(line, /^\d\d:\d\d:\d\d\.\d\d\d WARN  lost a peer \{"tries":2\} peer=node2 term=7$/)
     }))
 
-  it.effect("cannot be forged by what others have written", () =>
+  it.effect("escapes control characters in untrusted text", () =>
     Effect.gen(function*() {
       const line = yield* prettyLine(
         Effect.logInfo("peer says: a\nb\u001b[2Jc").pipe(Effect.annotateLogs({ "x\r": "\u202e\u009b\u{1f469}\u200d" }))
@@ -39,13 +39,13 @@ describe("a line for people", () => {
       )
     }))
 
-  it.effect("is followed by where an unexpected failure came from, set in", () =>
+  it.effect("is followed by the indented stack trace of a defect", () =>
     Effect.gen(function*() {
       const line = yield* prettyLine(Effect.logError("ends", Cause.die(new Error("broken invariant"))))
       assert.match(line, /ERROR ends\n {4}Error: broken invariant\n( {4,}at .+\n?)+$/)
     }))
 
-  it.effect("has colour only where it is wanted", () =>
+  it.effect("is colored only with the colored style", () =>
     Effect.gen(function*() {
       const log = Effect.logInfo("a").pipe(Effect.annotateLogs({ b: 1 }))
       assert.notInclude(yield* prettyLine(log), "\u001b")
@@ -53,7 +53,7 @@ describe("a line for people", () => {
     }))
 })
 
-describe("where logs go", () => {
+describe("The logger", () => {
   const stdio = (isTerminal: boolean) => Stdio.layerTest({ stderrIsTerminal: Effect.succeed(isTerminal) })
 
   const logged = (format: "auto" | "pretty" | "json", isTerminal: boolean, level: "info" | "warn" = "info") =>
@@ -68,7 +68,7 @@ describe("where logs go", () => {
       return (yield* TestConsole.errorLines).map(String)
     }).pipe(Effect.provide(TestConsole.layer, { local: true }))
 
-  it.effect("is stderr: JSON for programs, a line for a terminal", () =>
+  it.effect("writes to stderr: pretty lines on a terminal, and JSON otherwise", () =>
     Effect.gen(function*() {
       const [json] = yield* logged("auto", false)
       assert.deepInclude(JSON.parse(json ?? ""), { message: "hello", level: "INFO", annotations: { node: "node1" } })
@@ -76,13 +76,13 @@ describe("where logs go", () => {
       assert.match(pretty ?? "", /INFO {2}hello$/)
     }))
 
-  it.effect("looks as it was asked to, terminal or not", () =>
+  it.effect("uses an explicit format whether or not stderr is a terminal", () =>
     Effect.gen(function*() {
       assert.match((yield* logged("json", true)).join("\n"), /^\{/)
       assert.match((yield* logged("pretty", false)).join("\n"), /INFO {2}hello$/)
     }))
 
-  it.effect("is nowhere for what is not grave enough", () =>
+  it.effect("drops events below the configured level", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* logged("json", false, "warn"), [])
     }))

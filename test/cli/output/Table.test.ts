@@ -1,5 +1,5 @@
 /**
- * A table for people: columns stand under each other, with colour or without.
+ * Table columns line up for any content, with or without color.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { stripVTControlCharacters } from "node:util"
@@ -11,8 +11,8 @@ const rows = [
   { color: "red", cells: ["node10", "12345", "long"] }
 ] as const
 
-describe("a table", () => {
-  it("is as wide as its cells", () => {
+describe("A table", () => {
+  it("makes each column as wide as its widest cell", () => {
     assert.deepStrictEqual(table(["node", "pid", "data"], rows, plain).split("\n"), [
       "node    pid    data",
       "node1   7      x",
@@ -20,7 +20,7 @@ describe("a table", () => {
     ])
   })
 
-  it("has a line for each row and a place for each cell, with any content", () => {
+  it("escapes newlines and control characters in cells", () => {
     const odd = [{ color: "red", cells: ["a\nb", "\u001b[2J", "\u202ex"] }] as const
     assert.deepStrictEqual(table(["node", "pid", "data"], odd, plain).split("\n"), [
       "node  pid        data",
@@ -28,7 +28,7 @@ describe("a table", () => {
     ])
   })
 
-  it("shows invisible characters, which make one name look like another", () => {
+  it("escapes invisible characters that could disguise a name", () => {
     const names = ["x\u200by", "x\ufeff", "x\u{e0041}", "x\u200dy", "x\u00ad"]
     const [, ...rows] = table(["name"], names.map((name) => ({ color: "red", cells: [name] })), plain).split("\n")
     assert.deepStrictEqual(rows, [
@@ -40,7 +40,7 @@ describe("a table", () => {
     ])
   })
 
-  it("stands straight with what a terminal shows wider or narrower than its number of characters", () => {
+  it("aligns wide characters, emoji and combining marks", () => {
     const wide = ["日本語", "e\u0301te\u0301", "👨‍👩‍👧", "👍🏽", "🇯🇵", "⚠️", "ｱ", "한국", "नमस्ते"]
     const text = table(["lock", "token"], wide.map((cell) => ({ color: "red", cells: [cell, "7"] })), plain)
     assert.deepStrictEqual(text.split("\n"), [
@@ -57,15 +57,15 @@ describe("a table", () => {
     ])
   })
 
-  it("stands closer together where it would else be wider than the terminal", () => {
+  it("narrows the gaps if that makes it fit the terminal", () => {
     const lines = (columns: number) => table(["node", "pid", "data"], rows, plain, columns).split("\n")
     assert.deepStrictEqual(lines(19), ["node    pid    data", "node1   7      x", "node10  12345  long"])
     assert.deepStrictEqual(lines(18), ["node   pid   data", "node1  7     x", "node10 12345 long"])
-    // This is too wide in any case.
+    // Too wide even with narrow gaps.
     assert.deepStrictEqual(lines(16), lines(19))
   })
 
-  it("gives the last cell of a row that ends early the rest of the line", () => {
+  it("lets the last cell of a short row span the remaining columns", () => {
     const text = table(["node", "pid", "data"], [...rows, { color: "red", cells: ["node2", "has ended"] }], plain)
     assert.deepStrictEqual(text.split("\n"), [
       "node    pid    data",
@@ -75,7 +75,7 @@ describe("a table", () => {
     ])
   })
 
-  it("is no wider in colour", () => {
+  it("has the same layout with and without color", () => {
     const text = table(["node", "pid", "data"], rows, colored)
     assert.include(text, "\u001b[36mnode1 \u001b[39m  7")
     assert.strictEqual(stripVTControlCharacters(text), table(["node", "pid", "data"], rows, plain))

@@ -1,10 +1,10 @@
 /**
- * Variables from a file with the line ends and the byte-order mark of Windows.
+ * Variables from a file with Windows line endings and a byte order mark.
  */
 import { assert, it } from "@effect/vitest"
 import { mend } from "../../../src/cli/process/EnvNormalization.ts"
 
-it("Variables from a file that was saved on Windows mean what they say", () => {
+it("normalizeEnv strips carriage returns and a byte order mark from HOLDFAST_ variables, except HOLDFAST_LOCK", () => {
   const variables = {
     "\ufeffHOLDFAST_NODE_ID": "node1\r",
     HOLDFAST_DATA_DIR: "/var/lib/holdfast\r",

@@ -1,5 +1,5 @@
 /**
- * Which signals stay ignored, as the first lines of `bin/holdfast.js` write them down.
+ * Which of the signals recorded by `bin/holdfast.js` stay ignored.
  */
 import { afterEach, assert, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
@@ -16,7 +16,7 @@ const ignoredBy = (mask: string) =>
     return [...ignored]
   })
 
-it.effect("Signals of nohup and of `&` stay ignored, and SIGPIPE, which systemd ignores, does not", () =>
+it.effect("Signals ignored by nohup and `&` stay ignored, but SIGPIPE, which systemd ignores, does not", () =>
   Effect.gen(function*() {
     assert.deepStrictEqual(yield* ignoredBy("0000000000001007"), ["SIGHUP", "SIGINT", "SIGQUIT"])
     assert.deepStrictEqual(yield* ignoredBy("0000000000001000"), [])

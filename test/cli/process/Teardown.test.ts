@@ -1,5 +1,5 @@
 /**
- * What a command says when it ends, and its exit code.
+ * The exit code and final message for each way in which a command can end.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Exit } from "effect"
@@ -13,40 +13,40 @@ import { WrongSettings } from "../../../src/node/config/WrongSettings.ts"
 const help = (...errors: ReadonlyArray<CliError.NonShowHelpErrors>) =>
   new CliError.ShowHelp({ commandPath: ["holdfast"], errors })
 
-describe("a command that", () => {
-  it("is done says nothing more", () => {
+describe("A command", () => {
+  it("exits with 0 and no message on success", () => {
     assert.deepStrictEqual(ending(Exit.succeed(1)), { message: null, code: 0 })
   })
 
-  it("could not do it says why, in one message without a trace", () => {
+  it("exits with 1 and a message without a stack trace on failure", () => {
     assert.deepStrictEqual(ending(Exit.fail(WrongSettings.about("the port is taken"))), {
       message: "the port is taken",
       code: 1
     })
   })
 
-  it("was called wrongly has been answered already", () => {
+  it("exits with 64 and no second message after a parser error", () => {
     const wrong = new CliError.UnknownSubcommand({ subcommand: "x", parent: ["holdfast"], suggestions: [] })
     assert.deepStrictEqual(ending(Exit.fail(help(wrong))), { message: null, code: 64 })
     assert.deepStrictEqual(ending(Exit.fail(wrong)), { message: null, code: 64 })
   })
 
-  it("was called wrongly in its surroundings says how", () => {
+  it("exits with 64 and the message after a usage error", () => {
     assert.deepStrictEqual(ending(Exit.fail(new WrongCall({ message: "no" }))), { message: "no", code: 64 })
   })
 
-  it("finds no cluster tells scripts so", () => {
+  it("exits with 69 if the cluster is unreachable or has no leader", () => {
     const silent = new NoNodeAnswers({ message: "nobody" })
     assert.deepStrictEqual(ending(Exit.fail(silent)), { message: "nobody", code: 69 })
     assert.strictEqual(ending(Exit.fail(new NoLeader({}))).code, 69)
     assert.strictEqual(ending(Exit.fail(new OutcomeUnknown({}))).code, 1)
   })
 
-  it("was asked for help is done", () => {
+  it("exits with 0 after --help", () => {
     assert.deepStrictEqual(ending(Exit.fail(help())), { message: null, code: 0 })
   })
 
-  it("meets a bug shows where", () => {
+  it("exits with 70 and a stack trace after a defect", () => {
     const { code, message } = ending(Exit.failCause(Cause.die(new Error("broken invariant: x"))))
     assert.strictEqual(code, 70)
     assert.match(message ?? "", /^this is a bug: Error: broken invariant: x\n +at .*Teardown\.test\.ts/)

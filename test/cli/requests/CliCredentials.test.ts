@@ -1,5 +1,5 @@
 /**
- * How a command finds its access key: in the file as a shell has written it.
+ * Reading an access key from a file, in the encodings that shells write.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -11,7 +11,7 @@ import { directory } from "../support/Directory.ts"
 
 const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
 
-it.effect("An access key is read from a file as any shell writes it", () =>
+it.effect("An access key file may be UTF-8 or UTF-16, with or without a byte order mark and CRLF", () =>
   Effect.gen(function*() {
     const file = join(yield* directory, "worker.key")
     const bySomePowerShells = Buffer.from(`\ufeff${key}\r\n`, "utf16le")

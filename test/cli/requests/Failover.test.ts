@@ -1,5 +1,5 @@
 /**
- * What commands ask for scripts, of one node after the other: when they ask again, whom, and for how long.
+ * When a request is retried, on which node, and for how long.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Exit, Fiber } from "effect"
@@ -8,7 +8,7 @@ import { LockHeld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api
 import { makeAsk } from "../../../src/cli/requests/Failover.ts"
 import type { ApiClient } from "../../../src/client/transport/HttpOperations.ts"
 
-/** Clients that are nothing but the names of their nodes; those that are down are not found. */
+/** Each fake client is just its node's name. Nodes in `down` are unreachable. */
 const asking = (down: ReadonlySet<string>) =>
   makeAsk(["a", "b", "c"], (addresses) => {
     const at = addresses.find((address) => !down.has(address))
@@ -21,8 +21,8 @@ const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effec
 
 const passed = (seconds: number) => Effect.replicateEffect(TestClock.adjust(100), seconds * 10, { discard: true })
 
-describe("What is asked for a script", () => {
-  it.effect("is asked of another node when one is lost or cannot say, and stays there", () =>
+describe("Failover", () => {
+  it.effect("retries on another node after a connection error or an unknown outcome, and stays on that node", () =>
     Effect.gen(function*() {
       const ask = yield* asking(new Set())
       const asked: Array<string> = []
@@ -46,14 +46,14 @@ describe("What is asked for a script", () => {
       assert.deepStrictEqual(asked, ["a", "b", "b", "a"])
     }))
 
-  it.effect("gets the answer of a node at once", () =>
+  it.effect("returns a definite error without retrying", () =>
     Effect.gen(function*() {
       const ask = yield* asking(new Set())
       const held = new LockHeld({ holders: [], queueLength: 0, lockDelayLeftMs: 0 })
       assert.strictEqual(yield* Effect.flip(ask(() => Effect.fail(held))), held)
     }))
 
-  it.effect("is given up when no node can say for long, and not before", () =>
+  it.effect("gives up after 15 seconds without a leader, and immediately if no node is reachable", () =>
     Effect.gen(function*() {
       const ask = yield* asking(new Set())
       const asked = yield* fork(Effect.exit(ask(() => Effect.fail(new NoLeader({})))))
@@ -64,7 +64,7 @@ describe("What is asked for a script", () => {
       assert.isTrue(Exit.isFailure(yield* Effect.exit(asking(new Set(["a", "b", "c"])))))
     }))
 
-  it.effect("is given up in time also when the time of day is set back meanwhile", () =>
+  it.effect("gives up on time even if the wall clock runs backward", () =>
     Effect.gen(function*() {
       const ask = yield* asking(new Set())
       let millis = 0
@@ -80,7 +80,7 @@ describe("What is asked for a script", () => {
       assert.isBelow(millis, 16_000)
     }))
 
-  it.effect("may have been done when one node did not say and the others know of no leader", () =>
+  it.effect("reports an unknown outcome if an earlier attempt may have taken effect", () =>
     Effect.gen(function*() {
       const ask = yield* asking(new Set())
       let asked = 0
@@ -99,7 +99,7 @@ describe("What is asked for a script", () => {
       assert.instanceOf(yield* Fiber.join(noLeader), NoLeader)
     }))
 
-  it.effect("goes on elsewhere when its node falls silent, and a wait does so when anything else has found that", () =>
+  it.effect("moves a blocking request to the next node once another request times out", () =>
     Effect.gen(function*() {
       const ask = yield* asking(new Set(["c"]))
       const operation = (client: ApiClient) => nameOf(client) === "a" ? Effect.never : Effect.succeed(nameOf(client))
@@ -114,7 +114,7 @@ describe("What is asked for a script", () => {
       assert.strictEqual(yield* Fiber.join(waiting), "b")
     }))
 
-  it.effect("is a wait that is asked for anew now and then, before its node has waited for so long", () =>
+  it.effect("resends a blocking request every two minutes without canceling the earlier one", () =>
     Effect.gen(function*() {
       const ask = yield* asking(new Set())
       let asked = 0
@@ -122,7 +122,7 @@ describe("What is asked for a script", () => {
       const waitThrice = (client: ApiClient) =>
         Effect.suspend(() => {
           asked += 1
-          // To the node that is asked anew, what it was asked before is out of date.
+          // The node supersedes the earlier request when it receives the new one.
           if (asked === 3) return Effect.succeed(nameOf(client))
           const superseded = Effect.andThen(Effect.sleep("121 seconds"), Effect.fail(new OutcomeUnknown({})))
           return Effect.onInterrupt(superseded, () => Effect.sync(() => void (hungUp += 1)))
@@ -139,7 +139,7 @@ describe("What is asked for a script", () => {
       assert.deepStrictEqual([asked, hungUp], [3, 1])
     }))
 
-  it.effect("keeps a wait at the node that it left until it is over elsewhere, so that its place is kept", () =>
+  it.effect("keeps a blocking request open on the old node until the new node responds", () =>
     Effect.gen(function*() {
       const ask = yield* asking(new Set())
       const hungUp: Array<string> = []

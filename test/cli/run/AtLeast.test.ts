@@ -1,6 +1,6 @@
 /**
- * `holdfast run --at-least`: the lock of a job stays taken after it, so that a job of several hosts runs once.
- * Everybody sees what such a lock is, and the exit code is that of the command.
+ * `holdfast run --at-least` keeps the lock after the command exits, so that a job scheduled on several hosts runs once.
+ * The other commands show the minimum hold, and the exit code remains the command's.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
@@ -12,7 +12,7 @@ import { until } from "../../e2e/harness/Until.ts"
 import { directory } from "../support/Directory.ts"
 import * as RealNode from "../support/RealNode.ts"
 
-/** For processes that share a busy machine. */
+/** A generous timeout, for processes on a busy machine. */
 const slow = 90_000
 
 const job = (node: RealNode.RealNode["Service"], name: string, command: ReadonlyArray<string>, atLeast = "1h") =>
@@ -21,9 +21,9 @@ const job = (node: RealNode.RealNode["Service"], name: string, command: Readonly
 const holdersOf = (node: RealNode.RealNode["Service"], name: string) =>
   Effect.map(request("GET", `http://${node.http}/v1/locks/${name}`), ({ body }) => body["holders"])
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A job with --at-least", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast run --at-least", (it) => {
   it.effect(
-    "runs once, also when it is done before the last host begins, and everybody sees why",
+    "blocks a second run after the first has finished, and locks, explain and free show the minimum hold",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -38,32 +38,39 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A job wit
           /^holdfast: "nightly" is kept for another [\dhms ]+, after the work of web1 \(token \d+\)\n$/
         )
         assert.match(yield* look("locks"), /web1 .* [\dhms]+, kept /)
-        assert.match(yield* look("explain"), /\n\nKept until \S+ \S+: the work of token \d+ has ended\.\n$/)
+        assert.match(
+          yield* look("explain"),
+          /\n\nMinimum hold until \S+ \S+: the holder of token \d+ has finished\.\n$/
+        )
         assert.strictEqual(
           yield* look("free"),
-          `"nightly" is taken back. Its work had ended, and nobody relies on it.\n`
+          `Force-released "nightly". Its holder had already finished.\n`
         )
         assert.deepStrictEqual(yield* holdersOf(node, "nightly"), [])
       }),
     slow
   )
 
-  it.effect("has its own exit code, and says how it runs again if its lock is kept", () =>
-    Effect.gen(function*() {
-      const node = yield* RealNode.RealNode
-      const failed = yield* job(node, "failing", ["sh", "-c", "exit 3"])
-      assert.strictEqual(failed.code, 3)
-      assert.match(failed.stderr, /kept until 1h after its grant.*holdfast free "failing"\n$/)
-      assert.strictEqual((yield* job(node, "failing", ["true"])).code, 75)
-      const long = yield* job(node, "long", ["sh", "-c", "sleep 1.2; exit 3"], "1s")
-      assert.deepInclude(long, { code: 3, stderr: "" })
-      assert.deepInclude(yield* job(node, "absent", ["no-such-command"]), { code: 127 })
-      for (const name of ["long", "absent"]) assert.deepStrictEqual(yield* holdersOf(node, name), [])
-    }), slow)
+  it.effect(
+    "exits with the command's code, and explains how to retry a failed command whose lock is kept",
+    () =>
+      Effect.gen(function*() {
+        const node = yield* RealNode.RealNode
+        const failed = yield* job(node, "failing", ["sh", "-c", "exit 3"])
+        assert.strictEqual(failed.code, 3)
+        assert.match(failed.stderr, /kept until 1h after its grant.*holdfast free "failing"\n$/)
+        assert.strictEqual((yield* job(node, "failing", ["true"])).code, 75)
+        const long = yield* job(node, "long", ["sh", "-c", "sleep 1.2; exit 3"], "1s")
+        assert.deepInclude(long, { code: 3, stderr: "" })
+        assert.deepInclude(yield* job(node, "absent", ["no-such-command"]), { code: 127 })
+        for (const name of ["long", "absent"]) assert.deepStrictEqual(yield* holdersOf(node, name), [])
+      }),
+    slow
+  )
 })
 
-describe("A job with --at-least whose cluster goes away before it ends", () => {
-  it.live("has its own exit code all the same, because it was done under the lock", () =>
+describe("holdfast run --at-least during a cluster outage", () => {
+  it.live("exits with the command's code, because the command ran under the lock", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const node = yield* Scope.provide(RealNode.start(yield* directory), scope)

@@ -1,6 +1,6 @@
 /**
- * `holdfast run` as a user runs it, against a real node: its exit codes, that it leaves the queue on a signal, and
- *   that its command has ended before another client gets the lock.
+ * `holdfast run` as a real process against a real node: its exit codes, its signal handling, and that its command ends
+ * before another client acquires the lock.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
@@ -13,7 +13,7 @@ import { directory } from "../support/Directory.ts"
 import { canLook, marked, newMark, untilMarked } from "../support/Processes.ts"
 import * as RealNode from "../support/RealNode.ts"
 
-/** For processes that share a busy machine. */
+/** A generous timeout, for processes on a busy machine. */
 const slow = 90_000
 
 const viewOf = (node: RealNode.RealNode["Service"], name: string) =>
@@ -25,7 +25,7 @@ const untilQueued = (node: RealNode.RealNode["Service"], name: string, length: n
     Effect.map(viewOf(node, name), (view) => view["queueLength"] === length ? true : null)
   )
 
-/** Holds a lock until the scope closes, from this process. */
+/** Holds a lock from this process until the scope closes. */
 const hold = Effect.fnUntraced(function*(node: RealNode.RealNode["Service"], name: string) {
   const client = yield* Layer.build(LockClient.layerRpc({ nodes: [node.rpc], label: "the test" }))
   return yield* Context.get(client, LockClient).acquire(name)
@@ -40,23 +40,27 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => runToEnd(["run", `--nodes=${rpc}`, ...args, "--", ...command]))
   const codeOf = (holdfast: Holdfast) => Effect.map(holdfast.ended, ({ code }) => code)
 
-  it.effect("gives its command the lock and the token, and ends as it ends", () =>
-    Effect.gen(function*() {
-      const node = yield* RealNode.RealNode
-      const said = yield* ended(["a b"], [
-        "sh",
-        "-c",
-        `echo "$HOLDFAST_LOCK|$HOLDFAST_TOKEN|$1|$0"; exit 74`,
-        "it's",
-        "a 'b'"
-      ])
-      assert.match(said.stdout, /^a b\|[1-9]\d*\|a 'b'\|it's\n$/)
-      assert.deepStrictEqual([said.code, said.stderr], [74, ""])
-      assert.deepInclude(yield* viewOf(node, "a%20b"), { holders: [], queueLength: 0 })
-    }), slow)
+  it.effect(
+    "passes the lock name and token to the command, and exits with the command's code",
+    () =>
+      Effect.gen(function*() {
+        const node = yield* RealNode.RealNode
+        const said = yield* ended(["a b"], [
+          "sh",
+          "-c",
+          `echo "$HOLDFAST_LOCK|$HOLDFAST_TOKEN|$1|$0"; exit 74`,
+          "it's",
+          "a 'b'"
+        ])
+        assert.match(said.stdout, /^a b\|[1-9]\d*\|a 'b'\|it's\n$/)
+        assert.deepStrictEqual([said.code, said.stderr], [74, ""])
+        assert.deepInclude(yield* viewOf(node, "a%20b"), { holders: [], queueLength: 0 })
+      }),
+    slow
+  )
 
   it.effect(
-    "takes several locks in one order, and gives its command all tokens in the order of their flags",
+    "acquires several locks in a fixed order, and passes the tokens in flag order",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -82,7 +86,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "takes a lock back from a command that ends by itself, which can queue behind",
+    "with --take-back signals the current holder, which can exit and queue again",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -121,11 +125,11 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepStrictEqual([yield* holdersOf("mutex"), yield* holdersOf("pool")], [[], ["third"]])
     }), slow)
 
-  it.effect("tells one of two that wait for each other, within two seconds", () =>
+  it.effect("fails one of two deadlocked nested runs with 75", () =>
     Effect.gen(function*() {
       const { rpc } = yield* RealNode.RealNode
       const folder = yield* directory
-      // Each takes its second lock when both have their first.
+      // Each requests its second lock once both hold their first.
       const then = (mine: string, other: string) => [
         "sh",
         "-c",
@@ -146,12 +150,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.include(both.map(({ stderr }) => stderr).join(""), "cannot be granted because of a deadlock")
     }), slow)
 
-  it.effect("ends a command that hangs, and lets one be that touches its file", () =>
+  it.effect("with --progress stops a hung command, but not one that touches its file", () =>
     Effect.gen(function*() {
       const beats = `for i in 1 2 3 4 5 6 7 8; do sleep 0.5; touch "$HOLDFAST_BEAT"; done`
       const [goesOn, hangs] = yield* Effect.all([
         ended(["beats", "--progress=3s"], ["sh", "-c", beats]),
-        // Its lock is not renewed any more, and the command ends with the lease.
+        // The lock is no longer renewed, so the command is stopped when the lease expires.
         ended(["hangs", "--progress=3s", "--ttl=5s"], ["sleep", "30"])
       ], { concurrency: "unbounded" })
       assert.deepInclude(goesOn, { code: 0, stderr: "" })
@@ -160,7 +164,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     }), slow)
 
   it.effect(
-    "runs its command with any variables of OpenTelemetry, and warns on stderr",
+    "warns about invalid OpenTelemetry variables and still runs the command",
     () =>
       Effect.gen(function*() {
         const { rpc } = yield* RealNode.RealNode
@@ -178,7 +182,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "ends with 75 when the lock is held for longer than it waits, and runs nothing",
+    "exits with 75 without running the command if the lock is held beyond --wait",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -194,7 +198,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "ends its command when the lock is taken at once, and never with the command's own code",
+    "stops the command and exits with 74 if the lock is force-released without a grace period",
     () =>
       Effect.gen(function*() {
         const { rpc } = yield* RealNode.RealNode
@@ -202,14 +206,15 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         const client = Context.get(yield* Layer.build(LockClient.layerRpc({ nodes: [rpc], label: "ops" })), LockClient)
         yield* until("it holds", Effect.map(client.get("taken"), ({ holders }) => holders.length > 0 ? true : null))
         yield* client.free("taken", { within: 0, reason: "stuck" })
-        const stderr = "holdfast: ops has taken \"taken\" back: stuck\n" +
-          "holdfast: the lock was taken at once, and the command was ended: another client may have it\n"
+        const stderr = "holdfast: ops force-released \"taken\": stuck\n" +
+          "holdfast: the lock was force-released without a grace period, and the command was stopped: " +
+          "another client may hold it\n"
         assert.deepInclude(yield* Fiber.join(running), { code: 74, stderr })
       }),
     slow
   )
 
-  it.effect("says which lock it waits for and who holds it, unless it is to be quiet", () =>
+  it.effect("prints the lock's holder while it waits, unless --quiet is given", () =>
     Effect.gen(function*() {
       const node = yield* RealNode.RealNode
       const { token } = yield* hold(node, "waited")
@@ -225,7 +230,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.strictEqual(quiet.stderr(), "")
     }), slow)
 
-  it.effect("leaves the queue at once if a signal comes while it waits", () =>
+  it.effect("leaves the queue immediately on a signal while it waits", () =>
     Effect.gen(function*() {
       const node = yield* RealNode.RealNode
       yield* hold(node, "busy")
@@ -240,16 +245,20 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepStrictEqual(marked(mark), [])
     }), slow)
 
-  it.effect("passes signals on to all of the command, and ends as that ends", () =>
-    Effect.gen(function*() {
-      const mark = newMark()
-      const runs = yield* started(["signalled"], ["sh", "-c", `trap 'exit 7' USR1; sleep ${mark} & wait`])
-      yield* untilMarked(mark, 3)
-      // Node has a use of its own for this one.
-      yield* runs.kill("SIGUSR1")
-      assert.strictEqual(yield* codeOf(runs), 7)
-      assert.deepStrictEqual(marked(mark), [])
-    }), slow)
+  it.effect(
+    "forwards a signal to the command's process group, and exits with the command's code",
+    () =>
+      Effect.gen(function*() {
+        const mark = newMark()
+        const runs = yield* started(["signalled"], ["sh", "-c", `trap 'exit 7' USR1; sleep ${mark} & wait`])
+        yield* untilMarked(mark, 3)
+        // By default, Node starts its debugger on this signal.
+        yield* runs.kill("SIGUSR1")
+        assert.strictEqual(yield* codeOf(runs), 7)
+        assert.deepStrictEqual(marked(mark), [])
+      }),
+    slow
+  )
 
   const isOverBeforeTheNextGrant = Effect.fnUntraced(function*(signal: "SIGKILL" | "SIGSTOP") {
     const node = yield* RealNode.RealNode
@@ -258,14 +267,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     yield* untilMarked(mark, 3)
     yield* runs.kill(signal)
     yield* hold(node, `safe-${signal}`)
-    // The command line itself has the mark in its arguments.
+    // The CLI process itself has the mark in its arguments.
     assert.deepStrictEqual(marked(mark).filter(({ pid }) => pid !== runs.pid), [])
     yield* runs.kill("SIGCONT")
     return yield* codeOf(runs)
   }, Effect.scoped)
 
   it.effect.runIf(canLook)(
-    "is over with all that it has started before the next grant, if it is killed or frozen",
+    "leaves no process running at the next grant if it is killed or frozen",
     () =>
       Effect.gen(function*() {
         const codes = yield* Effect.forEach(["SIGKILL", "SIGSTOP"] as const, isOverBeforeTheNextGrant, {
@@ -277,14 +286,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 })
 
 describe.runIf(canLook)("holdfast run without a cluster", () => {
-  it.live("ends with 69 when none is there, and runs nothing", () =>
+  it.live("exits with 69 without running the command if no node is reachable", () =>
     Effect.gen(function*() {
       const said = yield* runToEnd(["run", "--nodes=127.0.0.1:9", "lock", "--", "echo", "ran"])
       assert.deepInclude(said, { code: 69, stdout: "" })
       assert.include(said.stderr, "127.0.0.1:9")
     }), slow)
 
-  it.live("ends its command when the cluster goes away, within the TTL, and says so", () =>
+  it.live("stops the command within the TTL and exits with 74 if the cluster goes down", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const node = yield* Scope.provide(RealNode.start(yield* directory), scope)

@@ -1,5 +1,5 @@
 /**
- * Which words of `holdfast run` belong to its command: with `--` and without, and what release 0.1.0 made of them.
+ * Which arguments of `holdfast run` belong to the command, with and without `--`, compared with release 0.1.0.
  */
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it, layer } from "@effect/vitest"
@@ -17,7 +17,7 @@ let given: unknown = null
 const noting = Command.withHandler(run, (all) => Effect.sync(() => void (given = all)))
 const parse = Command.runWith(Command.make("holdfast").pipe(Command.withSubcommands([noting])), { version: "0" })
 
-/** What `run` gets from the parser, or null if it does not run. */
+/** The values that the parser passes to `run`, or null if it rejects the call. */
 const givenBy = (words: ReadonlyArray<string>) =>
   Effect.suspend(() => {
     given = null
@@ -45,7 +45,7 @@ const anyWords = Arbitrary.array(Arbitrary.schema(word), { maxLength: 6 })
 
 layer(parser)("The command of `run`", (it) => {
   it.effect.prop(
-    "is that of release 0.1.0, which took flags from all words, or the call is refused",
+    "is parsed as in release 0.1.0, which took flags from anywhere, or the call is rejected",
     [anyWords],
     ([words]) =>
       Effect.gen(function*() {
@@ -74,7 +74,7 @@ describe("The command of `run`", () => {
       ["db --quiet yes ./job", "db --quiet=yes -- ./job"],
       ["db --no-quiet ./job", "db --no-quiet -- ./job"]
     ] as const
-  )("begins with the first word after the lock: %s", ([call, words]) =>
+  )("starts at the first argument after the lock name: %s", ([call, words]) =>
     Effect.gen(function*() {
       assert.strictEqual((yield* split(call)).join(" "), `run ${words}`)
     }))
@@ -87,7 +87,7 @@ describe("The command of `run`", () => {
     "--help",
     "db --wait"
   ])(
-    "stays as it is where the caller has set it apart, or where there is none: %s",
+    "is left unchanged if it follows -- or is missing: %s",
     (call) =>
       Effect.gen(function*() {
         assert.strictEqual((yield* split(call)).join(" "), `run ${call}`)
@@ -103,7 +103,7 @@ describe("The command of `run`", () => {
       ["db", "ls -l /tmp", "-l /tmp", "-l /tmp --lock db -- ls"]
     ] as const
   )(
-    "is a usage error if a flag behind it would weaken mutual exclusion: %s %s",
+    "is a usage error if a trailing flag would weaken mutual exclusion: %s %s",
     ([own, command, taken, earlier]) =>
       Effect.gen(function*() {
         const [question = "", ...lines] = (yield* Effect.flip(split(`${own} ${command}`))).message.split("\n")
@@ -123,7 +123,7 @@ describe("The command of `run`", () => {
       ["db", "./job -q -- -q", "-q --", "-q db -- ./job -q"]
     ] as const
   )(
-    "keeps its meaning of release 0.1.0, with a warning, if other flags stand behind it: %s %s",
+    "keeps its meaning from release 0.1.0, with a warning, if other flags trail it: %s %s",
     ([own, command, taken, earlier]) =>
       Effect.gen(function*() {
         const parsed = (call: string) => Effect.flatMap(split(call), givenBy).pipe(Effect.provide(parser))
@@ -142,14 +142,14 @@ describe("The command of `run`", () => {
     ["db --wiat 0 ./job --shared", "db --wiat -- 0 ./job --shared"],
     ["-x 0 db ./job -q", "-x 0 -- db ./job -q"]
   ])(
-    "is not asked for where a flag before it is misspelt, which the parser says: %s",
+    "is passed to the parser if a flag before it is misspelled: %s",
     ([call = "", words]) =>
       Effect.gen(function*() {
         assert.strictEqual((yield* split(call)).join(" "), `run ${words}`)
       })
   )
 
-  it.effect("is shown so that it can be copied", () =>
+  it.effect("is quoted and escaped in the suggested command lines", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(
         withCommandApart(["run", "my db", "./job", "it's\u001b[2J", "--shared"], flags)

@@ -1,6 +1,6 @@
 /**
- * The guardian of `holdfast run` with real processes. At the deadline no process of a command is left, whichever
- * process has ended or hangs. The end of the command is reported exactly.
+ * The supervisor of `holdfast run`, with real processes. No process of the command survives the deadline, whichever
+ * process dies or hangs, and the command's exit status is reported exactly.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
@@ -22,7 +22,7 @@ const env = { PATH: process.env["PATH"] }
 
 const shell = (script: string) => ({ command: "/bin/sh", args: ["-c", script], env })
 
-/** With so many milliseconds left from now on, of a lease of that length. */
+/** Starts a command with `millisLeft` remaining of a lease of `leaseMillis`. */
 const started = Effect.fnUntraced(function*(command: Guardian.Command, millisLeft = aMinute, leaseMillis = 0) {
   const guardian = yield* Guardian.make()
   guardian.setDeadline(deadlineAt(now(), millisLeft, leaseMillis))
@@ -38,8 +38,8 @@ const elapsed = () => {
   return () => performance.now() - from
 }
 
-describe("What a command ends with", { concurrent: true }, () => {
-  it.live("is told exactly", () =>
+describe("The reported outcome", { concurrent: true }, () => {
+  it.live("has the command's exit code or signal", () =>
     Effect.gen(function*() {
       const ended = (code: number | null, signal: NodeJS.Signals | null) => Ended({ code, signal, cause: null })
       assert.deepStrictEqual(yield* outcomeOf(shell("exit 0")), ended(0, null))
@@ -47,7 +47,7 @@ describe("What a command ends with", { concurrent: true }, () => {
       assert.deepStrictEqual(yield* outcomeOf(shell("kill -9 $$")), ended(null, "SIGKILL"))
     }))
 
-  it.live("is why it cannot be run", () =>
+  it.live("has the error code if the command cannot be executed", () =>
     Effect.gen(function*() {
       const outcome = (command: string) => outcomeOf({ command, args: [], env })
       assert.deepStrictEqual(yield* outcome("no-such-command"), CannotRun({ errno: "ENOENT" }))
@@ -56,14 +56,14 @@ describe("What a command ends with", { concurrent: true }, () => {
       assert.deepStrictEqual(yield* outcome("a".repeat(5000)), CannotRun({ errno: "ENAMETOOLONG" }))
     }))
 
-  it.live("is its own exit code if it ignores the signal, whatever other names the signal has", () =>
+  it.live("has the command's exit code if it ignores a signal, including signals with several names", () =>
     Effect.gen(function*() {
       const ignored = ["SIGHUP", "SIGABRT", "SIGIOT", "SIGPOLL", "SIGTERM"] as const
       const outcome = yield* outcomeOf({ ...shell("kill -TERM $$; exit 3"), ignored })
       assert.deepStrictEqual(outcome, Ended({ code: 3, signal: null, cause: null }))
     }))
 
-  it.live("is nothing where the deadline is over before it starts", () =>
+  it.live("has no exit code if the deadline expired before the start", () =>
     Effect.gen(function*() {
       const outcome = yield* outcomeOf(shell("exit 3"), -1)
       assert.deepStrictEqual(outcome, Ended({ code: null, signal: null, cause: "deadline" }))
@@ -71,7 +71,7 @@ describe("What a command ends with", { concurrent: true }, () => {
 })
 
 describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
-  it.live("all of the group is killed, and not before: the shell, and what it has started", () =>
+  it.live("the whole process group is killed, and no earlier", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const script = `trap '' TERM INT HUP; sleep ${mark} & sleep ${mark} & wait; wait; sleep ${mark}`
@@ -82,12 +82,12 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       const since = elapsed()
       setDeadline(deadlineAt(now(), 500, 500))
       assert.deepStrictEqual(yield* outcome, Ended({ code: null, signal: "SIGKILL", cause: "deadline" }))
-      // The time since the machine started goes on by ten milliseconds at a time.
+      // Uptime has a resolution of 10 ms.
       assert.isAtLeast(since(), 490)
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("one that has left the group, and not the session, is killed too", () =>
+  it.live("a process that has left the group but not the session is killed too", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const bash = { command: "bash", args: ["--norc", "-c", `set -m; sleep ${mark} & wait`], env }
@@ -99,7 +99,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("a renewal that has come counts", () =>
+  it.live("a command whose lease was renewed keeps running", () =>
     Effect.gen(function*() {
       const { outcome, setDeadline } = yield* started(shell("sleep 0.8"), 500)
       setDeadline(deadlineAt(now(), aMinute, 0))
@@ -108,7 +108,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       assert.isAtLeast(since(), 700)
     }))
 
-  it.live("a command has had the last fifth of the lease to clean up", () =>
+  it.live("the command has had the last fifth of the lease to clean up", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, setDeadline } = yield* started(shell(`trap 'sleep 0.1; exit 5' TERM; sleep ${mark} & wait`))
@@ -119,7 +119,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       assert.isAtLeast(since(), 490)
     }))
 
-  it.live("a command that was told to end, and goes on when a renewal comes, ends with what is its own", () =>
+  it.live("a command that survives SIGTERM until a renewal exits with its own code", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const renewed = join(yield* directory, "renewed")
@@ -127,14 +127,14 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       const { outcome, setDeadline } = yield* started(shell(`trap 'echo' TERM; sleep ${mark} & wait; ${goesOn}`))
       yield* untilMarked(mark, 2)
       setDeadline(deadlineAt(now(), 10_000, aMinute))
-      // Its sleep has ended by the signal, and it has not.
+      // SIGTERM has ended the sleep, but not the shell.
       yield* untilMarked(mark, 1)
       setDeadline(deadlineAt(now(), aMinute, aMinute))
       writeFileSync(renewed, "")
       assert.deepStrictEqual(yield* outcome, Ended({ code: 3, signal: null, cause: null }))
     }))
 
-  it.live("a command that is stopped is woken to clean up", () =>
+  it.live("a stopped command is resumed so that it can clean up", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, setDeadline } = yield* started(shell(`trap 'exit 5' TERM; kill -STOP $$; sleep ${mark}`))
@@ -144,8 +144,8 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
     }))
 })
 
-describe.runIf(canLook)("What a command leaves behind", { concurrent: true }, () => {
-  it.live("is waited for while it ends by itself", () =>
+describe.runIf(canLook)("A process that outlives the command", { concurrent: true }, () => {
+  it.live("gets time to exit by itself", () =>
     Effect.gen(function*() {
       const mark = "0.300" + newMark().replace(".", "")
       const millis = elapsed()
@@ -155,7 +155,7 @@ describe.runIf(canLook)("What a command leaves behind", { concurrent: true }, ()
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("is ended, so that nothing outlives the lock", () =>
+  it.live("is killed if it does not exit, so that it cannot outlive the lock", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const outcome = yield* outcomeOf(shell(`(trap '' TERM; sleep ${mark}) & exit 3`))
@@ -164,8 +164,8 @@ describe.runIf(canLook)("What a command leaves behind", { concurrent: true }, ()
     }))
 })
 
-describe.runIf(canLook)("The guardian", { concurrent: true }, () => {
-  it.live("passes signals on to all of the group", () =>
+describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
+  it.live("forwards signals to the whole process group", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, signal } = yield* started(shell(`trap 'exit 9' USR1; sleep ${mark} & sleep ${mark} & wait`))
@@ -175,7 +175,7 @@ describe.runIf(canLook)("The guardian", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("kills when `run` reports that the lock is lost", () =>
+  it.live("kills the command when `run` reports that the lock is lost", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { kill, outcome } = yield* started(shell(`sleep ${mark} & wait`))
@@ -185,7 +185,7 @@ describe.runIf(canLook)("The guardian", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("takes the group with it when the scope closes", () =>
+  it.live("kills the process group when the scope closes", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const held = yield* Effect.forkChild(Effect.scoped(Effect.flatMap(
@@ -197,7 +197,7 @@ describe.runIf(canLook)("The guardian", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("is missed when it is killed, and the group goes too", () =>
+  it.live("is reported as lost if it is killed, and the process group is killed too", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, pid } = yield* started(shell(`sleep ${mark} & wait`))
@@ -209,7 +209,7 @@ describe.runIf(canLook)("The guardian", { concurrent: true }, () => {
 })
 
 describe.runIf(canLook)("A command", () => {
-  it.live("is not started once a signal has asked to end, even while the guardian starts", () =>
+  it.live("is not started after a termination signal, even one that arrives while the supervisor starts", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const lease = {
@@ -223,7 +223,7 @@ describe.runIf(canLook)("A command", () => {
       let hasPassedOn = false
       const asked: Signals = { asksToEnd: Effect.never, hasAsked: () => true, passOn: () => (hasPassedOn = true) }
       const running = yield* Effect.forkChild(runUnder(lease, ["sleep", mark], asked))
-      // A guardian takes some 50 ms to start, and its command starts at once.
+      // The supervisor takes about 50 ms to start, and would then start the command immediately.
       yield* Effect.sleep("500 millis")
       assert.deepStrictEqual([marked(mark), hasPassedOn], [[], false])
       yield* Fiber.interrupt(running)
@@ -239,17 +239,17 @@ const commandLine = (millis: number, script: string) =>
     (child) => Effect.sync(() => child.kill("SIGKILL"))
   )
 
-describe.runIf(canLook)("Who looks away", () => {
-  it.live("hears why its command was killed, though the first it does after that is to say something", () =>
+describe.runIf(canLook)("A CLI process that was blocked", () => {
+  it.live("still receives the outcome if it writes to the supervisor before reading", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const guardian = yield* started(shell(`exec sleep ${mark}`))
       yield* untilMarked(mark, 1)
       guardian.setDeadline(deadlineAt(now(), 300, 0))
-      // It does nothing else meanwhile, like a process that is frozen or gets no processor: so no other way to wait.
+      // Blocks the event loop, like a process that is frozen or starved of CPU.
       const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200)
       for (let pauses = 0; pauses < 100 && marked(mark).length > 0; pauses++) pause()
-      // The guardian has killed the command, and says so.
+      // The supervisor has killed the command and is sending its report.
       pause()
       guardian.kill()
       guardian.setDeadline(deadlineAt(now(), 60_000, 0))
@@ -257,8 +257,8 @@ describe.runIf(canLook)("Who looks away", () => {
     }))
 })
 
-describe.runIf(canLook)("A command line", { concurrent: true }, () => {
-  it.live("that is killed takes the whole group with it at once", () =>
+describe.runIf(canLook)("The command's process group", { concurrent: true }, () => {
+  it.live("is killed immediately if the CLI process is killed", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const child = yield* commandLine(60_000, `trap '' TERM HUP; sleep ${mark} & wait`)
@@ -269,12 +269,12 @@ describe.runIf(canLook)("A command line", { concurrent: true }, () => {
       assert.isBelow(since(), aMinute)
     }))
 
-  it.live("that is frozen loses the group at the deadline, by the guardian's clock", () =>
+  it.live("is killed at the deadline if the CLI process is frozen", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const child = yield* commandLine(4000, `trap '' TERM; sleep ${mark} & wait; sleep ${mark}`)
       yield* untilMarked(mark, 3)
-      // 4 s from the last renewal, which has come just now unless this machine stood still.
+      // The deadline is 4 s after the last renewal, which was just now unless this machine stalled.
       const since = elapsed()
       child.kill("SIGSTOP")
       yield* untilMarked(mark, 1)

@@ -1,5 +1,5 @@
 /**
- * The guardian in a sandbox with an empty /proc: it has to ask the kernel whether anything of its command is left.
+ * The supervisor in a sandbox with an empty /proc, where it must probe the process group with signal 0.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -15,8 +15,8 @@ const inSandbox = (script: string, ...args: ReadonlyArray<string>) =>
 
 const canTry = inSandbox("mount -t tmpfs none /proc").status === 0
 
-describe.runIf(canTry)("Where /proc is empty", () => {
-  it.live("what a command leaves behind is waited for all the same", () =>
+describe.runIf(canTry)("With an empty /proc", () => {
+  it.live("the supervisor still waits for processes that outlive the command", () =>
     Effect.gen(function*() {
       const done = join(yield* directory, "done")
       const command = `(trap '' TERM; sleep 0.3; touch '${done}') > /dev/null 2>&1 & exit 3`

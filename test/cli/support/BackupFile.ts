@@ -1,6 +1,6 @@
 /**
- * The file of a backup: an old cluster of two nodes at entry 42, in which `ann` (15 s) holds a lock with token 1 and
- * `bob` (60 s) waits for it.
+ * A backup of a two-node cluster at entry 42, in which `ann` (15 s TTL) holds a lock with token 1 and `bob` (60 s TTL)
+ * waits for it.
  */
 import { writeFileSync } from "node:fs"
 import type { Part } from "../../../src/lock/snapshot/Format.ts"
@@ -31,7 +31,7 @@ export const backupBytes = (pieces = piecesOf(tableOf().snapshot())): Buffer => 
   return Buffer.concat([header({ snapshot, release: "0.0.9" }), ...pieces.map((bytes) => block(bytes).slice()), end()])
 }
 
-/** With parts of other state machines, if there are any. */
+/** `parts` are the snapshots of other state machines. */
 export const writeBackup = (path: string, parts?: ReadonlyArray<Part>): void =>
   writeFileSync(path, backupBytes(piecesOf(tableOf().snapshot(undefined, parts))))
 
@@ -49,14 +49,14 @@ const flipped = (at: number): Buffer => {
 
 const newer = (): Buffer => backupBytes([Buffer.from("what a newer release wrote")])
 
-/** No command makes anything of such a file. */
+/** Files that every command must reject, with the expected error. */
 export const wrongFiles: ReadonlyArray<readonly [what: string, bytes: () => Uint8Array, said: RegExp]> = [
   ["is empty", () => new Uint8Array(), /is corrupt: it is truncated at byte 0/],
-  ["is something else", () => Buffer.alloc(1000, "Lorem ipsum "), /is corrupt: it is not a Holdfast snapshot/],
-  ["has one bit wrong in its header", () => flipped(30), /is corrupt: its header has a wrong checksum/],
-  ["has one bit wrong in its middle", () => flipped(backupBytes().length - 60), /is corrupt: the block at byte \d+/],
-  ["has one bit wrong at its end", () => flipped(backupBytes().length - 1), /is corrupt: its contents do not match/],
-  ["is cut", () => backupBytes().subarray(0, -10), /is corrupt: it is truncated at byte \d+/],
-  ["goes on", () => Buffer.concat([backupBytes(), Buffer.from("x")]), /is corrupt: it has trailing data/],
-  ["holds no lock state", newer, /cannot be used: the snapshot of the lock state cannot be read/]
+  ["is not a snapshot", () => Buffer.alloc(1000, "Lorem ipsum "), /is corrupt: it is not a Holdfast snapshot/],
+  ["has a flipped bit in its header", () => flipped(30), /is corrupt: its header has a wrong checksum/],
+  ["has a flipped bit in the middle", () => flipped(backupBytes().length - 60), /is corrupt: the block at byte \d+/],
+  ["has a flipped bit at the end", () => flipped(backupBytes().length - 1), /is corrupt: its contents do not match/],
+  ["is truncated", () => backupBytes().subarray(0, -10), /is corrupt: it is truncated at byte \d+/],
+  ["has trailing bytes", () => Buffer.concat([backupBytes(), Buffer.from("x")]), /is corrupt: it has trailing data/],
+  ["has an unknown lock state format", newer, /cannot be used: the snapshot of the lock state cannot be read/]
 ]

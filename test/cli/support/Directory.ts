@@ -1,5 +1,5 @@
 /**
- * A directory that is gone with the scope.
+ * A temporary directory that is removed when the scope closes.
  */
 import { Effect } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"

@@ -1,5 +1,5 @@
 /**
- * A real node with a cluster key, which the commands of the test have in their environment until the scope closes.
+ * A real node with a cluster key. `HOLDFAST_CLUSTER_KEY_FILE` points to that key until the scope closes.
  */
 import { Effect } from "effect"
 import { join } from "node:path"
@@ -11,7 +11,7 @@ import { holdfast } from "./running.ts"
 export const start = Effect.gen(function*() {
   const clusterKeyFile = join(yield* directory, "cluster.pem")
   yield* holdfast("cluster-key", "new", clusterKeyFile)
-  // It reads the file again after ten seconds by itself.
+  // By default the node would reload the file only every ten seconds.
   const { rpc } = yield* Effect.provideService(
     RealNode.start(yield* directory, { clusterKeyFile }),
     LookNow,

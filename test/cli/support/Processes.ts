@@ -1,11 +1,11 @@
 /**
- * Looks at processes of this machine from a test: those of one group, and whether any of them is alive.
+ * Finds a test's live processes in /proc, by a unique mark in their command lines.
  */
 import { Effect } from "effect"
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { until } from "../../e2e/harness/Until.ts"
 
-/** A length of sleep that no other process has: the name by which a test finds its own. */
+/** A unique argument for `sleep`, by which a test recognizes its own processes. */
 export const newMark = (): string => `7${process.pid}.${String(++next).padStart(4, "0")}`
 
 let next = 0
@@ -13,12 +13,12 @@ let next = 0
 export interface Process {
   readonly pid: number
   readonly group: number
-  /** It has got SIGSTOP. */
+  /** Stopped by SIGSTOP. */
   readonly isStopped: boolean
   readonly command: string
 }
 
-/** All that are alive: one that has ended and whose parent has not asked is not. */
+/** All processes except zombies. */
 const processes = (): ReadonlyArray<Process> =>
   readdirSync("/proc").map(Number).filter((pid) => pid > 0).flatMap((pid) => {
     try {
@@ -33,11 +33,11 @@ const processes = (): ReadonlyArray<Process> =>
 
 export const canLook = existsSync("/proc/self/stat")
 
-/** Those whose command line says this. A test marks its own with a number that no other has. */
+/** The processes whose command line contains `mark`. */
 export const marked = (mark: string): ReadonlyArray<Process> =>
   processes().filter(({ command }) => command.includes(mark))
 
-/** Waits until so many processes say this. */
+/** Waits until exactly `count` processes have the mark. */
 export const untilMarked = (mark: string, count: number) =>
   until(
     `${count} processes of ${mark}`,

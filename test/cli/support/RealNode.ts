@@ -1,5 +1,5 @@
 /**
- * A real node in this process, alone in its cluster: on free ports, with its disk in a directory that is gone with it.
+ * A real single-node cluster in this process, on free ports and with a temporary data directory.
  */
 import { NodeFileSystem } from "@effect/platform-node"
 import { Context, Effect, Layer, Logger, Schedule } from "effect"
@@ -11,7 +11,7 @@ import { freePorts } from "../../e2e/harness/FreePorts.ts"
 import { directory } from "./Directory.ts"
 
 export class RealNode extends Context.Service<RealNode, {
-  /** Where it is, `host:port`. */
+  /** Addresses, as `host:port`. */
   readonly http: string
   readonly raft: string
   readonly rpc: string
@@ -19,7 +19,7 @@ export class RealNode extends Context.Service<RealNode, {
   readonly etcd: string
 }>()("test/cli/RealNode") {}
 
-/** Runs it on this disk until the scope closes, and waits until it leads. */
+/** Runs a node on `dataDir` until the scope closes, and waits until it is the leader. */
 export const start = Effect.fnUntraced(function*(dataDir: string, more: Readonly<Record<string, string>> = {}) {
   const [http = 0, raft = 0, rpc = 0, redis = 0, etcd = 0] = yield* freePorts(5)
   const peers = `solo@127.0.0.1:${raft}`

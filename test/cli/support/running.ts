@@ -1,5 +1,5 @@
 /**
- * Runs the `holdfast` command in this process, as a shell would see it: what it prints, and its exit code.
+ * Runs the `holdfast` command in this process, and captures its output and exit code.
  */
 import { Effect } from "effect"
 import { TestConsole } from "effect/testing"
@@ -24,7 +24,7 @@ export const holdfast = (...args: ReadonlyArray<string>): Effect.Effect<Ran> =>
     }
   }).pipe(Effect.provide(TestConsole.layer, { local: true }))
 
-/** With these variables, as a shell sets them for one command. No two of these may run at the same time. */
+/** Sets `variables` for the duration of the command. Calls must not overlap. */
 export const holdfastWith = (
   variables: Readonly<Record<string, string>>,
   ...args: ReadonlyArray<string>

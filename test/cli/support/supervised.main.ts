@@ -1,6 +1,6 @@
 /**
- * Runs a command under a lease without a cluster, in the same way as `holdfast run`, so that a test can kill or
- * freeze it: `supervised.main.ts MILLIS COMMAND…`. It prints a line when the command runs.
+ * Runs a command under a fake lease, as `holdfast run` would, so that a test can kill or freeze the process. Usage:
+ * `supervised.main.ts MILLIS COMMAND…`.
  */
 import { Effect, Stream } from "effect"
 import { ExitWith } from "../../../src/cli/CommandErrors.ts"
@@ -14,7 +14,7 @@ const [millis = "", command = "", ...args] = process.argv.slice(2)
 const lease = {
   env: {},
   deadline: Effect.sync(() => deadlineAt(now(), Number(millis), Number(millis))),
-  // As a client that renews all the time that it is awake.
+  // Renews continuously for as long as this process is running.
   renewals: Stream.tick(100).pipe(Stream.map(() => deadlineAt(now(), Number(millis), Number(millis)))),
   lost: Effect.never,
   noticed: Effect.never,

@@ -96,7 +96,7 @@ const beginAnew = Effect.fnUntraced(function*({ loseVolume, remove, restart, sta
   yield* Effect.forEach([0, 1, 2], (number) => remove(nameOf(number)), together)
   yield* Effect.forEach([0, 1, 2], (number) => loseVolume(nameOf(number)))
   yield* start(podOf(0))
-  assert.match(yield* until("the first pod takes the backup", restore, 120_000), /alone in the new cluster/)
+  assert.match(yield* until("the first pod takes the backup", restore, 120_000), /the only member of the new cluster/)
   const state = podman("inspect", "--format", "{{.State.Status}} {{.State.ExitCode}}", nameOf(0))
   yield* until("its node has ended", Effect.map(state, (text) => text === "exited 0" || null), 120_000)
   yield* restart(podOf(0))
