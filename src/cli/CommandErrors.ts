@@ -9,7 +9,9 @@ export class ExitWith extends Schema.TaggedError<ExitWith>()("ExitWith", {
   /** Printed on stderr. Empty if there is nothing more to print. */
   message: Schema.String,
   /** The process re-raises this signal, so that a calling shell aborts its script. */
-  signal: Schema.optionalKey(Schema.String)
+  signal: Schema.optionalKey(Schema.String),
+  /** The lock is held by another client, or the wait for it timed out. `run -E` overrides the code in this case. */
+  isConflict: Schema.optionalKey(Schema.Boolean)
 }) {}
 
 /** A usage error that the flag parser cannot detect, such as an invalid environment variable. */

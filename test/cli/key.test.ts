@@ -113,6 +113,10 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
         const { code, stderr } = yield* work(...command)
         assert.deepStrictEqual([code, stderr], [75, said])
       }
+      // An account limit is not a conflict, so `-E` does not apply.
+      for (const wait of ["--wait=0", "--wait=500ms"]) {
+        assert.strictEqual((yield* work("run", "jobs/b", wait, "-E", "0", "--", "true")).code, 75, wait)
+      }
       assert.match((yield* operate("locks")).stdout, /jobs\/a .* worker/)
       assert.strictEqual((yield* operate("key", "revoke", "worker", "--now")).stdout, "Revoked worker.")
       assert.match((yield* operate("locks")).stdout, /^No lock/)

@@ -5,7 +5,7 @@
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { ExitWith, WrongCall } from "../CommandErrors.ts"
-import { notFound } from "../ExitCodes.ts"
+import { notFound, notInTime } from "../ExitCodes.ts"
 import { spanFlag } from "../flags/DurationFlag.ts"
 import { permitsFlag, resizeFlag, sharedFlag, takeBackFlag, takeFlag, waitFlag } from "../flags/LockFlags.ts"
 import { nodesFlag } from "../flags/NodesFlag.ts"
@@ -32,6 +32,13 @@ const flags = {
     Flag.withDefault(15_000)
   ),
   wait: waitFlag,
+  conflictExitCode: Flag.Int("conflict-exit-code").pipe(
+    Flag.withAlias("E"),
+    Flag.filter((code) => code >= 0 && code <= 255, () => "an exit code from 0 to 255"),
+    Flag.withDescription(`Exit code if the lock is held or --wait times out (default ${notInTime})`),
+    Flag.withMetavar("code"),
+    Flag.withDefault(notInTime)
+  ),
   atLeast: spanFlag("at-least").pipe(
     Flag.withDescription(
       "Minimum hold, even if the command exits earlier, so that a job scheduled on several hosts runs once"
@@ -116,8 +123,9 @@ export const run = Command.make("run", flags, (given) =>
         )
       }
     )
+    const result = Effect.mapError(withClient(given.nodes, given.label, Effect.scoped(held)), withConflictCode(given))
     // Once the command is running, signals are forwarded to it instead.
-    const code = yield* Effect.raceFirst(withClient(given.nodes, given.label, Effect.scoped(held)), toldToEnd)
+    const code = yield* Effect.raceFirst(result, toldToEnd)
     if (code !== 0) {
       return yield* new ExitWith({ code, message: "" })
     }
@@ -133,11 +141,16 @@ export const run = Command.make("run", flags, (given) =>
         description: "Skip this run if another is in progress (exit code 75)"
       },
       {
-        command: "holdfast run nightly --at-least 1h --wait 0 -- ./job.sh",
-        description: "Run once a night, on whichever host starts first"
+        command: "holdfast run nightly --at-least 1h --wait 0 -E 0 -- ./job.sh",
+        description: "Run once a night, on whichever host starts first; the other hosts exit with 0"
       }
     ])
   )
+
+const withConflictCode = ({ conflictExitCode }: Given) => <E>(error: E): E | ExitWith =>
+  error instanceof ExitWith && error.isConflict
+    ? new ExitWith({ code: conflictExitCode, message: error.message })
+    : error
 
 /** For a failed command whose locks remain under their minimum hold. */
 const sayHowToTryAgain = (names: ReadonlyArray<string>, atLeastMillis: number) =>

@@ -45,13 +45,14 @@ export const namedBy = (word: string): ReadonlyArray<string> => {
   return name.startsWith("--") ? [name] : Array.from(name.slice(1), (letter) => `-${letter}`)
 }
 
-export const partsOf = (words: ReadonlyArray<string>, flags: Flags): ReadonlyArray<Part> => {
+/** A word in `reserved` is never taken as the value of the flag before it. */
+export const partsOf = (words: ReadonlyArray<string>, flags: Flags, reserved: Flags = flags): ReadonlyArray<Part> => {
   const end = words.indexOf("--")
   const read = end === -1 ? words : words.slice(0, end)
   const parts: Array<Part> = []
   for (let at = 0; at < read.length; at += parts.at(-1)?.length ?? 1) {
     const [word = "", next] = read.slice(at, at + 2)
-    parts.push(next !== undefined && isValueOf(word, next, flags) ? [word, next] : [word])
+    parts.push(next !== undefined && isValueOf(word, next, flags, reserved) ? [word, next] : [word])
   }
   return [...parts, ...words.slice(read.length).map((word) => [word] as const)]
 }
@@ -59,12 +60,12 @@ export const partsOf = (words: ReadonlyArray<string>, flags: Flags): ReadonlyArr
 /** The optional value that the parser accepts after a boolean flag: `--quiet yes`. */
 const isYesOrNo = (word: string): boolean => /^(?:true|yes|on|1|y|false|no|off|0|n)$/.test(word)
 
-/** A value may start with a dash, as some IDs do, unless it is one of the command's flags. */
-const isValueOf = (word: string, next: string, flags: Flags): boolean => {
+/** A value may start with a dash, as some IDs do, unless it is a reserved or built-in flag. */
+const isValueOf = (word: string, next: string, flags: Flags, reserved: Flags): boolean => {
   const flag = isFlag(word) && !word.includes("=") ? flags.get(namedBy(word).at(-1) ?? "") : undefined
   if (flag === undefined) return false
   if (flag.type._tag === "Boolean") return isYesOrNo(next)
-  return !flags.has(next) && !flagsOfAll.has(next)
+  return !reserved.has(next) && !flagsOfAll.has(next)
 }
 
 /** Joins a flag and its value with `=`, because the parser would read a separate `-value` as a flag. */

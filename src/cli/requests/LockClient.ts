@@ -93,12 +93,13 @@ export const refusalOf = (name: string) => (error: AcquireError): AcquireError |
   const lock = JSON.stringify(name)
   switch (error._tag) {
     case "LockHeld":
-      return new ExitWith({ code: notInTime, message: harmless(heldMessage(name, error)) })
+      return conflict({ message: harmless(heldMessage(name, error)) })
     case "Deadlock":
       return new ExitWith({ code: notInTime, message: harmless(error.detail) })
     case "WaitTimeout":
-      if (error.circle !== undefined) return new ExitWith({ code: notInTime, message: harmless(error.detail) })
-      return new ExitWith({ code: notInTime, message: `${lock} was not granted in time` })
+      return conflict({
+        message: error.circle === undefined ? `${lock} was not granted in time` : harmless(error.detail)
+      })
     case "Overloaded":
       return new ExitWith({ code: notInTime, message: `${lock} was not granted: ${overloadOf(error)}` })
     case "NoLeader":
@@ -124,6 +125,9 @@ export const refusalOf = (name: string) => (error: AcquireError): AcquireError |
       return error
   }
 }
+
+const conflict = ({ message }: { readonly message: string }): ExitWith =>
+  new ExitWith({ code: notInTime, message, isConflict: true })
 
 /** If an account or session limit was reached, the node's message names the limit and the remedy. */
 export const overloadOf = ({ detail }: Overloaded): string =>

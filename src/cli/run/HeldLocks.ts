@@ -136,7 +136,9 @@ const silentMillis = 1_000
 
 /** For `--quiet`: a job scheduled on several hosts expects contention, so only other errors are reported. */
 const withoutWords = (error: ExitWith): ExitWith =>
-  error.code === codes.notInTime ? new ExitWith({ code: codes.notInTime, message: "" }) : error
+  error.code === codes.notInTime
+    ? new ExitWith({ code: error.code, message: "", isConflict: error.isConflict === true })
+    : error
 
 /** After a short delay, prints one line that explains what the command is waiting for. */
 const sayThatItWaits = Effect.fnUntraced(function*(nodes: Option.Option<string>, name: string) {

@@ -3,7 +3,7 @@
  * first word on belongs to the command, with or without `--`, unless release 0.1.0 read the call differently.
  */
 import { Effect } from "effect"
-import { readBefore, weakensExclusion } from "../../older/cli/TrailingRunFlags.ts"
+import { readBefore, releasedFlags, weakensExclusion } from "../../older/cli/TrailingRunFlags.ts"
 import { WrongCall } from "../CommandErrors.ts"
 import { type Flags, isFlag, joined, namedBy, type Part, partsOf } from "../flags/Tokenizer.ts"
 import { warn } from "../output/Print.ts"
@@ -15,13 +15,14 @@ export const withCommandApart = (
   [run = "", ...words]: ReadonlyArray<string>,
   flags: Flags
 ): Effect.Effect<ReadonlyArray<string>, WrongCall> => {
-  const parts = partsOf(words, flags)
+  const released = releasedFlags(flags)
+  const parts = partsOf(words, flags, released)
   const at = commandAt(parts, flags)
   const own = parts.slice(0, at)
   const command = parts.slice(at).flat()
   const ownWords = [run, ...own.map(joined)]
   if (command.length === 0 || command[0] === "--") return Effect.succeed([...ownWords, ...command])
-  const { left, taken } = readBefore(command, flags)
+  const { left, taken } = readBefore(command, released)
   // The value of a misspelled flag looks like the command. The parser rejects the flag and suggests a correction.
   const isMisspelt = own.some(([word]) => isFlag(word) && !namedBy(word).every((flag) => flags.has(flag)))
   if (taken.length === 0 || isMisspelt) return Effect.succeed([...ownWords, "--", ...command])

@@ -4,6 +4,29 @@
  */
 import { type Flags, isFlag, namedBy, type Part, partsOf } from "../../cli/flags/Tokenizer.ts"
 
+/** Never extend this list: a new flag would be taken from commands that receive it today, as in `run db grep -E x`. */
+const releasedNames: ReadonlySet<string> = new Set([
+  "nodes",
+  "lock",
+  "ttl",
+  "wait",
+  "at-least",
+  "shared",
+  "permits",
+  "take",
+  "resize",
+  "take-back",
+  "notice-signal",
+  "progress",
+  "label",
+  "quiet",
+  "no-key"
+])
+
+/** The flags of `run` that 0.1.0 had. */
+export const releasedFlags = (flags: Flags): Flags =>
+  new Map([...flags].filter(([, { name }]) => releasedNames.has(name)))
+
 /** Splits the command into the words that 0.1.0 took and those that it left. Takes none if 0.1.0 rejected the call. */
 export const readBefore = (command: ReadonlyArray<string>, flags: Flags) => {
   const end = command.indexOf("--")

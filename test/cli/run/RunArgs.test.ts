@@ -72,7 +72,14 @@ describe("The command of `run`", () => {
       ["-l a -ql b ./job a", "-l=a -ql=b -- ./job a"],
       ["--lock=a ./job a", "--lock=a -- ./job a"],
       ["db --quiet yes ./job", "db --quiet=yes -- ./job"],
-      ["db --no-quiet ./job", "db --no-quiet -- ./job"]
+      ["db --no-quiet ./job", "db --no-quiet -- ./job"],
+      // `-E` was added after 0.1.0, so it belongs to `run` only before the command.
+      ["db grep -E x", "db -- grep -E x"],
+      ["db grep -qE x", "db -- grep -qE x"],
+      ["db grep -q -E x", "db -- grep -q -E x"],
+      ["db ./job --conflict-exit-code 0", "db -- ./job --conflict-exit-code 0"],
+      ["--label -E db ./job", "--label=-E db -- ./job"],
+      ["-E 0 db grep -E x", "-E=0 db -- grep -E x"]
     ] as const
   )("starts at the first argument after the lock name: %s", ([call, words]) =>
     Effect.gen(function*() {
