@@ -25,13 +25,13 @@ const isSupported = () => {
 }
 
 /** Re-runs this file under `node`, and exits with that process's code. */
-const handOver = (/** @type {string} */ node) => {
+const rerunUnder = (/** @type {string} */ node) => {
   const child = spawn(node, process.argv.slice(1), { stdio: "inherit" })
-  const passOn = (/** @type {NodeJS.Signals} */ signal) => {
+  const forward = (/** @type {NodeJS.Signals} */ signal) => {
     // A terminal sends Ctrl-C to the whole foreground group, so forwarding it would deliver it twice.
     if (signal !== "SIGINT" || !process.stdin.isTTY) child.kill(signal)
   }
-  process.on("SIGINT", passOn).on("SIGTERM", passOn).on("SIGHUP", passOn)
+  process.on("SIGINT", forward).on("SIGTERM", forward).on("SIGHUP", forward)
   child.on(
     "error",
     (error) =>
@@ -70,7 +70,7 @@ const fitHeap = () => {
 }
 
 /** Node 22 warns at every start that SQLite is experimental. Every Holdfast release is tested with it. */
-const passOverSqlite = () => {
+const suppressSqliteWarning = () => {
   const printers = process.listeners("warning")
   process.removeAllListeners("warning").on("warning", (warning) => {
     const isKnown = warning.name === "ExperimentalWarning" && warning.message.startsWith("SQLite ")
@@ -82,7 +82,7 @@ const passOverSqlite = () => {
  * A compile cache directory that only this user can write to, because write access allows code execution as this user.
  * Null if there is none, as for a service without a home directory.
  */
-const ownCache = () => {
+const privateCache = () => {
   try {
     const { LOCALAPPDATA, XDG_CACHE_HOME } = process.env
     const folder = join(XDG_CACHE_HOME || LOCALAPPDATA || join(homedir(), ".cache"), "holdfast")
@@ -100,10 +100,10 @@ const supported = "Node 22 (22.19 or later) or Node 24 or later"
 
 if (isSupported()) {
   if (process.argv[2] === "start") fitHeap()
-  passOverSqlite()
+  suppressSqliteWarning()
   // Compiling modules dominates startup time. NODE_COMPILE_CACHE selects another cache directory, and
   // NODE_DISABLE_COMPILE_CACHE=1 disables the cache.
-  const cache = process.env["NODE_COMPILE_CACHE"] || ownCache()
+  const cache = process.env["NODE_COMPILE_CACHE"] || privateCache()
   if (cache !== null) module.enableCompileCache(cache)
   await import((isClone ? source : built).href).catch((error) => {
     if (!isClone || error.code !== "ERR_MODULE_NOT_FOUND") throw error
@@ -111,8 +111,8 @@ if (isSupported()) {
     fail(`run \`npm ci --include=dev\` in this clone first: ${error.message}`)
   })
 } else if (existsSync(ownNode)) {
-  handOver(ownNode)
+  rerunUnder(ownNode)
 } else {
-  const cure = isClone ? ". Run `npm ci --include=dev` in this clone to install one" : ""
-  fail(`requires ${supported}, but this is Node ${process.versions.node}${cure}`)
+  const hint = isClone ? ". Run `npm ci --include=dev` in this clone to install one" : ""
+  fail(`requires ${supported}, but this is Node ${process.versions.node}${hint}`)
 }

@@ -16,10 +16,10 @@ import { Socket } from "node:net"
 import { constants, uptime } from "node:os"
 
 /** The longest interval between deadline checks. Timers do not advance while the machine is suspended. */
-const lookMillisMax = 250
+const checkMillisMax = 250
 
 /** How long leftover processes get to exit after the command, and again after SIGTERM. */
-const restMillis = 1000
+const lingerMillis = 1000
 
 /** A process survives SIGKILL only if it is stuck in the kernel, and then nothing more can be done. */
 const killMillisMax = 5000
@@ -43,29 +43,29 @@ let isKilling = false
 /** The final message has been sent. */
 let isOver = false
 /** @type {NodeJS.Timeout | undefined} */
-let nextLook
+let nextCheck
 
 const monotonicMillis = () => Number(process.hrtime.bigint()) / 1e6
 
 /** On other systems, uptime has a resolution of seconds and the monotonic clock keeps running during suspend. */
-const isUptimeOfUse = process.platform === "linux" || process.platform === "win32"
+const usesUptime = process.platform === "linux" || process.platform === "win32"
 
 /** Uses the clock that has advanced further, because the other may have stopped during suspend. */
 const millisLeft = () => {
   if (deadline === null) return 0
   const left = deadline.monotonicMs - monotonicMillis()
-  return isUptimeOfUse ? Math.min(left, deadline.uptimeMs - uptime() * 1000) : left
+  return usesUptime ? Math.min(left, deadline.uptimeMs - uptime() * 1000) : left
 }
 
-const look = () => {
-  clearTimeout(nextLook)
+const checkDeadline = () => {
+  clearTimeout(nextCheck)
   if (group === 0 || isKilling) return
   const left = millisLeft()
   const grace = deadline === null ? 0 : deadline.graceMs
   if (left <= 0) return kill("deadline")
-  if (left > grace && isWarned) forgetWarning()
+  if (left > grace && isWarned) clearWarning()
   if (left <= grace && !isWarned) warn()
-  nextLook = setTimeout(look, Math.min(lookMillisMax, left > grace ? left - grace : left))
+  nextCheck = setTimeout(checkDeadline, Math.min(checkMillisMax, left > grace ? left - grace : left))
 }
 
 /** Renewals have stopped. The command can clean up until the deadline. */
@@ -76,7 +76,7 @@ const warn = () => {
 }
 
 /** Renewals have resumed and the command is still running. Its exit code counts again, and it can be warned again. */
-const forgetWarning = () => {
+const clearWarning = () => {
   isWarned = false
   if (commandEnd === null) cause = null
 }
@@ -85,11 +85,11 @@ const kill = (/** @type {typeof cause} */ why) => {
   if (isKilling) return
   isKilling = true
   cause ??= why
-  clearTimeout(nextLook)
-  const givenUpAt = monotonicMillis() + killMillisMax
+  clearTimeout(nextCheck)
+  const timeoutAt = monotonicMillis() + killMillisMax
   const again = () => {
     const isGone = send("SIGKILL") === 0 && commandEnd !== null
-    if (isGone || monotonicMillis() > givenUpAt) return report()
+    if (isGone || monotonicMillis() > timeoutAt) return report()
     setTimeout(again, 10)
   }
   again()
@@ -98,14 +98,14 @@ const kill = (/** @type {typeof cause} */ why) => {
 /** The command has exited. Other processes in its group, such as the end of a pipeline, may be about to exit too. */
 const drain = () => {
   const endedAt = monotonicMillis()
-  let isTold = false
+  let isSignaled = false
   const again = () => {
     if (isKilling) return
     const since = monotonicMillis() - endedAt
     if (members().length === 0) return report()
-    if (since > 2 * restMillis) return kill(null)
-    if (since > restMillis && !isTold) {
-      isTold = true
+    if (since > 2 * lingerMillis) return kill(null)
+    if (since > lingerMillis && !isSignaled) {
+      isSignaled = true
       send("SIGTERM")
     }
     setTimeout(again, 20)
@@ -169,7 +169,7 @@ const statOf = (/** @type {number} */ pid) => {
   }
 }
 
-const tell = (/** @type {object} */ news) => cli.write(`${JSON.stringify(news)}\n`)
+const notify = (/** @type {object} */ message) => cli.write(`${JSON.stringify(message)}\n`)
 
 const report = () => end({ ended: { ...commandEnd ?? { code: null, signal: "SIGKILL" }, cause } })
 
@@ -177,10 +177,10 @@ const report = () => end({ ended: { ...commandEnd ?? { code: null, signal: "SIGK
  * Sends the final message, and stays alive until the CLI closes the pipe or exits. If the CLI wrote to a closed pipe,
  * it would lose its unread input, including this message.
  */
-const end = (/** @type {object} */ news) => {
+const end = (/** @type {object} */ message) => {
   if (!cli.writable) process.exit(0)
   isOver = true
-  cli.end(`${JSON.stringify(news)}\n`)
+  cli.end(`${JSON.stringify(message)}\n`)
 }
 
 const cannot = (/** @type {unknown} */ error) =>
@@ -236,32 +236,32 @@ const start = (/** @type {Start} */ command) => {
   })
   if (child.pid === undefined) return
   group = child.pid
-  tell({ started: group })
-  look()
+  notify({ started: group })
+  checkDeadline()
 }
 
-const obey = (/** @type {any} */ { deadline: later, kill: isKill, signal, start: command }) => {
+const onMessage = (/** @type {any} */ { deadline: later, kill: isKill, signal, start: command }) => {
   if (isOver) return
   if (later !== undefined) {
     deadline = later
-    look()
+    checkDeadline()
   }
   if (command !== undefined) start(command)
   if (signal !== undefined && group !== 0) send(signal)
-  if (isKill === true) goAway("told")
+  if (isKill === true) shutDown("told")
 }
 
-const goAway = (/** @type {NonNullable<typeof cause>} */ why) => isOver || group === 0 ? process.exit(0) : kill(why)
+const shutDown = (/** @type {NonNullable<typeof cause>} */ why) => isOver || group === 0 ? process.exit(0) : kill(why)
 
 let unread = ""
 cli.setEncoding("utf8")
 cli.on("data", (/** @type {string} */ text) => {
   const lines = (unread + text).split("\n")
   unread = lines.pop() ?? ""
-  for (const line of lines) obey(JSON.parse(line))
+  for (const line of lines) onMessage(JSON.parse(line))
 })
-cli.on("error", () => goAway("end-of-file"))
-cli.on("close", () => goAway("end-of-file"))
+cli.on("error", () => shutDown("end-of-file"))
+cli.on("close", () => shutDown("end-of-file"))
 
 // A service manager signals every process of a service that it stops. The CLI forwards the signal to the command.
 for (const signal of /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"])) {
@@ -269,6 +269,6 @@ for (const signal of /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP", "SIGQ
 }
 
 // After a crash here, nothing would enforce the deadline.
-process.on("uncaughtException", () => goAway("told"))
+process.on("uncaughtException", () => shutDown("told"))
 
-tell({ ready: true })
+notify({ ready: true })

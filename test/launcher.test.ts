@@ -22,7 +22,7 @@ import { join } from "node:path"
 const directory = mkdtempSync(join(tmpdir(), "holdfast-launcher-"))
 const launcher = join(directory, "bin/holdfast.js")
 
-const standIn = (path: string, source: string) => {
+const writeStub = (path: string, source: string) => {
   mkdirSync(join(directory, path, ".."), { recursive: true })
   writeFileSync(join(directory, path), source)
 }
@@ -34,7 +34,7 @@ const asNode = (version: string) => [
 
 const asOldNode = asNode("22.18.0")
 
-interface Ending {
+interface ExitStatus {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
   readonly output: string
@@ -45,20 +45,20 @@ const run = (args: ReadonlyArray<string>, options: { readonly old?: boolean; rea
   runCommand(process.execPath, [...options.old === true ? asOldNode : [], launcher, ...args], options.signal)
 
 const runCommand = (command: string, args: ReadonlyArray<string>, signal?: NodeJS.Signals) =>
-  new Promise<Ending>((resolve, reject) => {
+  new Promise<ExitStatus>((resolve, reject) => {
     const child = spawn(command, args, { cwd: directory })
     let output = ""
-    const hear = (chunk: Buffer) => {
+    const onData = (chunk: Buffer) => {
       output += chunk.toString()
       if (signal !== undefined) child.kill(signal)
     }
-    child.stdout.on("data", hear)
-    child.stderr.on("data", hear)
+    child.stdout.on("data", onData)
+    child.stderr.on("data", onData)
     child.on("error", reject)
     child.on("close", (code, signal) => resolve({ code, signal, output }))
   })
 
-const says = (name: string) => `console.log(${JSON.stringify(name)}, process.argv.slice(2).join("|"))\n`
+const printer = (name: string) => `console.log(${JSON.stringify(name)}, process.argv.slice(2).join("|"))\n`
 
 /** Installs a Node in the project, as `npm ci` does. */
 const install = () => {
@@ -69,27 +69,30 @@ const install = () => {
 beforeEach(() => {
   rmSync(directory, { recursive: true, force: true })
   cpSync(join(import.meta.dirname, "../bin/holdfast.js"), launcher)
-  standIn("package.json", `{ "type": "module" }`)
-  standIn("src/cli/main.ts", `const name: string = "source"\n${says("source")}`)
+  writeStub("package.json", `{ "type": "module" }`)
+  writeStub("src/cli/main.ts", `const name: string = "source"\n${printer("source")}`)
 })
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 describe("the launcher", () => {
   it("runs the source in a clone, even if build output exists", async () => {
-    standIn("dist/effect/own/cli.cjs", says("built"))
+    writeStub("dist/effect/own/cli.cjs", printer("built"))
     assert.deepStrictEqual(await run(["a", "b c"]), { code: 0, signal: null, output: "source a|b c\n" })
   })
 
   it("runs the build output in the package, which has no source", async () => {
     rmSync(join(directory, "src"), { recursive: true })
-    standIn("dist/effect/own/cli.cjs", says("built"))
+    writeStub("dist/effect/own/cli.cjs", printer("built"))
     assert.deepStrictEqual(await run(["a"]), { code: 0, signal: null, output: "built a\n" })
   })
 
   it("prints warnings, except Node 22's warning that SQLite is experimental", async () => {
     const warn = (text: string) => `process.emitWarning(${JSON.stringify(text)}, "ExperimentalWarning")\n`
-    standIn("src/cli/main.ts", warn("SQLite is an experimental feature and might change at any time") + warn("Another"))
+    writeStub(
+      "src/cli/main.ts",
+      warn("SQLite is an experimental feature and might change at any time") + warn("Another")
+    )
     const { output } = await run([])
     assert.match(output, /ExperimentalWarning: Another/)
     assert.notMatch(output, /SQLite/)
@@ -109,12 +112,12 @@ describe("the launcher", () => {
   })
 
   it("exits with the command's code", async () => {
-    standIn("src/cli/main.ts", "process.exit(3)")
+    writeStub("src/cli/main.ts", "process.exit(3)")
     assert.strictEqual((await run([])).code, 3)
   })
 
   it("suggests npm ci in a clone without dependencies", async () => {
-    standIn("src/cli/main.ts", `import "effect"`)
+    writeStub("src/cli/main.ts", `import "effect"`)
     const { code, output } = await run([])
     assert.strictEqual(code, 1)
     assert.match(output, /^holdfast: run `npm ci --include=dev` in this clone first: Cannot find package 'effect'/)
@@ -159,7 +162,7 @@ describe("the launcher under an unsupported Node", () => {
   })
 
   it("suggests another Node if the project's cannot run, as on Alpine Linux", async () => {
-    standIn("node_modules/.bin/node", "#!/lib/there-is-no-such-loader\n")
+    writeStub("node_modules/.bin/node", "#!/lib/there-is-no-such-loader\n")
     chmodSync(join(directory, "node_modules/.bin/node"), 0o755)
     const { code, output } = await run([], { old: true })
     assert.strictEqual(code, 1)
@@ -168,16 +171,16 @@ describe("the launcher under an unsupported Node", () => {
 
   it("exits with the command's code, or with 128 plus its signal number", async () => {
     install()
-    standIn("src/cli/main.ts", `process.argv[2] === "kill" ? process.kill(process.pid, "SIGKILL") : process.exit(3)`)
+    writeStub("src/cli/main.ts", `process.argv[2] === "kill" ? process.kill(process.pid, "SIGKILL") : process.exit(3)`)
     assert.strictEqual((await run([], { old: true })).code, 3)
     assert.strictEqual((await run(["kill"], { old: true })).code, 128 + 9)
   })
 
   it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("forwards %s", async (signal) => {
     install()
-    standIn(
+    writeStub(
       "src/cli/main.ts",
-      `process.on("${signal}", () => process.exit(7))\nsetTimeout(() => process.exit(0), 5_000)\n${says("up")}`
+      `process.on("${signal}", () => process.exit(7))\nsetTimeout(() => process.exit(0), 5_000)\n${printer("up")}`
     )
     assert.strictEqual((await run([], { old: true, signal })).code, 7)
   })
@@ -191,7 +194,7 @@ describe("a node's heap limit", () => {
   const heapOf = (...args: ReadonlyArray<string>) => runCommand(process.execPath, [...args, launcher, "start", "a"])
 
   beforeEach(() => {
-    standIn("src/cli/main.ts", `console.log(process.execArgv.at(-1), process.argv.slice(2).join("|"))\n`)
+    writeStub("src/cli/main.ts", `console.log(process.execArgv.at(-1), process.argv.slice(2).join("|"))\n`)
   })
 
   it.each([[512, 256], [1024, 582], [8192, 5361]])(
@@ -243,8 +246,8 @@ describe("npm", () => {
 
   it("exec builds the package only when it is run from outside the clone", async () => {
     cpSync(join(import.meta.dirname, "../scripts/build/prepare.js"), join(directory, "scripts/build/prepare.js"))
-    standIn("node_modules/rolldown/package.json", "{}")
-    standIn("scripts/build/main.ts", says("built"))
+    writeStub("node_modules/rolldown/package.json", "{}")
+    writeStub("scripts/build/main.ts", printer("built"))
     const exec = (from: string) =>
       runCommand("env", [
         "npm_command=exec",
@@ -259,10 +262,10 @@ describe("npm", () => {
   // An intermediate shell would exit and orphan the process that it started.
   it.each(["start", "node1", "node2", "node3"])("run %s forwards SIGTERM to the command", async (script) => {
     install()
-    standIn("package.json", JSON.stringify({ type: "module", scripts }))
-    standIn(
+    writeStub("package.json", JSON.stringify({ type: "module", scripts }))
+    writeStub(
       "src/cli/main.ts",
-      `process.on("SIGTERM", () => process.exit(7))\nsetTimeout(() => process.exit(0), 5_000)\n${says("up")}`
+      `process.on("SIGTERM", () => process.exit(7))\nsetTimeout(() => process.exit(0), 5_000)\n${printer("up")}`
     )
     const { code, output } = await runCommand("npm", ["run", "--silent", script], "SIGTERM")
     assert.strictEqual(code, 7, output)

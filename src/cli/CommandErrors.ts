@@ -15,4 +15,4 @@ export class ExitWith extends Schema.TaggedError<ExitWith>()("ExitWith", {
 }) {}
 
 /** A usage error that the flag parser cannot detect, such as an invalid environment variable. */
-export class WrongCall extends Schema.TaggedError<WrongCall>()("WrongCall", { message: Schema.String }) {}
+export class UsageError extends Schema.TaggedError<UsageError>()("UsageError", { message: Schema.String }) {}

@@ -2,8 +2,8 @@
  * The entry point of the `holdfast` process.
  */
 import { run } from "./commands/Holdfast.ts"
-import { mend } from "./process/EnvNormalization.ts"
+import { normalizeEnv } from "./process/EnvNormalization.ts"
 import { runMain } from "./process/Teardown.ts"
 
-mend(process.env)
+normalizeEnv(process.env)
 runMain(run(process.argv.slice(2)))

@@ -31,8 +31,9 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
         () => holdfast(...args, `--nodes=${rpc}`),
         () => Effect.sync(() => void delete process.env[variable])
       ))
-  const operate = (...args: ReadonlyArray<string>) => call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
-  const come = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", "", ...args)
+  const asOperator = (...args: ReadonlyArray<string>) =>
+    call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
+  const anonymously = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", "", ...args)
 
   it.effect.each(spellings)(
     "$enable locks out clients without a key, and $disable admits them again",
@@ -45,24 +46,24 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
           spelling.disable.split(" ")
         ]
         const lock = `jobs/${account}`
-        const { stdout: key } = yield* operate("key", "new", account, `${allow}=admin`)
-        assert.strictEqual((yield* come("acquire", lock)).code, 77)
-        assert.strictEqual((yield* operate(...disable)).code, 0)
-        assert.strictEqual((yield* come(...enable, "--now")).code, 77)
-        assert.strictEqual((yield* come("acquire", lock, "--ttl=1m")).code, 0)
+        const { stdout: key } = yield* asOperator("key", "new", account, `${allow}=admin`)
+        assert.strictEqual((yield* anonymously("acquire", lock)).code, 77)
+        assert.strictEqual((yield* asOperator(...disable)).code, 0)
+        assert.strictEqual((yield* anonymously(...enable, "--now")).code, 77)
+        assert.strictEqual((yield* anonymously("acquire", lock, "--ttl=1m")).code, 0)
         assert.match(
-          (yield* operate(...status)).stdout,
+          (yield* asOperator(...status)).stdout,
           /^Authentication is disabled\.\nsolo has recorded .*127\.0\.0\.1 +solo .* --allow 'acquire:jobs\/\*'/s
         )
-        const early = yield* operate(...enable)
+        const early = yield* asOperator(...enable)
         assert.strictEqual(early.code, 1, early.stderr)
         assert.match(early.stderr, new RegExp(`held by unauthenticated clients: .*${lock}`))
-        const enabled = yield* operate(...enable, "--now")
+        const enabled = yield* asOperator(...enable, "--now")
         assert.strictEqual(enabled.code, 0, enabled.stderr)
         for (
           const command of [["status"], ["locks"], ["history", "a"], ["acquire", account], ["explain", "a"], ["watch"]]
         ) {
-          const { code, stderr } = yield* come(...command)
+          const { code, stderr } = yield* anonymously(...command)
           assert.deepStrictEqual([code, stderr.slice(0, 30)], [77, "the cluster requires a key: se"], command[0])
           if (command[0] !== "watch") assert.strictEqual((yield* call("HOLDFAST_KEY", key, ...command)).code, 0)
         }
@@ -70,36 +71,36 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
         const refused = yield* Effect.promise(() => fetch(`http://${http}/v1/locks`).then((answer) => answer.text()))
         assert.match(refused, /"the cluster requires a key: send it in the header `Authorization: Bearer KEY`/)
         assert.match((yield* call("HOLDFAST_KEY", key, ...disable)).stderr, /^this requires the cluster key/)
-        const log = yield* operate(...status.slice(0, 1), "log")
+        const log = yield* asOperator(...status.slice(0, 1), "log")
         assert.match(log.stdout, /^[-\d]{10} [:\d]{8} +operator +127\.0\.0\.1 +make-key +ann +admin/m)
-        const [{ at }] = JSON.parse((yield* operate(...status.slice(0, 1), "log", "--json")).stdout).acts
+        const [{ at }] = JSON.parse((yield* asOperator(...status.slice(0, 1), "log", "--json")).stdout).acts
         assert.include(log.stdout, `\n${localTime(Date.parse(at))} `)
-        assert.strictEqual((yield* operate(...disable)).code, 0)
-        assert.strictEqual((yield* come("status")).code, 0)
-        assert.strictEqual((yield* operate(...enable, "--now")).code, 0)
+        assert.strictEqual((yield* asOperator(...disable)).code, 0)
+        assert.strictEqual((yield* anonymously("status")).code, 0)
+        assert.strictEqual((yield* asOperator(...enable, "--now")).code, 0)
       })
   )
 
   it.effect("lists an unauthenticated backup job, and suggests a key with just the backup permission", () =>
     Effect.gen(function*() {
       const folder = yield* directory
-      assert.strictEqual((yield* operate("auth", "disable")).code, 0)
+      assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)
       const { http } = yield* RealNode.RealNode
       const metrics = Effect.promise(() => fetch(`http://${http}/metrics`).then((answer) => answer.text()))
       assert.notInclude(yield* metrics, "backup_timestamp")
-      assert.strictEqual((yield* come("snapshot", "save", join(folder, "without"))).code, 0)
+      assert.strictEqual((yield* anonymously("snapshot", "save", join(folder, "without"))).code, 0)
       assert.match(yield* metrics, /^holdfast_backup_timestamp_seconds \d{10}/m)
-      assert.match((yield* operate("auth")).stdout, /127\.0\.0\.1 +solo .* --allow 'backup'/)
-      const closed = yield* operate("auth", "enable", "--now")
+      assert.match((yield* asOperator("auth")).stdout, /127\.0\.0\.1 +solo .* --allow 'backup'/)
+      const closed = yield* asOperator("auth", "enable", "--now")
       assert.match(closed.stderr, /^holdfast: these clients have connected without a key, .* --allow 'backup'/s)
-      assert.strictEqual((yield* come("snapshot", "save", join(folder, "refused"))).code, 77)
+      assert.strictEqual((yield* anonymously("snapshot", "save", join(folder, "refused"))).code, 77)
 
-      const { stdout: key } = yield* operate("key", "new", "nightly", "--allow=backup")
+      const { stdout: key } = yield* asOperator("key", "new", "nightly", "--allow=backup")
       const nightly = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", key, ...args)
       assert.deepInclude(yield* nightly("snapshot", "save", join(folder, "with")), { code: 0, stderr: "" })
       for (const args of [["locks"], ["members", "list"], ["acquire", "a"], ["key", "list"], ["auth", "disable"]]) {
         assert.deepStrictEqual([args[0], (yield* nightly(...args)).code], [args[0], 77])
       }
-      assert.strictEqual((yield* operate("auth", "disable")).code, 0)
+      assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)
     }))
 })

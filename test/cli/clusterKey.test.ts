@@ -70,7 +70,7 @@ describe("holdfast cluster-key", () => {
       assert.strictEqual(new X509Certificate(stdout).subjectAltName, "DNS:holdfast, IP Address:10.0.0.1")
       const { keys } = JSON.parse((yield* holdfast("cluster-key", "show", file, "--json")).stdout)
       assert.deepStrictEqual(keys, [{ pin, certificate: `${stdout}\n` }])
-      for (const said of [stdout, JSON.stringify(keys)]) assert.notInclude(said, "PRIVATE")
+      for (const printed of [stdout, JSON.stringify(keys)]) assert.notInclude(printed, "PRIVATE")
     }))
 
   it.effect("rotate adds a second key, and drop-old then removes the first", () =>

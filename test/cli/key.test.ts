@@ -40,10 +40,10 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
   it.effect("new --file writes the key with mode 600, and creates no key if the file exists", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "worker.key")
-      const operate = (...args: ReadonlyArray<string>) =>
+      const asOperator = (...args: ReadonlyArray<string>) =>
         call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
-      const make = operate("key", "new", "filed", "--allow=look:*", `--file=${file}`)
-      const refused = yield* operate("key", "new", "filed", `--file=${file}`)
+      const make = asOperator("key", "new", "filed", "--allow=look:*", `--file=${file}`)
+      const refused = yield* asOperator("key", "new", "filed", `--file=${file}`)
       assert.deepStrictEqual([refused.code === 0, existsSync(file)], [false, false], refused.stderr)
       const { code, stderr, stdout } = yield* make
       assert.deepStrictEqual([code, stdout], [0, file], stderr)
@@ -51,83 +51,86 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
       assert.match((yield* call("HOLDFAST_KEY_FILE", file, "key", "whoami")).stdout, /^filed, key /)
       // The file exists now, so no second key is created.
       assert.include((yield* make).stderr, "already exists")
-      const { accounts } = JSON.parse((yield* operate("key", "list", "--json")).stdout)
+      const { accounts } = JSON.parse((yield* asOperator("key", "list", "--json")).stdout)
       assert.strictEqual(accounts[0].keys.length, 1)
-      yield* operate("key", "revoke", "filed")
+      yield* asOperator("key", "revoke", "filed")
     }).pipe(Effect.scoped))
 
   it.effect("creates, restricts and revokes a key, and the cluster enforces each change", () =>
     Effect.gen(function*() {
-      const operate = (...args: ReadonlyArray<string>) =>
+      const asOperator = (...args: ReadonlyArray<string>) =>
         call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
       assert.strictEqual(
-        (yield* operate("key", "list")).stdout,
+        (yield* asOperator("key", "list")).stdout,
         "There are no accounts. Create one with `holdfast key new`."
       )
-      const made = yield* operate("key", "new", "worker", "--allow=acquire:jobs/*")
+      const made = yield* asOperator("key", "new", "worker", "--allow=acquire:jobs/*")
       assert.deepStrictEqual([made.code, /^hfk_[\w-]{48}$/.test(made.stdout)], [0, true], made.stderr)
-      const work = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", made.stdout, ...args)
+      const asWorker = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", made.stdout, ...args)
       for (const name of ["Operator", "ANONYMOUS"]) {
-        const { code, stderr } = yield* operate("key", "new", name, "--may=see")
+        const { code, stderr } = yield* asOperator("key", "new", name, "--may=see")
         assert.deepStrictEqual([code, stderr.startsWith(`${name} could be mistaken for `)], [1, true], stderr)
       }
 
-      assert.match((yield* work("key", "whoami")).stdout, /^worker, key [0-9a-f]{8}\. Permissions: acquire:jobs\/\*$/)
-      assert.strictEqual((yield* work("acquire", "jobs/a", "--ttl=1m", "--json")).code, 0)
+      assert.match(
+        (yield* asWorker("key", "whoami")).stdout,
+        /^worker, key [0-9a-f]{8}\. Permissions: acquire:jobs\/\*$/
+      )
+      assert.strictEqual((yield* asWorker("acquire", "jobs/a", "--ttl=1m", "--json")).code, 0)
       for (const command of [["acquire", "deploy", "--ttl=1m"], ["run", "deploy", "--", "true"]]) {
-        const { code, stderr } = yield* work(...command)
+        const { code, stderr } = yield* asWorker(...command)
         assert.deepStrictEqual([code, stderr.startsWith("worker may not acquire \"deploy\": ")], [77, true], stderr)
       }
-      const refused = yield* work("key", "list")
+      const refused = yield* asWorker("key", "list")
       assert.deepStrictEqual([refused.code, refused.stderr.slice(0, 40)], [
         77,
         "worker may not administer the cluster: i"
       ])
       assert.strictEqual((yield* call("HOLDFAST_KEY", "", "key", "list")).code, 77)
 
-      const lessened = yield* operate("key", "set-permissions", "worker", "look:*")
-      assert.deepStrictEqual([lessened.stdout, lessened.stderr], [
+      const restricted = yield* asOperator("key", "set-permissions", "worker", "look:*")
+      assert.deepStrictEqual([restricted.stdout, restricted.stderr], [
         "Permissions of worker: look:*",
         "holdfast: worker can no longer acquire these locks, but holds them until it releases them: jobs/a. " +
         "To force-release one: holdfast free NAME. " +
         "To revoke the account with all its keys and locks: holdfast key revoke worker --now"
       ])
-      assert.match((yield* operate("key", "list")).stdout, /worker +look:\* +[0-9a-f]{8} +\d{4}-\d\d-\d\d +never/)
-      const [{ keys: [{ lastUsedAt }] }] = JSON.parse((yield* operate("key", "list", "--json")).stdout).accounts
-      assert.include((yield* operate("key", "list")).stdout, `  ${localTime(Date.parse(lastUsedAt))}`)
+      assert.match((yield* asOperator("key", "list")).stdout, /worker +look:\* +[0-9a-f]{8} +\d{4}-\d\d-\d\d +never/)
+      const [{ keys: [{ lastUsedAt }] }] = JSON.parse((yield* asOperator("key", "list", "--json")).stdout).accounts
+      assert.include((yield* asOperator("key", "list")).stdout, `  ${localTime(Date.parse(lastUsedAt))}`)
       // `key may` is the older spelling of `key set-permissions`.
-      const limited = yield* operate("key", "may", "worker", "acquire:jobs/*", "--sessions=1", "--rate=100")
+      const limited = yield* asOperator("key", "may", "worker", "acquire:jobs/*", "--sessions=1", "--rate=100")
       assert.deepStrictEqual([limited.stdout, limited.stderr], [
         "Permissions of worker: acquire:jobs/*, sessions 1, rate 100",
         ""
       ])
-      assert.match((yield* work("key", "whoami")).stdout, /jobs\/\*, sessions 1, rate 100$/)
+      assert.match((yield* asWorker("key", "whoami")).stdout, /jobs\/\*, sessions 1, rate 100$/)
       const why = "worker has reached its limit of sessions: 1. " +
         "To raise it: holdfast key set-permissions worker PERMISSION… --sessions N"
       for (
-        const [command, said] of [[["acquire", "jobs/b", "--ttl=1m"], why], [
+        const [command, expected] of [[["acquire", "jobs/b", "--ttl=1m"], why], [
           ["run", "jobs/b", "--wait=0", "--", "true"],
           `"jobs/b" was not granted: ${why}`
         ]] as const
       ) {
-        const { code, stderr } = yield* work(...command)
-        assert.deepStrictEqual([code, stderr], [75, said])
+        const { code, stderr } = yield* asWorker(...command)
+        assert.deepStrictEqual([code, stderr], [75, expected])
       }
       // An account limit is not a conflict, so `-E` does not apply.
       for (const wait of ["--wait=0", "--wait=500ms"]) {
-        assert.strictEqual((yield* work("run", "jobs/b", wait, "-E", "0", "--", "true")).code, 75, wait)
+        assert.strictEqual((yield* asWorker("run", "jobs/b", wait, "-E", "0", "--", "true")).code, 75, wait)
       }
-      assert.match((yield* operate("locks")).stdout, /jobs\/a .* worker/)
-      assert.strictEqual((yield* operate("key", "revoke", "worker", "--now")).stdout, "Revoked worker.")
-      assert.match((yield* operate("locks")).stdout, /^No lock/)
-      const late = yield* work("key", "whoami")
+      assert.match((yield* asOperator("locks")).stdout, /jobs\/a .* worker/)
+      assert.strictEqual((yield* asOperator("key", "revoke", "worker", "--now")).stdout, "Revoked worker.")
+      assert.match((yield* asOperator("locks")).stdout, /^No lock/)
+      const late = yield* asWorker("key", "whoami")
       assert.deepStrictEqual([late.code, /was revoked on [-\d]{10} by operator/.test(late.stderr)], [77, true])
-      assert.strictEqual((yield* operate("key", "revoke", "worker")).code, 1)
+      assert.strictEqual((yield* asOperator("key", "revoke", "worker")).code, 1)
     }))
 
   it.effect("exits with 64, names the invalid argument and changes nothing", () =>
     Effect.gen(function*() {
-      const mistakes: ReadonlyArray<readonly [said: string, ...args: ReadonlyArray<string>]> = [
+      const mistakes: ReadonlyArray<readonly [expected: string, ...args: ReadonlyArray<string>]> = [
         ["--allow: \"aquire:a\". Expected: look:NAME", "key", "new", "typist", "--allow=aquire:a"],
         [
           "<permission>: \"acquire:a*b\". Expected: look:NAME",
@@ -143,9 +146,9 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
         ["\"..\"", "key", "revoke", "typist", ".."],
         ["--expires must be a duration", "key", "new", "typist", "--may=see", "--expires=20000d"]
       ]
-      for (const [said, ...args] of mistakes) {
+      for (const [expected, ...args] of mistakes) {
         const { code, stderr } = yield* call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
-        assert.deepStrictEqual([code, stderr.includes(said)], [64, true], stderr)
+        assert.deepStrictEqual([code, stderr.includes(expected)], [64, true], stderr)
       }
       const { stdout } = yield* call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, "key", "list")
       assert.notInclude(stdout, "typist")

@@ -29,9 +29,9 @@ const bash = Effect.fnUntraced(function*(script: string) {
   const path = `${cwd}:${join(root, "node_modules/.bin")}:${process.env["PATH"]}`
   const env = { PATH: path, HOLDFAST_NODES: rpc, LAUNCHER: sourceLauncher, NODE_COMPILE_CACHE: compileCache }
   return yield* Effect.callback<{ readonly cwd: string; readonly code: number; readonly out: string }>((resume) => {
-    execFile("bash", ["--norc", "-c", script], { cwd, env }, (error, out, said) => {
+    execFile("bash", ["--norc", "-c", script], { cwd, env }, (error, out, printed) => {
       const code = error === null ? 0 : Number(error.code)
-      resume(Effect.succeed({ cwd, code, out: out + said }))
+      resume(Effect.succeed({ cwd, code, out: out + printed }))
     })
   })
 })

@@ -73,13 +73,13 @@ describe("holdfast snapshot inspect", () => {
 })
 
 describe("holdfast snapshot inspect rejects a file that", () => {
-  it.effect.each(wrongFiles)("%s", ([, bytes, said]) =>
+  it.effect.each(wrongFiles)("%s", ([, bytes, expected]) =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       writeFileSync(file, bytes())
       const { code, stderr, stdout } = yield* holdfast("snapshot", "inspect", file)
       assert.deepStrictEqual([code, stdout], [1, ""])
-      assert.match(stderr, said)
+      assert.match(stderr, expected)
       assert.include(stderr, file)
       assert.match(stderr, /Use another backup\.$/)
     }))

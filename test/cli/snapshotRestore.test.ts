@@ -78,8 +78,8 @@ describe("holdfast snapshot restore", () => {
   it.effect("writes the log and snapshot of a new single-node cluster", () =>
     Effect.gen(function*() {
       const at = yield* place
-      const { clusterId, ...said } = JSON.parse((yield* restore(at, "--json")).stdout)
-      assert.deepStrictEqual(said, {
+      const { clusterId, ...expected } = JSON.parse((yield* restore(at, "--json")).stdout)
+      assert.deepStrictEqual(expected, {
         nodeId: "a",
         dataDir: at.dataDir,
         index: 42,
@@ -252,15 +252,18 @@ describe("A failing restore", () => {
       assert.match(stderr, /backup cannot be used: ENOTDIR: not a directory/)
     }))
 
-  it.effect.each(wrongFiles)("creates no directory for a backup that %s", ([, bytes, said]) =>
-    Effect.gen(function*() {
-      const at = yield* place
-      writeFileSync(at.file, bytes())
-      const { code, stderr, stdout } = yield* restore(at)
-      assert.deepStrictEqual([code, stdout], [1, ""])
-      assert.match(stderr, said)
-      assert.isFalse(existsSync(at.dataDir))
-    }))
+  it.effect.each(wrongFiles)(
+    "creates no directory for a backup that %s",
+    ([, bytes, expected]) =>
+      Effect.gen(function*() {
+        const at = yield* place
+        writeFileSync(at.file, bytes())
+        const { code, stderr, stdout } = yield* restore(at)
+        assert.deepStrictEqual([code, stdout], [1, ""])
+        assert.match(stderr, expected)
+        assert.isFalse(existsSync(at.dataDir))
+      })
+  )
 
   it.effect("reports that the token range is exhausted", () =>
     Effect.gen(function*() {
@@ -271,7 +274,7 @@ describe("A failing restore", () => {
       assert.isFalse(existsSync(at.dataDir))
     }))
 
-  const wrongCalls: ReadonlyArray<readonly [flag: string, said: RegExp]> = [
+  const wrongCalls: ReadonlyArray<readonly [flag: string, expected: RegExp]> = [
     ["--tokens-above=-1", /-1[^]*a whole number below 2\^53/],
     ["--tokens-above=9007199254740992", /9007199254740992[^]*a whole number/],
     ["--tokens-above=many", /many/],
@@ -279,7 +282,7 @@ describe("A failing restore", () => {
     ["--raft=h", /"h"[^]*host:port/]
   ]
 
-  it.effect.each(wrongCalls)("is a usage error with %s", ([flag, said]) =>
+  it.effect.each(wrongCalls)("is a usage error with %s", ([flag, expected]) =>
     Effect.gen(function*() {
       const at = yield* place
       const flags = ["--node-id=a", "--raft=h:1"].filter((given) => !flag.startsWith(given.slice(0, 6)))
@@ -292,7 +295,7 @@ describe("A failing restore", () => {
         flag
       )
       assert.strictEqual(code, 64)
-      assert.match(stderr, said)
+      assert.match(stderr, expected)
       assert.include(stderr, "see holdfast snapshot restore --help")
       assert.isFalse(existsSync(at.dataDir))
     }))

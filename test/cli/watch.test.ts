@@ -26,7 +26,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
    * With `--json` the first output is the starting position on stdout; otherwise it is the node's address on stderr.
    */
   const hasBegun = Effect.all([TestConsole.errorLines, printed]).pipe(
-    Effect.repeat({ until: (said) => said.flat().length > 0, schedule: Schedule.spaced("5 millis") })
+    Effect.repeat({ until: (printed) => printed.flat().length > 0, schedule: Schedule.spaced("5 millis") })
   )
 
   /** The output while two locks are acquired and one of them is released. */
@@ -98,21 +98,21 @@ describe("watchEvents", () => {
   it.live("resumes on the next node after the last event that it received", () =>
     Effect.gen(function*() {
       const [first, second] = yield* Effect.all([node, node])
-      const told: Array<WatchUpdate> = []
+      const reported: Array<WatchUpdate> = []
       const watching = yield* Effect.forkChild(watchEvents({
         nodes: [first.address, second.address],
         prefix: "",
-        onUpdate: (watched) => Effect.sync(() => void told.push(watched))
+        onUpdate: (watched) => Effect.sync(() => void reported.push(watched))
       }))
-      yield* until(() => told.length === 2)
+      yield* until(() => reported.length === 2)
       for (const { elect } of [first, second]) elect(1)
       for (const { elect } of [first, second]) elect(2)
-      yield* until(() => told.length === 4)
+      yield* until(() => reported.length === 4)
       yield* first.stop
       second.elect(3)
-      yield* until(() => told.some((one) => one.event === "leader" && one.data.term === 3))
+      yield* until(() => reported.some((one) => one.event === "leader" && one.data.term === 3))
       yield* Fiber.interrupt(watching)
-      const words = told.map((one) => one.event === "leader" ? `term ${one.data.term}` : one.event)
+      const words = reported.map((one) => one.event === "leader" ? `term ${one.data.term}` : one.event)
       assert.deepStrictEqual(words, [
         "watching",
         "at",

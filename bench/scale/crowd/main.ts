@@ -6,7 +6,7 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Context, Effect, Layer, Logger, Queue, type Scope } from "effect"
 import tls from "node:tls"
 import { requestOf } from "../../../src/cli/bench/Load.ts"
-import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
+import { credentialsFromEnv } from "../../../src/cli/requests/CliCredentials.ts"
 import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
 import type { HeldLock } from "../../../src/client/engine/HeldLock.ts"
@@ -74,7 +74,7 @@ const joining = 8
 
 program.pipe(
   Effect.scoped,
-  Effect.provideService(CurrentCredentials, proofsIn(process.env)),
+  Effect.provideService(CurrentCredentials, credentialsFromEnv(process.env)),
   // Otherwise every client would log that no node responds.
   Effect.provide(Logger.layer([])),
   NodeRuntime.runMain

@@ -3,7 +3,7 @@
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Queue } from "effect"
-import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
+import { credentialsFromEnv } from "../../../src/cli/requests/CliCredentials.ts"
 import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
@@ -25,6 +25,6 @@ const program = Effect.gen(function*() {
 
 program.pipe(
   Effect.provide(engineOf({ nodes: process.argv.slice(2), label: "bench" })),
-  Effect.provideService(CurrentCredentials, proofsIn(process.env)),
+  Effect.provideService(CurrentCredentials, credentialsFromEnv(process.env)),
   NodeRuntime.runMain
 )

@@ -8,7 +8,7 @@ const steps = 64
 /** Powers of two, which cover 1 µs to about 17 minutes. */
 const doublings = 30
 
-export class Latencies {
+export class LatencyHistogram {
   readonly #counts = new Uint32Array(steps * doublings)
   #count = 0
 
@@ -20,8 +20,8 @@ export class Latencies {
     const micros = Math.max(1, millis * 1000)
     const doubling = Math.min(doublings - 1, Math.floor(Math.log2(micros)))
     const step = Math.min(steps - 1, Math.floor((micros / 2 ** doubling - 1) * steps))
-    const place = doubling * steps + step
-    this.#counts[place] = (this.#counts[place] ?? 0) + 1
+    const bucket = doubling * steps + step
+    this.#counts[bucket] = (this.#counts[bucket] ?? 0) + 1
     this.#count++
   }
 
@@ -29,15 +29,15 @@ export class Latencies {
   percentile(share: number): number {
     if (this.#count === 0) return 0
     let left = Math.max(1, Math.ceil(share * this.#count))
-    for (const [place, count] of this.#counts.entries()) {
+    for (const [bucket, count] of this.#counts.entries()) {
       left -= count
-      if (left <= 0) return upperMillis(place)
+      if (left <= 0) return upperMillis(bucket)
     }
     throw new Error("broken invariant: the buckets add up to the count")
   }
 }
 
-const upperMillis = (place: number): number => {
-  const doubling = Math.floor(place / steps)
-  return 2 ** doubling * (1 + (place % steps + 1) / steps) / 1000
+const upperMillis = (bucket: number): number => {
+  const doubling = Math.floor(bucket / steps)
+  return 2 ** doubling * (1 + (bucket % steps + 1) / steps) / 1000
 }

@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import type { AcquireError } from "../../client/ClientErrors.ts"
 import type { Client } from "../../client/engine/Client.ts"
-import { Latencies } from "./LatencyHistogram.ts"
+import { LatencyHistogram } from "./LatencyHistogram.ts"
 
 export interface LoadOptions {
   readonly workers: number
@@ -20,7 +20,7 @@ export interface Measured {
   readonly errors: number
   /** The error of the last failed acquire. */
   readonly lastError: AcquireError | null
-  readonly acquires: Latencies
+  readonly acquires: LatencyHistogram
 }
 
 /** Not measured: connections open, code is compiled, and batches reach their usual size. */
@@ -30,14 +30,14 @@ const warmUpMillis = 1000
 const endMillisMax = 10_000
 
 /** The backoff after a failed acquire. */
-const pauseMillis = 100
+const backoffMillis = 100
 
 export const run = Effect.fnUntraced(function*(client: Client["Service"], { lockOf, seconds, workers }: LoadOptions) {
   let phase: "warm-up" | "measured" | "over" = "warm-up"
   let cycles = 0
   let errors = 0
   let lastError: AcquireError | null = null
-  const acquires = new Latencies()
+  const acquires = new LatencyHistogram()
   const work = (name: string, ended: () => void) => {
     const request = requestOf(name, client.ttlMillis)
     const cycle = (): void => {
@@ -54,7 +54,7 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { lock
         rejected: (error) => {
           lastError = error
           if (phase === "measured") errors++
-          setTimeout(cycle, pauseMillis)
+          setTimeout(cycle, backoffMillis)
         }
       })
     }

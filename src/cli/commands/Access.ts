@@ -9,44 +9,46 @@ import type { ActView } from "../../api/Access.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed } from "../ExitCodes.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
-import { limitWords } from "../output/Format.ts"
+import { limitsSuffix } from "../output/Format.ts"
 import { localTimeOf } from "../output/LocalTime.ts"
 import { show, warn } from "../output/Print.ts"
 import { styleFor } from "../output/Style.ts"
 import { table } from "../output/Table.ts"
-import { askAccess as ask, askEach, firstOf, locksHeld } from "../requests/AccessRequests.ts"
+import { accessRequest, locksHeld, requestFromEach, truncatedList } from "../requests/AccessRequests.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
 /** Each member tracks only its own unauthenticated clients. */
-const everywhere = (nodes: Option.Option<string>) =>
+const fromAllMembers = (nodes: Option.Option<string>) =>
   Effect.map(
-    askEach(nodes, (client) => client.access.strangers()),
-    (all) => all.map(({ answer, nodeId }) => ({ nodeId, access: answer }))
+    requestFromEach(nodes, (client) => client.access.strangers()),
+    (all) => all.map(({ response, nodeId }) => ({ nodeId, access: response }))
   )
 
-type Seen = Effect.Success<ReturnType<typeof everywhere>>
+type MemberReports = Effect.Success<ReturnType<typeof fromAllMembers>>
 
 const overview = ({ json, nodes }: { readonly json: boolean; readonly nodes: Option.Option<string> }) =>
   Effect.gen(function*() {
-    const { closed } = yield* ask(nodes, (client) => client.access.strangers())
-    const seen = yield* everywhere(nodes)
-    yield* show(json, { closed, nodes: seen }, wordsOf(closed, seen))
+    const { closed } = yield* accessRequest(nodes, (client) => client.access.strangers())
+    const reports = yield* fromAllMembers(nodes)
+    yield* show(json, { closed, nodes: reports }, textOf(closed, reports))
   })
 
-const wordsOf = (closed: boolean, seen: Seen): string => {
-  const since = seen.map(({ access, nodeId }) =>
+const textOf = (closed: boolean, reports: MemberReports): string => {
+  const since = reports.map(({ access, nodeId }) =>
     access === null ? `${nodeId} did not respond.` : access.since === null
       ? `${nodeId} has no cluster key: start it with --cluster-key-file.`
       : `${nodeId} has recorded unauthenticated clients since ${localTimeOf(access.since)}.`
   )
   const state = `Authentication is ${closed ? "enabled: every client needs a key" : "disabled"}.`
-  return [state, ...since, "", callersTable(seen) ?? "No unauthenticated clients were recorded."].join("\n")
+  return [state, ...since, "", callersTable(reports) ?? "No unauthenticated clients were recorded."].join("\n")
 }
 
 /** The unauthenticated clients and the key that each would need, or null if there are none. */
-const callersTable = (seen: Seen): string | null => {
-  const callers = seen.flatMap(({ access, nodeId }) => access?.callers.map((caller) => ({ nodeId, ...caller })) ?? [])
+const callersTable = (reports: MemberReports): string | null => {
+  const callers = reports.flatMap(({ access, nodeId }) =>
+    access?.callers.map((caller) => ({ nodeId, ...caller })) ?? []
+  )
   return callers.length === 0 ? null : table(
     ["from", "node", "last seen", "suggested key"],
     callers.map(({ from, lastAt, may, nodeId }) => ({
@@ -59,19 +61,20 @@ const callersTable = (seen: Seen): string | null => {
 
 /** Groups locks by their prefix, and drops `look:` permissions that an `acquire:` permission implies. */
 const newKeyFor = (may: ReadonlyArray<string>): string => {
-  const grouped = new Set(may.map((right) => right.replace(/\/[^/]*$/, "/*")))
-  const needed = [...grouped].filter((right) =>
-    !right.startsWith("look:") || !grouped.has(right.replace("look:", "acquire:"))
+  const grouped = new Set(may.map((permission) => permission.replace(/\/[^/]*$/, "/*")))
+  const needed = [...grouped].filter((permission) =>
+    !permission.startsWith("look:") || !grouped.has(permission.replace("look:", "acquire:"))
   )
-  return ["holdfast key new NAME", ...needed.map((right) => `--allow '${right.replaceAll("'", "'\\''")}'`)].join(" ")
+  return ["holdfast key new NAME", ...needed.map((permission) => `--allow '${permission.replaceAll("'", "'\\''")}'`)]
+    .join(" ")
 }
 
-const heldByStrangers = (nodes: Option.Option<string>) =>
+const heldUnauthenticated = (nodes: Option.Option<string>) =>
   locksHeld(nodes, (_, account = anonymous) => account === anonymous)
 
 /** Lists the clients that enabling authentication would lock out and, on a terminal, asks for confirmation. */
-const isMeant = Effect.fnUntraced(function*(seen: Seen, now: boolean) {
-  const callers = seen.some(({ access }) => access?.closed) ? null : callersTable(seen)
+const confirm = Effect.fnUntraced(function*(reports: MemberReports, now: boolean) {
+  const callers = reports.some(({ access }) => access?.closed) ? null : callersTable(reports)
   if (callers === null) return true
   yield* warn(`these clients have connected without a key, and will be rejected until they have one:\n${callers}`)
   if (now || !process.stdin.isTTY) return true
@@ -99,19 +102,20 @@ const enable = (name: string) =>
     },
     ({ json, nodes, now, wait }) =>
       Effect.gen(function*() {
-        let held = now ? [] : yield* heldByStrangers(nodes)
-        const words = `held by unauthenticated clients: ${firstOf(held)}`
+        let held = now ? [] : yield* heldUnauthenticated(nodes)
+        const description = `held by unauthenticated clients: ${truncatedList(held)}`
         if (held.length > 0 && !wait) {
-          const message = `locks are ${words}. Their holders could lose them: wait with --wait, or proceed with --now`
+          const message =
+            `locks are ${description}. Their holders could lose them: wait with --wait, or proceed with --now`
           return yield* new ExitWith({ code: failed, message })
         }
-        if (!(yield* isMeant(yield* everywhere(nodes), now))) return
-        if (held.length > 0) yield* warn(`waiting for locks ${words}`)
+        if (!(yield* confirm(yield* fromAllMembers(nodes), now))) return
+        if (held.length > 0) yield* warn(`waiting for locks ${description}`)
         while (held.length > 0) {
           yield* Effect.sleep("1 second")
-          held = yield* heldByStrangers(nodes)
+          held = yield* heldUnauthenticated(nodes)
         }
-        const closed = yield* ask(nodes, (client) => client.access.close())
+        const closed = yield* accessRequest(nodes, (client) => client.access.close())
         yield* show(json, closed, "Authentication is enabled: every client now needs a key.")
       })
   ).pipe(Command.withDescription("Require authentication from now on"))
@@ -119,17 +123,17 @@ const enable = (name: string) =>
 const disable = (name: string) =>
   Command.make(name, flags, ({ json, nodes }) =>
     Effect.flatMap(
-      ask(nodes, (client) => client.access.open()),
+      accessRequest(nodes, (client) => client.access.open()),
       (opened) => show(json, opened, "Authentication is disabled: requests without a key are accepted.")
     )).pipe(Command.withDescription("Accept requests without a key again (requires the cluster key)"))
 
 const log = Command.make("log", flags, ({ json, nodes }) =>
   Effect.flatMap(
-    ask(nodes, (client) => client.access.acts()),
-    (found) => show(json, found, actsTable(found.acts))
+    accessRequest(nodes, (client) => client.access.acts()),
+    (found) => show(json, found, logTable(found.acts))
   )).pipe(Command.withDescription("List the last 1,000 changes to accounts, keys and authentication"))
 
-const actsTable = (acts: ReadonlyArray<ActView>): string =>
+const logTable = (acts: ReadonlyArray<ActView>): string =>
   table(
     ["time", "by", "from", "action", "account", "permissions", "keys"],
     acts.map(({ account, at, by, does, from, keys, limits, may }) => ({
@@ -140,7 +144,7 @@ const actsTable = (acts: ReadonlyArray<ActView>): string =>
         from,
         does,
         account ?? "-",
-        may === null ? "-" : `${may.join(" ")}${limitWords(limits)}`,
+        may === null ? "-" : `${may.join(" ")}${limitsSuffix(limits)}`,
         keys.join(" ") || "-"
       ]
     })),

@@ -14,19 +14,19 @@ import { noCluster } from "../ExitCodes.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
 import { urlOf } from "../requests/HttpRequests.ts"
-import { refusalOf, someAnswers } from "../requests/LockClient.ts"
+import { acquireFailure, requireReachable } from "../requests/LockClient.ts"
 
-const counted = (name: string, max: number) =>
+const countFlag = (name: string, max: number) =>
   Flag.Int(name).pipe(Flag.filter((value) => value >= 1 && value <= max, () => `a whole number from 1 to ${max}`))
 
 const flags = {
   nodes: nodesFlag,
   json: jsonFlag,
-  workers: counted("workers", 100_000).pipe(
+  workers: countFlag("workers", 100_000).pipe(
     Flag.withDescription("Number of concurrent workers that acquire and release locks (default 32)"),
     Flag.withDefault(32)
   ),
-  seconds: counted("seconds", 86_400).pipe(
+  seconds: countFlag("seconds", 86_400).pipe(
     Flag.withDescription("Seconds to measure, after one second of warm-up (default 10)"),
     Flag.withDefault(10)
   ),
@@ -46,14 +46,14 @@ export const bench = Command.make(
   ({ hot, http, json, nodes, seconds, workers }) =>
     Effect.gen(function*() {
       const addresses = yield* resolveNodes(nodes, process.env)
-      yield* someAnswers(addresses)
-      const places = http ? yield* httpOf(addresses) : addresses.map(formatAddress)
+      yield* requireReachable(addresses)
+      const endpoints = http ? yield* httpOf(addresses) : addresses.map(formatAddress)
       // Separate runs never share a lock, even with `--hot`.
       const prefix = `bench/${process.pid}-${Date.now().toString(36)}/`
       const lockOf = (worker: number) => `${prefix}${hot ? "hot" : worker}`
       const measured = yield* Effect.provide(
         Effect.flatMap(Client, (client) => run(client, { workers, seconds, lockOf })),
-        engineOf({ nodes: places, label: "holdfast bench" })
+        engineOf({ nodes: endpoints, label: "holdfast bench" })
       )
       if (measured.cycles === 0) yield* Effect.fail(nothingMeasured(measured, lockOf(0)))
       yield* show(json, reportOf(measured, workers, seconds), textOf(measured, workers, hot))
@@ -62,7 +62,7 @@ export const bench = Command.make(
 
 /** The error for a run without a single grant, which has no figures to report. */
 const nothingMeasured = ({ lastError, seconds }: Measured, lock: string) => {
-  if (lastError !== null) return refusalOf(lock)(lastError)
+  if (lastError !== null) return acquireFailure(lock)(lastError)
   const message = `no lock was granted in ${
     seconds.toFixed(0)
   } s: check with holdfast status whether the cluster has a leader`
@@ -73,8 +73,8 @@ const nothingMeasured = ({ lastError, seconds }: Measured, lock: string) => {
 const httpOf = (addresses: ReadonlyArray<HostAndPort>) =>
   Effect.flatMap(
     Effect.forEach(addresses, (address) => Effect.option(statusOf(address)), { concurrency: "unbounded" }),
-    (answers) => {
-      const own = answers.flatMap(Option.toArray).flatMap(({ members }) => members.filter(({ self }) => self))
+    (statuses) => {
+      const own = statuses.flatMap(Option.toArray).flatMap(({ members }) => members.filter(({ self }) => self))
       return Effect.forEach(own, ({ http }) => urlOf(http))
     }
   )
@@ -97,9 +97,9 @@ const reportOf = (
 
 const textOf = ({ acquires, cycles, errors, seconds }: Measured, workers: number, hot: boolean): string => {
   const millis = (share: number) => `${acquires.percentile(share).toFixed(2)} ms`
-  const who = `${workers} ${workers === 1 ? "worker" : "workers"} on ${hot ? "one lock" : "a lock each"}`
+  const workload = `${workers} ${workers === 1 ? "worker" : "workers"} on ${hot ? "one lock" : "a lock each"}`
   return [
-    `${Math.round(cycles / seconds).toLocaleString("en-US")} cycles/s, ${who}, in ${seconds.toFixed(1)} s`,
+    `${Math.round(cycles / seconds).toLocaleString("en-US")} cycles/s, ${workload}, in ${seconds.toFixed(1)} s`,
     `acquire latency: ${millis(0.5)} (p50), ${millis(0.99)} (p99), ${millis(0.999)} (p99.9)`,
     `${errors === 0 ? "no" : errors} acquires failed`
   ].join("\n")

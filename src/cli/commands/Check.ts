@@ -8,7 +8,7 @@ import { lost } from "../ExitCodes.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
-import { askHttp, parseToken, tokenWords } from "../requests/HttpRequests.ts"
+import { expectedToken, parseToken, withHttpClient } from "../requests/HttpRequests.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -16,16 +16,16 @@ const flags = {
   name: nameArgument,
   token: Argument.String("token").pipe(
     Argument.withDescription("The fencing token"),
-    Argument.filterMap(parseToken, tokenWords)
+    Argument.filterMap(parseToken, expectedToken)
   )
 }
 
 export const check = Command.make("check", flags, ({ json, name, nodes, token }) =>
   Effect.gen(function*() {
-    const checked = yield* askHttp(
+    const checked = yield* withHttpClient(
       nodes,
       name,
-      (ask) => ask((client) => client.locks.check({ params: { name }, payload: { token } }))
+      (send) => send((client) => client.locks.check({ params: { name }, payload: { token } }))
     )
     const belongs = checked.valid ? "belongs" : "does not belong"
     const text = `Token ${token} ${belongs} to a current holder of ${JSON.stringify(name)}.`

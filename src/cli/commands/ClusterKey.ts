@@ -8,15 +8,15 @@ import type { AccountView } from "../../api/Access.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { type ClusterKey, curlPin, format, parse } from "../../net/ClusterKey.ts"
 import { fileFault } from "../../node/config/FileFault.ts"
-import { writeWhole } from "../AtomicFile.ts"
-import { ExitWith, WrongCall } from "../CommandErrors.ts"
+import { writeAtomically } from "../AtomicFile.ts"
+import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, noCluster } from "../ExitCodes.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { newKey } from "../NewKey.ts"
 import { show as print } from "../output/Print.ts"
-import { word } from "../output/ShellOutput.ts"
-import { askAccess, askEach, firstOf } from "../requests/AccessRequests.ts"
-import { proofsIn } from "../requests/CliCredentials.ts"
+import { quoteIfNeeded } from "../output/ShellOutput.ts"
+import { accessRequest, requestFromEach, truncatedList } from "../requests/AccessRequests.ts"
+import { credentialsFromEnv } from "../requests/CliCredentials.ts"
 
 const hosts = Flag.String("host").pipe(
   Flag.withDescription("A host name or IP address of the nodes, for the certificate; repeatable"),
@@ -33,9 +33,11 @@ const make = Command.make(
   ({ file, host, json }) =>
     Effect.gen(function*() {
       const key = newKey(host)
-      yield* writeWhole(file, Stream.make(Buffer.from(format([key]))), () => Effect.void)
+      yield* writeAtomically(file, Stream.make(Buffer.from(format([key]))), () => Effect.void)
       const text = `Created the cluster key ${file}: ${curlPin(key.pin)}\n` +
-        `Copy it to each node and start the nodes with --cluster-key-file ${word(file)}. Keep this file secret.`
+        `Copy it to each node and start the nodes with --cluster-key-file ${
+          quoteIfNeeded(file)
+        }. Keep this file secret.`
       yield* print(json, { file, pin: curlPin(key.pin) }, text)
     })
 ).pipe(Command.withDescription("Create a cluster key"))
@@ -72,7 +74,7 @@ const replace = Effect.fnUntraced(function*(file: string, keys: ReadonlyArray<Cl
     fs.realPath(file),
     (error) => unusable(file, `cannot be found: ${fileFault(error)}`)
   )
-  yield* writeWhole(path, Stream.make(Buffer.from(format(keys))), () => Effect.void, { replaces: true })
+  yield* writeAtomically(path, Stream.make(Buffer.from(format(keys))), () => Effect.void, { replaces: true })
 })
 
 const rotate = Command.make(
@@ -80,14 +82,14 @@ const rotate = Command.make(
   { host: hosts, json: jsonFlag, file: existing },
   ({ file, host, json }) =>
     Effect.gen(function*() {
-      const [present, ...older] = yield* keysIn(file)
+      const [current, ...older] = yield* keysIn(file)
       if (older.length > 0) {
-        return yield* new WrongCall({
+        return yield* new UsageError({
           message: `${file} already has two keys: run drop-old to finish that rotation first`
         })
       }
       const key = newKey(host)
-      yield* replace(file, [key, ...present === undefined ? [] : [present]])
+      yield* replace(file, [key, ...current === undefined ? [] : [current]])
       const text = `${file} now has a new key, followed by the old one: ${curlPin(key.pin)}\n` +
         "Copy it to each node. Then create new access keys for your programs: their current keys pin the old key.\n" +
         `When all programs have switched, run: holdfast cluster-key drop-old ${file}`
@@ -110,25 +112,25 @@ const dropOld = Command.make(
   },
   ({ file, json, nodes, yes }) =>
     Effect.gen(function*() {
-      const [present, ...older] = yield* keysIn(file)
-      if (present === undefined || older.length === 0) {
-        return yield* new WrongCall({ message: `${file} has only one key: there is no old key to drop` })
+      const [current, ...older] = yield* keysIn(file)
+      if (current === undefined || older.length === 0) {
+        return yield* new UsageError({ message: `${file} has only one key: there is no old key to drop` })
       }
       if (!yes) {
-        yield* checkNoneNames(older, file, nodes)
-        yield* checkAllHave(present, file, nodes)
+        yield* checkNoKeyPinsOld(older, file, nodes)
+        yield* checkAllNodesHave(current, file, nodes)
       }
-      yield* replace(file, [present])
-      const text = `${file} now has only the new key: ${curlPin(present.pin)}\n` +
+      yield* replace(file, [current])
+      const text = `${file} now has only the new key: ${curlPin(current.pin)}\n` +
         "Copy it to each node and restart the nodes one at a time, to close connections that still use the old key."
-      yield* print(json, { file, pin: curlPin(present.pin) }, text)
+      yield* print(json, { file, pin: curlPin(current.pin) }, text)
     })
 ).pipe(Command.withDescription("Finish a key rotation: keep only the new key"))
 
-const namedFile = (file: Option.Option<string>): Effect.Effect<string, WrongCall> => {
+const namedFile = (file: Option.Option<string>): Effect.Effect<string, UsageError> => {
   const path = Option.getOrElse(file, () => process.env[variable] ?? "")
   return path === ""
-    ? Effect.fail(new WrongCall({ message: `no key file given: pass it as an argument or set ${variable}` }))
+    ? Effect.fail(new UsageError({ message: `no key file given: pass it as an argument or set ${variable}` }))
     : Effect.succeed(path)
 }
 
@@ -140,7 +142,7 @@ const keysIn = Effect.fnUntraced(function*(path: string) {
   return yield* Effect.mapError(Effect.fromResult(parse(text)), (fault) => unusable(path, fault))
 })
 
-const unusable = (path: string, fault: string) => new WrongCall({ message: `the key file ${path} ${fault}` })
+const unusable = (path: string, fault: string) => new UsageError({ message: `the key file ${path} ${fault}` })
 
 export const clusterKey = Command.make("cluster-key").pipe(
   Command.withDescription("Manage the key that the nodes share for authentication and encryption"),
@@ -151,13 +153,13 @@ export const clusterKey = Command.make("cluster-key").pipe(
  * Fails if an access key still pins an old cluster key, or if that cannot be checked. The key file itself serves as the
  * credential.
  */
-const checkNoneNames = Effect.fnUntraced(function*(
+const checkNoKeyPinsOld = Effect.fnUntraced(function*(
   old: ReadonlyArray<ClusterKey>,
   file: string,
   nodes: Option.Option<string>
 ) {
-  const { accounts } = yield* askAccess(nodes, (client) => client.access.accounts()).pipe(
-    Effect.provideService(CurrentCredentials, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file })),
+  const { accounts } = yield* accessRequest(nodes, (client) => client.access.accounts()).pipe(
+    Effect.provideService(CurrentCredentials, credentialsFromEnv({ HOLDFAST_CLUSTER_KEY_FILE: file })),
     Effect.mapError(({ message }) =>
       new ExitWith({
         code: noCluster,
@@ -166,45 +168,45 @@ const checkNoneNames = Effect.fnUntraced(function*(
       })
     )
   )
-  const names = accounts.flatMap((account) => namesIn(account, old))
+  const names = accounts.flatMap((account) => keysPinning(account, old))
   if (names.length === 0) return
   return yield* new ExitWith({
     code: failed,
-    message: `these access keys pin the old cluster key and stop working without it: ${firstOf(names)}. ` +
+    message: `these access keys pin the old cluster key and stop working without it: ${truncatedList(names)}. ` +
       "Replace them with holdfast key new and revoke them, or use --yes to drop the old key anyway"
   })
 })
 
 /** Fails if a member lacks the new key, because dropping the old key would disconnect it from the cluster. */
-const checkAllHave = Effect.fnUntraced(function*(
+const checkAllNodesHave = Effect.fnUntraced(function*(
   { pin }: ClusterKey,
   file: string,
   nodes: Option.Option<string>
 ) {
   const lacking = Effect.map(
-    askEach(nodes, (client) => client.access.strangers()),
-    (all) => all.filter(({ answer }) => answer?.pins?.includes(pin) !== true)
+    requestFromEach(nodes, (client) => client.access.strangers()),
+    (all) => all.filter(({ response }) => response?.pins?.includes(pin) !== true)
   )
   // Nodes reload their key files every ten seconds, and the file may have been copied only just now.
   const left = yield* lacking.pipe(
     Effect.repeat({
-      until: (all) => all.every(({ answer }) => answer === null),
+      until: (all) => all.every(({ response }) => response === null),
       schedule: Schedule.spaced("1 second"),
-      times: looksMax
+      times: pollsMax
     }),
-    Effect.provideService(CurrentCredentials, proofsIn({ HOLDFAST_CLUSTER_KEY_FILE: file }))
+    Effect.provideService(CurrentCredentials, credentialsFromEnv({ HOLDFAST_CLUSTER_KEY_FILE: file }))
   )
   if (left.length === 0) return
-  const names = left.map(({ answer, nodeId }) => answer === null ? `${nodeId} (no response)` : nodeId)
+  const names = left.map(({ response, nodeId }) => response === null ? `${nodeId} (no response)` : nodeId)
   return yield* new ExitWith({
     code: failed,
     message: `these nodes lack the new key and would be disconnected without the old one: ${names.join("; ")}. ` +
-      `Copy ${word(file)} to them first, or use --yes to drop the old key anyway`
+      `Copy ${quoteIfNeeded(file)} to them first, or use --yes to drop the old key anyway`
   })
 })
 
-const looksMax = 12
+const pollsMax = 12
 
-const namesIn = ({ account, keys }: AccountView, old: ReadonlyArray<ClusterKey>): ReadonlyArray<string> =>
+const keysPinning = ({ account, keys }: AccountView, old: ReadonlyArray<ClusterKey>): ReadonlyArray<string> =>
   keys.filter(({ pin: named }) => named !== null && old.some(({ pin }) => pin.startsWith(named)))
     .map(({ id }) => `${account} ${id}`)

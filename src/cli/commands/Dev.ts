@@ -6,7 +6,7 @@ import { Command, Flag } from "effect/cli"
 import { plan } from "../dev/ClusterPlan.ts"
 import * as Cluster from "../dev/DevCluster.ts"
 import { clusterKeyFileIn } from "../dev/Secrets.ts"
-import * as Logging from "../output/LogOutput.ts"
+import * as LogOutput from "../output/LogOutput.ts"
 import * as StopSignal from "../process/StopSignal.ts"
 
 const isPort = Flag.filter((port: number) => port >= 1 && port <= 65_535, () => "a port, from 1 to 65535")
@@ -19,7 +19,7 @@ const portFlag = (name: string, fallback: number, what: string) =>
   )
 
 /** A compatibility port, which is disabled unless the flag is given. */
-const doorFlag = (name: string, system: string) =>
+const compatPortFlag = (name: string, system: string) =>
   Flag.Int(name).pipe(
     isPort,
     Flag.withDescription(
@@ -40,8 +40,8 @@ const flags = {
   httpPort: portFlag("http-port", 8081, "HTTP port"),
   raftPort: portFlag("raft-port", 9081, "Raft port"),
   rpcPort: portFlag("rpc-port", 7081, "RPC port"),
-  redisPort: doorFlag("redis-port", "Redis"),
-  etcdPort: doorFlag("etcd-port", "etcd"),
+  redisPort: compatPortFlag("redis-port", "Redis"),
+  etcdPort: compatPortFlag("etcd-port", "etcd"),
   dataDir: Flag.String("data-dir").pipe(
     Flag.withDescription("Directory for the nodes' data and dev.json (default .holdfast)"),
     Flag.withDefault(".holdfast")
@@ -64,9 +64,9 @@ export const dev = Command.make("dev", flags, (options) =>
     const nodes = yield* plan({ ...options, secure: hasKey }, process.env)
     yield* Effect.scoped(Effect.gen(function*() {
       const stopSignal = yield* StopSignal.watch(stopMillisMax)
-      yield* Effect.raceFirst(Cluster.run(options.dataDir, nodes, { hasKey, closes: options.secure }), stopSignal)
+      yield* Effect.raceFirst(Cluster.run(options.dataDir, nodes, { hasKey, enablesAuth: options.secure }), stopSignal)
     })).pipe(
       Effect.andThen(Effect.logInfo(`Stopped; the data remains in ${options.dataDir}`)),
-      Effect.provide(Logging.layer(nodes[0].logging))
+      Effect.provide(LogOutput.layer(nodes[0].logging))
     )
   })).pipe(Command.withDescription("Run a local cluster"))

@@ -8,13 +8,13 @@ import { deadlockMessage } from "../../client/LockMessages.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
-import { duration, lasting } from "../output/Format.ts"
+import { duration, expiry } from "../output/Format.ts"
 import { localTime } from "../output/LocalTime.ts"
 import { show } from "../output/Print.ts"
 import { type Style, styleFor } from "../output/Style.ts"
-import { accountColumn, table, whoOf } from "../output/Table.ts"
-import { harmless } from "../output/TerminalEscape.ts"
-import { ask } from "../requests/AdminRequests.ts"
+import { accountColumn, clientName, table } from "../output/Table.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
+import { withAdminClient } from "../requests/AdminRequests.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -29,7 +29,7 @@ export const explain = Command.make(
   ({ json, name, nodes, watch }) =>
     watched(
       watch,
-      ask(nodes, (client) =>
+      withAdminClient(nodes, (client) =>
         Effect.flatMap(
           client.explainLock(name),
           (explained) => show(json, explained, textOf(explained, styleFor(process.stdout)))
@@ -41,15 +41,17 @@ const textOf = (explained: Explanation, style: Style): string =>
   [
     stateOf(explained, style),
     holdersOf(explained, style),
-    keptOf(explained),
+    minimumHoldsOf(explained),
     noticesOf(explained),
     queueOf(explained, style),
-    explained.circle === undefined ? estimateOf(explained) : harmless(deadlockMessage(explained.name, explained.circle))
+    explained.circle === undefined
+      ? estimateOf(explained)
+      : escapeForTerminal(deadlockMessage(explained.name, explained.circle))
   ].filter((part) => part !== "").join("\n\n")
 
 const stateOf = (explained: Explanation, style: Style): string => {
   const { holders, lastToken, lockDelayLeftMs, mode, name, permits, queueLength } = explained
-  const lock = style("bold", harmless(name))
+  const lock = style("bold", escapeForTerminal(name))
   if (holders.length > 0) {
     const taken = holders.reduce((sum, { take = 1 }) => sum + take, 0)
     const how = permits > 1 ? `${taken} of ${permits} permits are taken` : `held, ${mode}`
@@ -70,23 +72,23 @@ const holdersOf = ({ holders }: Explanation, style: Style): string => {
   const account = accountColumn(holders)
   return table(
     ["holder", "mode", "token", "held", "expires in", "value", ...account.header],
-    holders.map(({ heldMs, mode, token, value, ...who }) => ({
+    holders.map(({ heldMs, mode, token, value, ...claim }) => ({
       color: "green",
       cells: [
-        whoOf(who),
+        clientName(claim),
         mode,
         String(token),
         duration(heldMs),
-        lasting(who),
+        expiry(claim),
         value ?? "-",
-        ...account.cell(who)
+        ...account.cell(claim)
       ]
     })),
     style
   )
 }
 
-const keptOf = ({ holders }: Explanation): string =>
+const minimumHoldsOf = ({ holders }: Explanation): string =>
   holders.filter(({ kept }) => kept).map(({ expiresInMs, token }) =>
     `Minimum hold until ${localTime(Date.now() + expiresInMs)}: the holder of token ${token} has finished.`
   ).join("\n")
@@ -94,7 +96,9 @@ const keptOf = ({ holders }: Explanation): string =>
 const noticesOf = ({ notices = [] }: Explanation): string =>
   notices.map(({ by, endsInMs, reason, token }) => {
     const why = reason === undefined ? "" : `: ${reason}`
-    return harmless(`${by || "Another client"} is force-releasing token ${token} in ${duration(endsInMs)}${why}`)
+    return escapeForTerminal(
+      `${by || "Another client"} is force-releasing token ${token} in ${duration(endsInMs)}${why}`
+    )
   }).join("\n")
 
 const queueOf = ({ queue }: Explanation, style: Style): string => {
@@ -102,16 +106,16 @@ const queueOf = ({ queue }: Explanation, style: Style): string => {
   const account = accountColumn(queue)
   return table(
     ["waiting", "position", "mode", "waited", "times out in", "estimated wait", ...account.header],
-    queue.map(({ estimatedWaitMs, mode, position, waitEndsInMs, waitedMs, ...who }) => ({
+    queue.map(({ estimatedWaitMs, mode, position, waitEndsInMs, waitedMs, ...claim }) => ({
       color: "yellow",
       cells: [
-        whoOf(who),
+        clientName(claim),
         String(position),
         mode,
         duration(waitedMs),
         duration(waitEndsInMs),
         estimatedWaitMs === null ? "?" : duration(estimatedWaitMs),
-        ...account.cell(who)
+        ...account.cell(claim)
       ]
     })),
     style

@@ -9,20 +9,20 @@ import { Command, Flag, Prompt } from "effect/cli"
 import type { Freed } from "../../api/Locks.ts"
 import { userLabel } from "../../client/DefaultLabel.ts"
 import { notHeldMessage } from "../../client/LockMessages.ts"
-import { ExitWith, WrongCall } from "../CommandErrors.ts"
+import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { lost } from "../ExitCodes.ts"
-import { spanFlag } from "../flags/DurationFlag.ts"
+import { durationFlag } from "../flags/DurationFlag.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
-import { askHttp, parseToken, tokenWords } from "../requests/HttpRequests.ts"
+import { expectedToken, parseToken, withHttpClient } from "../requests/HttpRequests.ts"
 
 const flags = {
   nodes: nodesFlag,
   json: jsonFlag,
   name: nameArgument,
-  within: spanFlag("within").pipe(
+  within: durationFlag("within").pipe(
     Flag.withDescription("Grace period in which the holder can release the lock (default 30s)"),
     Flag.withDefault(30_000)
   ),
@@ -33,7 +33,7 @@ const flags = {
   token: Flag.String("token").pipe(
     Flag.withDescription("The grant's fencing token, if the lock has several holders"),
     Flag.withMetavar("number"),
-    Flag.filterMap(parseToken, tokenWords),
+    Flag.filterMap(parseToken, expectedToken),
     Flag.optional
   ),
   reason: Flag.String("reason").pipe(
@@ -55,7 +55,7 @@ export const free = Command.make(
   "free",
   flags,
   Effect.fnUntraced(function*({ json, name, nodes, now, reason, session, token, within, yes }) {
-    if (!now && within === 0) return yield* new WrongCall({ message: "use --now to end the grant immediately" })
+    if (!now && within === 0) return yield* new UsageError({ message: "use --now to end the grant immediately" })
     const payload = {
       withinMs: now ? 0 : within,
       label: userLabel(),
@@ -65,16 +65,19 @@ export const free = Command.make(
     }
     const post = (more: { readonly dryRun?: true }) =>
       Effect.mapError(
-        askHttp(nodes, name, (ask) => ask(({ locks }) => locks.freeNamed({ payload: { name, ...payload, ...more } }))),
+        withHttpClient(nodes, name, (send) =>
+          send(({ locks }) =>
+            locks.freeNamed({ payload: { name, ...payload, ...more } })
+          )),
         (error) => error instanceof ExitWith && error.code === lost ? notHeld(name, token) : error
       )
     // A script that passes --now has never needed --yes. The result lists the other locks that ended.
     const isConfirmed = yes || (now && !session && !process.stdin.isTTY)
     const { alsoEnds } = isConfirmed ? { alsoEnds: [] } : yield* post({ dryRun: true })
-    if (alsoEnds.length > 0 && !(yield* isMeant(alsoEnds))) return
-    const believes = now ? yield* leaseOf(nodes, name, token) : null
+    if (alsoEnds.length > 0 && !(yield* confirm(alsoEnds))) return
+    const remainingLease = now ? yield* leaseOf(nodes, name, token) : null
     const freed = yield* post({})
-    yield* show(json, freed, textOf(name, freed, believes))
+    yield* show(json, freed, textOf(name, freed, remainingLease))
   })
 ).pipe(Command.withDescription("Force-release a lock"))
 
@@ -85,34 +88,37 @@ const namesOf = (locks: Freed["alsoEnds"]): string =>
   locks.map((name) => name === null ? "another lock" : JSON.stringify(name)).join(", ")
 
 /** Prompts on a terminal, and otherwise fails. */
-const isMeant = (alsoEnds: Freed["alsoEnds"]): Effect.Effect<boolean, WrongCall, Prompt.Environment> => {
+const confirm = (alsoEnds: Freed["alsoEnds"]): Effect.Effect<boolean, UsageError, Prompt.Environment> => {
   const others = namesOf(alsoEnds)
   if (process.stdin.isTTY) {
     const message = `The holder's client does not support revoking a single lock. This also ends ${others}. Continue?`
     return Effect.orElseSucceed(Prompt.run(Prompt.Confirm({ message, initial: false })), () => false)
   }
-  return Effect.fail(new WrongCall({ message: `this also ends ${others}: use --yes to confirm` }))
+  return Effect.fail(new UsageError({ message: `this also ends ${others}: use --yes to confirm` }))
 }
 
 /** How long the holder may still believe that it holds the lock, or null if only its minimum hold remains. */
 const leaseOf = (nodes: Option.Option<string>, name: string, token: Option.Option<number>) =>
   Effect.map(
-    askHttp(nodes, name, (ask) => ask(({ locks }) => locks.getNamed({ query: { name, consistency: "linearizable" } }))),
+    withHttpClient(nodes, name, (send) =>
+      send(({ locks }) =>
+        locks.getNamed({ query: { name, consistency: "linearizable" } })
+      )),
     ({ holders }) => {
-      const meant = holders.filter((holder) => Option.isNone(token) || holder.token === token.value)
-      if (meant.length > 0 && meant.every(({ kept }) => kept)) return null
-      return meant.some(({ expires }) => expires === "never")
+      const targets = holders.filter((holder) => Option.isNone(token) || holder.token === token.value)
+      if (targets.length > 0 && targets.every(({ kept }) => kept)) return null
+      return targets.some(({ expires }) => expires === "never")
         ? "indefinitely"
-        : `for ${duration(Math.max(0, ...meant.map(({ expiresInMs }) => expiresInMs)))}`
+        : `for ${duration(Math.max(0, ...targets.map(({ expiresInMs }) => expiresInMs)))}`
     }
   )
 
 /** Without `--now`, a lock ends immediately only if its holder has finished. */
-const textOf = (name: string, { alsoEnds, endsInMs }: Freed, believesFor: string | null): string => {
+const textOf = (name: string, { alsoEnds, endsInMs }: Freed, remainingLease: string | null): string => {
   const lock = JSON.stringify(name)
   const others = alsoEnds.length === 0 ? "" : ` The holder also loses these locks: ${namesOf(alsoEnds)}.`
   if (endsInMs > 0) return `Force-releasing ${lock}: its holder keeps it for at most ${duration(endsInMs)}.${others}`
-  return believesFor === null
+  return remainingLease === null
     ? `Force-released ${lock}. Its holder had already finished.${others}`
-    : `Force-released ${lock}. Its holder may believe that it still holds the lock ${believesFor}.${others}`
+    : `Force-released ${lock}. Its holder may believe that it still holds the lock ${remainingLease}.${others}`
 }

@@ -10,8 +10,8 @@ import { duration } from "../output/Format.ts"
 import { localTimeOf, type Period, period } from "../output/LocalTime.ts"
 import { show } from "../output/Print.ts"
 import { type Color, styleFor } from "../output/Style.ts"
-import { accountColumn, table, whoOf } from "../output/Table.ts"
-import { ask } from "../requests/AdminRequests.ts"
+import { accountColumn, clientName, table } from "../output/Table.ts"
+import { withAdminClient } from "../requests/AdminRequests.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -32,13 +32,13 @@ export const history = Command.make(
   ({ at, json, name, nodes }) =>
     Effect.gen(function*() {
       const now = yield* DateTime.now
-      const then = yield* Option.match(at, {
+      const range = yield* Option.match(at, {
         onNone: () => Effect.succeed(null),
         onSome: (text) => period(text, now)
       })
-      const { history } = yield* ask(nodes, (client) => client.lockHistory(name))
-      const holds = then === null ? history : history.filter((hold) => isHeldIn(hold, then))
-      yield* show(json, { name, history: holds }, holds.length === 0 ? nothing(name, then) : tableOf(holds))
+      const { history } = yield* withAdminClient(nodes, (client) => client.lockHistory(name))
+      const holds = range === null ? history : history.filter((hold) => isHeldIn(hold, range))
+      yield* show(json, { name, history: holds }, holds.length === 0 ? emptyText(name, range) : tableOf(holds))
     })
 ).pipe(Command.withDescription("Show a lock's current and past holders, newest first"))
 
@@ -46,10 +46,10 @@ export const history = Command.make(
 const isHeldIn = ({ endedAt, grantedAt }: Hold, { from, to }: Period): boolean =>
   grantedAt !== null && Date.parse(grantedAt) <= to && (endedAt === null || from <= Date.parse(endedAt))
 
-const nothing = (name: string, then: Period | null): string =>
-  then === null
+const emptyText = (name: string, range: Period | null): string =>
+  range === null
     ? `No holder is recorded for ${name}. The cluster keeps only the most recent grants.`
-    : `No holder is recorded for ${name} at ${then.text}.`
+    : `No holder is recorded for ${name} at ${range.text}.`
 
 const tableOf = (holds: ReadonlyArray<Hold>): string => {
   const account = accountColumn(holds)
@@ -60,9 +60,9 @@ const tableOf = (holds: ReadonlyArray<Hold>): string => {
   )
 }
 
-const cellsOf = ({ ended, endedAt, grantedAt, heldMs, mode, token, ...who }: Hold) => [
+const cellsOf = ({ ended, endedAt, grantedAt, heldMs, mode, token, ...claim }: Hold) => [
   String(token),
-  whoOf(who),
+  clientName(claim),
   mode,
   timeOf(grantedAt),
   ended === null ? "-" : timeOf(endedAt),

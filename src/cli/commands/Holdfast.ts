@@ -7,12 +7,12 @@ import { Effect, Layer, Logger } from "effect"
 import { CliConfig, CliOutput, Command } from "effect/cli"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { version } from "../../node/Version.ts"
-import { orHowToFindOne } from "../flags/NodesFlag.ts"
-import { builtIns, type Flags, flagsFor, joined, partsOf } from "../flags/Tokenizer.ts"
+import { withClusterHint } from "../flags/NodesFlag.ts"
+import { builtIns, type Flags, flagsFor, joined, tokenize } from "../flags/Tokenizer.ts"
 import { presenter } from "../output/Help.ts"
-import { clearedOnFailure } from "../output/ShellOutput.ts"
-import { proofsIn } from "../requests/CliCredentials.ts"
-import { withCommandApart } from "../run/RunArgs.ts"
+import { unsetOnFailure } from "../output/ShellOutput.ts"
+import { credentialsFromEnv } from "../requests/CliCredentials.ts"
+import { separateCommand } from "../run/RunArgs.ts"
 
 /** In the order in which the help lists them. */
 const commands = {
@@ -48,7 +48,7 @@ const isName = (name: string): name is Name => Object.hasOwn(commands, name)
 const namesIn = ([first = "", ...rest]: ReadonlyArray<string>): ReadonlyArray<Name> =>
   isName(first) && !rest.includes("--completions") ? [first] : Object.keys(commands).filter(isName)
 
-const surroundings = Layer.mergeAll(
+const services = Layer.mergeAll(
   NodeServices.layer,
   CliConfig.layer({ builtIns }),
   CliOutput.layerPresenter(presenter),
@@ -57,8 +57,8 @@ const surroundings = Layer.mergeAll(
 )
 
 /** Rewrites the arguments into a form that the flag parser reads unambiguously. */
-const wordsOf = (args: ReadonlyArray<string>, flags: Flags) =>
-  args[0] === "run" ? withCommandApart(args, flags) : Effect.succeed(partsOf(args, flags).map(joined))
+const normalizeArgs = (args: ReadonlyArray<string>, flags: Flags) =>
+  args[0] === "run" ? separateCommand(args, flags) : Effect.succeed(tokenize(args, flags).map(joined))
 
 /** Runs the subcommand that `args` invoke. */
 export const run = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
@@ -68,10 +68,10 @@ export const run = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
     Command.withSubcommands(subcommands)
   )
   // `dev` ignores credentials in the environment, which belong to other clusters.
-  const proofs = args[0] === "dev" ? Effect.succeed([]) : proofsIn(process.env)
-  const called = Effect.flatMap(wordsOf(args, flagsFor(holdfast, args)), Command.runWith(holdfast, { version }))
-  return yield* clearedOnFailure(args)(called).pipe(
-    Effect.mapError(orHowToFindOne(args, process.env)),
-    Effect.provideService(CurrentCredentials, proofs)
+  const credentials = args[0] === "dev" ? Effect.succeed([]) : credentialsFromEnv(process.env)
+  const called = Effect.flatMap(normalizeArgs(args, flagsFor(holdfast, args)), Command.runWith(holdfast, { version }))
+  return yield* unsetOnFailure(args)(called).pipe(
+    Effect.mapError(withClusterHint(args, process.env)),
+    Effect.provideService(CurrentCredentials, credentials)
   )
-}, Effect.provide(surroundings))
+}, Effect.provide(services))

@@ -8,15 +8,15 @@ import { checked, Permissions, words } from "../../access/Rights.ts"
 import type { AccountView, KeyMade, WhoAmI } from "../../api/Access.ts"
 import { makeFields, makeSentences } from "../../api/Fields.ts"
 import { defaults } from "../../api/Limits.ts"
-import { writeWhole } from "../AtomicFile.ts"
-import { spanFlag } from "../flags/DurationFlag.ts"
+import { writeAtomically } from "../AtomicFile.ts"
+import { durationFlag } from "../flags/DurationFlag.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
-import { limitWords } from "../output/Format.ts"
+import { limitsSuffix } from "../output/Format.ts"
 import { localTimeOf } from "../output/LocalTime.ts"
 import { show, warn } from "../output/Print.ts"
 import { styleFor } from "../output/Style.ts"
 import { table } from "../output/Table.ts"
-import { askAccess as ask, askEach, firstOf, locksHeld } from "../requests/AccessRequests.ts"
+import { accessRequest, locksHeld, requestFromEach, truncatedList } from "../requests/AccessRequests.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
@@ -28,9 +28,9 @@ const account = Argument.String("account").pipe(
   Argument.withDescription("The account, typically named after the program that uses it")
 )
 
-const rightWords = `${words}; NAME may end in *`
+const permissionSyntax = `${words}; NAME may end in *`
 
-const isRight = (text: string): boolean => Result.isSuccess(checked(text))
+const isPermission = (text: string): boolean => Result.isSuccess(checked(text))
 
 const limit = (name: string, what: string) =>
   Flag.Int(name).pipe(
@@ -51,9 +51,9 @@ type Limits = { readonly [Name in keyof typeof limitFlags]: Option.Option<number
 
 /** The limits that were given, or undefined if there are none. */
 const limitsOf = ({ locks, rate, sessions, waiters }: Limits) => {
-  const said = Object.entries({ sessions, locks, waiters, rate })
+  const given = Object.entries({ sessions, locks, waiters, rate })
     .flatMap(([name, max]) => Option.isSome(max) ? [[name, max.value] as const] : [])
-  return said.length === 0 ? undefined : { limits: Object.fromEntries(said) }
+  return given.length === 0 ? undefined : { limits: Object.fromEntries(given) }
 }
 
 const make = Command.make(
@@ -63,8 +63,8 @@ const make = Command.make(
     account,
     may: Flag.String("allow").pipe(
       Flag.withAlias("may"),
-      Flag.filter(isRight, () => rightWords),
-      Flag.withDescription(`A permission for a new account: ${rightWords}. Repeatable`),
+      Flag.filter(isPermission, () => permissionSyntax),
+      Flag.withDescription(`A permission for a new account: ${permissionSyntax}. Repeatable`),
       Flag.withMetavar("permission"),
       Flag.atLeast(0)
     ),
@@ -73,7 +73,7 @@ const make = Command.make(
       Flag.withMetavar("file"),
       Flag.optional
     ),
-    expires: spanFlag("expires").pipe(
+    expires: durationFlag("expires").pipe(
       Flag.withDescription("Time until the key expires (default: never)"),
       Flag.optional
     ),
@@ -87,8 +87,8 @@ const make = Command.make(
         ...Option.isNone(expires) ? {} : { expiresInMs: expires.value },
         ...limitsOf(limits)
       }
-      const made = ask(nodes, (client) => client.access.makeKey({ payload }))
-      const { endsAt, id, key } = Option.isNone(file) ? yield* made : yield* intoFile(file.value, made)
+      const created = accessRequest(nodes, (client) => client.access.makeKey({ payload }))
+      const { endsAt, id, key } = Option.isNone(file) ? yield* created : yield* intoFile(file.value, created)
       const place = Option.match(file, { onNone: () => ({ key }), onSome: (file) => ({ file }) })
       yield* show(json, { account, id, endsAt, ...place }, Option.getOrElse(file, () => key))
       // The note goes to stderr, so that stdout can be redirected to a key file.
@@ -101,27 +101,27 @@ const make = Command.make(
 const intoFile = Effect.fnUntraced(function*<E, R>(file: string, make: Effect.Effect<KeyMade, E, R>) {
   const fs = yield* FileSystem.FileSystem
   const write = (text: string, replaces: boolean) =>
-    writeWhole(file, Stream.make(Buffer.from(text)), () => Effect.void, { replaces })
+    writeAtomically(file, Stream.make(Buffer.from(text)), () => Effect.void, { replaces })
   yield* write("", false)
-  const made = yield* Effect.onError(make, () => Effect.ignore(fs.remove(file)))
-  yield* write(`${made.key}\n`, true)
-  return made
+  const created = yield* Effect.onError(make, () => Effect.ignore(fs.remove(file)))
+  yield* write(`${created.key}\n`, true)
+  return created
 })
 
 /** Queries every member, because each node records only its own last use of a key. */
 const list = Command.make("list", flags, ({ json, nodes }) =>
   Effect.gen(function*() {
-    const { accounts } = yield* ask(nodes, (client) => client.access.accounts())
-    const each = accounts.length === 0 ? [] : yield* askEach(nodes, (client) => client.access.accounts())
-    const found = latestUses(accounts, each.flatMap(({ answer }) => answer?.accounts ?? []))
-    const silent = each.flatMap(({ answer, nodeId }) => answer === null ? [nodeId] : [])
+    const { accounts } = yield* accessRequest(nodes, (client) => client.access.accounts())
+    const each = accounts.length === 0 ? [] : yield* requestFromEach(nodes, (client) => client.access.accounts())
+    const found = latestUses(accounts, each.flatMap(({ response }) => response?.accounts ?? []))
+    const unreachable = each.flatMap(({ response, nodeId }) => response === null ? [nodeId] : [])
     yield* show(json, { accounts: found }, found.length === 0 ? noAccount : accountsTable(found))
-    if (!json && found.length > 0) yield* Console.error(whenNoted(silent))
+    if (!json && found.length > 0) yield* Console.error(lastUseNote(unreachable))
   })).pipe(Command.withDescription("List accounts with their permissions and keys, and when each key was last used"))
 
-const latestUses = (accounts: ReadonlyArray<AccountView>, everywhere: ReadonlyArray<AccountView>) => {
+const latestUses = (accounts: ReadonlyArray<AccountView>, fromAllMembers: ReadonlyArray<AccountView>) => {
   const latest = new Map<string, string>()
-  for (const { account, keys } of [...accounts, ...everywhere]) {
+  for (const { account, keys } of [...accounts, ...fromAllMembers]) {
     for (const { id, lastUsedAt } of keys) {
       const key = `${account} ${id}`
       if (lastUsedAt && lastUsedAt > (latest.get(key) ?? "")) latest.set(key, lastUsedAt)
@@ -133,15 +133,18 @@ const latestUses = (accounts: ReadonlyArray<AccountView>, everywhere: ReadonlyAr
   }))
 }
 
-const whenNoted = (silent: ReadonlyArray<string>): string =>
+const lastUseNote = (unreachable: ReadonlyArray<string>): string =>
   "Nodes record the last use of a key only since they started." +
-  (silent.length === 0 ? "" : ` No response from: ${silent.join(", ")}.`)
+  (unreachable.length === 0 ? "" : ` No response from: ${unreachable.join(", ")}.`)
 
 const whoAmI = Command.make(
   "whoami",
   flags,
   ({ json, nodes }) =>
-    Effect.flatMap(ask(nodes, (client) => client.access.whoAmI()), (who) => show(json, who, wordsOf(who)))
+    Effect.flatMap(
+      accessRequest(nodes, (client) => client.access.whoAmI()),
+      (identity) => show(json, identity, identityText(identity))
+    )
 ).pipe(
   Command.withDescription("Show the current key's account and permissions")
 )
@@ -152,18 +155,18 @@ const setPermissions = (name: string) =>
     {
       ...flags,
       account,
-      rights: Argument.String("permission").pipe(
-        Argument.filter(isRight, () => rightWords),
-        Argument.withDescription(rightWords),
+      permissions: Argument.String("permission").pipe(
+        Argument.filter(isPermission, () => permissionSyntax),
+        Argument.withDescription(permissionSyntax),
         Argument.atLeast(1)
       ),
       ...limitFlags
     },
-    ({ account, json, nodes, rights, ...limits }) =>
+    ({ account, json, nodes, permissions, ...limits }) =>
       Effect.gen(function*() {
-        const payload = { may: rights, ...limitsOf(limits) }
-        const set = yield* ask(nodes, (client) => client.access.setRights({ params: { account }, payload }))
-        yield* show(json, set, `Permissions of ${account}: ${set.may.join(" ")}${limitWords(set.limits)}`)
+        const payload = { may: permissions, ...limitsOf(limits) }
+        const set = yield* accessRequest(nodes, (client) => client.access.setRights({ params: { account }, payload }))
+        yield* show(json, set, `Permissions of ${account}: ${set.may.join(" ")}${limitsSuffix(set.limits)}`)
         const now = new Permissions(set.may)
         const held = yield* locksHeld(
           nodes,
@@ -177,7 +180,7 @@ const setPermissions = (name: string) =>
 
 /** A holder keeps its lock, because nothing would notify it to stop working. */
 const stillHeld = (account: string, held: ReadonlyArray<string>): string =>
-  `${account} can no longer acquire these locks, but holds them until it releases them: ${firstOf(held)}. ` +
+  `${account} can no longer acquire these locks, but holds them until it releases them: ${truncatedList(held)}. ` +
   "To force-release one: holdfast free NAME. " +
   `To revoke the account with all its keys and locks: holdfast key revoke ${account} --now`
 
@@ -202,7 +205,7 @@ const revoke = Command.make(
     const key = Option.getOrNull(id)
     const query = now ? { now: "true" } as const : {}
     return Effect.andThen(
-      ask(nodes, (client) =>
+      accessRequest(nodes, (client) =>
         key === null
           ? client.access.revoke({ params: { account }, query })
           : client.access.revokeKey({ params: { account, key }, query })),
@@ -227,7 +230,7 @@ const accountsTable = (accounts: ReadonlyArray<AccountView>): string =>
         color: "cyan" as const,
         cells: [
           account,
-          `${may.join(" ")}${limitWords(limits)}`,
+          `${may.join(" ")}${limitsSuffix(limits)}`,
           id,
           madeAt ? dayOf(madeAt) : "-",
           endsAt ? dayOf(endsAt) : "never",
@@ -240,12 +243,12 @@ const accountsTable = (accounts: ReadonlyArray<AccountView>): string =>
 
 const dayOf = (iso: string): string => localTimeOf(iso).slice(0, "2026-01-31".length)
 
-const wordsOf = ({ account, endsAt, id, limits, may }: WhoAmI): string =>
+const identityText = ({ account, endsAt, id, limits, may }: WhoAmI): string =>
   account === null
     ? `Not authenticated. Permissions: ${may.join(" ")}`
     : `${account}${id === null ? "" : `, key ${id}`}${
       endsAt === null ? "" : `, expires ${localTimeOf(endsAt)}`
-    }. Permissions: ${may.join(" ")}${limitWords(limits)}`
+    }. Permissions: ${may.join(" ")}${limitsSuffix(limits)}`
 
 /** The spelling of release 0.1.0. */
 const may = Command.withDescription(setPermissions("may"), "Older spelling of set-permissions")

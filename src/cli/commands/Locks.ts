@@ -8,11 +8,11 @@ import type { AdminClient } from "../../client/AdminClient.ts"
 import { prefixArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
-import { duration, lasting } from "../output/Format.ts"
+import { duration, expiry } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
 import { type Style, styleFor } from "../output/Style.ts"
-import { accountColumn, type Row, table, whoOf } from "../output/Table.ts"
-import { ask } from "../requests/AdminRequests.ts"
+import { accountColumn, clientName, type Row, table } from "../output/Table.ts"
+import { withAdminClient } from "../requests/AdminRequests.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -32,10 +32,10 @@ export const locks = Command.make(
   ({ json, limit, nodes, prefix: given, watch }) =>
     watched(
       watch,
-      ask(nodes, (client) =>
+      withAdminClient(nodes, (client) =>
         Effect.gen(function*() {
           const prefix = Option.getOrElse(given, () => "")
-          const { locks, more } = yield* firstOf(client, prefix, limit)
+          const { locks, more } = yield* readPages(client, prefix, limit)
           yield* show(json, { locks, more }, textOf(locks, more, prefix, styleFor(process.stdout)))
         }))
     )
@@ -44,7 +44,7 @@ export const locks = Command.make(
 const pageLengthMax = 1000
 
 /** Reads pages until it has `limit` locks or there are no more. */
-const firstOf = Effect.fnUntraced(function*(client: AdminClient["Service"], prefix: string, limit: number) {
+const readPages = Effect.fnUntraced(function*(client: AdminClient["Service"], prefix: string, limit: number) {
   const locks: Array<LockView> = []
   let cursor: string | null = null
   do {
@@ -76,10 +76,10 @@ const rowOf = ({ holders, lockDelayLeftMs, mode, name, permits, queueLength }: L
   const held = first === undefined
     ? [lockDelayLeftMs > 0 ? `(lock-delay ${duration(lockDelayLeftMs)})` : "-", "-", "-", "-"]
     : [
-      `${whoOf(first)}${others.length === 0 ? "" : ` and ${others.length} more`}`,
+      `${clientName(first)}${others.length === 0 ? "" : ` and ${others.length} more`}`,
       String(first.token),
       duration(first.heldMs),
-      lasting(first)
+      expiry(first)
     ]
   return {
     color: first === undefined ? "yellow" : queueLength > 0 ? "magenta" : "green",

@@ -4,13 +4,13 @@
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import type { Members } from "../../api/Cluster.ts"
-import { WrongCall } from "../CommandErrors.ts"
+import { UsageError } from "../CommandErrors.ts"
 import { addressArgument, newNodeArgument, nodeArgument } from "../flags/MemberArguments.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
 import { styleFor } from "../output/Style.ts"
 import { type Row, table } from "../output/Table.ts"
-import { ask } from "../requests/AdminRequests.ts"
+import { withAdminClient } from "../requests/AdminRequests.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
@@ -20,7 +20,7 @@ const list = Command.make(
   "list",
   flags,
   ({ json, nodes }) =>
-    ask(
+    withAdminClient(
       nodes,
       (client) => Effect.flatMap(client.members, (members) => show(json, inOrder(members), membersTable(members)))
     )
@@ -38,9 +38,9 @@ const add = Command.make(
   "add",
   addFlags,
   ({ json, node: nodeId, nodes, raft }) =>
-    ask(nodes, (client) =>
+    withAdminClient(nodes, (client) =>
       Effect.gen(function*() {
-        yield* refuseOtherPort(yield* client.members, raft)
+        yield* rejectNonRaftPort(yield* client.members, raft)
         yield* client.addMember({ nodeId, raft })
         const text = `Added ${nodeId} at ${raft}. It becomes a voter once it has caught up.`
         yield* show(json, { nodeId, raft }, text)
@@ -50,14 +50,14 @@ const add = Command.make(
 const portOf = (address: string | null): string | undefined => address?.slice(address.lastIndexOf(":") + 1)
 
 /** A port that the members use for HTTP or RPC, and none uses for Raft, is almost certainly a mistake. */
-const refuseOtherPort = ({ members }: Members, given: string): Effect.Effect<void, WrongCall> => {
+const rejectNonRaftPort = ({ members }: Members, given: string): Effect.Effect<void, UsageError> => {
   const port = portOf(given)
   const found = members.find(({ http, rpc }) => [portOf(http), portOf(rpc)].includes(port))
   if (found === undefined || members.some(({ raft }) => portOf(raft) === port)) return Effect.void
   const { http, nodeId, raft } = found
   const what = `${port} is the ${portOf(http) === port ? "HTTP" : "RPC"} port of ${nodeId}`
   return Effect.fail(
-    new WrongCall({ message: `${what}, whose Raft port is ${portOf(raft)}: give the Raft port of the new node` })
+    new UsageError({ message: `${what}, whose Raft port is ${portOf(raft)}: give the Raft port of the new node` })
   )
 }
 
@@ -65,7 +65,7 @@ const remove = Command.make(
   "remove",
   { ...flags, node },
   ({ json, node: nodeId, nodes }) =>
-    ask(
+    withAdminClient(
       nodes,
       (client) =>
         Effect.andThen(client.removeMember(nodeId), show(json, { nodeId, removed: true }, `Removed ${nodeId}.`))

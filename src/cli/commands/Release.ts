@@ -6,7 +6,7 @@ import { Command } from "effect/cli"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
-import { askHttp, givenSession, givenToken, sessionFlag, tokenFlag } from "../requests/HttpRequests.ts"
+import { requireSession, requireToken, sessionFlag, tokenFlag, withHttpClient } from "../requests/HttpRequests.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -21,13 +21,13 @@ export const release = Command.make(
   flags,
   ({ json, name, nodes, session, token }) =>
     Effect.gen(function*() {
-      const id = yield* givenSession(session)
+      const id = yield* requireSession(session)
       // A release needs no `seq`, because the session remembers the tokens that it has released.
-      const payload = { session: id, token: yield* givenToken(token) }
-      const released = yield* askHttp(
+      const payload = { session: id, token: yield* requireToken(token) }
+      const released = yield* withHttpClient(
         nodes,
         name,
-        (ask) => ask((client) => client.locks.release({ params: { name }, payload }))
+        (send) => send((client) => client.locks.release({ params: { name }, payload }))
       )
       yield* show(json, released, `Released ${JSON.stringify(name)}.`)
     })

@@ -4,18 +4,18 @@
  */
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { ExitWith, WrongCall } from "../CommandErrors.ts"
+import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { notFound, notInTime } from "../ExitCodes.ts"
-import { spanFlag } from "../flags/DurationFlag.ts"
+import { durationFlag } from "../flags/DurationFlag.ts"
 import { permitsFlag, resizeFlag, sharedFlag, takeBackFlag, takeFlag, waitFlag } from "../flags/LockFlags.ts"
 import { nodesFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { warn } from "../output/Print.ts"
-import { harmless } from "../output/TerminalEscape.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { processLabelFlag, withClient } from "../requests/LockClient.ts"
 import { hold } from "../run/HeldLocks.ts"
 import { inherited } from "../run/InheritedDescriptors.ts"
-import { runUnder } from "../run/RunningCommand.ts"
+import { runUnderLease } from "../run/RunningCommand.ts"
 import { codeOf, make as makeSignals, signalOf } from "../run/Signals.ts"
 
 const flags = {
@@ -27,7 +27,7 @@ const flags = {
     Flag.withDescription("A lock name; repeat the flag to hold several locks"),
     Flag.atLeast(0)
   ),
-  ttl: spanFlag("ttl").pipe(
+  ttl: durationFlag("ttl").pipe(
     Flag.withDescription("How long the lock stays held if this process dies (default 15s)"),
     Flag.withDefault(15_000)
   ),
@@ -39,7 +39,7 @@ const flags = {
     Flag.withMetavar("code"),
     Flag.withDefault(notInTime)
   ),
-  atLeast: spanFlag("at-least").pipe(
+  atLeast: durationFlag("at-least").pipe(
     Flag.withDescription(
       "Minimum hold, even if the command exits earlier, so that a job scheduled on several hosts runs once"
     ),
@@ -56,7 +56,7 @@ const flags = {
     Flag.filterMap(signalOf, () => "a signal name such as SIGUSR1"),
     Flag.withDefault("SIGTERM" as const)
   ),
-  progress: spanFlag("progress").pipe(
+  progress: durationFlag("progress").pipe(
     Flag.withDescription("Stop the command if it does not touch the file $HOLDFAST_BEAT for this long"),
     Flag.optional
   ),
@@ -88,20 +88,23 @@ const notALock = ({ code, message }: ExitWith) =>
     message: `${message}. With --lock, the first argument is the command: name each lock with --lock`
   })
 
-type Given = Command.Command.Config.Infer<typeof flags>
+type Options = Command.Command.Config.Infer<typeof flags>
 
 export const run = Command.make("run", flags, (given) =>
   Effect.gen(function*() {
     const descriptors = inherited()
     const signals = yield* makeSignals
-    const toldToEnd = Effect.flatMap(signals.asksToEnd, (signal) => new ExitWith({ code: codeOf(signal), message: "" }))
+    const terminated = Effect.flatMap(signals.termination, (signal) =>
+      new ExitWith({ code: codeOf(signal), message: "" }))
     const [names, [command, ...args]] = splitOf(given)
-    if (command === undefined) return yield* new WrongCall({ message: noCommand })
+    if (command === undefined) {
+      return yield* new UsageError({ message: noCommand })
+    }
     const { atLeast, nodes, noKey, noticeSignal, permits, progress, quiet, resize, shared, take, takeBack, ttl, wait } =
       given
     const mode = shared ? "shared" : "exclusive"
     const options = { atLeast, permits, take, resize, takeBack: Option.getOrUndefined(takeBack), mode } as const
-    const asked = {
+    const request = {
       nodes,
       names,
       wait,
@@ -111,21 +114,23 @@ export const run = Command.make("run", flags, (given) =>
       quiet
     }
     const held = Effect.flatMap(
-      hold(asked),
+      hold(request),
       ({ env, finish, ...lease }) => {
         const passed = { ...lease, env: noKey ? { ...env, ...withoutKey } : env }
-        return runUnder(passed, [command, ...args], signals, descriptors, noticeSignal).pipe(
-          Effect.mapError((error) => given.locks.length > 0 && error.code === notFound ? notALock(error) : error),
+        return runUnderLease(passed, [command, ...args], signals, descriptors, noticeSignal).pipe(
+          Effect.mapError((error) =>
+            given.locks.length > 0 && error.code === notFound ? notALock(error) : error
+          ),
           Effect.tap((code) =>
             Effect.flatMap(finish, (kept) =>
-              code === 0 || kept.length === 0 ? Effect.void : sayHowToTryAgain(kept, atLeast))
+              code === 0 || kept.length === 0 ? Effect.void : printRetryHint(kept, atLeast))
           )
         )
       }
     )
     const result = Effect.mapError(withClient(given.nodes, given.label, Effect.scoped(held)), withConflictCode(given))
     // Once the command is running, signals are forwarded to it instead.
-    const code = yield* Effect.raceFirst(result, toldToEnd)
+    const code = yield* Effect.raceFirst(result, terminated)
     if (code !== 0) {
       return yield* new ExitWith({ code, message: "" })
     }
@@ -147,18 +152,18 @@ export const run = Command.make("run", flags, (given) =>
     ])
   )
 
-const withConflictCode = ({ conflictExitCode }: Given) => <E>(error: E): E | ExitWith =>
+const withConflictCode = ({ conflictExitCode }: Options) => <E>(error: E): E | ExitWith =>
   error instanceof ExitWith && error.isConflict
     ? new ExitWith({ code: conflictExitCode, message: error.message })
     : error
 
 /** For a failed command whose locks remain under their minimum hold. */
-const sayHowToTryAgain = (names: ReadonlyArray<string>, atLeastMillis: number) =>
-  warn(harmless(
+const printRetryHint = (names: ReadonlyArray<string>, atLeastMillis: number) =>
+  warn(escapeForTerminal(
     `the command failed, and the lock is kept until ${duration(atLeastMillis)} after its grant. ` +
       `To run it again sooner: ${names.map((name) => `holdfast free ${JSON.stringify(name)}`).join("; ")}`
   ))
 
 /** Separates lock names from the command. Without `--lock`, the first argument is the lock name. */
-const splitOf = ({ command, locks, name }: Given): readonly [ReadonlyArray<string>, ReadonlyArray<string>] =>
+const splitOf = ({ command, locks, name }: Options): readonly [ReadonlyArray<string>, ReadonlyArray<string>] =>
   locks.length === 0 ? [[name], command] : [locks, [name, ...command]]

@@ -5,7 +5,7 @@
 import { Console, Effect, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import { show, type Shown } from "../../sim/Show.ts"
-import { WrongCall } from "../CommandErrors.ts"
+import { UsageError } from "../CommandErrors.ts"
 import { styleFor } from "../output/Style.ts"
 
 const flags = {
@@ -28,30 +28,38 @@ export const simulate = Command.make(
     if (!(hours > 0 && hours <= 24)) return yield* wrong("--hours must be more than 0 and at most 24")
     const chosen = Option.getOrElse(seed, () => 1 + Math.floor(Math.random() * 1_000_000))
     if (chosen < 0 || chosen >= 2 ** 32) return yield* wrong("--seed must be 0 to 4294967295")
-    const again = `holdfast simulate --seed ${chosen} --nodes ${nodes} --hours ${hours}`
+    const commandLine = `holdfast simulate --seed ${chosen} --nodes ${nodes} --hours ${hours}`
     const style = styleFor(process.stdout)
     yield* Console.log(`${nodes} nodes and 4 clients for ${hours} h, seed ${chosen}`)
     const began = performance.now()
     const shown = yield* Effect.sync(() =>
       show({ seed: chosen, nodes, hours }, style, (line) => process.stdout.write(`${line}\n`))
     )
-    yield* tell(shown, again, performance.now() - began)
+    yield* report(shown, commandLine, performance.now() - began)
   })
 ).pipe(Command.withDescription("Simulate a cluster with failures and check its invariants"))
 
-const tell = ({ broken, lines }: Shown, again: string, millis: number): Effect.Effect<void, RuleBroken> => {
+const report = (
+  { broken, lines }: Shown,
+  commandLine: string,
+  millis: number
+): Effect.Effect<void, InvariantViolated> => {
   if (broken !== null) {
     return Effect.fail(
-      new RuleBroken({
-        message: `invariant violated: ${broken}\nThis is a bug in Holdfast. To reproduce it: ${again}`
+      new InvariantViolated({
+        message: `invariant violated: ${broken}\nThis is a bug in Holdfast. To reproduce it: ${commandLine}`
       })
     )
   }
-  const took = `No invariant was violated. The run took ${(millis / 1000).toFixed(1)} s. To reproduce it: ${again}`
+  const took = `No invariant was violated. The run took ${
+    (millis / 1000).toFixed(1)
+  } s. To reproduce it: ${commandLine}`
   return Console.log(["", ...lines, took].join("\n"))
 }
 
-const wrong = (message: string) => Effect.fail(new WrongCall({ message }))
+const wrong = (message: string) => Effect.fail(new UsageError({ message }))
 
 /** The simulation found a bug in Holdfast. The message says how to reproduce it. */
-class RuleBroken extends Schema.TaggedError<RuleBroken>()("RuleBroken", { message: Schema.String }) {}
+class InvariantViolated
+  extends Schema.TaggedError<InvariantViolated>()("InvariantViolated", { message: Schema.String })
+{}

@@ -15,7 +15,7 @@ import { addressFlag, nodeFlag } from "../flags/MemberArguments.ts"
 import { jsonFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
-import { word } from "../output/ShellOutput.ts"
+import { quoteIfNeeded } from "../output/ShellOutput.ts"
 
 const flags = {
   json: jsonFlag,
@@ -51,11 +51,11 @@ export const restore = Command.make(
     Effect.gen(function*() {
       const backup = yield* Backup.read(file)
       const restored = yield* restoreBackup(backup, options)
-      yield* show(json, scriptOf(restored, backup, options), textOf(restored, backup, options))
+      yield* show(json, jsonOf(restored, backup, options), textOf(restored, backup, options))
     }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 ).pipe(Command.withDescription("Create the first node of a new cluster from a backup"))
 
-const scriptOf = (restored: Restored, { snapshot: { index } }: Backup.Backup, { dataDir, nodeId }: Options) => ({
+const jsonOf = (restored: Restored, { snapshot: { index } }: Backup.Backup, { dataDir, nodeId }: Options) => ({
   nodeId,
   dataDir,
   clusterId: restored.clusterId,
@@ -90,7 +90,7 @@ const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir
     isClosed
       ? "Authentication is enabled, as in the old cluster: every client needs a key."
       : "Authentication is disabled, as in the old cluster: clients need no key.",
-    `Start with --node-id ${nodeId}${hostFlag(raft)} --data-dir ${word(dataDir)} --peers ${nodeId}@${raft}${
+    `Start with --node-id ${nodeId}${hostFlag(raft)} --data-dir ${quoteIfNeeded(dataDir)} --peers ${nodeId}@${raft}${
       isClosed ? " --cluster-key-file FILE" : ""
     }; start additional nodes with --join.`
   ].join("\n")

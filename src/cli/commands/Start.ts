@@ -17,18 +17,18 @@ import * as Otlp from "../../node/tracing/Otlp.ts"
 import { type DevControl, DevNode } from "../../server/DevNode.ts"
 import { SingleNode } from "../../server/SingleNode.ts"
 import { ExitWith } from "../CommandErrors.ts"
-import * as Health from "../daemon/HealthSocket.ts"
-import * as HeapRoom from "../daemon/HeapBudget.ts"
+import * as HealthSocket from "../daemon/HealthSocket.ts"
+import * as HeapBudget from "../daemon/HeapBudget.ts"
 import * as HeapGrowth from "../daemon/HeapGrowth.ts"
-import * as OpenFiles from "../daemon/OpenFileMonitor.ts"
-import { listensLine } from "../daemon/ReadyLine.ts"
-import * as Reloading from "../daemon/ReloadSignal.ts"
+import * as OpenFileMonitor from "../daemon/OpenFileMonitor.ts"
+import { readyLine } from "../daemon/ReadyLine.ts"
+import * as ReloadSignal from "../daemon/ReloadSignal.ts"
 import * as RuntimeMetrics from "../daemon/RuntimeMetrics.ts"
 import * as Systemd from "../daemon/Systemd.ts"
-import { hostHere } from "../daemon/WildcardAddress.ts"
-import * as YoungSpace from "../daemon/YoungGeneration.ts"
+import { listenHost } from "../daemon/WildcardAddress.ts"
+import * as YoungGeneration from "../daemon/YoungGeneration.ts"
 import { controlIn } from "../dev/DevEnvironment.ts"
-import * as Logging from "../output/LogOutput.ts"
+import * as LogOutput from "../output/LogOutput.ts"
 import * as StopSignal from "../process/StopSignal.ts"
 import { codeOf } from "../run/Signals.ts"
 
@@ -75,7 +75,7 @@ export const start = Command.make(
   flags,
   ({ config, join, profile: profileName, rejoin, settings: given, untilStdinEnds }) =>
     Effect.gen(function*() {
-      const { config: settled, logging, warnings } = yield* NodeConfig.load([
+      const { config: loaded, logging, warnings } = yield* NodeConfig.load([
         flagSource(Object.fromEntries(
           Object.entries(given).flatMap(([key, value]) => Option.toArray(value).map((text) => [key, text]))
         )),
@@ -83,15 +83,15 @@ export const start = Command.make(
         ...Option.isSome(config) ? [yield* file(config.value)] : [],
         ...Option.toArray(Option.map(profileName, profile))
       ], join || rejoin)
-      const nodeConfig = { ...settled, host: hostHere(settled.host) }
+      const nodeConfig = { ...loaded, host: listenHost(loaded.host) }
       const traces = TraceSettings.read(process.env)
       const prepare = rejoin ? setAsideOnce(nodeConfig.dataDir) : Effect.void
       yield* Effect.andThen(prepare, serve([...warnings, ...traces.warnings], untilStdinEnds)).pipe(
         Effect.provideService(NodeConfig, nodeConfig),
-        Effect.provideService(MemoryLimit, HeapRoom.own(nodeConfig)),
+        Effect.provideService(MemoryLimit, HeapBudget.forThisProcess(nodeConfig)),
         Effect.provide(Otlp.layer(traces.settings, nodeConfig.nodeId)),
         Effect.annotateLogs({ node: nodeConfig.nodeId }),
-        Effect.provide(Logging.layer(logging))
+        Effect.provide(LogOutput.layer(logging))
       )
     })
 ).pipe(Command.withDescription("Start one node"))
@@ -102,12 +102,12 @@ const stopMillisMax = 10_000
 const serve = (warnings: ReadonlyArray<string>, untilStdinEnds: boolean) =>
   Effect.gen(function*() {
     const { clusterKeyFile, tls } = yield* NodeConfig
-    const reloading = Reloading.make(clusterKeyFile !== null || tls.certificate !== null)
-    const stopSignal = yield* StopSignal.watch(stopMillisMax, reloading.takes)
+    const reload = ReloadSignal.make(clusterKeyFile !== null || tls.certificate !== null)
+    const stopSignal = yield* StopSignal.watch(stopMillisMax, reload.handles)
     const stdinEnd = untilStdinEnds ? awaitStdinEnd : Effect.never
-    const asked = Effect.flatMap(stopSignal, (signal) => signal === "SIGHUP" ? Effect.fail(hungUp) : Effect.void)
-    const node = Effect.provide(run(warnings), reloading.layer)
-    yield* node.pipe(Effect.raceFirst(asked), Effect.raceFirst(stdinEnd))
+    const stopped = Effect.flatMap(stopSignal, (signal) => signal === "SIGHUP" ? Effect.fail(hungUp) : Effect.void)
+    const node = Effect.provide(run(warnings), reload.layer)
+    yield* node.pipe(Effect.raceFirst(stopped), Effect.raceFirst(stdinEnd))
   }).pipe(Effect.scoped)
 
 /** A hangup is not a requested stop. It counts as a failure, so that a service manager restarts the node. */
@@ -119,15 +119,15 @@ const hungUp = new ExitWith({
 const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   const config = yield* NodeConfig
   for (const warning of warnings) yield* Effect.logWarning(warning)
-  yield* YoungSpace.limit()
+  yield* YoungGeneration.limit()
   const node = Context.get(
     yield* Layer.build(Layer.provide(nodeLayer(controlIn(process.env)), RuntimeMetrics.layer)),
     RaftNode
   )
-  yield* Console.log(listensLine(config))
-  yield* Health.answer
+  yield* Console.log(readyLine(config))
+  yield* HealthSocket.serve
   yield* Effect.forkScoped(HeapGrowth.watch())
-  yield* Effect.forkScoped(OpenFiles.watch())
+  yield* Effect.forkScoped(OpenFileMonitor.watch())
   yield* Effect.forkScoped(Systemd.watch(process.env))
   return yield* node.join
 })

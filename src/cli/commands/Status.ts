@@ -23,56 +23,59 @@ export const status = Command.make(
     watched(
       watch,
       Effect.gen(function*() {
-        const given = yield* lookAt(yield* expandNodes(yield* resolveNodes(nodes, process.env)))
-        const silent = given.flatMap(({ status }) => Result.isFailure(status) ? [status.failure] : [])
-        if (silent.length === given.length) return yield* unreachableError(silent)
-        const answers = [...given, ...(yield* lookAt(othersOf(given)))]
+        const given = yield* queryAll(yield* expandNodes(yield* resolveNodes(nodes, process.env)))
+        const failures = given.flatMap(({ status }) => Result.isFailure(status) ? [status.failure] : [])
+        if (failures.length === given.length) return yield* unreachableError(failures)
+        const responses = [...given, ...(yield* queryAll(othersOf(given)))]
         yield* show(
           json,
-          { nodes: answers.map(entryOf) },
-          `${statusTable(answers)}${waitingOf(answers)}${heldBackOf(answers)}${memoryOf(answers)}${
-            downgradeOf(answers)
+          { nodes: responses.map(entryOf) },
+          `${statusTable(responses)}${waitingOf(responses)}${restoreDelayOf(responses)}${memoryOf(responses)}${
+            downgradeOf(responses)
           }`
         )
       })
     )
 ).pipe(Command.withDescription("Show the state of each node"))
 
-interface Answer extends Pick<NodeStatusReport, "goesBackTo"> {
+interface NodeResponse extends Pick<NodeStatusReport, "goesBackTo"> {
   readonly address: string
   readonly status: Result.Result<Status, NoAnswer>
 }
 
-const lookAt = (nodes: ReadonlyArray<HostAndPort>) => Effect.forEach(nodes, look, { concurrency: "unbounded" })
+const queryAll = (nodes: ReadonlyArray<HostAndPort>) => Effect.forEach(nodes, query, { concurrency: "unbounded" })
 
 /** The members that have not been queried yet. A member that has never run has no known RPC address. */
-const othersOf = (given: ReadonlyArray<Answer>): ReadonlyArray<HostAndPort> => {
+const othersOf = (given: ReadonlyArray<NodeResponse>): ReadonlyArray<HostAndPort> => {
   const ids = new Set(statusesOf(given).map(({ nodeId }) => nodeId))
   const asked = new Set(given.map(({ address }) => address))
   const rpcs = membersOf(given).flatMap(({ nodeId, rpc }) => rpc === null || ids.has(nodeId) ? [] : [rpc])
   return [...new Set(rpcs)].filter((rpc) => !asked.has(rpc)).flatMap((rpc) => Option.toArray(parseAddress(rpc)))
 }
 
-const statusesOf = (answers: ReadonlyArray<Answer>): ReadonlyArray<Status> =>
-  answers.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
+const statusesOf = (responses: ReadonlyArray<NodeResponse>): ReadonlyArray<Status> =>
+  responses.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
 
-const membersOf = (answers: ReadonlyArray<Answer>) => statusesOf(answers).flatMap(({ members }) => members)
+const membersOf = (responses: ReadonlyArray<NodeResponse>) => statusesOf(responses).flatMap(({ members }) => members)
 
-const look = (node: HostAndPort): Effect.Effect<Answer> =>
-  Effect.map(Effect.result(statusReportOf(node)), (standing) => ({
+const query = (node: HostAndPort): Effect.Effect<NodeResponse> =>
+  Effect.map(Effect.result(statusReportOf(node)), (report) => ({
     address: formatAddress(node),
-    ...(Result.isSuccess(standing) ? standing.success : {}),
-    status: Result.map(standing, ({ status }) => status)
+    ...(Result.isSuccess(report) ? report.success : {}),
+    status: Result.map(report, ({ status }) => status)
   }))
 
-const entryOf = ({ address, status, ...more }: Answer) =>
+const entryOf = ({ address, status, ...more }: NodeResponse) =>
   Result.isSuccess(status)
     ? { address, status: status.success, ...more }
     : { address, status: null, error: status.failure.why }
 
 /** All nodes have the same locks, so the node closest to its limit decides. */
-const memoryOf = (answers: ReadonlyArray<Answer>): string => {
-  const share = Math.max(0, ...statusesOf(answers).map(({ memory }) => memory ? memory.usedBytes / memory.maxBytes : 0))
+const memoryOf = (responses: ReadonlyArray<NodeResponse>): string => {
+  const share = Math.max(
+    0,
+    ...statusesOf(responses).map(({ memory }) => memory ? memory.usedBytes / memory.maxBytes : 0)
+  )
   if (share < warnedShare) return ""
   const what = share < fullShare
     ? `${Math.floor(share * 100)}% full`
@@ -85,20 +88,22 @@ const warnedShare = 0.8
 const fullShare = 0.99
 
 /** What each node is waiting for: the peers that it needs to elect a leader, or disk space. */
-const waitingOf = (answers: ReadonlyArray<Answer>): string =>
-  statusesOf(answers).map(({ nodeId, waitsFor }) => waitsFor === undefined ? "" : `\n\n${nodeId}: ${waitsFor}`).join("")
+const waitingOf = (responses: ReadonlyArray<NodeResponse>): string =>
+  statusesOf(responses).map(({ nodeId, waitsFor }) => waitsFor === undefined ? "" : `\n\n${nodeId}: ${waitsFor}`).join(
+    ""
+  )
 
 /** The node that has applied the most entries has the most recent value. */
-const heldBackOf = (answers: ReadonlyArray<Answer>): string => {
-  const [latest] = statusesOf(answers).toSorted((a, b) => b.lastApplied - a.lastApplied)
+const restoreDelayOf = (responses: ReadonlyArray<NodeResponse>): string => {
+  const [latest] = statusesOf(responses).toSorted((a, b) => b.lastApplied - a.lastApplied)
   return latest?.grantsInMs === undefined
     ? ""
     : `\n\nThe cluster was restored from a backup and grants no locks for another ${duration(latest.grantsInMs)}.`
 }
 
 /** Every node will apply what any node has applied, so the node with the newest format decides. */
-const downgradeOf = (answers: ReadonlyArray<Answer>): string => {
-  const reported = answers.flatMap(({ goesBackTo }) => goesBackTo === undefined ? [] : [goesBackTo])
+const downgradeOf = (responses: ReadonlyArray<NodeResponse>): string => {
+  const reported = responses.flatMap(({ goesBackTo }) => goesBackTo === undefined ? [] : [goesBackTo])
   if (reported.length === 0) return ""
   if (reported.includes(null)) return "\n\nThe nodes cannot be downgraded: no earlier release reads their data."
   // A release that this program does not list is newer than all that it lists.
@@ -107,18 +112,18 @@ const downgradeOf = (answers: ReadonlyArray<Answer>): string => {
   return `\n\nThe nodes can be downgraded to release ${release} or later.`
 }
 
-const statusTable = (answers: ReadonlyArray<Answer>): string =>
+const statusTable = (responses: ReadonlyArray<NodeResponse>): string =>
   table(
     ["node", "RPC", "state", "term", "leader", "committed", "applied", "last", "up", "version"],
-    answers.map((answer) => rowOf(answer, nameOf(answer, answers))),
+    responses.map((response) => rowOf(response, nameOf(response, responses))),
     styleFor(process.stdout)
   )
 
 /** The node ID that other members report for this address. */
-const nameOf = ({ address }: Answer, answers: ReadonlyArray<Answer>): string =>
-  membersOf(answers).find(({ rpc }) => rpc === address)?.nodeId ?? "-"
+const nameOf = ({ address }: NodeResponse, responses: ReadonlyArray<NodeResponse>): string =>
+  membersOf(responses).find(({ rpc }) => rpc === address)?.nodeId ?? "-"
 
-const rowOf = ({ address, status }: Answer, name: string): Row => {
+const rowOf = ({ address, status }: NodeResponse, name: string): Row => {
   if (Result.isFailure(status)) return { color: "red", cells: [name, address, status.failure.why] }
   const { commitIndex, lastApplied, lastLogIndex, leaderId, nodeId, state, term, uptimeMs, version } = status.success
   const numbers = [commitIndex, lastApplied, lastLogIndex].map(String)

@@ -6,7 +6,7 @@ import { Argument, Command } from "effect/cli"
 import { nodeArgument } from "../flags/MemberArguments.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
-import { ask } from "../requests/AdminRequests.ts"
+import { withAdminClient } from "../requests/AdminRequests.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -21,7 +21,7 @@ export const transferLeader = Command.make(
   "transfer-leader",
   flags,
   ({ json, node, nodes }) =>
-    ask(nodes, (client) =>
+    withAdminClient(nodes, (client) =>
       Effect.flatMap(
         client.transferLeadership(Option.getOrNull(node)),
         (leadership) => show(json, leadership, `${leadership.leaderId} is the leader in term ${leadership.term}.`)

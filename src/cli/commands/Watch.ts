@@ -10,10 +10,10 @@ import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { localTimeOf } from "../output/LocalTime.ts"
 import { warn } from "../output/Print.ts"
-import { readerKeepsUp, untilReaderGone } from "../output/Stdout.ts"
+import { awaitDrain, failOnClosedPipe } from "../output/Stdout.ts"
 import { type Color, type Style, styleFor } from "../output/Style.ts"
-import { whoOf } from "../output/Table.ts"
-import { harmless, harmlessJson } from "../output/TerminalEscape.ts"
+import { clientName } from "../output/Table.ts"
+import { escapeForTerminal, terminalSafeJson } from "../output/TerminalEscape.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -30,35 +30,37 @@ export const watch = Command.make(
       const events = watchEvents({
         nodes: yield* resolveNodes(nodes, process.env),
         prefix: Option.getOrElse(prefix, () => ""),
-        onUpdate: (watched) => Effect.andThen(json ? tellScript(watched) : tellPeople(watched, style), readerKeepsUp)
+        onUpdate: (update) => Effect.andThen(json ? printJson(update) : printText(update, style), awaitDrain)
       })
-      yield* Effect.raceFirst(events, untilReaderGone)
+      yield* Effect.raceFirst(events, failOnClosedPipe)
     })
 ).pipe(Command.withDescription("Stream lock events"))
 
-const tellPeople = (watched: WatchUpdate, style: Style): Effect.Effect<void> => {
-  switch (watched.event) {
+const printText = (update: WatchUpdate, style: Style): Effect.Effect<void> => {
+  switch (update.event) {
     case "at":
       return Effect.void
     case "watching":
-      return warn(`watching ${watched.address}`)
+      return warn(`watching ${update.address}`)
     case "lost":
-      return warn(`${watched.message}; retrying`)
+      return warn(`${update.message}; retrying`)
     case "cut-off":
-      return warn(cutOffWords[watched.data.reason] ?? watched.data.reason)
+      return warn(cutOffReasons[update.data.reason] ?? update.data.reason)
     default: {
-      const [color, words] = wordsOf(watched)
-      const place = `${watched.id.padEnd(10)} ${timeOf(watched).padEnd(19)}`
-      return Console.log(`${style("dim", place)}  ${style(color, watched.event.padEnd(8))} ${harmless(words)}`)
+      const [color, description] = describe(update)
+      const place = `${update.id.padEnd(10)} ${timeOf(update).padEnd(19)}`
+      return Console.log(
+        `${style("dim", place)}  ${style(color, update.event.padEnd(8))} ${escapeForTerminal(description)}`
+      )
     }
   }
 }
 
 /** One JSON line per event: the data of `GET /v1/events`, with the event's ID and name. */
-const tellScript = (watched: WatchUpdate): Effect.Effect<void> => {
-  if (watched.event === "watching") return Effect.void
-  if (watched.event === "lost") return warn(`${watched.message}; retrying`)
-  return Console.log(harmlessJson({ id: watched.id, event: watched.event, ...watched.data }))
+const printJson = (update: WatchUpdate): Effect.Effect<void> => {
+  if (update.event === "watching") return Effect.void
+  if (update.event === "lost") return warn(`${update.message}; retrying`)
+  return Console.log(terminalSafeJson({ id: update.id, event: update.event, ...update.data }))
 }
 
 type Shown = Exclude<WatchUpdate, { readonly event: "at" | "cut-off" | "watching" | "lost" }>
@@ -66,7 +68,7 @@ type Shown = Exclude<WatchUpdate, { readonly event: "at" | "cut-off" | "watching
 /** The leader's timestamp. `leader` and `gap` events have none. */
 const timeOf = ({ data }: Shown): string => "at" in data && data.at !== undefined ? localTimeOf(data.at) : "-"
 
-const wordsOf = ({ data, event }: Shown): readonly [Color, string] => {
+const describe = ({ data, event }: Shown): readonly [Color, string] => {
   switch (event) {
     case "granted":
       return ["green", `${nameOf(data)}  token ${data.token}${after("waited", data.waitedMs)}${waiting(data)}`]
@@ -82,8 +84,8 @@ const wordsOf = ({ data, event }: Shown): readonly [Color, string] => {
       ]
     case "notice": {
       const why = data.reason === undefined ? "" : `: ${data.reason}`
-      const wants = `${data.by || "another client"} is force-releasing it in ${duration(data.endsInMs)}${why}`
-      return ["yellow", `${nameOf(data)}  token ${data.token}  ${wants}`]
+      const notice = `${data.by || "another client"} is force-releasing it in ${duration(data.endsInMs)}${why}`
+      return ["yellow", `${nameOf(data)}  token ${data.token}  ${notice}`]
     }
     case "queued":
       return ["yellow", `${nameOf(data)}${waiting(data)}`]
@@ -92,7 +94,7 @@ const wordsOf = ({ data, event }: Shown): readonly [Color, string] => {
     case "leader":
       return ["magenta", `${data.leaderId ?? "an earlier node"} is the leader in term ${data.term}`]
     case "gap":
-      return ["red", `missed events after ${data.after}: ${gapWords[data.reason] ?? data.reason}`]
+      return ["red", `missed events after ${data.after}: ${gapReasons[data.reason] ?? data.reason}`]
     default:
       // An event type added by a later release.
       return ["white", JSON.stringify(data)]
@@ -106,7 +108,8 @@ interface Claim {
   readonly mode: string
 }
 
-const nameOf = (claim: Claim): string => `${claim.name}  ${whoOf(claim)}${claim.mode === "shared" ? "  shared" : ""}`
+const nameOf = (claim: Claim): string =>
+  `${claim.name}  ${clientName(claim)}${claim.mode === "shared" ? "  shared" : ""}`
 
 const after = (what: string, millis: number): string => `  ${what} ${duration(millis)}`
 
@@ -115,10 +118,10 @@ const because = ({ reason }: { readonly reason: string }): string => reason === 
 const waiting = ({ queueLength }: { readonly queueLength: number }): string =>
   queueLength === 0 ? "" : `  ${queueLength} waiting`
 
-const gapWords = {
+const gapReasons = {
   forgotten: "the node no longer retains them",
   snapshot: "the node fell behind and caught up from a snapshot",
   unknown: "the node has not reached that event; it may belong to another cluster"
 } as const
 
-const cutOffWords = { "too-slow": "this reader was too slow; resuming", stopping: "the node is stopping" } as const
+const cutOffReasons = { "too-slow": "this reader was too slow; resuming", stopping: "the node is stopping" } as const

@@ -11,7 +11,7 @@ import { readlinkSync } from "node:fs"
 import { createServer, type Server } from "node:net"
 
 /** Serves health checks until the scope closes. */
-export const answer = Effect.acquireRelease(
+export const serve = Effect.acquireRelease(
   Effect.sync(() => process.platform === "linux" ? open() : null),
   (server) => Effect.sync(() => void server?.close())
 )

@@ -7,16 +7,16 @@
 import { getHeapStatistics } from "node:v8"
 import type { NodeConfig } from "../../node/NodeConfig.ts"
 
-type Kept = Pick<NodeConfig["Service"], "eventsKept" | "historyKept" | "snapshots">
+type Retention = Pick<NodeConfig["Service"], "eventsKept" | "historyKept" | "snapshots">
 
 /** The budget in bytes for a heap of `heapBytes`. */
-export const roomIn = (heapBytes: number, { eventsKept, historyKept, snapshots }: Kept): number => {
+export const budgetFor = (heapBytes: number, { eventsKept, historyKept, snapshots }: Retention): number => {
   const entries = Math.min(entriesMax, snapshots.entries + snapshots.retainedEntries)
-  const kept = entries * entryBytes + eventsKept * eventBytes + historyKept * holdBytes
-  return Math.floor(Math.max((heapBytes - programBytes - kept) / 2, heapBytes * leastShare))
+  const retained = entries * entryBytes + eventsKept * eventBytes + historyKept * holdBytes
+  return Math.floor(Math.max((heapBytes - programBytes - retained) / 2, heapBytes * shareMin))
 }
 
-export const own = (config: Kept): number => roomIn(oldSpaceBytes(), config)
+export const forThisProcess = (config: Retention): number => budgetFor(oldSpaceBytes(), config)
 
 /**
  * V8's reported limit includes the young generation, whose size depends on the Node version. So prefer the old-space
@@ -40,4 +40,4 @@ export const holdBytes = 600
 const entriesMax = 1_000_000
 
 /** Allows some locks even if the heap is too small for the reserves. */
-const leastShare = 0.1
+const shareMin = 0.1

@@ -16,23 +16,23 @@ export interface Heap {
 }
 
 /** V8 reads the flag at the end of each collection, so it can be changed at runtime. */
-const own: Heap = {
+const processHeap: Heap = {
   usedBytes: () => getHeapStatistics().used_heap_size,
   allow: (percent) => setFlagsFromString(`--heap-growing-percent=${percent}`)
 }
 
 /** Checks the heap size periodically. Never completes. */
-export const watch = (heap: Heap = own): Effect.Effect<never> => {
+export const watch = (heap: Heap = processHeap): Effect.Effect<never> => {
   let isLarge = false
-  const look = Effect.sync(() => {
+  const check = Effect.sync(() => {
     const wasLarge = isLarge
     isLarge = heap.usedBytes() > (wasLarge ? smallBytes : largeBytes)
     if (isLarge !== wasLarge) heap.allow(isLarge ? largeGrowthPercent : 0)
   })
-  return Effect.forever(Effect.andThen(look, Beat.pause(lookMillis)))
+  return Effect.forever(Effect.andThen(check, Beat.pause(pollMillis)))
 }
 
 /** The gap provides hysteresis, so that ordinary garbage does not toggle the setting. */
 const [largeBytes, smallBytes] = [256 * 2 ** 20, 128 * 2 ** 20]
 const largeGrowthPercent = 25
-const lookMillis = 1_000
+const pollMillis = 1_000

@@ -8,7 +8,7 @@ import { devNull } from "node:os"
 import * as Beat from "../../node/time/Beat.ts"
 
 /** Opens a file. Returns the error code, or null on success. */
-const tryOne = (): string | null => {
+const probe = (): string | null => {
   try {
     closeSync(openSync(devNull, "r"))
     return null
@@ -25,14 +25,14 @@ const warnings: Readonly<Record<string, string>> = {
 }
 
 /** Probes every second. Warns at the first failure and then once a minute, and logs the recovery. */
-export const watch = (attempt: () => string | null = tryOne): Effect.Effect<never> => {
+export const watch = (attempt: () => string | null = probe): Effect.Effect<never> => {
   let seconds = 0
-  const look = Effect.suspend(() => {
+  const check = Effect.suspend(() => {
     const warning = warnings[attempt() ?? ""]
     if (warning !== undefined) return seconds++ % 60 === 0 ? Effect.logWarning(warning) : Effect.void
     if (seconds === 0) return Effect.void
     seconds = 0
     return Effect.logInfo("File descriptors are available again: accepting new connections")
   })
-  return Effect.forever(Effect.andThen(look, Beat.pause(1_000)))
+  return Effect.forever(Effect.andThen(check, Beat.pause(1_000)))
 }

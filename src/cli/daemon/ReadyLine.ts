@@ -5,11 +5,11 @@ import { openDoors } from "../../node/config/Doors.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
 import type { NodeConfig } from "../../node/NodeConfig.ts"
 
-export const listensLine = (config: NodeConfig["Service"]): string => {
+export const readyLine = (config: NodeConfig["Service"]): string => {
   const { dataDir, host, httpPort, nodeId, raftPort, rpcPort } = config
   const at = (port: number) => formatAddress({ host, port })
   const others = openDoors(config).map(({ address, name }) => `${name.toLowerCase()} ${address}, `).join("")
   return `${nodeId} listens: http ${at(httpPort)}, raft ${at(raftPort)}, rpc ${at(rpcPort)}, ${others}data ${dataDir}`
 }
 
-export const isListensLine = (line: string): boolean => /^\S+ listens: /.test(line)
+export const isReadyLine = (line: string): boolean => /^\S+ listens: /.test(line)

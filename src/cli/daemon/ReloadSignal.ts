@@ -7,25 +7,25 @@ import { Effect, Latch, Layer } from "effect"
 import { closeSync, openSync } from "node:fs"
 import { LookNow } from "../../node/keys/Watched.ts"
 
-export interface Reloading {
+export interface ReloadSignal {
   /** Triggers a reload and returns true, or returns false if the signal should stop the node. */
-  readonly takes: (signal: NodeJS.Signals) => boolean
+  readonly handles: (signal: NodeJS.Signals) => boolean
   readonly layer: Layer.Layer<never>
 }
 
 export const make = (
   hasFiles: boolean,
   { NOTIFY_SOCKET: systemd = "" }: Readonly<Record<string, string | undefined>> = process.env
-): Reloading => {
-  const asked = Latch.makeUnsafe()
+): ReloadSignal => {
+  const reload = Latch.makeUnsafe()
   const hadTerminal = hasTerminal()
   return {
-    takes: (signal) => {
+    handles: (signal) => {
       if (signal !== "SIGHUP" || (!hasFiles && systemd === "") || (hadTerminal && !hasTerminal())) return false
-      Effect.runSync(asked.release)
+      Effect.runSync(reload.release)
       return true
     },
-    layer: Layer.succeed(LookNow, asked.await)
+    layer: Layer.succeed(LookNow, reload.await)
   }
 }
 

@@ -7,7 +7,7 @@ import { getHeapStatistics } from "node:v8"
 import { RuntimeProbe } from "../../server/metrics/RuntimeProbe.ts"
 
 const makeProbe = Effect.gen(function*() {
-  const readLag = yield* watch()
+  const readLag = yield* watchLag()
   const startedAtSeconds = Date.now() / 1000 - process.uptime()
   return () => {
     const { external, heapTotal, heapUsed, rss } = process.memoryUsage()
@@ -52,14 +52,14 @@ const monitor = (): Delays => {
 const windowMillis = 60_000
 
 /** Keeps two histograms and resets them alternately, one each minute. Readers get the older one. */
-export const watch = (start: () => Delays = monitor): Effect.Effect<() => Lag, never, Scope.Scope> =>
+export const watchLag = (start: () => Delays = monitor): Effect.Effect<() => Lag, never, Scope.Scope> =>
   Effect.gen(function*() {
     let [longer, shorter] = [start(), start()]
-    const turn = Effect.sync(() => {
+    const rotate = Effect.sync(() => {
       longer.reset()
       ;[longer, shorter] = [shorter, longer]
     })
-    yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(windowMillis), turn)))
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(windowMillis), rotate)))
     return () => ({
       p50: secondsOf(longer.percentile(50)),
       p99: secondsOf(longer.percentile(99)),

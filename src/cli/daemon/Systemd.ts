@@ -16,10 +16,10 @@ type Environment = Readonly<Record<string, string | undefined>>
 /** Reports readiness and then pings the watchdog. Returns immediately when not running under systemd. */
 export const watch = Effect.fnUntraced(function*(environment: Environment) {
   if (!environment["NOTIFY_SOCKET"]) return
-  const beatMillis = Number(environment["WATCHDOG_USEC"] ?? 0) / 1_000 / beatsPerWait
+  const pingMillis = Number(environment["WATCHDOG_USEC"] ?? 0) / 1_000 / pingsPerTimeout
   let isWarned = false
   while (true) {
-    const isKilled = yield* Effect.scoped(tellUntilEnd(environment, beatMillis))
+    const isKilled = yield* Effect.scoped(notifyUntilExit(environment, pingMillis))
     if (!isKilled && !isWarned) {
       isWarned = true
       yield* Effect.logWarning(
@@ -27,12 +27,12 @@ export const watch = Effect.fnUntraced(function*(environment: Environment) {
           "NotifyAccess=all in the unit, or use Type=exec and remove WatchdogSec="
       )
     }
-    yield* Effect.sleep(beatMillis > 0 ? beatMillis : againMillis)
+    yield* Effect.sleep(pingMillis > 0 ? pingMillis : retryMillis)
   }
 })
 
 /** Runs one helper shell until it exits. Returns whether it was killed by a signal. */
-const tellUntilEnd = Effect.fnUntraced(function*(environment: Environment, beatMillis: number) {
+const notifyUntilExit = Effect.fnUntraced(function*(environment: Environment, pingMillis: number) {
   const shell = yield* Effect.acquireRelease(
     Effect.sync(() => {
       const child = spawn("/bin/sh", ["-c", script], { env: environment, stdio: ["pipe", "ignore", "ignore"] })
@@ -42,18 +42,18 @@ const tellUntilEnd = Effect.fnUntraced(function*(environment: Environment, beatM
     }),
     ({ stdin }) => Effect.sync(() => void stdin.end())
   )
-  const tell = (line: string) => Effect.sync(() => void shell.stdin.write(`${line}\n`))
+  const notify = (line: string) => Effect.sync(() => void shell.stdin.write(`${line}\n`))
   const end = Effect.callback<boolean>((resume) => {
     shell.once("error", () => resume(Effect.succeed(false)))
       .once("exit", (_, signal) => resume(Effect.succeed(signal !== null)))
   })
-  yield* tell("READY=1")
-  const beat = Effect.forever(Effect.andThen(tell("WATCHDOG=1"), Effect.sleep(beatMillis)))
-  return yield* Effect.raceFirst(end, beatMillis > 0 ? beat : Effect.never)
+  yield* notify("READY=1")
+  const ping = Effect.forever(Effect.andThen(notify("WATCHDOG=1"), Effect.sleep(pingMillis)))
+  return yield* Effect.raceFirst(end, pingMillis > 0 ? ping : Effect.never)
 })
 
 /** The retry interval when there is no watchdog. */
-const againMillis = 10_000
+const retryMillis = 10_000
 
 /** Pings per watchdog timeout, so that one late ping on a busy machine is harmless. */
-const beatsPerWait = 3
+const pingsPerTimeout = 3

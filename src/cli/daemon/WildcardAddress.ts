@@ -6,7 +6,7 @@ import { networkInterfaces } from "node:os"
 import { isWildcard } from "../../node/config/Peers.ts"
 
 /** The address to listen on for the configured `host`. */
-export const hostHere = (host: string, interfaces: typeof networkInterfaces = networkInterfaces): string => {
+export const listenHost = (host: string, interfaces: typeof networkInterfaces = networkInterfaces): string => {
   if (!isWildcard(host) || !host.includes(":")) return host
   const addresses = Object.values(interfaces()).flatMap((found) => found ?? [])
   return addresses.some(({ family }) => family === "IPv6") ? host : "0.0.0.0"

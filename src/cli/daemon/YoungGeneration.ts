@@ -19,7 +19,7 @@ export interface Space {
 }
 
 /** V8 reads the flag each time it grows the space, so it can be changed at runtime. */
-const own: Space = {
+const processSpace: Space = {
   bytes: () => getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")?.space_size ?? 0,
   growBy: (factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`),
   onCollected: (listener) => {
@@ -30,15 +30,15 @@ const own: Space = {
 }
 
 /** Stops growth at the limit. V8 shrinks the space while a node is idle, and growth is then allowed again. */
-export const limit = (space: Space = own): Effect.Effect<void, never, Scope.Scope> => {
+export const limit = (space: Space = processSpace): Effect.Effect<void, never, Scope.Scope> => {
   let isFull = false
-  const look = () => {
+  const check = () => {
     const wasFull = isFull
     isFull = space.bytes() >= bytesMax
     if (isFull !== wasFull) space.growBy(isFull ? 1 : 2)
   }
   return Effect.asVoid(Effect.acquireRelease(
-    Effect.sync(() => space.onCollected(look)),
+    Effect.sync(() => space.onCollected(check)),
     (end) => Effect.sync(end)
   ))
 }

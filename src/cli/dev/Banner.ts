@@ -4,7 +4,7 @@
 import { doors, openDoors } from "../../node/config/Doors.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
 import { version } from "../../node/Version.ts"
-import { fallback } from "../flags/NodesFlag.ts"
+import { defaultNodes } from "../flags/NodesFlag.ts"
 import { quoted } from "../output/ShellOutput.ts"
 import type { Style } from "../output/Style.ts"
 import { type Row, table } from "../output/Table.ts"
@@ -21,7 +21,7 @@ export interface ShownSecurity {
   /** The file with the admin access key. */
   readonly keyFile: string
   /** Why authentication is disabled, or null if it is enabled. */
-  readonly whyOpen: string | null
+  readonly authDisabledReason: string | null
 }
 
 export const banner = (
@@ -35,24 +35,24 @@ export const banner = (
     "",
     table(["node", "pid", "HTTP", "Raft", "RPC", "data"], nodes.map(rowOf), style),
     "",
-    ...doorsOf(nodes),
-    ...whereTheyAre(nodes.map(rpcOf).join(",")),
-    ...(security === null ? [] : aboutKeys(security, style))
+    ...compatPortLines(nodes),
+    ...nodesHint(nodes.map(rpcOf).join(",")),
+    ...(security === null ? [] : adminKeyHint(security, style))
   ].join("\n")
 
-const aboutKeys = ({ keyFile, whyOpen }: ShownSecurity, style: Style): ReadonlyArray<string> => [
+const adminKeyHint = ({ keyFile, authDisabledReason }: ShownSecurity, style: Style): ReadonlyArray<string> => [
   "Use the admin key for commands in another terminal, and to log in to the dashboard:",
   "",
   `  export HOLDFAST_KEY_FILE=${quoted(keyFile)}`,
   "",
-  ...(whyOpen === null
+  ...(authDisabledReason === null
     ? []
-    : [style("yellow", `Authentication is disabled, so clients need no key: ${whyOpen}.`), ""])
+    : [style("yellow", `Authentication is disabled, so clients need no key: ${authDisabledReason}.`), ""])
 ]
 
 /** Commands need `HOLDFAST_NODES` unless the cluster uses the default ports. */
-const whereTheyAre = (rpc: string): ReadonlyArray<string> =>
-  rpc.startsWith(fallback) || fallback.startsWith(rpc) ? [] : [
+const nodesHint = (rpc: string): ReadonlyArray<string> =>
+  rpc.startsWith(defaultNodes) || defaultNodes.startsWith(rpc) ? [] : [
     "To use these nodes from another terminal:",
     "",
     `  export HOLDFAST_NODES=${quoted(rpc)}`,
@@ -60,10 +60,10 @@ const whereTheyAre = (rpc: string): ReadonlyArray<string> =>
   ]
 
 /** The addresses of the Redis and etcd ports, if enabled. */
-const doorsOf = (nodes: ReadonlyArray<ShownNode>): ReadonlyArray<string> => {
+const compatPortLines = (nodes: ReadonlyArray<ShownNode>): ReadonlyArray<string> => {
   const open = nodes.flatMap(({ node: { config } }) => openDoors(config))
   const lines = doors.flatMap(({ name, setting }) => {
-    const addresses = open.filter((door) => door.setting === setting).map(({ address }) => address)
+    const addresses = open.filter((port) => port.setting === setting).map(({ address }) => address)
     return addresses.length === 0 ? [] : [`${name} lock clients can connect to ${addresses.join(", ")}.`]
   })
   return lines.length === 0 ? [] : [...lines, ""]
@@ -74,6 +74,6 @@ const rpcOf = ({ node: { config } }: ShownNode): string => formatAddress({ host:
 const rowOf = ({ node: { color, config }, pid }: ShownNode): Row => {
   const { dataDir, host, httpPort, nodeId, raftPort, rpcPort } = config
   const at = (port: number) => formatAddress({ host, port })
-  const places = pid === null ? ["exited", "-", "-"] : [`http://${at(httpPort)}`, at(raftPort), at(rpcPort)]
-  return { color, cells: [nodeId, pid === null ? "-" : String(pid), ...places, dataDir] }
+  const addresses = pid === null ? ["exited", "-", "-"] : [`http://${at(httpPort)}`, at(raftPort), at(rpcPort)]
+  return { color, cells: [nodeId, pid === null ? "-" : String(pid), ...addresses, dataDir] }
 }

@@ -34,7 +34,7 @@ type Variables = Readonly<Record<string, string | undefined>>
 
 export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: Variables) {
   const nodes = yield* Effect.forEach(
-    valuesOf({ ...options, ...doorsOf(options, variables) }, hostOf(variables)),
+    valuesOf({ ...options, ...compatPortsOf(options, variables) }, hostOf(variables)),
     (values, position) =>
       NodeConfig.load([preset("holdfast dev", values), environment(variables)]).pipe(
         Effect.map((loaded): PlannedNode => ({
@@ -44,8 +44,8 @@ export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: 
         }))
       )
   )
-  const [clash] = clashes(nodes)
-  if (clash !== undefined) return yield* WrongSettings.about(clash)
+  const [conflict] = portConflicts(nodes)
+  if (conflict !== undefined) return yield* WrongSettings.about(conflict)
   return nodes satisfies Plan
 })
 
@@ -80,7 +80,7 @@ const hostOf = (variables: Variables): string => {
 }
 
 /** Like the flag, the variable sets the first node's port, because the nodes cannot share one. */
-const doorsOf = (options: DevOptions, variables: Variables): Partial<DoorPorts> => {
+const compatPortsOf = (options: DevOptions, variables: Variables): Partial<DoorPorts> => {
   const { values } = environment(variables)
   return Object.fromEntries(doors.flatMap(({ setting }) => {
     const port = options[setting] ?? Number(values[setting])
@@ -114,7 +114,7 @@ export const portsOf = ({ config }: PlannedNode): ReadonlyArray<NamedPort> => {
   ]
 }
 
-const clashes = (nodes: ReadonlyArray<PlannedNode>): ReadonlyArray<string> => {
+const portConflicts = (nodes: ReadonlyArray<PlannedNode>): ReadonlyArray<string> => {
   const ports = nodes.flatMap(portsOf)
   return ports.flatMap(({ flag, name, port }, position) => {
     const earlier = ports.slice(0, position).find((other) => other.port === port)

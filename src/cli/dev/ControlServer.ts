@@ -27,10 +27,10 @@ export const open = Effect.fnUntraced(function*() {
   const scope = yield* Effect.scope
   let controlled: Controlled | null = null
   const server = createServer((request, response) => {
-    if (!isOurs(request, token)) {
-      return answer(response, 403, { detail: "Only the nodes of this cluster are authorized." })
+    if (!isAuthorized(request, token)) {
+      return sendJson(response, 403, { detail: "Only the nodes of this cluster are authorized." })
     }
-    if (controlled === null) return answer(response, 503, { detail: "The nodes have not started yet." })
+    if (controlled === null) return sendJson(response, 503, { detail: "The nodes have not started yet." })
     const work = respond(controlled, request, response)
     Effect.runForkWith(context as Context.Context<never>)(Scope.provide(work, scope))
   })
@@ -53,9 +53,9 @@ export const open = Effect.fnUntraced(function*() {
   return { control, begin }
 })
 
-const isOurs = ({ headers: { authorization = "" } }: IncomingMessage, token: string): boolean => {
-  const [given, wanted] = [Buffer.from(authorization), Buffer.from(`Bearer ${token}`)]
-  return given.length === wanted.length && timingSafeEqual(given, wanted)
+const isAuthorized = ({ headers: { authorization = "" } }: IncomingMessage, token: string): boolean => {
+  const [given, expected] = [Buffer.from(authorization), Buffer.from(`Bearer ${token}`)]
+  return given.length === expected.length && timingSafeEqual(given, expected)
 }
 
 const respond = Effect.fnUntraced(function*(
@@ -63,16 +63,16 @@ const respond = Effect.fnUntraced(function*(
   request: IncomingMessage,
   response: ServerResponse
 ) {
-  if (request.url === "/state") return answer(response, 200, { nodes: state() })
+  if (request.url === "/state") return sendJson(response, 200, { nodes: state() })
   const { action, nodeId } = yield* Effect.promise(() => bodyOf(request))
   if (request.url !== "/nodes" || typeof nodeId !== "string" || !isAction(action)) {
-    return answer(response, 400, {
+    return sendJson(response, 400, {
       detail: `nodeId must name a node, and action must be one of ${actions.join(", ")}.`
     })
   }
   const exit = yield* Effect.exit(act(nodeId, action))
-  if (Exit.isSuccess(exit)) return answer(response, 200, { done: true })
-  return answer(response, 409, {
+  if (Exit.isSuccess(exit)) return sendJson(response, 200, { done: true })
+  return sendJson(response, 409, {
     detail: exit.cause.reasons.map((reason) => "error" in reason ? reason.error : reason._tag).join()
   })
 })
@@ -95,6 +95,6 @@ const bodyOf = async (request: IncomingMessage): Promise<Record<string, unknown>
   }
 }
 
-const answer = (response: ServerResponse, status: number, body: object): void => {
+const sendJson = (response: ServerResponse, status: number, body: object): void => {
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body))
 }

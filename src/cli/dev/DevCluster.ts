@@ -10,63 +10,63 @@ import { makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
 import * as DataDirectory from "../../node/logstore/DataDirectory.ts"
 import type { DevControl } from "../../server/DevNode.ts"
-import * as Logging from "../output/LogOutput.ts"
+import * as LogOutput from "../output/LogOutput.ts"
 import { plain, styleFor } from "../output/Style.ts"
-import { proofsIn } from "../requests/CliCredentials.ts"
+import { credentialsFromEnv } from "../requests/CliCredentials.ts"
 import { banner } from "./Banner.ts"
 import { type NamedPort, type Plan, type PlannedNode, portsOf } from "./ClusterPlan.ts"
-import * as Control from "./ControlServer.ts"
+import * as ControlServer from "./ControlServer.ts"
 import { environmentOf } from "./DevEnvironment.ts"
 import { DevFailed } from "./DevFailed.ts"
 import * as DevJson from "./DevJson.ts"
 import * as NodeProcess from "./NodeProcess.ts"
 import * as RunningNodes from "./RunningNodes.ts"
 import * as Secrets from "./Secrets.ts"
-import * as StartLog from "./StartupLog.ts"
+import * as StartupLog from "./StartupLog.ts"
 
 export interface Security {
   /** Whether the nodes have a cluster key. */
   readonly hasKey: boolean
   /** Whether to enable authentication if it is disabled. */
-  readonly closes: boolean
+  readonly enablesAuth: boolean
 }
 
 /** Starts the nodes, and fails once all of them have exited. Closing the scope stops them. */
 export const run = (dataDir: string, plan: Plan, security: Security) =>
-  Effect.provideService(runAll(dataDir, plan, security), CurrentCredentials, proofsOf(plan[0]))
+  Effect.provideService(runAll(dataDir, plan, security), CurrentCredentials, credentialsOf(plan[0]))
 
 /** Credentials in the environment belong to other clusters, so only this cluster's key is used. */
-const proofsOf = ({ config: { clusterKeyFile } }: PlannedNode) =>
-  proofsIn(clusterKeyFile === null ? {} : { HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile })
+const credentialsOf = ({ config: { clusterKeyFile } }: PlannedNode) =>
+  credentialsFromEnv(clusterKeyFile === null ? {} : { HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile })
 
 const runAll = Effect.fnUntraced(function*(dataDir: string, plan: Plan, security: Security) {
-  yield* hold(dataDir)
+  yield* lockDataDir(dataDir)
   if (security.hasKey) yield* Secrets.makeClusterKey(dataDir)
   yield* requireFree(plan[0].config.host, plan.flatMap(portsOf))
   const devJson = yield* DevJson.make(dataDir, plan)
   yield* Effect.logInfo(`Starting ${plan.length === 1 ? "1 node" : `${plan.length} nodes`}`)
-  const { begin, control } = yield* Control.open()
-  const format = yield* Logging.resolveFormat(plan[0].logging)
-  const startLog = StartLog.make(format === "pretty" && plan[0].logging.level === "info")
-  const spawn = makeSpawn(plan, control, format, startLog)
+  const { begin, control } = yield* ControlServer.open()
+  const format = yield* LogOutput.resolveFormat(plan[0].logging)
+  const startupLog = StartupLog.make(format === "pretty" && plan[0].logging.level === "info")
+  const spawn = makeSpawn(plan, control, format, startupLog)
   const processes = yield* Effect.forEach(plan, spawn)
   const running = yield* RunningNodes.make(processes, devJson, spawn)
   yield* Effect.addFinalizer(() => stopAll(plan, running, devJson))
   yield* devJson.setPids(processes.map(({ node, pid }) => [node.config.nodeId, pid]))
-  yield* Effect.tapError(show(dataDir, processes, security, startLog.show), () => startLog.show)
-  yield* startLog.forget
+  yield* Effect.tapError(show(dataDir, processes, security, startupLog.show), () => startupLog.show)
+  yield* startupLog.discard
   begin(running)
-  yield* running.nobody
+  yield* running.allExited
   return yield* new DevFailed({ message: "all nodes have exited" })
 })
 
-const makeSpawn = (plan: Plan, control: DevControl, format: "json" | "pretty", startLog: StartLog.StartLog) => {
+const makeSpawn = (plan: Plan, control: DevControl, format: "json" | "pretty", startupLog: StartupLog.StartupLog) => {
   const style = format === "pretty" ? styleFor(process.stderr) : plain
   const env = { ...(style === plain ? {} : { FORCE_COLOR: "1" }), ...environmentOf(control, plan.length) }
   return (node: PlannedNode) => {
     // JSON log lines already contain the node ID.
     const prefix = format === "json" ? "" : `${style(node.color, `${node.config.nodeId} |`)} `
-    const onLine = startLog.lines(prefix)
+    const onLine = startupLog.lines(prefix)
     const logged = { ...node, args: [...node.args, `--log-format=${format}`] }
     return Effect.map(NodeProcess.spawn({ node: logged, env, onLine }), (spawned) => ({ ...spawned, node }))
   }
@@ -76,14 +76,17 @@ const makeSpawn = (plan: Plan, control: DevControl, format: "json" | "pretty", s
 const show = Effect.fnUntraced(function*(
   dataDir: string,
   processes: ReadonlyArray<NodeProcess.NodeProcess>,
-  { closes, hasKey }: Security,
+  { enablesAuth, hasKey }: Security,
   showLog: Effect.Effect<void>
 ) {
   yield* Effect.forEach(processes, untilListening, { concurrency: "unbounded", discard: true })
-  const nodes = yield* Effect.forEach(processes, untilLed(showLog), { concurrency: "unbounded" })
+  const nodes = yield* Effect.forEach(processes, untilLeaderKnown(showLog), { concurrency: "unbounded" })
   const serving = nodes.find(({ pid }) => pid !== null)
   const security = hasKey && serving !== undefined
-    ? { keyFile: yield* Secrets.adminKeyFile(dataDir, serving.node), whyOpen: yield* whyOpen(serving.node, closes) }
+    ? {
+      keyFile: yield* Secrets.adminKeyFile(dataDir, serving.node),
+      authDisabledReason: yield* authDisabledReason(serving.node, enablesAuth)
+    }
     : null
   yield* Console.log(banner(dataDir, nodes, security, styleFor(process.stdout)))
 })
@@ -101,21 +104,21 @@ const untilListening = ({ ended, listening, node }: NodeProcess.NodeProcess) =>
 const startMillisMax = 60_000
 
 /** Waits until the node knows a leader or exits, which it does if its peers reject it after a disk replacement. */
-const untilLed = (showLog: Effect.Effect<void>) => ({ ended, node, pid }: NodeProcess.NodeProcess) => {
+const untilLeaderKnown = (showLog: Effect.Effect<void>) => ({ ended, node, pid }: NodeProcess.NodeProcess) => {
   const { host, rpcPort } = node.config
-  const led = statusOf({ host, port: rpcPort }).pipe(
+  const hasLeader = statusOf({ host, port: rpcPort }).pipe(
     Effect.filterOrFail(({ leaderId }) => leaderId !== null),
     Effect.retry(Schedule.spaced("50 millis"))
   )
-  return Effect.as(led, pid).pipe(
+  return Effect.as(hasLeader, pid).pipe(
     Effect.raceFirst(Effect.as(Effect.andThen(ended, showLog), null)),
-    Effect.timeoutOrElse({ duration: ledMillisMax, orElse: () => Effect.as(showLog, pid) }),
+    Effect.timeoutOrElse({ duration: electionMillisMax, orElse: () => Effect.as(showLog, pid) }),
     Effect.map((pid) => ({ node, pid }))
   )
 }
 
 /** Longer than any election. After this timeout the banner is printed even without a leader. */
-const ledMillisMax = 10_000
+const electionMillisMax = 10_000
 
 const stopAll = Effect.fnUntraced(function*(plan: Plan, running: RunningNodes.RunningNodes, devJson: DevJson.DevJson) {
   yield* running.stopAll
@@ -126,7 +129,7 @@ const stopAll = Effect.fnUntraced(function*(plan: Plan, running: RunningNodes.Ru
  * Creates the data directory, which holds the nodes' directories and `dev.json`, and locks it until the scope closes so
  * that only one `holdfast dev` uses it at a time.
  */
-const hold = (path: string) =>
+const lockDataDir = (path: string) =>
   DataDirectory.acquire(path).pipe(
     Effect.catchIf(
       ({ reason }) => reason === "in-use",
@@ -142,11 +145,13 @@ const hold = (path: string) =>
  * A cluster that first ran without a cluster key has authentication disabled. `--secure` enables it, which is possible
  * because all nodes are local. Returns why authentication remains disabled, or null if it is enabled.
  */
-const whyOpen = Effect.fnUntraced(
-  function*({ config: { host, httpPort } }: PlannedNode, closes: boolean) {
+const authDisabledReason = Effect.fnUntraced(
+  function*({ config: { host, httpPort } }: PlannedNode, enablesAuth: boolean) {
     const { access } = yield* makeApiClient(`https://${formatAddress({ host, port: httpPort })}`)
     if ((yield* access.strangers()).closed) return null
-    if (!closes) return "the cluster first ran without a key, or `auth disable` was run. To enable it, use --secure"
+    if (!enablesAuth) {
+      return "the cluster first ran without a key, or `auth disable` was run. To enable it, use --secure"
+    }
     // A node that has just started may not be connected to all its peers yet.
     yield* Effect.retry(access.close(), { schedule: Schedule.spaced("250 millis"), times: 20 })
     return null
@@ -156,12 +161,12 @@ const whyOpen = Effect.fnUntraced(
 
 /** Briefly listens on each port, so that a port conflict does not leave the cluster half started. */
 const requireFree = Effect.fnUntraced(function*(host: string, ports: ReadonlyArray<NamedPort>) {
-  const faults = yield* Effect.forEach(
+  const errors = yield* Effect.forEach(
     ports,
     ({ name, port }) =>
-      Effect.map(listenFault(host, port), (fault) => fault === null ? [] : [`${port} (${name}, ${fault})`])
+      Effect.map(listenError(host, port), (error) => error === null ? [] : [`${port} (${name}, ${error})`])
   )
-  const found = faults.flat()
+  const found = errors.flat()
   if (found.length === 0) return
   const flags = [...new Set(ports.map(({ flag }) => flag))].join(", ")
   return yield* new DevFailed({
@@ -170,7 +175,7 @@ const requireFree = Effect.fnUntraced(function*(host: string, ports: ReadonlyArr
 })
 
 /** Why the port is unavailable, or null if it is free. */
-const listenFault = (host: string, port: number): Effect.Effect<string | null> =>
+const listenError = (host: string, port: number): Effect.Effect<string | null> =>
   Effect.callback((resume) => {
     const server = createServer()
     server.once("error", (error: NodeJS.ErrnoException) =>

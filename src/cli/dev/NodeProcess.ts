@@ -7,7 +7,7 @@
  */
 import { Deferred, Effect, Fiber, type PlatformError, Stream } from "effect"
 import { ChildProcess } from "effect/process"
-import { isListensLine } from "../daemon/ReadyLine.ts"
+import { isReadyLine } from "../daemon/ReadyLine.ts"
 import type { PlannedNode } from "./ClusterPlan.ts"
 
 export interface NodeProcess {
@@ -23,7 +23,7 @@ export interface Ended {
   /** A description such as `was killed by SIGKILL`. */
   readonly how: string
   /** Whether the node exited with code 0, as it does on a requested stop. */
-  readonly isInOrder: boolean
+  readonly isClean: boolean
 }
 
 export interface SpawnOptions {
@@ -47,25 +47,25 @@ export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOpt
     }
   )
   const isListening = yield* Deferred.make<void>()
-  const onOutput = (line: string) => isListensLine(line) ? Deferred.succeed(isListening, undefined) : onLine(line)
-  const lastWords: Array<string> = []
+  const onOutput = (line: string) => isReadyLine(line) ? Deferred.succeed(isListening, undefined) : onLine(line)
+  const finalMessage: Array<string> = []
   const onLog = (line: string) => {
     // Hold back the final error message, to report it together with the exit.
-    if (lastWords.length === 0 && !line.startsWith(lastWordsStart)) return onLine(line)
-    lastWords.push(line)
+    if (finalMessage.length === 0 && !line.startsWith(finalMessagePrefix)) return onLine(line)
+    finalMessage.push(line)
     return Effect.void
   }
   const output = yield* Effect.forkScoped(eachLine(handle.stdout, onOutput))
   const log = yield* Effect.forkScoped(eachLine(handle.stderr, onLog))
   const ended = yield* handle.exitCode.pipe(
     Effect.match({
-      onSuccess: (code) => ({ how: `exited with code ${code}`, isInOrder: Number(code) === 0 }),
-      onFailure: (error) => ({ how: killedBy(error), isInOrder: false })
+      onSuccess: (code) => ({ how: `exited with code ${code}`, isClean: Number(code) === 0 }),
+      onFailure: (error) => ({ how: killedBy(error), isClean: false })
     }),
     Effect.tap(Fiber.joinAll([output, log])),
-    Effect.map(({ how, isInOrder }): Ended => {
-      const words = lastWords.length === 0 ? "" : `: ${lastWords.join("\n").slice(lastWordsStart.length)}`
-      return { how: how + words, isInOrder }
+    Effect.map(({ how, isClean }): Ended => {
+      const detail = finalMessage.length === 0 ? "" : `: ${finalMessage.join("\n").slice(finalMessagePrefix.length)}`
+      return { how: how + detail, isClean }
     }),
     Effect.forkScoped
   )
@@ -78,7 +78,7 @@ export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOpt
   } satisfies NodeProcess
 })
 
-const lastWordsStart = "holdfast: "
+const finalMessagePrefix = "holdfast: "
 
 const eachLine = <A>(
   bytes: Stream.Stream<Uint8Array, PlatformError.PlatformError>,

@@ -21,7 +21,7 @@ interface Entry {
 
 export interface RunningNodes extends Controlled {
   /** Succeeds once all nodes have exited. */
-  readonly nobody: Effect.Effect<void>
+  readonly allExited: Effect.Effect<void>
   readonly stopAll: Effect.Effect<void>
 }
 
@@ -33,25 +33,25 @@ export const make = Effect.fnUntraced(function*<E, R>(
   spawn: Spawn<E, R>
 ) {
   const context = yield* Effect.context<R | Scope.Scope>()
-  const nobody = yield* Deferred.make<void>()
+  const allExited = yield* Deferred.make<void>()
   const entries = entriesOf(started)
   let isStopping = false
 
   /** Reports the node's exit, and then polls for a restart in another terminal. */
   const watch = Effect.fnUntraced(function*(entry: Entry, process: NodeProcess) {
     const { nodeId } = entry.node.config
-    const { how, isInOrder } = yield* process.ended
+    const { how, isClean } = yield* process.ended
     entry.process = null
     entry.isFrozen = false
     // The file is updated before the end is reported.
     yield* Effect.ignore(devJson.setPids([[nodeId, null]]))
-    const told = `${nodeId} ${how}; it will not be restarted`
-    if (!isInOrder) yield* Effect.logWarning(told)
-    else if (!isStopping) yield* Effect.logInfo(told)
-    if ([...entries.values()].every((other) => other.process === null)) yield* Deferred.succeed(nobody, undefined)
+    const message = `${nodeId} ${how}; it will not be restarted`
+    if (!isClean) yield* Effect.logWarning(message)
+    else if (!isStopping) yield* Effect.logInfo(message)
+    if ([...entries.values()].every((other) => other.process === null)) yield* Deferred.succeed(allExited, undefined)
     while (entry.process === null && entry.latest === process) {
       yield* Effect.sleep("1 second")
-      yield* lookElsewhere(entry)
+      yield* probeElsewhere(entry)
     }
   })
 
@@ -70,7 +70,7 @@ export const make = Effect.fnUntraced(function*<E, R>(
   for (const entry of entries.values()) yield* Effect.forkScoped(watch(entry, entry.process!))
 
   return {
-    nobody: Deferred.await(nobody),
+    allExited: Deferred.await(allExited),
     stopAll: Effect.suspend(() => {
       isStopping = true
       return Effect.forEach(entries.values(), stopOf, { concurrency: "unbounded", discard: true })
@@ -95,8 +95,8 @@ const entriesOf = (started: ReadonlyArray<NodeProcess>): ReadonlyMap<string, Ent
 const act = (entry: Entry, action: Action, start: Effect.Effect<unknown, string>): Effect.Effect<void, string> => {
   const { nodeId } = entry.node.config
   if (entry.process === null) {
-    return Effect.flatMap(lookElsewhere(entry), () => {
-      if (entry.isElsewhere) return Effect.fail(`${nodeId} ${notOurs}: stop it there, then start it here`)
+    return Effect.flatMap(probeElsewhere(entry), () => {
+      if (entry.isElsewhere) return Effect.fail(`${nodeId} ${runsElsewhere}: stop it there, then start it here`)
       return action === "start" ? Effect.asVoid(start) : Effect.fail(`${nodeId} is not running`)
     })
   }
@@ -105,7 +105,7 @@ const act = (entry: Entry, action: Action, start: Effect.Effect<unknown, string>
   return Effect.sync(() => signal(entry, action))
 }
 
-const notOurs = "is running in another terminal, outside this holdfast dev"
+const runsElsewhere = "is running in another terminal, outside this holdfast dev"
 
 /** Shorter than the dashboard's request timeout. */
 const startMillisMax = 15_000
@@ -119,7 +119,7 @@ const stateOf = ({ isElsewhere, isFrozen, process }: Entry): State => {
  * Checks whether another process is running this node at the same address, and logs changes. A timeout leaves the state
  * unchanged, because a busy node has not stopped.
  */
-const lookElsewhere = Effect.fnUntraced(function*(entry: Entry) {
+const probeElsewhere = Effect.fnUntraced(function*(entry: Entry) {
   const { host, nodeId, rpcPort } = entry.node.config
   const isElsewhere = yield* statusOf({ host, port: rpcPort }).pipe(
     Effect.match({ onSuccess: (status) => status.nodeId === nodeId, onFailure: () => false }),
@@ -129,7 +129,7 @@ const lookElsewhere = Effect.fnUntraced(function*(entry: Entry) {
   entry.isElsewhere = isElsewhere
   yield* Effect.logInfo(
     isElsewhere
-      ? `${nodeId} ${notOurs}: it can only be stopped there`
+      ? `${nodeId} ${runsElsewhere}: it can only be stopped there`
       : `${nodeId}, which was started in another terminal, has stopped`
   )
 })

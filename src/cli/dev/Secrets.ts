@@ -9,7 +9,7 @@ import { idOf } from "../../access/AccessState.ts"
 import { makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { format } from "../../net/ClusterKey.ts"
 import { formatAddress } from "../../node/config/Peers.ts"
-import { writeWhole } from "../AtomicFile.ts"
+import { writeAtomically } from "../AtomicFile.ts"
 import { newKey } from "../NewKey.ts"
 import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
@@ -43,4 +43,4 @@ export const adminKeyFile = Effect.fnUntraced(function*(dataDir: string, { confi
   return file
 }, Effect.mapError((error) => new DevFailed({ message: `cannot create the admin key: ${error.message}` })))
 
-const write = (file: string, text: string) => writeWhole(file, Stream.make(Buffer.from(text)), () => Effect.void)
+const write = (file: string, text: string) => writeAtomically(file, Stream.make(Buffer.from(text)), () => Effect.void)

@@ -6,36 +6,36 @@
 import { Console, Effect } from "effect"
 import { stripVTControlCharacters } from "node:util"
 
-export interface StartLog {
+export interface StartupLog {
   /** Returns the handler for one node's log lines. */
   readonly lines: (prefix: string) => (line: string) => Effect.Effect<void>
   /** Prints the buffered lines and stops filtering. */
   readonly show: Effect.Effect<void>
   /** Discards the buffered lines and stops filtering. */
-  readonly forget: Effect.Effect<void>
+  readonly discard: Effect.Effect<void>
 }
 
-export const make = (isQuiet: boolean): StartLog => {
-  let held: Array<string> | null = isQuiet ? [] : null
+export const make = (isQuiet: boolean): StartupLog => {
+  let buffered: Array<string> | null = isQuiet ? [] : null
   const lines = (prefix: string) => {
-    let isNews = false
+    let isInfo = false
     return (line: string) =>
       Effect.suspend(() => {
         const level = /^\d\d:\d\d:\d\d\.\d{3} ([A-Z]+)/.exec(stripVTControlCharacters(line))?.[1]
         // A line without a level continues the previous entry.
-        if (level !== undefined) isNews = level === "INFO"
-        if (held === null || !isNews) return Console.error(prefix + line)
-        held.push(prefix + line)
+        if (level !== undefined) isInfo = level === "INFO"
+        if (buffered === null || !isInfo) return Console.error(prefix + line)
+        buffered.push(prefix + line)
         return Effect.void
       })
   }
-  const forget = Effect.sync(() => {
-    held = null
+  const discard = Effect.sync(() => {
+    buffered = null
   })
   const show = Effect.suspend(() => {
-    const late = held ?? []
-    held = null
-    return Effect.forEach(late, (line) => Console.error(line), { discard: true })
+    const pending = buffered ?? []
+    buffered = null
+    return Effect.forEach(pending, (line) => Console.error(line), { discard: true })
   })
-  return { lines, show, forget }
+  return { lines, show, discard }
 }

@@ -7,12 +7,12 @@ import { Flag } from "effect/cli"
 import { parseMillis } from "../../client/Durations.ts"
 
 /** Returns milliseconds. */
-export const parseSpan = (text: string): Option.Option<number> => {
+export const parseDuration = (text: string): Option.Option<number> => {
   if (text === "0") return Option.some(0)
   return /^\d/.test(text) ? Option.map(parseMillis(text), Math.round) : Option.none()
 }
 
-const words = () => "a duration such as 15s, 500ms or 1h30m"
+const expected = () => "a duration such as 15s, 500ms or 1h30m"
 
-export const spanFlag = (name: string) =>
-  Flag.String(name).pipe(Flag.filterMap(parseSpan, words), Flag.withMetavar("time"))
+export const durationFlag = (name: string) =>
+  Flag.String(name).pipe(Flag.filterMap(parseDuration, expected), Flag.withMetavar("time"))

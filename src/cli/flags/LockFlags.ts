@@ -3,7 +3,7 @@
  */
 import { Option } from "effect"
 import { Argument, Flag } from "effect/cli"
-import { spanFlag } from "./DurationFlag.ts"
+import { durationFlag } from "./DurationFlag.ts"
 
 export const nameArgument = Argument.String("name").pipe(Argument.withDescription("The lock name"))
 
@@ -12,7 +12,7 @@ export const prefixArgument = Argument.String("prefix").pipe(
   Argument.optional
 )
 
-export const waitFlag = spanFlag("wait").pipe(
+export const waitFlag = durationFlag("wait").pipe(
   Flag.withDescription("How long to wait for the lock; 0 does not wait (default: wait indefinitely)"),
   Flag.optional
 )
@@ -41,7 +41,7 @@ export const resizeFlag = Flag.Boolean("resize").pipe(
   Flag.withDefault(false)
 )
 
-export const takeBackFlag = spanFlag("take-back").pipe(
+export const takeBackFlag = durationFlag("take-back").pipe(
   Flag.withDescription("Notify the holders and force-release the lock after this grace period; 0 does so immediately"),
   Flag.optional
 )

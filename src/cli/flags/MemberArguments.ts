@@ -7,27 +7,27 @@ import { parseAddress } from "../../api/Address.ts"
 import { NodeId } from "../../api/Fields.ts"
 
 const decodeNode = Schema.decodeUnknownOption(NodeId)
-const nodeWords = () => "1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit"
+const expectedNode = () => "1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit"
 
 /** Recognizes `node@address`, the syntax of `--peers`, and suggests the correct form. */
-const twoWords = (text: string): string => {
+const expectedNewNode = (text: string): string => {
   const [, node, address] = /^([^@]+)@(.+)$/.exec(text) ?? []
-  return node === undefined ? nodeWords() : `the node ID and the address as two arguments: ${node} ${address}`
+  return node === undefined ? expectedNode() : `the node ID and the address as two arguments: ${node} ${address}`
 }
 
 const isAddress = (text: string): boolean => Option.isSome(parseAddress(text))
-const addressWords = () => "host:port, or [host]:port for IPv6"
+const expectedAddress = () => "host:port, or [host]:port for IPv6"
 
-export const nodeArgument = Argument.String("node").pipe(Argument.filterMap(decodeNode, nodeWords))
+export const nodeArgument = Argument.String("node").pipe(Argument.filterMap(decodeNode, expectedNode))
 
 /** A node ID that is followed by an address argument. */
-export const newNodeArgument = Argument.String("node").pipe(Argument.filterMap(decodeNode, twoWords))
+export const newNodeArgument = Argument.String("node").pipe(Argument.filterMap(decodeNode, expectedNewNode))
 
-export const addressArgument = Argument.String("host:port").pipe(Argument.filter(isAddress, addressWords))
+export const addressArgument = Argument.String("host:port").pipe(Argument.filter(isAddress, expectedAddress))
 
-export const nodeFlag = Flag.String("node-id").pipe(Flag.filterMap(decodeNode, nodeWords), Flag.withMetavar("node"))
+export const nodeFlag = Flag.String("node-id").pipe(Flag.filterMap(decodeNode, expectedNode), Flag.withMetavar("node"))
 
 export const addressFlag = Flag.String("raft").pipe(
-  Flag.filter(isAddress, addressWords),
+  Flag.filter(isAddress, expectedAddress),
   Flag.withMetavar("host:port")
 )

@@ -22,7 +22,7 @@ const spellings = ({ aliases, name, negation = `no-${name}`, type }: Completions
   ...(type._tag === "Boolean" && negation !== false ? [`--${negation}`] : [])
 ]
 
-const flagsOfAll = flagsIn(Completions.fromCommand(Command.make("all", { flags: builtIns.map(({ flag }) => flag) })))
+const builtInFlags = flagsIn(Completions.fromCommand(Command.make("all", { flags: builtIns.map(({ flag }) => flag) })))
 
 /** The flags of the command or subcommand that `words` invoke. */
 export const flagsFor = (holdfast: Command.Command.Any, words: ReadonlyArray<string>): Flags => {
@@ -40,13 +40,13 @@ const isNegative = /^-(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i
 export const isFlag = (word: string): boolean => /^-(?!-=)./s.test(word) && !isNegative.test(word)
 
 /** The flags in one word: `-qs` contains two. */
-export const namedBy = (word: string): ReadonlyArray<string> => {
+export const flagsInWord = (word: string): ReadonlyArray<string> => {
   const [name = ""] = word.split("=", 1)
   return name.startsWith("--") ? [name] : Array.from(name.slice(1), (letter) => `-${letter}`)
 }
 
 /** A word in `reserved` is never taken as the value of the flag before it. */
-export const partsOf = (words: ReadonlyArray<string>, flags: Flags, reserved: Flags = flags): ReadonlyArray<Part> => {
+export const tokenize = (words: ReadonlyArray<string>, flags: Flags, reserved: Flags = flags): ReadonlyArray<Part> => {
   const end = words.indexOf("--")
   const read = end === -1 ? words : words.slice(0, end)
   const parts: Array<Part> = []
@@ -58,14 +58,14 @@ export const partsOf = (words: ReadonlyArray<string>, flags: Flags, reserved: Fl
 }
 
 /** The optional value that the parser accepts after a boolean flag: `--quiet yes`. */
-const isYesOrNo = (word: string): boolean => /^(?:true|yes|on|1|y|false|no|off|0|n)$/.test(word)
+const isBooleanValue = (word: string): boolean => /^(?:true|yes|on|1|y|false|no|off|0|n)$/.test(word)
 
 /** A value may start with a dash, as some IDs do, unless it is a reserved or built-in flag. */
 const isValueOf = (word: string, next: string, flags: Flags, reserved: Flags): boolean => {
-  const flag = isFlag(word) && !word.includes("=") ? flags.get(namedBy(word).at(-1) ?? "") : undefined
+  const flag = isFlag(word) && !word.includes("=") ? flags.get(flagsInWord(word).at(-1) ?? "") : undefined
   if (flag === undefined) return false
-  if (flag.type._tag === "Boolean") return isYesOrNo(next)
-  return !reserved.has(next) && !flagsOfAll.has(next)
+  if (flag.type._tag === "Boolean") return isBooleanValue(next)
+  return !reserved.has(next) && !builtInFlags.has(next)
 }
 
 /** Joins a flag and its value with `=`, because the parser would read a separate `-value` as a flag. */

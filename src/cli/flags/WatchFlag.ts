@@ -5,7 +5,7 @@
 import { Console, Effect } from "effect"
 import { Flag } from "effect/cli"
 import type { ExitWith } from "../CommandErrors.ts"
-import { readerKeepsUp, untilReaderGone } from "../output/Stdout.ts"
+import { awaitDrain, failOnClosedPipe } from "../output/Stdout.ts"
 
 export const watchFlag = Flag.Boolean("watch").pipe(
   Flag.withAlias("w"),
@@ -20,17 +20,17 @@ export const watched = <E, R>(
   isTerminal: boolean = process.stdout.isTTY
 ): Effect.Effect<void, E | ExitWith, R> => {
   if (!isWatched) return show
-  const again = isTerminal ? Effect.flatMap(Console.Console, (console) => inPlace(show, console)) : show
-  const shown = Effect.andThen(again, readerKeepsUp)
-  return Effect.raceFirst(Effect.forever(Effect.andThen(shown, Effect.sleep(everyMillis))), untilReaderGone)
+  const refresh = isTerminal ? Effect.flatMap(Console.Console, (console) => inPlace(show, console)) : show
+  const shown = Effect.andThen(refresh, awaitDrain)
+  return Effect.raceFirst(Effect.forever(Effect.andThen(shown, Effect.sleep(intervalMillis))), failOnClosedPipe)
 }
 
-const everyMillis = 1000
+const intervalMillis = 1000
 
 const inPlace = <E, R>(show: Effect.Effect<void, E, R>, console: Console.Console) =>
   Effect.provideService(show, Console.Console, {
     ...console,
-    log: (...said: ReadonlyArray<unknown>) => console.log(overwriting(said.join(" ")))
+    log: (...printed: ReadonlyArray<unknown>) => console.log(overwriting(printed.join(" ")))
   })
 
 /** Writes from the top of the screen, clearing the rest of each line and everything below the last line. */

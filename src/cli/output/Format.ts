@@ -27,7 +27,7 @@ export const size = (bytes: number): string => {
 
 const sizeUnits = ["B", "KiB", "MiB", "GiB", "TiB"]
 
-interface Lasting {
+interface ExpiringGrant {
   readonly expiresInMs: number
   readonly expires?: "never"
   /** The holder has finished, and only its minimum hold remains. */
@@ -35,9 +35,9 @@ interface Lasting {
 }
 
 /** The "expires in" cell of a grant. */
-export const lasting = ({ expires, expiresInMs, kept }: Lasting): string =>
+export const expiry = ({ expires, expiresInMs, kept }: ExpiringGrant): string =>
   expires ?? `${duration(expiresInMs)}${kept ? ", kept" : ""}`
 
 /** The suffix for a list of permissions: `, sessions 5, rate 100`, or an empty string. */
-export const limitWords = (limits: AccountLimits = {}): string =>
+export const limitsSuffix = (limits: AccountLimits = {}): string =>
   Object.entries(limits).map(([name, max]) => `, ${name} ${max === 0 ? "unlimited" : max}`).join("")

@@ -8,7 +8,7 @@ import { stripVTControlCharacters } from "node:util"
 import { widthOf } from "./TextWidth.ts"
 
 /** Simplifies the flag parser's messages about numbers. */
-const inWords = (message: string): string =>
+const simplify = (message: string): string =>
   message
     .replace(/Expected a string representing a finite number$/, "Expected: a number")
     .replace(/Expected an integer$/, "Expected: a whole number")
@@ -19,10 +19,10 @@ export const presenter: CliOutput.Presenter = {
   present: (event) => {
     switch (event._tag) {
       case "Help":
-        return Console.log(fitted(formatHelpDoc(event.helpDoc), process.stdout.columns ?? Infinity))
+        return Console.log(wrapHelp(formatHelpDoc(event.helpDoc), process.stdout.columns ?? Infinity))
       case "InvalidInvocation":
         return Effect.forEach(
-          [...event.errors.map(({ message }) => inWords(message)), `see ${event.commandPath.join(" ")} --help`],
+          [...event.errors.map(({ message }) => simplify(message)), `see ${event.commandPath.join(" ")} --help`],
           (line) => Console.error(`holdfast: ${line}`),
           { discard: true }
         )
@@ -36,16 +36,16 @@ export const presenter: CliOutput.Presenter = {
 const row = /^( +\S.*? {2,})(\S.*)$/
 
 /** If the description column is narrower than this, wrapping is left to the terminal. */
-const roomMin = 20
+const columnWidthMin = 20
 
-const widthShown = (text: string): number => widthOf(stripVTControlCharacters(text))
+const visibleWidth = (text: string): number => widthOf(stripVTControlCharacters(text))
 
 /** A word that is wider than the column gets its own line. */
-const linesOf = (text: string, room: number): ReadonlyArray<string> => {
+const linesOf = (text: string, width: number): ReadonlyArray<string> => {
   const lines: Array<string> = []
   let line = ""
   for (const word of text.split(" ")) {
-    if (line !== "" && widthShown(`${line} ${word}`) > room) {
+    if (line !== "" && visibleWidth(`${line} ${word}`) > width) {
       lines.push(line)
       line = word
     } else {
@@ -56,13 +56,13 @@ const linesOf = (text: string, room: number): ReadonlyArray<string> => {
 }
 
 /** Wraps the descriptions of flags and commands at word boundaries, with a hanging indent. */
-export const fitted = (help: string, columns: number): string =>
+export const wrapHelp = (help: string, columns: number): string =>
   help
     .split("\n")
     .flatMap((line) => {
-      const [, name = "", said = ""] = row.exec(line) ?? []
-      const indent = widthShown(name)
-      if (said === "" || columns - indent < roomMin || widthShown(line) <= columns) return [line]
-      return linesOf(said, columns - indent).map((part, at) => (at === 0 ? name : " ".repeat(indent)) + part)
+      const [, name = "", description = ""] = row.exec(line) ?? []
+      const indent = visibleWidth(name)
+      if (description === "" || columns - indent < columnWidthMin || visibleWidth(line) <= columns) return [line]
+      return linesOf(description, columns - indent).map((part, at) => (at === 0 ? name : " ".repeat(indent)) + part)
     })
     .join("\n")

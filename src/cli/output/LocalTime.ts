@@ -2,12 +2,12 @@
  * Formats and parses timestamps in the user's time zone.
  */
 import { DateTime, Effect } from "effect"
-import { WrongCall } from "../CommandErrors.ts"
+import { UsageError } from "../CommandErrors.ts"
 
 /** `2026-01-31 14:03:20`, in local time. */
 export const localTime = (millis: number): string => {
   const { day, hour, minute, month, second, year } = DateTime.toParts(local(millis))
-  return `${year}-${two(month)}-${two(day)} ${two(hour)}:${two(minute)}:${two(second)}`
+  return `${year}-${twoDigits(month)}-${twoDigits(day)} ${twoDigits(hour)}:${twoDigits(minute)}:${twoDigits(second)}`
 }
 
 /** The same for an ISO 8601 timestamp. */
@@ -21,15 +21,15 @@ export interface Period {
 }
 
 /** Parses the minute, second or day that `text` denotes. The time is local unless it includes a zone. */
-export const period = (text: string, now: DateTime.Utc): Effect.Effect<Period, WrongCall> => {
+export const period = (text: string, now: DateTime.Utc): Effect.Effect<Period, UsageError> => {
   const { day, month, year } = DateTime.toParts(local(now.epochMilliseconds))
-  const today = `${year}-${two(month)}-${two(day)}T`
+  const today = `${year}-${twoDigits(month)}-${twoDigits(day)}T`
   const given = timeOfDay.test(text) ? `${today}${text.replace(/^(?=\d:)/, "0")}` : text.replace(" ", "T")
   const isDay = /^\d{4}-\d{2}-\d{2}$/.test(given)
   const from = Date.parse(isDay ? `${given}T00:00` : given)
   const end = isDay ? Date.parse(`${given}T23:59`) + minute - 1 : from + lengthOf(given) - 1
   return Number.isNaN(from)
-    ? Effect.fail(new WrongCall({ message: `--at must be ${words}; got ${JSON.stringify(text)}` }))
+    ? Effect.fail(new UsageError({ message: `--at must be ${expected}; got ${JSON.stringify(text)}` }))
     : Effect.succeed({ from, to: end, text })
 }
 
@@ -42,10 +42,10 @@ const lengthOf = (given: string): number => {
   return second === undefined ? minute : 1_000
 }
 
-const words = "a time such as 14:03 or 14:03:20, or a date and time such as 2026-01-31T14:03"
+const expected = "a time such as 14:03 or 14:03:20, or a date and time such as 2026-01-31T14:03"
 
 const timeOfDay = /^\d{1,2}:\d{2}(:\d{2})?$/
 
-const two = (value: number): string => String(value).padStart(2, "0")
+const twoDigits = (value: number): string => String(value).padStart(2, "0")
 
 const local = (millis: number) => DateTime.makeZonedUnsafe(millis, { timeZone: DateTime.zoneMakeLocal() })

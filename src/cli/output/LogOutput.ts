@@ -5,7 +5,7 @@
 import { Cause, Effect, Formatter, Layer, Logger, References, Stdio } from "effect"
 import type { Logging } from "../../node/NodeConfig.ts"
 import { type Style, styleFor } from "./Style.ts"
-import { harmless } from "./TerminalEscape.ts"
+import { escapeForTerminal } from "./TerminalEscape.ts"
 
 /** Resolves `auto` to pretty or JSON. */
 export const resolveFormat = Effect.fnUntraced(function*({ format }: Logging) {
@@ -38,13 +38,13 @@ const minimumLevels = {
  */
 export const prettyLogger = (style: Style): Logger.Logger<unknown, string> =>
   Logger.make(({ cause, date, fiber, logLevel, message }) => {
-    const words = (Array.isArray(message) ? message : [message]).map(textOf)
-    const facts = Object.entries(fiber.getRef(References.CurrentLogAnnotations))
+    const parts = (Array.isArray(message) ? message : [message]).map(textOf)
+    const annotations = Object.entries(fiber.getRef(References.CurrentLogAnnotations))
       // Redundant: a terminal shows a single node, or `dev` prefixes each line with the node ID.
       .filter(([name]) => name !== "node")
-      .map(([name, value]) => style("dim", `${harmless(name)}=${textOf(value)}`))
+      .map(([name, value]) => style("dim", `${escapeForTerminal(name)}=${textOf(value)}`))
     const level = style(colors[logLevel] ?? "red", logLevel.toUpperCase().padEnd(5))
-    const line = [style("dim", timeOf(date)), level, ...words, ...facts].join(" ")
+    const line = [style("dim", timeOf(date)), level, ...parts, ...annotations].join(" ")
     return cause.reasons.length === 0 ? line : `${line}\n${indented(Cause.pretty(cause))}`
   })
 
@@ -62,6 +62,7 @@ const timeOf = (date: Date): string =>
     pad(date.getMilliseconds(), 3)
   }`
 
-const textOf = (value: unknown): string => harmless(typeof value === "string" ? value : Formatter.formatJson(value))
+const textOf = (value: unknown): string =>
+  escapeForTerminal(typeof value === "string" ? value : Formatter.formatJson(value))
 
-const indented = (text: string): string => text.split("\n").map((line) => `    ${harmless(line)}`).join("\n")
+const indented = (text: string): string => text.split("\n").map((line) => `    ${escapeForTerminal(line)}`).join("\n")

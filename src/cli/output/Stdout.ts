@@ -7,16 +7,16 @@ import { type ChildProcess, spawn } from "node:child_process"
 import { fstatSync } from "node:fs"
 import { ExitWith } from "../CommandErrors.ts"
 
-const isReaderGone = (error: Error | null | undefined): boolean =>
+const isClosedPipe = (error: Error | null | undefined): boolean =>
   error !== null && error !== undefined && "code" in error && error.code === "EPIPE"
 
-let fault: Error | null = null
+let stdoutError: Error | null = null
 
 /** Keeps output errors from crashing the process: a node must keep running when nothing reads its log. */
-export const keepFaults = (): void => {
+export const captureErrors = (): void => {
   process.stderr.on("error", () => {})
   process.stdout.on("error", (error: Error) => {
-    if (!isReaderGone(error)) fault ??= error
+    if (!isClosedPipe(error)) stdoutError ??= error
   })
 }
 
@@ -24,31 +24,31 @@ export const keepFaults = (): void => {
  * Calls `done` once all output is flushed or has failed, with the first stdout error. A closed pipe is not an error:
  * the reader has all that it wanted.
  */
-export const whenWritten = (done: (fault: Error | null) => void): void => {
+export const whenFlushed = (done: (stdoutError: Error | null) => void): void => {
   // A write's error is emitted after its callback.
-  process.stdout.write("", () => process.stderr.write("", () => setImmediate(() => done(fault))))
+  process.stdout.write("", () => process.stderr.write("", () => setImmediate(() => done(stdoutError))))
 }
 
 /** Applies backpressure: waits while stdout's buffer is full. */
-export const readerKeepsUp: Effect.Effect<void> = Effect.callback((resume) => {
-  if (process.stdout.writableNeedDrain) whenWritten(() => resume(Effect.void))
+export const awaitDrain: Effect.Effect<void> = Effect.callback((resume) => {
+  if (process.stdout.writableNeedDrain) whenFlushed(() => resume(Effect.void))
   else resume(Effect.void)
 })
 
 /** 128 + SIGPIPE, which a shell reports for a program that wrote to a closed pipe. */
-const readerGoneCode = 141
+const closedPipeCode = 141
 
 /** For commands that run indefinitely: fails silently when the reader closes stdout. */
-export const untilReaderGone: Effect.Effect<never, ExitWith> = Effect.callback((resume) => {
-  const end = () => resume(Effect.fail(new ExitWith({ code: readerGoneCode, message: "" })))
+export const failOnClosedPipe: Effect.Effect<never, ExitWith> = Effect.callback((resume) => {
+  const end = () => resume(Effect.fail(new ExitWith({ code: closedPipeCode, message: "" })))
   const onError = (error: Error) => {
-    if (isReaderGone(error)) end()
+    if (isClosedPipe(error)) end()
   }
   process.stdout.on("error", onError)
-  const lookout = fstatSync(1).isFIFO() ? startLookout(end) : null
+  const pipeWatcher = fstatSync(1).isFIFO() ? watchPipe(end) : null
   return Effect.sync(() => {
     process.stdout.off("error", onError)
-    lookout?.kill()
+    pipeWatcher?.kill()
   })
 })
 
@@ -56,7 +56,7 @@ export const untilReaderGone: Effect.Effect<never, ExitWith> = Effect.callback((
  * Node detects a closed pipe only at the next write, which may be hours away. GNU `tail` detects it immediately and
  * dies of SIGPIPE. With other implementations of `tail`, detection falls back to the next write.
  */
-const startLookout = (end: () => void): ChildProcess => {
+const watchPipe = (end: () => void): ChildProcess => {
   const tail = spawn("tail", ["-f", `--pid=${process.pid}`, "/dev/null"], { stdio: ["ignore", "inherit", "ignore"] })
   tail.on("error", () => {})
   tail.on("exit", (_, signal) => {

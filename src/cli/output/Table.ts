@@ -4,7 +4,7 @@
  * text.
  */
 import type { Color, Style } from "./Style.ts"
-import { harmless } from "./TerminalEscape.ts"
+import { escapeForTerminal } from "./TerminalEscape.ts"
 import { widthOf } from "./TextWidth.ts"
 
 export interface Row {
@@ -18,7 +18,7 @@ export const table = (
   style: Style,
   columns: number = process.stdout.columns ?? Infinity
 ): string => {
-  const rows = given.map(({ cells, color }): Row => ({ color, cells: cells.map(harmless) }))
+  const rows = given.map(({ cells, color }): Row => ({ color, cells: cells.map(escapeForTerminal) }))
   // The last cell of a short row spans the remaining columns.
   const widths = header.map((title, column) =>
     rows
@@ -42,13 +42,13 @@ export const table = (
  * is omitted if no client has an account.
  */
 export const accountColumn = (all: ReadonlyArray<{ readonly account?: string } | undefined>) => {
-  const isThere = all.some((one) => one?.account !== undefined)
+  const hasAccounts = all.some((one) => one?.account !== undefined)
   return {
-    header: isThere ? ["account"] : [],
-    cell: (one: { readonly account?: string } | undefined) => isThere ? [one?.account ?? "-"] : []
+    header: hasAccounts ? ["account"] : [],
+    cell: (one: { readonly account?: string } | undefined) => hasAccounts ? [one?.account ?? "-"] : []
   }
 }
 
 /** The cell that identifies a holder or waiter. */
-export const whoOf = ({ label, owner }: { readonly label: string; readonly owner: string }): string =>
+export const clientName = ({ label, owner }: { readonly label: string; readonly owner: string }): string =>
   [label, owner].filter((part) => part !== "").join("/") || "-"

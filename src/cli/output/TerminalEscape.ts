@@ -4,9 +4,9 @@
  */
 
 /** Replaces control and format characters with escapes such as `\u001b`. */
-export const harmless = (text: string): string => text.replace(commands, escaped).replace(joiners, escaped)
+export const escapeForTerminal = (text: string): string => text.replace(controls, escaped).replace(joiners, escaped)
 
-const commands = /[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu
+const controls = /[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu
 
 /** Emoji and some scripts need zero-width joiners. After these letters, a joiner is merely invisible. */
 const joiners = /(?<=^|[\0-\x7f\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrillic}])[\u200c\u200d]/gu
@@ -15,8 +15,8 @@ const joiners = /(?<=^|[\0-\x7f\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrilli
  * Like `JSON.stringify`, but also escapes the characters that JSON allows and a terminal could interpret. The output
  * parses to the same value.
  */
-export const harmlessJson = (value: object, indent = 0): string =>
-  JSON.stringify(value, null, indent).split("\n").map(harmless).join("\n")
+export const terminalSafeJson = (value: object, indent = 0): string =>
+  JSON.stringify(value, null, indent).split("\n").map(escapeForTerminal).join("\n")
 
 const escaped = (character: string): string =>
   character === "\n" ? String.raw`\n` : character.split("").map(unitOf).join("")

@@ -8,11 +8,11 @@ const carriageReturn = /\r+$/
 const byteOrderMark = "\ufeff"
 
 /** Modifies `variables` in place. `HOLDFAST_LOCK` is left alone, because a lock name may contain any character. */
-export const mend = (variables: Variables): void => {
+export const normalizeEnv = (variables: Variables): void => {
   for (const [name, value = ""] of Object.entries(variables)) {
-    const meant = name.startsWith(byteOrderMark) ? name.slice(1) : name
-    if (!meant.startsWith("HOLDFAST_") || meant === "HOLDFAST_LOCK") continue
-    if (meant !== name) delete variables[name]
-    if (meant !== name || carriageReturn.test(value)) variables[meant] = value.replace(carriageReturn, "")
+    const normalized = name.startsWith(byteOrderMark) ? name.slice(1) : name
+    if (!normalized.startsWith("HOLDFAST_") || normalized === "HOLDFAST_LOCK") continue
+    if (normalized !== name) delete variables[name]
+    if (normalized !== name || carriageReturn.test(value)) variables[normalized] = value.replace(carriageReturn, "")
   }
 }

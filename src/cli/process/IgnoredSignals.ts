@@ -15,11 +15,11 @@ const signalsOf = (status: string): ReadonlySet<NodeJS.Signals> => {
   const mask = hexadecimal(status)
   const entries = Object.entries(constants.signals) as ReadonlyArray<[NodeJS.Signals, number]>
   const isIgnored = (number: number) => (mask >> BigInt(number - 1) & 1n) === 1n
-  return new Set(entries.flatMap(([name, number]) => isIgnored(number) && !ofNode.has(name) ? [name] : []))
+  return new Set(entries.flatMap(([name, number]) => isIgnored(number) && !handledByNode.has(name) ? [name] : []))
 }
 
 /** GNU `nohup` replaces a terminal on stdin with /dev/null, opened write-only. */
-const isOfNohup = (): boolean => {
+const isUnderNohup = (): boolean => {
   try {
     const flags = /^flags:\s*([0-7]+)$/m.exec(readFileSync("/proc/self/fdinfo/0", "utf8"))?.[1] ?? "0"
     const isForWriting = (Number.parseInt(flags, 8) & 3) === fsConstants.O_WRONLY
@@ -37,13 +37,13 @@ delete process.env[variable]
  * Node handles these signals itself, and its children get the default disposition. A pipeline in a command therefore
  * ends as it would in a terminal, even under systemd, which ignores SIGPIPE for its services.
  */
-const ofNode = new Set(["SIGPIPE", "SIGXFSZ", "SIGCHLD"])
+const handledByNode = new Set(["SIGPIPE", "SIGXFSZ", "SIGCHLD"])
 
 export const ignored: ReadonlySet<NodeJS.Signals> = status === undefined
-  ? new Set(isOfNohup() ? ["SIGHUP"] : [])
+  ? new Set(isUnderNohup() ? ["SIGHUP"] : [])
   : signalsOf(status)
 
 /** Restores the ignored signals in this process. */
-export const keepIgnoring = (): void => {
+export const restoreIgnored = (): void => {
   for (const signal of ignored) process.on(signal, () => {})
 }

@@ -10,18 +10,18 @@ const signals = (["SIGINT", "SIGTERM", "SIGHUP"] as const).filter((signal) => !i
 /** Returns an effect that succeeds with the first stop signal, skipping those for which `isHandled` returns true. */
 export const watch = Effect.fnUntraced(function*(
   stopMillisMax: number,
-  isOther: (signal: NodeJS.Signals) => boolean = () => false
+  isHandled: (signal: NodeJS.Signals) => boolean = () => false
 ) {
   const arrived = yield* Deferred.make<NodeJS.Signals>()
-  let isCutShort = false
-  const cutShort = () => {
-    if (!isCutShort) setTimeout(giveUp, stopMillisMax, stopMillisMax).unref()
-    isCutShort = true
+  let isTimeoutStarted = false
+  const startTimeout = () => {
+    if (!isTimeoutStarted) setTimeout(forceExit, stopMillisMax, stopMillisMax).unref()
+    isTimeoutStarted = true
   }
   const onSignal = (signal: NodeJS.Signals) => {
-    if (isOther(signal)) return
+    if (isHandled(signal)) return
     Deferred.doneUnsafe(arrived, Effect.succeed(signal))
-    cutShort()
+    startTimeout()
   }
   yield* Effect.acquireRelease(
     Effect.sync(() => signals.forEach((signal) => process.on(signal, onSignal))),
@@ -29,13 +29,13 @@ export const watch = Effect.fnUntraced(function*(
       Effect.sync(() => {
         signals.forEach((signal) => process.off(signal, onSignal))
         // Shutdown is complete, but the last log lines may still be blocked on a stalled reader.
-        cutShort()
+        startTimeout()
       })
   )
   return Deferred.await(arrived)
 })
 
-const giveUp = (millis: number) => {
+const forceExit = (millis: number) => {
   if (process.exitCode === undefined) {
     process.stderr.write(`holdfast: shutdown did not finish within ${millis / 1_000} s; exiting anyway\n`)
   }

@@ -5,24 +5,24 @@ import { Cause, Exit, Option, Predicate, Runtime } from "effect"
 import { CliError } from "effect/cli"
 import { ExitWith } from "../CommandErrors.ts"
 import { bug, failed, noCluster, notAllowed, usage } from "../ExitCodes.ts"
-import * as Output from "../output/Stdout.ts"
-import { keepIgnoring } from "./IgnoredSignals.ts"
+import * as Stdout from "../output/Stdout.ts"
+import { restoreIgnored } from "./IgnoredSignals.ts"
 
-interface Ending {
+interface ExitStatus {
   readonly message: string | null
   readonly code: number
   readonly signal?: string
 }
 
 /** The exit code, and the message that remains to be printed. */
-export const ending = <A, E>(exit: Exit.Exit<A, E>): Ending => {
+export const exitStatus = <A, E>(exit: Exit.Exit<A, E>): ExitStatus => {
   if (Exit.isSuccess(exit)) return { message: null, code: 0 }
   const error = Option.getOrNull(Cause.findErrorOption(exit.cause))
   if (error === null) return { message: `this is a bug: ${Cause.pretty(exit.cause)}`, code: bug }
   // The presenter has already printed the usage error. Requested help is a success.
   if (CliError.isCliError(error)) {
-    const isAskedFor = error._tag === "ShowHelp" && error.errors.length === 0
-    return { message: null, code: isAskedFor ? 0 : usage }
+    const isRequested = error._tag === "ShowHelp" && error.errors.length === 0
+    return { message: null, code: isRequested ? 0 : usage }
   }
   if (error instanceof ExitWith) {
     const { code, message, signal } = error
@@ -36,7 +36,7 @@ const codeOf = (error: unknown): number =>
 
 /** Errors, by tag, that have a more specific exit code than 1. */
 const codes: Readonly<Record<string, number>> = {
-  WrongCall: usage,
+  UsageError: usage,
   InvalidRequest: usage,
   NoNodeAnswers: noCluster,
   NoLeader: noCluster,
@@ -46,22 +46,22 @@ const codes: Readonly<Record<string, number>> = {
 }
 
 const teardown: Runtime.Teardown = (exit, onExit) => {
-  const { code, message, signal } = ending(exit)
-  const say = (text: string) => process.stderr.write(`holdfast: ${text}\n`)
-  if (message !== null) say(message)
+  const { code, message, signal } = exitStatus(exit)
+  const print = (text: string) => process.stderr.write(`holdfast: ${text}\n`)
+  if (message !== null) print(message)
   // Set early, because the shutdown timeout may end the process while the output is blocked.
   process.exitCode = code
-  Output.whenWritten((fault) => {
+  Stdout.whenFlushed((error) => {
     if (signal !== undefined) process.kill(process.pid, signal)
-    if (fault === null || code !== 0) return onExit(code)
-    say(`cannot write the output: ${fault.message}`)
-    Output.whenWritten(() => onExit(failed))
+    if (error === null || code !== 0) return onExit(code)
+    print(`cannot write the output: ${error.message}`)
+    Stdout.whenFlushed(() => onExit(failed))
   })
 }
 
 /** Runs a command as the main program. Long-running commands install their own signal handlers. */
 export const runMain = Runtime.makeRunMain(({ fiber, teardown: end }) => {
-  keepIgnoring()
-  Output.keepFaults()
+  restoreIgnored()
+  Stdout.captureErrors()
   fiber.addObserver((exit) => end(exit, process.exit))
 })({ disableErrorReporting: true, teardown })

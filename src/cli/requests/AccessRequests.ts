@@ -6,43 +6,43 @@ import type { LockPage } from "../../api/Locks.ts"
 import { type ApiClient, makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed, notAllowed } from "../ExitCodes.ts"
-import { harmless } from "../output/TerminalEscape.ts"
-import { askHttp } from "./HttpRequests.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
+import { withHttpClient } from "./HttpRequests.ts"
 
 /** Sends one request. If the node rejects it, the node's message is shown unchanged. */
-export const askAccess = <A>(
+export const accessRequest = <A>(
   nodes: Option.Option<string>,
   operation: (client: ApiClient) => Effect.Effect<A, unknown>
-) => askHttp(nodes, null, (one) => Effect.mapError(one(operation), toldAs))
+) => withHttpClient(nodes, null, (one) => Effect.mapError(one(operation), toExitError))
 
-const toldAs = (error: unknown): unknown => {
+const toExitError = (error: unknown): unknown => {
   if (!(error instanceof Error) || !("status" in error) || !("detail" in error)) return error
   const status = Number(error.status)
   if (status === 401 || status === 403) return new ExitWith({ code: notAllowed, message: String(error.detail) })
   return status === 404 || status === 409 ? new ExitWith({ code: failed, message: String(error.detail) }) : error
 }
 
-export interface Answered<A> {
+export interface MemberResponse<A> {
   readonly nodeId: string
   /** Null if the node did not respond. */
-  readonly answer: A | null
+  readonly response: A | null
 }
 
 /** Sends a request to every member, for state that is not replicated. */
-export const askEach = Effect.fnUntraced(function*<A, E>(
+export const requestFromEach = Effect.fnUntraced(function*<A, E>(
   nodes: Option.Option<string>,
-  question: (client: ApiClient) => Effect.Effect<A, E>
+  request: (client: ApiClient) => Effect.Effect<A, E>
 ) {
-  const { members } = yield* askAccess(nodes, (client) => client.cluster.members())
+  const { members } = yield* accessRequest(nodes, (client) => client.cluster.members())
   const one = ({ http, nodeId }: typeof members[number]) =>
     http === null
-      ? Effect.succeed<Answered<A>>({ nodeId, answer: null })
+      ? Effect.succeed<MemberResponse<A>>({ nodeId, response: null })
       : makeApiClient(`https://${http}`).pipe(
-        Effect.flatMap(question),
+        Effect.flatMap(request),
         Effect.timeout("3 seconds"),
         Effect.match({
-          onSuccess: (answer): Answered<A> => ({ nodeId, answer }),
-          onFailure: () => ({ nodeId, answer: null })
+          onSuccess: (response): MemberResponse<A> => ({ nodeId, response }),
+          onFailure: () => ({ nodeId, response: null })
         })
       )
   return yield* Effect.forEach(members, one, { concurrency: "unbounded" })
@@ -54,23 +54,23 @@ export const askEach = Effect.fnUntraced(function*<A, E>(
  */
 export const locksHeld = Effect.fnUntraced(function*(
   nodes: Option.Option<string>,
-  isMeant: (name: string, account: string | undefined) => boolean
+  matches: (name: string, account: string | undefined) => boolean
 ) {
   const held: Array<string> = []
   let cursor: string | null = null
   do {
     const query = { prefix: "", limit: 1_000, consistency: "stale" as const, ...(cursor === null ? {} : { cursor }) }
-    const page: LockPage = yield* askAccess(nodes, (client) => client.locks.list({ query }))
+    const page: LockPage = yield* accessRequest(nodes, (client) => client.locks.list({ query }))
     for (const { holders, name } of page.locks) {
-      if (holders.some(({ account }) => isMeant(name, account))) held.push(name)
+      if (holders.some(({ account }) => matches(name, account))) held.push(name)
     }
     cursor = page.cursor
   } while (cursor !== null)
   return held
 })
 
-const namedMax = 10
+const listedMax = 10
 
-export const firstOf = (names: ReadonlyArray<string>): string =>
-  harmless(names.slice(0, namedMax).join(", ")) +
-  (names.length > namedMax ? ` and ${names.length - namedMax} more` : "")
+export const truncatedList = (names: ReadonlyArray<string>): string =>
+  escapeForTerminal(names.slice(0, listedMax).join(", ")) +
+  (names.length > listedMax ? ` and ${names.length - listedMax} more` : "")

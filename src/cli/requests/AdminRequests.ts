@@ -6,7 +6,7 @@ import { AdminClient } from "../../client/AdminClient.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
 
 /** Connects to the first node that responds. */
-export const ask = <A, E, R>(
+export const withAdminClient = <A, E, R>(
   nodes: Option.Option<string>,
   use: (client: AdminClient["Service"]) => Effect.Effect<A, E, R>
 ) =>

@@ -15,31 +15,31 @@ import { withTrustRoots } from "../../client/transport/TrustRoots.ts"
 import { parse } from "../../net/ClusterKey.ts"
 import { pemOf } from "../../node/config/ConfigFile.ts"
 
-export const proofsIn = (variables: Readonly<Record<string, string | undefined>>): CredentialsLookup => {
+export const credentialsFromEnv = (variables: Readonly<Record<string, string | undefined>>): CredentialsLookup => {
   const given = (name: string) => variables[name] === "" ? undefined : variables[name]
   const key = keyFromEnv(variables)
   if (key !== null) return key
   const clusterKeyFile = given("HOLDFAST_CLUSTER_KEY_FILE")
   if (clusterKeyFile !== undefined) {
-    return Effect.flatMap(textOf(clusterKeyFile), (text) => ofClusterKeys(text, clusterKeyFile))
+    return Effect.flatMap(textOf(clusterKeyFile), (text) => fromClusterKeys(text, clusterKeyFile))
   }
   // Without a CA file, these may be just a node's HTTPS certificate, which is not a client credential.
   const [certFile, ownKeyFile] = [given("HOLDFAST_TLS_CERT_FILE"), given("HOLDFAST_TLS_KEY_FILE")]
   const isOperator = given("HOLDFAST_CA_FILE") !== undefined && certFile !== undefined && ownKeyFile !== undefined
-  return isOperator ? ofCertificate(certFile, ownKeyFile) : Effect.succeed([])
+  return isOperator ? fromCertificate(certFile, ownKeyFile) : Effect.succeed([])
 }
 
 /** An operator's client certificate, for a cluster that uses a PKI instead of a cluster key. */
-const ofCertificate = (certFile: string, keyFile: string): CredentialsLookup =>
+const fromCertificate = (certFile: string, keyFile: string): CredentialsLookup =>
   Effect.all([textOf(certFile), textOf(keyFile)]).pipe(
     Effect.flatMap(([cert, key]) => withTrustRoots({ pin: null, key: null, own: { key, cert } }))
   )
 
-const ofClusterKeys = (text: string, place: string): CredentialsLookup =>
+const fromClusterKeys = (text: string, source: string): CredentialsLookup =>
   Effect.fromResult(Result.mapBoth(parse(text), {
     onSuccess: (keys) =>
       keys.map(({ certificate, pin, privateKey }) => ({ pin, key: null, own: { key: privateKey, cert: certificate } })),
-    onFailure: (why) => credentialsError(place, why)
+    onFailure: (why) => credentialsError(source, why)
   }))
 
 const textOf = (path: string): Effect.Effect<string, CredentialsError> => Effect.map(readKeyFile(path), pemOf)

@@ -6,7 +6,7 @@ import { Clock, Deferred, Effect, Fiber, Random, type Scope } from "effect"
 import { OutcomeUnknown } from "../../api/Problems.ts"
 import { type ApiClient, problemOf } from "../../client/transport/HttpOperations.ts"
 
-export interface Ask {
+export interface Send {
   <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>): Effect.Effect<A, unknown>
   /** The same for a blocking request, which has no response timeout. */
   readonly waiting: <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>) => Effect.Effect<A, unknown>
@@ -18,85 +18,85 @@ interface Node<Address> {
 }
 
 /** How long to keep retrying while the outcome is unknown. */
-const tryMillisMax = 15_000
+const retryMillisMax = 15_000
 /** The response timeout of one attempt. */
-const answerMillisMax = 5_000
-const pauseMillis = 200
+const responseMillisMax = 5_000
+const backoffMillis = 200
 
 /** A clock for measuring durations, unaffected by changes to the wall clock. */
 export const monotonicMillis = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
 
 /** Fails if no node is reachable initially. All requests use the same node until one of them fails over. */
-export const makeAsk = Effect.fnUntraced(function*<Address, E>(
+export const makeFailover = Effect.fnUntraced(function*<Address, E>(
   addresses: ReadonlyArray<Address>,
   /** Returns the first reachable node. */
   find: (addresses: ReadonlyArray<Address>) => Effect.Effect<Node<Address>, E>
 ) {
-  const present = (node: Node<Address>) => ({ node, left: Deferred.makeUnsafe<never, NodeLeft>() })
-  let now = present(yield* find(addresses))
+  const select = (node: Node<Address>) => ({ node, abandoned: Deferred.makeUnsafe<never, NodeAbandoned>() })
+  let current = select(yield* find(addresses))
 
   /** Switches to another node. If none is reachable, keeps the current one, which may recover. */
-  const leave = Effect.fnUntraced(function*(one: typeof now) {
-    if (now !== one) return
+  const failOver = Effect.fnUntraced(function*(one: typeof current) {
+    if (current !== one) return
     const others = addresses.filter((address) => address !== one.node.at)
     const next = yield* Effect.orElseSucceed(find([...others, one.node.at]), () => one.node)
     // A concurrent request may have failed over already.
-    if (now !== one) return
-    now = present(next)
-    Deferred.doneUnsafe(one.left, Effect.fail(new NodeLeft()))
+    if (current !== one) return
+    current = select(next)
+    Deferred.doneUnsafe(one.abandoned, Effect.fail(new NodeAbandoned()))
   })
 
-  type Answering<A> = Effect.Effect<A, unknown, Scope.Scope>
+  type Attempt<A> = Effect.Effect<A, unknown, Scope.Scope>
 
-  const asking = (millisMax: number) => <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>) => {
+  const sender = (millisMax: number) => <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>) => {
     const isWait = millisMax === Infinity
-    const attempt = (triedSince: number | null, mayBeDone: boolean): Answering<A> =>
+    const attempt = (triedSince: number | null, mayBeDone: boolean): Attempt<A> =>
       Effect.gen(function*() {
-        const asked = now
+        const target = current
         const began = yield* monotonicMillis
-        const answer = Effect.timeoutOrElse(operation(asked.node.client), {
+        const request = Effect.timeoutOrElse(operation(target.node.client), {
           duration: millisMax,
-          orElse: () => Effect.fail(new NodeLeft())
+          orElse: () => Effect.fail(new NodeAbandoned())
         })
         // Interrupting a wait removes it from the queue, so it stays open until its retry has completed.
-        const answered = isWait ? Effect.flatMap(Effect.forkScoped(answer), Fiber.join) : answer
-        const again = isWait ? Effect.delay(Effect.fail(new AskedLongAgo()), waitAgainMillis) : Effect.never
+        const response = isWait ? Effect.flatMap(Effect.forkScoped(request), Fiber.join) : request
+        const resend = isWait ? Effect.delay(Effect.fail(new ResendDue()), resendMillis) : Effect.never
         const failed = Effect.fnUntraced(function*(error: unknown) {
-          if (error instanceof AskedLongAgo) return yield* attempt(null, true)
+          if (error instanceof ResendDue) return yield* attempt(null, true)
           const failedAt = yield* monotonicMillis
           // Time spent waiting on a healthy node does not count against the retry timeout.
-          const since = triedSince ?? (failedAt - began > answerMillisMax ? failedAt : began)
-          const isNotDone = saysNotDone(error)
-          if (!isToAskAgain(error) || failedAt - since >= tryMillisMax) {
+          const since = triedSince ?? (failedAt - began > responseMillisMax ? failedAt : began)
+          const isNotDone = hadNoEffect(error)
+          if (!isRetryable(error) || failedAt - since >= retryMillisMax) {
             return yield* Effect.fail(isNotDone && mayBeDone ? new OutcomeUnknown({}) : error)
           }
-          yield* Effect.sleep(pauseMillis * (0.5 + (yield* Random.next)))
-          yield* leave(asked)
-          return yield* attempt(failedAt - began > answerMillisMax ? null : since, mayBeDone || !isNotDone)
+          yield* Effect.sleep(backoffMillis * (0.5 + (yield* Random.next)))
+          yield* failOver(target)
+          return yield* attempt(failedAt - began > responseMillisMax ? null : since, mayBeDone || !isNotDone)
         })
-        const first = Effect.raceAllFirst([answered, Deferred.await(asked.left), again])
+        const first = Effect.raceAllFirst([response, Deferred.await(target.abandoned), resend])
         return yield* first.pipe(Effect.catch(failed))
       })
     return Effect.scoped(attempt(null, false))
   }
-  return Object.assign(asking(answerMillisMax), { waiting: asking(Infinity) }) satisfies Ask as Ask
+  return Object.assign(sender(responseMillisMax), { waiting: sender(Infinity) }) satisfies Send as Send
 })
 
 /** Node's `fetch` times out after five minutes, so a long wait is resent earlier. It keeps its queue position. */
-class AskedLongAgo extends Error {}
-const waitAgainMillis = 120_000
+class ResendDue extends Error {}
+const resendMillis = 120_000
 
 /** The node timed out, or a concurrent request has failed over to another node. */
-class NodeLeft extends Error {}
+class NodeAbandoned extends Error {}
 
 /** This attempt had no effect, although an earlier attempt may have had one. */
-const saysNotDone = (error: unknown): boolean => {
+const hadNoEffect = (error: unknown): boolean => {
   const problem = problemOf(error)
   return problem?._tag === "NoLeader" || problem?._tag === "Overloaded"
 }
 
 /** The node is unreachable, has no leader, or does not know the outcome. */
-const isToAskAgain = (error: unknown): boolean => {
+const isRetryable = (error: unknown): boolean => {
   const problem = problemOf(error)
   return problem === null || problem._tag === "NoLeader" || problem._tag === "OutcomeUnknown"
 }

@@ -18,12 +18,12 @@ import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { describeCredentialsError } from "../../client/transport/HttpErrors.ts"
 import { makeApiClient, problemOf } from "../../client/transport/HttpOperations.ts"
 import { expandNodes } from "../../client/transport/NodeResolution.ts"
-import { ExitWith, WrongCall } from "../CommandErrors.ts"
+import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, lost, noCluster, notInTime } from "../ExitCodes.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
-import { harmless } from "../output/TerminalEscape.ts"
-import { type Ask, makeAsk } from "./Failover.ts"
-import { checkForRestore, overloadOf, refusalOf } from "./LockClient.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
+import { makeFailover, type Send } from "./Failover.ts"
+import { acquireFailure, checkForRestore, overloadMessage } from "./LockClient.ts"
 
 export const sessionFlag = Flag.String("session").pipe(
   Flag.withDescription(
@@ -47,28 +47,28 @@ export const parseToken = (text: string): Option.Option<number> => {
   return isToken(token) ? Option.some(token) : Option.none()
 }
 
-export const tokenWords = () => "a fencing token, a whole number above 0"
+export const expectedToken = () => "a fencing token, a whole number above 0"
 
 export const tokenFlag = Flag.String("token").pipe(
   Flag.withDescription("The grant's fencing token (default: HOLDFAST_TOKEN)"),
   Flag.withMetavar("number"),
   Flag.withFallbackConfig(Config.String("HOLDFAST_TOKEN")),
-  Flag.filterMap(parseToken, tokenWords),
+  Flag.filterMap(parseToken, expectedToken),
   Flag.optional
 )
 
 export const sessionOf = (id: string): SessionId => Redacted.make(id)
 
 /** Starts with the first reachable node. `name` is the lock that the requests concern, if any. */
-export const askHttp = Effect.fnUntraced(function*<A>(
+export const withHttpClient = Effect.fnUntraced(function*<A>(
   nodes: Option.Option<string>,
   name: string | null,
-  use: (ask: Ask) => Effect.Effect<A, unknown>
+  use: (send: Send) => Effect.Effect<A, unknown>
 ) {
   if (name !== null && !isName(name)) return yield* Effect.fail(invalidName)
   const addresses = yield* expandNodes(yield* resolveNodes(nodes, process.env))
-  const ask = yield* makeAsk(addresses, firstOverHttp)
-  return yield* checkForRestore(addresses, Effect.mapError(use(ask), (error) => failureOf(name ?? "", error)))
+  const send = yield* makeFailover(addresses, firstOverHttp)
+  return yield* checkForRestore(addresses, Effect.mapError(use(send), (error) => failureOf(name ?? "", error)))
 })
 
 const firstOverHttp = (addresses: ReadonlyArray<HostAndPort>) =>
@@ -83,7 +83,10 @@ const firstOverHttp = (addresses: ReadonlyArray<HostAndPort>) =>
 
 /** The base URL of a node's HTTP API. Credentials are sent only over TLS. */
 export const urlOf = (http: string | null | undefined): Effect.Effect<string, CredentialsError> =>
-  Effect.map(Effect.flatten(CurrentCredentials), (proofs) => `${proofs.length === 0 ? "http" : "https"}://${http}`)
+  Effect.map(
+    Effect.flatten(CurrentCredentials),
+    (credentials) => `${credentials.length === 0 ? "http" : "https"}://${http}`
+  )
 
 /** Exceeds the clock-based sequence numbers of earlier releases, whose scripts may share the session. */
 const seqMin = 2 ** 52
@@ -94,26 +97,29 @@ const seqMin = 2 ** 52
  */
 export const nextSeq = Effect.map(Random.next, (share) => seqMin + Math.floor(share * seqMin))
 
-export const givenSession = (session: Option.Option<string>): Effect.Effect<SessionId, WrongCall> =>
-  Effect.map(given("session", session), sessionOf)
+export const requireSession = (session: Option.Option<string>): Effect.Effect<SessionId, UsageError> =>
+  Effect.map(required("session", session), sessionOf)
 
-export const givenToken = (token: Option.Option<number>): Effect.Effect<number, WrongCall> => given("token", token)
+export const requireToken = (token: Option.Option<number>): Effect.Effect<number, UsageError> =>
+  required("token", token)
 
-const given = <A>(what: "session" | "token", value: Option.Option<A>): Effect.Effect<A, WrongCall> =>
+const required = <A>(what: "session" | "token", value: Option.Option<A>): Effect.Effect<A, UsageError> =>
   Effect.mapError(Effect.fromOption(value), () =>
-    new WrongCall({
+    new UsageError({
       message: `no ${what} given: use --${what} or set HOLDFAST_${what.toUpperCase()}, as ` +
         "`holdfast acquire --shell` does"
     }))
 
 /** A failed read has a different `detail`, and needs no assurance that nothing changed. */
-const isOfChange = ({ detail }: NoLeader): boolean => detail === new NoLeader({}).detail
+const isForWrite = ({ detail }: NoLeader): boolean => detail === new NoLeader({}).detail
 
 /** Maps the failure of any request, whether or not it concerns a lock, to a message and an exit code. */
 export const failureOf = (name: string, error: unknown) => {
   if (error instanceof ExitWith) return error
-  const unproven = describeCredentialsError(error)
-  if (unproven !== null) return new ExitWith({ code: noCluster, message: `the node ${unproven}. Nothing was changed` })
+  const credentialsProblem = describeCredentialsError(error)
+  if (credentialsProblem !== null) {
+    return new ExitWith({ code: noCluster, message: `the node ${credentialsProblem}. Nothing was changed` })
+  }
   const problem = problemOf(error)
   if (problem === null || problem._tag === "OutcomeUnknown") {
     return new ExitWith({ code: noCluster, message: "the outcome is unknown; the request may have taken effect" })
@@ -122,10 +128,10 @@ export const failureOf = (name: string, error: unknown) => {
     case "NoLeader":
       return new ExitWith({
         code: noCluster,
-        message: `the cluster has no leader: see holdfast status${isOfChange(problem) ? ". Nothing was changed" : ""}`
+        message: `the cluster has no leader: see holdfast status${isForWrite(problem) ? ". Nothing was changed" : ""}`
       })
     case "Overloaded":
-      return new ExitWith({ code: notInTime, message: overloadOf(problem) })
+      return new ExitWith({ code: notInTime, message: overloadMessage(problem) })
     case "NotHolder":
       return new ExitWith({
         code: lost,
@@ -136,12 +142,12 @@ export const failureOf = (name: string, error: unknown) => {
         code: lost,
         message: problem.detail === new SessionExpired({}).detail
           ? "the session has ended, and all its locks are lost"
-          : harmless(problem.detail)
+          : escapeForTerminal(problem.detail)
       })
     case "RequestStale":
       return new ExitWith({ code: failed, message: problem.detail })
     default:
-      return refusalOf(name)(problem)
+      return acquireFailure(name)(problem)
   }
 }
 

@@ -14,16 +14,16 @@ import { Client } from "../../client/engine/Client.ts"
 import { LeaseClock } from "../../client/LeaseClock.ts"
 import { heldMessage } from "../../client/LockMessages.ts"
 import * as RpcTransport from "../../client/transport/RpcTransport.ts"
-import { ExitWith, WrongCall } from "../CommandErrors.ts"
+import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, noCluster, notAllowed, notInTime } from "../ExitCodes.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
-import { harmless } from "../output/TerminalEscape.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { traced } from "./CommandTracing.ts"
 
-const label = (whatElse: string) =>
+const label = (fallback: string) =>
   Flag.String("label").pipe(
-    Flag.withDescription(`Holder name shown to other clients (default: ${whatElse})`),
+    Flag.withDescription(`Holder name shown to other clients (default: ${fallback})`),
     Flag.withMetavar("text"),
     Flag.withDefault("")
   )
@@ -40,7 +40,7 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
   use: Effect.Effect<A, E, R>
 ) {
   const addresses = yield* resolveNodes(nodes, process.env)
-  yield* someAnswers(addresses)
+  yield* requireReachable(addresses)
   const client = Layer.provide(Client.layer({ label: label === "" ? processLabel() : label }), [
     RpcTransport.layer(addresses),
     LeaseClock.layer
@@ -58,10 +58,10 @@ export const checkForRestore = <A, E, R>(
 ): Effect.Effect<A, E | ExitWith, R> =>
   Effect.tapError(acquire, (error) =>
     error instanceof ExitWith && error.code === notInTime
-      ? Effect.flatMap(heldBackMillis(nodes), (left) => left === 0 ? Effect.void : Effect.fail(restored(left)))
+      ? Effect.flatMap(restoreDelayMillis(nodes), (left) => left === 0 ? Effect.void : Effect.fail(restored(left)))
       : Effect.void)
 
-const heldBackMillis = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<number> =>
+const restoreDelayMillis = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<number> =>
   Effect.raceAll(nodes.map(statusOf)).pipe(
     Effect.timeout("2 seconds"),
     Effect.match({ onSuccess: ({ grantsInMs = 0 }) => grantsInMs, onFailure: () => 0 })
@@ -76,32 +76,34 @@ const restored = (leftMillis: number) =>
 
 /** Prints the client's warnings on stderr, in the same format as the command's own. */
 const warnings = Logger.layer([
-  Logger.withConsoleError(Logger.make(({ message }) => `holdfast: ${harmless([message].flat().join(" "))}`))
+  Logger.withConsoleError(Logger.make(({ message }) => `holdfast: ${escapeForTerminal([message].flat().join(" "))}`))
 ])
 
 /** Fails if none of the nodes responds. */
-export const someAnswers = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<void, NoNodeAnswers | NotAllowed> => {
-  const silent: Array<NoAnswer> = []
-  const looks = nodes.map((node) =>
-    Effect.tapError(statusOf(node), (noAnswer) => Effect.sync(() => silent.push(noAnswer)))
+export const requireReachable = (
+  nodes: ReadonlyArray<HostAndPort>
+): Effect.Effect<void, NoNodeAnswers | NotAllowed> => {
+  const failures: Array<NoAnswer> = []
+  const probes = nodes.map((node) =>
+    Effect.tapError(statusOf(node), (noAnswer) => Effect.sync(() => failures.push(noAnswer)))
   )
-  return Effect.asVoid(Effect.mapError(Effect.raceAll(looks), () => unreachableError(silent)))
+  return Effect.asVoid(Effect.mapError(Effect.raceAll(probes), () => unreachableError(failures)))
 }
 
 /** Maps an acquire error to a message and an exit code. */
-export const refusalOf = (name: string) => (error: AcquireError): AcquireError | ExitWith | WrongCall => {
+export const acquireFailure = (name: string) => (error: AcquireError): AcquireError | ExitWith | UsageError => {
   const lock = JSON.stringify(name)
   switch (error._tag) {
     case "LockHeld":
-      return conflict({ message: harmless(heldMessage(name, error)) })
+      return conflict({ message: escapeForTerminal(heldMessage(name, error)) })
     case "Deadlock":
-      return new ExitWith({ code: notInTime, message: harmless(error.detail) })
+      return new ExitWith({ code: notInTime, message: escapeForTerminal(error.detail) })
     case "WaitTimeout":
       return conflict({
-        message: error.circle === undefined ? `${lock} was not granted in time` : harmless(error.detail)
+        message: error.circle === undefined ? `${lock} was not granted in time` : escapeForTerminal(error.detail)
       })
     case "Overloaded":
-      return new ExitWith({ code: notInTime, message: `${lock} was not granted: ${overloadOf(error)}` })
+      return new ExitWith({ code: notInTime, message: `${lock} was not granted: ${overloadMessage(error)}` })
     case "NoLeader":
     case "OutcomeUnknown":
     case "Unavailable":
@@ -118,7 +120,7 @@ export const refusalOf = (name: string) => (error: AcquireError): AcquireError |
       })
     case "InvalidRequest":
       if (error.field === "key") return new ExitWith({ code: notAllowed, message: error.detail })
-      return new WrongCall({ message: asFlag(error) })
+      return new UsageError({ message: asFlag(error) })
     case "Forbidden":
       return new Forbidden({ detail: forLock(error.detail, name) })
     default:
@@ -130,21 +132,21 @@ const conflict = ({ message }: { readonly message: string }): ExitWith =>
   new ExitWith({ code: notInTime, message, isConflict: true })
 
 /** If an account or session limit was reached, the node's message names the limit and the remedy. */
-export const overloadOf = ({ detail }: Overloaded): string =>
-  detail === new Overloaded({}).detail ? "the cluster is overloaded. Nothing was changed" : harmless(detail)
+export const overloadMessage = ({ detail }: Overloaded): string =>
+  detail === new Overloaded({}).detail ? "the cluster is overloaded. Nothing was changed" : escapeForTerminal(detail)
 
 /** Rephrases an error about a request's duration field in terms of the corresponding flag. */
 const asFlag = ({ detail, field }: InvalidRequest): string => {
-  const flag = timeFlags.get(field.replace(/Ms$/, ""))
+  const flag = durationFlags.get(field.replace(/Ms$/, ""))
   if (flag === undefined) return detail
-  const [, least, most] = /from ([\d,]+) to ([\d,]+)/.exec(detail) ?? []
-  const spanOf = (millis: string) => duration(Number(millis.replaceAll(",", "")))
-  const range = least === undefined || most === undefined ? "above 0" : `from ${spanOf(least)} to ${spanOf(most)}`
+  const [, min, max] = /from ([\d,]+) to ([\d,]+)/.exec(detail) ?? []
+  const durationOf = (millis: string) => duration(Number(millis.replaceAll(",", "")))
+  const range = min === undefined || max === undefined ? "above 0" : `from ${durationOf(min)} to ${durationOf(max)}`
   return `--${flag} must be a duration ${range}, such as 15s`
 }
 
 /** Duration flags, by the request field that they set. */
-const timeFlags: ReadonlyMap<string, string> = new Map([
+const durationFlags: ReadonlyMap<string, string> = new Map([
   ["ttl", "ttl"],
   ["wait", "wait"],
   ["within", "within"],

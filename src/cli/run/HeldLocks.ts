@@ -14,14 +14,14 @@ import { ExitWith } from "../CommandErrors.ts"
 import * as codes from "../ExitCodes.ts"
 import { duration } from "../output/Format.ts"
 import { warn } from "../output/Print.ts"
-import { harmless } from "../output/TerminalEscape.ts"
-import { ask } from "../requests/AdminRequests.ts"
-import { overloadOf, refusalOf } from "../requests/LockClient.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
+import { withAdminClient } from "../requests/AdminRequests.ts"
+import { acquireFailure, overloadMessage } from "../requests/LockClient.ts"
 import * as Deadline from "./Deadline.ts"
-import * as BeatFile from "./ProgressFile.ts"
+import * as ProgressFile from "./ProgressFile.ts"
 import type { Lease } from "./RunningCommand.ts"
 
-export interface Asked {
+export interface HoldRequest {
   readonly nodes: Option.Option<string>
   /** At least one. */
   readonly names: ReadonlyArray<string>
@@ -45,13 +45,13 @@ interface Hold extends Lease {
 
 /** Waits for all locks. Closing the scope releases those that were not finished. */
 export const hold = Effect.fnUntraced(
-  function*(asked: Asked) {
-    const { names, wait } = asked
+  function*(request: HoldRequest) {
+    const { names, wait } = request
     const left = yield* remainingWait({ wait: Option.getOrUndefined(wait) })
-    const kept = [...inherited(process.env)]
+    const kept = [...outerLocks(process.env)]
     const held = new Map<string, Held>()
     for (const name of inLockOrder(names)) {
-      const next = acquire({ ...asked, options: { ...asked.options, holding: [...kept] } }, name, yield* left)
+      const next = acquire({ ...request, options: { ...request.options, holding: [...kept] } }, name, yield* left)
       const lock = yield* Effect.raceFirst(next, anyLost([...held.values()]))
       held.set(name, lock)
       kept.push({ name, token: yield* Effect.mapError(lock.token, lostAs) })
@@ -59,25 +59,25 @@ export const hold = Effect.fnUntraced(
     const locks = names.map((name) => held.get(name)!)
     const finish = Effect.filter(locks, (lock) => lock.finish, { concurrency: "unbounded" })
     return {
-      ...yield* leaseOf(locks, kept, asked),
+      ...yield* leaseOf(locks, kept, request),
       finish: Effect.map(finish, (kept) => kept.map(({ name }) => name))
     } satisfies Hold as Hold
   },
   (effect, { quiet }) =>
-    Effect.mapError(effect, (error) => quiet && error instanceof ExitWith ? withoutWords(error) : error)
+    Effect.mapError(effect, (error) => quiet && error instanceof ExitWith ? silenceConflict(error) : error)
 )
 
-const acquire = (asked: Asked, name: string, wait: WorkOptions["wait"]) =>
+const acquire = (request: HoldRequest, name: string, wait: WorkOptions["wait"]) =>
   Effect.gen(function*() {
     // The session has a single holder, so it needs no owner.
-    const options = { ...asked.options, ttl: asked.ttlMillis, progress: asked.progressMillis, owner: "", wait }
+    const options = { ...request.options, ttl: request.ttlMillis, progress: request.progressMillis, owner: "", wait }
     const acquired = options.takeBack === 0
       ? preempt(name, { ...options, takeBack: undefined })
       : acquireToFinish(name, options)
     // A short wait needs no progress message, because its error follows soon.
-    const isLong = !asked.quiet && Option.getOrElse(asked.wait, () => Infinity) > silentMillis
-    const waiting = isLong ? Effect.andThen(sayThatItWaits(asked.nodes, name), Effect.never) : Effect.never
-    return yield* Effect.mapError(Effect.raceFirst(acquired, waiting), refusalOf(name))
+    const isLong = !request.quiet && Option.getOrElse(request.wait, () => Infinity) > silentMillis
+    const waiting = isLong ? Effect.andThen(printWaitReason(request.nodes, name), Effect.never) : Effect.never
+    return yield* Effect.mapError(Effect.raceFirst(acquired, waiting), acquireFailure(name))
   })
 
 /** `--take-back 0`: force-releases the grants that block the lock, then queues. To a node, 0 would mean "not set". */
@@ -135,15 +135,15 @@ const lostAs = ({ message }: LockLost) => new ExitWith({ code: codes.lost, messa
 const silentMillis = 1_000
 
 /** For `--quiet`: a job scheduled on several hosts expects contention, so only other errors are reported. */
-const withoutWords = (error: ExitWith): ExitWith =>
+const silenceConflict = (error: ExitWith): ExitWith =>
   error.code === codes.notInTime
     ? new ExitWith({ code: error.code, message: "", isConflict: error.isConflict === true })
     : error
 
 /** After a short delay, prints one line that explains what the command is waiting for. */
-const sayThatItWaits = Effect.fnUntraced(function*(nodes: Option.Option<string>, name: string) {
+const printWaitReason = Effect.fnUntraced(function*(nodes: Option.Option<string>, name: string) {
   yield* Effect.sleep(silentMillis)
-  const explained = yield* ask(nodes, ({ explainLock }) => explainLock(name)).pipe(
+  const explained = yield* withAdminClient(nodes, ({ explainLock }) => explainLock(name)).pipe(
     Effect.timeout("2 seconds"),
     // The lock may have been released meanwhile.
     Effect.filterOrFail(({ holders, lockDelayLeftMs }) => holders.length > 0 || lockDelayLeftMs > 0),
@@ -152,33 +152,33 @@ const sayThatItWaits = Effect.fnUntraced(function*(nodes: Option.Option<string>,
   const problem = (yield* Client).problem()
   // The acquire was rejected, so this command is not in the queue.
   if (problem?._tag === "Overloaded") {
-    return yield* warn(`waiting for ${harmless(JSON.stringify(name))}: ${overloadOf(problem)}`)
+    return yield* warn(`waiting for ${escapeForTerminal(JSON.stringify(name))}: ${overloadMessage(problem)}`)
   }
-  const words = Option.match(explained, {
+  const text = Option.match(explained, {
     onNone: () => `waiting for ${JSON.stringify(name)}`,
     // Do not count this command among the waiters.
     onSome: (lock) => `waiting: ${heldMessage(name, { ...lock, queueLength: Math.max(0, lock.queueLength - 1) })}`
   })
-  yield* warn(harmless(words))
+  yield* warn(escapeForTerminal(text))
 })
 
 /** The client trusts a lease for 90% of its TTL. The supervisor gets a new deadline every twentieth of the TTL. */
 const leaseOf = Effect.fnUntraced(function*(
   locks: ReadonlyArray<Lock>,
-  kept: Kept,
-  { progressMillis, quiet, ttlMillis }: Asked
+  kept: OuterLocks,
+  { progressMillis, quiet, ttlMillis }: HoldRequest
 ) {
   const notices = () => locks.flatMap(({ notice }) => notice.aborted ? [notice.reason as Notice] : [])
   const deadline = Effect.suspend(() => {
     const from = Deadline.now()
-    const lefts = Effect.forEach(locks, ({ leftMillis }) => leftMillis)
+    const remaining = Effect.forEach(locks, ({ leftMillis }) => leftMillis)
     // A command that has received the notice signal gets no second signal before the deadline.
     const leaseMillis = notices().length > 0 ? 0 : ttlMillis
-    return Effect.map(lefts, (all) => Deadline.deadlineAt(from, Math.min(...all), leaseMillis))
+    return Effect.map(remaining, (all) => Deadline.deadlineAt(from, Math.min(...all), leaseMillis))
   })
   const beats = progressMillis === undefined
     ? null
-    : yield* BeatFile.make(progressMillis, Effect.forEach(locks, ({ beat }) => beat, { discard: true }))
+    : yield* ProgressFile.make(progressMillis, Effect.forEach(locks, ({ beat }) => beat, { discard: true }))
   const tokens = yield* Effect.mapError(Effect.forEach(locks, ({ token }) => token), lostAs)
   return {
     env: {
@@ -203,18 +203,18 @@ const leaseOf = Effect.fnUntraced(function*(
 /** Reports a revocation notice. Succeeds only if the notice has a grace period. */
 const noticed = ({ name, notice }: Lock, quiet: boolean): Effect.Effect<void> =>
   Effect.callback<Notice>((resume) => {
-    const tell = () => resume(Effect.succeed(notice.reason))
-    if (notice.aborted) return tell()
-    notice.addEventListener("abort", tell, { once: true })
-    return Effect.sync(() => notice.removeEventListener("abort", tell))
+    const onNotice = () => resume(Effect.succeed(notice.reason))
+    if (notice.aborted) return onNotice()
+    notice.addEventListener("abort", onNotice, { once: true })
+    return Effect.sync(() => notice.removeEventListener("abort", onNotice))
   }).pipe(Effect.flatMap(({ by, endsInMs, reason }) => {
-    const who = by === "" ? "another client" : by
+    const requester = by === "" ? "another client" : by
     const lock = JSON.stringify(name)
-    const words = endsInMs === 0
-      ? `${who} force-released ${lock}`
-      : `${who} is force-releasing ${lock} in ${duration(endsInMs)}`
-    const said = quiet ? Effect.void : warn(harmless(reason === null ? words : `${words}: ${reason}`))
-    return endsInMs === 0 ? Effect.andThen(said, Effect.never) : said
+    const text = endsInMs === 0
+      ? `${requester} force-released ${lock}`
+      : `${requester} is force-releasing ${lock} in ${duration(endsInMs)}`
+    const report = quiet ? Effect.void : warn(escapeForTerminal(reason === null ? text : `${text}: ${reason}`))
+    return endsInMs === 0 ? Effect.andThen(report, Effect.never) : report
   }))
 
 /**
@@ -223,10 +223,10 @@ const noticed = ({ name, notice }: Lock, quiet: boolean): Effect.Effect<void> =>
  */
 const variable = "HOLDFAST_HOLDING"
 
-const Kept = Schema.Array(Schema.Struct({ name: Schema.String, token: Schema.Natural }))
-type Kept = typeof Kept.Type
+const OuterLocks = Schema.Array(Schema.Struct({ name: Schema.String, token: Schema.Natural }))
+type OuterLocks = typeof OuterLocks.Type
 
-const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Kept))
+const decode = Schema.decodeUnknownOption(Schema.fromJsonString(OuterLocks))
 
 /** Empty if the variable is missing or invalid. */
-const inherited = (env: NodeJS.ProcessEnv): Kept => Option.getOrElse(decode(env[variable]), () => [])
+const outerLocks = (env: NodeJS.ProcessEnv): OuterLocks => Option.getOrElse(decode(env[variable]), () => [])

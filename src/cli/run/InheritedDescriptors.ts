@@ -22,21 +22,21 @@ const descriptorsOf = (pid: number | "self"): ReadonlyMap<number, string> => {
   }
 }
 
-const loop = "anon_inode:"
+const anonymousInode = "anon_inode:"
 
 /** Call this before opening any file or connection, while the only other descriptors are Node's own. */
 export const inherited = (): ReadonlyArray<number> => {
   const own = descriptorsOf("self")
-  const ofParent = descriptorsOf(process.ppid)
+  const parent = descriptorsOf(process.ppid)
   const targets = [...own.values()]
   // The kernel assigns the lowest free number, so every descriptor below Node's first one was inherited.
-  const first = Math.min(...[...own].filter(([, target]) => target.startsWith(loop)).map(([fd]) => fd))
+  const first = Math.min(...[...own].filter(([, target]) => target.startsWith(anonymousInode)).map(([fd]) => fd))
   const isWholePipe = (target: string) =>
     target.startsWith("pipe:") && targets.indexOf(target) !== targets.lastIndexOf(target)
   // Node opens internal pipes, and a device for each terminal. A jobserver pipe looks the same, except that the parent
   // has it open too.
-  const isOfNode = (fd: number, target: string) =>
-    target.startsWith(loop) ||
-    ((isWholePipe(target) || target.startsWith("/dev/")) && ofParent.get(fd) !== target)
-  return [...own].filter(([fd, target]) => fd > 2 && (fd < first || !isOfNode(fd, target))).map(([fd]) => fd)
+  const isOpenedByNode = (fd: number, target: string) =>
+    target.startsWith(anonymousInode) ||
+    ((isWholePipe(target) || target.startsWith("/dev/")) && parent.get(fd) !== target)
+  return [...own].filter(([fd, target]) => fd > 2 && (fd < first || !isOpenedByNode(fd, target))).map(([fd]) => fd)
 }

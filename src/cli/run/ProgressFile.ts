@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-export interface BeatFile {
+export interface ProgressFile {
   readonly path: string
   /** Whether the progress timeout has elapsed since the last touch. */
   readonly isSilent: Effect.Effect<boolean>
@@ -25,18 +25,18 @@ export const make = Effect.fnUntraced(function*(progressMillis: number, beat: Ef
   const now = () => Number(monotonicTimeNanosUnsafe()) / 1e6
   let touched = touchedAt(path)
   let beatAt = now()
-  const look = Effect.suspend(() => {
+  const poll = Effect.suspend(() => {
     const last = touchedAt(path)
     if (last === touched) return Effect.void
     touched = last
     beatAt = now()
     return beat
   })
-  yield* Effect.forkScoped(Effect.repeat(look, Schedule.spaced(Math.min(lookMillisMax, progressMillis / 10))))
-  return { path, isSilent: Effect.sync(() => now() - beatAt >= progressMillis) } satisfies BeatFile as BeatFile
+  yield* Effect.forkScoped(Effect.repeat(poll, Schedule.spaced(Math.min(pollMillisMax, progressMillis / 10))))
+  return { path, isSilent: Effect.sync(() => now() - beatAt >= progressMillis) } satisfies ProgressFile as ProgressFile
 })
 
-const lookMillisMax = 1_000
+const pollMillisMax = 1_000
 
 /** The command may delete the file and create it again. */
 const touchedAt = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0

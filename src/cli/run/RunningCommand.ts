@@ -10,7 +10,7 @@ import * as codes from "../ExitCodes.ts"
 import { ignored } from "../process/IgnoredSignals.ts"
 import type { Deadline } from "./Deadline.ts"
 import { codeOf, type Signals } from "./Signals.ts"
-import * as Guardian from "./Supervisor.ts"
+import * as Supervisor from "./Supervisor.ts"
 
 /** The held locks, and how long they remain valid. */
 export interface Lease {
@@ -37,38 +37,40 @@ export type CommandLine = readonly [string, ...ReadonlyArray<string>]
  * Succeeds with the command's exit code, or fails with one of Holdfast's own. If a termination signal arrives before
  * the command starts, the caller must interrupt this effect.
  */
-export const runUnder = Effect.fnUntraced(function*(
+export const runUnderLease = Effect.fnUntraced(function*(
   lease: Lease,
   commandLine: CommandLine,
   signals: Signals,
   descriptors: ReadonlyArray<number> = [],
   noticeSignal: NodeJS.Signals = "SIGTERM"
 ) {
-  const guardian = yield* Guardian.make(descriptors)
+  const supervisor = yield* Supervisor.make(descriptors)
   const deadline = yield* lease.deadline
-  if (signals.hasAsked()) return yield* Effect.never
-  signals.passOn(guardian.signal)
-  yield* Effect.addFinalizer(() => Effect.sync(() => signals.passOn(null)))
+  if (signals.isTerminating()) return yield* Effect.never
+  signals.forwardTo(supervisor.signal)
+  yield* Effect.addFinalizer(() => Effect.sync(() => signals.forwardTo(null)))
   const [command, ...args] = commandLine
   const env = { ...process.env, ...lease.env }
-  guardian.setDeadline(deadline)
-  guardian.start({ command, args, env, ignored: [...ignored] })
+  supervisor.setDeadline(deadline)
+  supervisor.start({ command, args, env, ignored: [...ignored] })
   yield* Effect.forkScoped(
-    Stream.runForEach(lease.renewals, (deadline) => Effect.sync(() => guardian.setDeadline(deadline)))
+    Stream.runForEach(lease.renewals, (deadline) => Effect.sync(() => supervisor.setDeadline(deadline)))
   )
-  yield* Effect.forkScoped(Effect.andThen(lease.lost, Effect.sync(guardian.kill)))
-  yield* Effect.forkScoped(Effect.andThen(lease.noticed, Effect.sync(() => guardian.signal(noticeSignal))))
-  const outcome = yield* guardian.outcome
+  yield* Effect.forkScoped(Effect.andThen(lease.lost, Effect.sync(supervisor.kill)))
+  yield* Effect.forkScoped(Effect.andThen(lease.noticed, Effect.sync(() => supervisor.signal(noticeSignal))))
+  const outcome = yield* supervisor.outcome
   return yield* exitOf(outcome, command, yield* lease.why)
 }, Effect.scoped)
 
 const exitOf = (
-  outcome: Guardian.Outcome,
+  outcome: Supervisor.Outcome,
   command: string,
   why: "lost" | "silent" | "freed" | "taken"
 ): Effect.Effect<number, ExitWith> => {
   if (outcome._tag === "CannotRun") return cannotRun(command, outcome.errno)
-  if (outcome._tag === "GuardianLost") return lost("the command's supervisor was killed, so the command was killed too")
+  if (outcome._tag === "SupervisorLost") {
+    return lost("the command's supervisor was killed, so the command was killed too")
+  }
   if (outcome.cause !== null) {
     if (why === "silent") {
       return lost("the command did not touch $HOLDFAST_BEAT in time and was stopped; the lock is free")

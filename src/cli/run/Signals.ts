@@ -8,31 +8,31 @@ import { constants } from "node:os"
 import { ignored } from "../process/IgnoredSignals.ts"
 
 /** Signals that terminate a process by default. */
-const ending = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const
+const terminating = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const
 
 /** Signals that are forwarded, but do not cancel the wait. */
 const others = ["SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGCONT"] as const
 
 export interface Signals {
   /** Waits for the first termination signal. */
-  readonly asksToEnd: Effect.Effect<NodeJS.Signals>
+  readonly termination: Effect.Effect<NodeJS.Signals>
   /** Whether a termination signal has arrived, for a synchronous check. */
-  readonly hasAsked: () => boolean
+  readonly isTerminating: () => boolean
   /** Forwards all later signals to `to`, or stops forwarding if it is null. */
-  readonly passOn: (to: ((signal: NodeJS.Signals) => void) | null) => void
+  readonly forwardTo: (to: ((signal: NodeJS.Signals) => void) | null) => void
 }
 
 /** Catches signals until the scope closes. While none are forwarded, a second termination signal exits at once. */
 export const make = Effect.gen(function*() {
-  const asked = yield* Deferred.make<NodeJS.Signals>()
-  let hasAsked = false
+  const received = yield* Deferred.make<NodeJS.Signals>()
+  let isTerminating = false
   let target: ((signal: NodeJS.Signals) => void) | null = null
   const onSignal = (signal: NodeJS.Signals) => {
     if (target !== null) return target(signal)
-    if (!isEnding(signal) || ignored.has(signal)) return
-    if (hasAsked) process.exit(codeOf(signal))
-    hasAsked = true
-    Deferred.doneUnsafe(asked, Effect.succeed(signal))
+    if (!isTermination(signal) || ignored.has(signal)) return
+    if (isTerminating) process.exit(codeOf(signal))
+    isTerminating = true
+    Deferred.doneUnsafe(received, Effect.succeed(signal))
   }
   // Ctrl-Z suspends the command and then this process, as a shell expects of a job. The lock is not renewed meanwhile.
   // The command runs in its own session and would ignore SIGTSTP, so it gets SIGSTOP.
@@ -42,25 +42,25 @@ export const make = Effect.gen(function*() {
   }
   yield* Effect.acquireRelease(
     Effect.sync(() => {
-      for (const signal of [...ending, ...others]) process.on(signal, onSignal)
+      for (const signal of [...terminating, ...others]) process.on(signal, onSignal)
       process.on("SIGTSTP", onStop)
     }),
     () =>
       Effect.sync(() => {
-        for (const signal of [...ending, ...others]) process.off(signal, onSignal)
+        for (const signal of [...terminating, ...others]) process.off(signal, onSignal)
         process.off("SIGTSTP", onStop)
       })
   )
   return {
-    asksToEnd: Deferred.await(asked),
-    hasAsked: () => hasAsked,
-    passOn: (to) => {
+    termination: Deferred.await(received),
+    isTerminating: () => isTerminating,
+    forwardTo: (to) => {
       target = to
     }
   } satisfies Signals as Signals
 })
 
-const isEnding = (signal: NodeJS.Signals): boolean => ending.some((each) => each === signal)
+const isTermination = (signal: NodeJS.Signals): boolean => terminating.some((each) => each === signal)
 
 /** The exit code that a shell reports for a process killed by this signal. */
 export const codeOf = (signal: string): number =>

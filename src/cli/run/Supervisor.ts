@@ -16,7 +16,7 @@ export type Outcome = Data.TaggedEnum<{
   Ended: { readonly code: number | null; readonly signal: NodeJS.Signals | null; readonly cause: string | null }
   CannotRun: { readonly errno: string }
   /** The supervisor exited without a report. This process has killed the command, as far as possible. */
-  GuardianLost: {}
+  SupervisorLost: {}
 }>
 export const Outcome = Data.taggedEnum<Outcome>()
 
@@ -28,7 +28,7 @@ export interface Command {
   readonly ignored?: ReadonlyArray<NodeJS.Signals>
 }
 
-export interface Guardian {
+export interface Supervisor {
   readonly setDeadline: (deadline: Deadline) => void
   readonly start: (command: Command) => void
   /** Sends a signal to the command's process group. */
@@ -49,31 +49,31 @@ const path = fileURLToPath(new URL("../../../bin/supervisor.js", import.meta.url
 export const make = Effect.fnUntraced(function*(descriptors: ReadonlyArray<number> = []) {
   const ready = yield* Deferred.make<void>()
   const outcome = yield* Deferred.make<Outcome>()
-  const { pipe, process: guardian } = yield* Effect.acquireRelease(
+  const { pipe, process: supervisor } = yield* Effect.acquireRelease(
     Effect.sync(() => launch(descriptors)),
     ({ pipe }) => Effect.andThen(Effect.sync(() => pipe.end()), Deferred.await(outcome))
   )
   let group = 0
   const settle = (how: Outcome) => Deferred.doneUnsafe(outcome, Effect.succeed(how))
-  listen(pipe, (news) => {
-    if (news.ready === true) Deferred.doneUnsafe(ready, Effect.void)
-    if (news.started !== undefined) group = news.started
-    if (news.ended !== undefined) settle(Outcome.Ended(news.ended))
-    if (news.cannot !== undefined) settle(Outcome.CannotRun({ errno: news.cannot }))
+  listen(pipe, (report) => {
+    if (report.ready === true) Deferred.doneUnsafe(ready, Effect.void)
+    if (report.started !== undefined) group = report.started
+    if (report.ended !== undefined) settle(Outcome.Ended(report.ended))
+    if (report.cannot !== undefined) settle(Outcome.CannotRun({ errno: report.cannot }))
   })
-  guardian.once("close", () => {
-    if (settle(Outcome.GuardianLost())) killGroup(group)
+  supervisor.once("close", () => {
+    if (settle(Outcome.SupervisorLost())) killGroup(group)
   })
-  const tell = (order: object) => void pipe.write(`${JSON.stringify(order)}\n`)
+  const send = (message: object) => void pipe.write(`${JSON.stringify(message)}\n`)
   yield* Effect.raceFirst(Deferred.await(ready), Deferred.await(outcome))
   return {
-    setDeadline: (deadline) => tell({ deadline }),
-    start: (command) => tell({ start: { ...command, descriptors } }),
-    signal: (signal) => tell({ signal }),
-    kill: () => tell({ kill: true }),
+    setDeadline: (deadline) => send({ deadline }),
+    start: (command) => send({ start: { ...command, descriptors } }),
+    signal: (signal) => send({ signal }),
+    kill: () => send({ kill: true }),
     outcome: Deferred.await(outcome),
-    pid: guardian.pid ?? 0
-  } satisfies Guardian as Guardian
+    pid: supervisor.pid ?? 0
+  } satisfies Supervisor as Supervisor
 })
 
 interface Launched {
@@ -91,17 +91,17 @@ const launch = (descriptors: ReadonlyArray<number>): Launched => {
   const stdio: Array<"inherit" | "ignore" | "pipe" | number> = ["inherit", "inherit", "inherit"]
   for (let fd = 3; fd <= Math.max(own, ...descriptors); fd++) stdio.push(descriptors.includes(fd) ? fd : "ignore")
   stdio[own] = "pipe"
-  const guardian = spawn(process.execPath, [path, String(own)], { detached: true, env: {}, stdio })
+  const supervisor = spawn(process.execPath, [path, String(own)], { detached: true, env: {}, stdio })
   // A failed spawn also emits `close`, which is handled.
-  guardian.on("error", () => {})
-  const pipe = (guardian.stdio as ReadonlyArray<unknown>)[own]
+  supervisor.on("error", () => {})
+  const pipe = (supervisor.stdio as ReadonlyArray<unknown>)[own]
   if (!(pipe instanceof Duplex)) throw new Error("the supervisor has no pipe")
   // A write fails if the supervisor has exited, which `close` reports.
   pipe.on("error", () => {})
-  return { process: guardian, pipe }
+  return { process: supervisor, pipe }
 }
 
-const News = Schema.Struct({
+const Report = Schema.Struct({
   ready: Schema.optionalKey(Schema.Literal(true)),
   started: Schema.optionalKey(Schema.Int),
   cannot: Schema.optionalKey(Schema.String),
@@ -111,14 +111,14 @@ const News = Schema.Struct({
     cause: Schema.NullOr(Schema.String)
   }))
 })
-const decodeNews = Schema.decodeUnknownSync(Schema.fromJsonString(News))
+const decodeReport = Schema.decodeUnknownSync(Schema.fromJsonString(Report))
 
-const listen = (pipe: Duplex, hear: (news: typeof News.Type) => void) => {
+const listen = (pipe: Duplex, onReport: (report: typeof Report.Type) => void) => {
   let unread = ""
   pipe.setEncoding("utf8").on("data", (text: string) => {
     const lines = (unread + text).split("\n")
     unread = lines.pop() ?? ""
-    for (const line of lines) hear(decodeNews(line))
+    for (const line of lines) onReport(decodeReport(line))
   })
 }
 

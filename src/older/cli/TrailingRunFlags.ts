@@ -2,7 +2,7 @@
  * Release 0.1.0 accepted the flags of `holdfast run` anywhere on the command line, even after the command. Such calls
  * keep that meaning, with a deprecation warning, unless a flag meant for the command could weaken mutual exclusion.
  */
-import { type Flags, isFlag, namedBy, type Part, partsOf } from "../../cli/flags/Tokenizer.ts"
+import { type Flags, flagsInWord, isFlag, type Part, tokenize } from "../../cli/flags/Tokenizer.ts"
 
 /** Never extend this list: a new flag would be taken from commands that receive it today, as in `run db grep -E x`. */
 const releasedNames: ReadonlySet<string> = new Set([
@@ -28,9 +28,9 @@ export const releasedFlags = (flags: Flags): Flags =>
   new Map([...flags].filter(([, { name }]) => releasedNames.has(name)))
 
 /** Splits the command into the words that 0.1.0 took and those that it left. Takes none if 0.1.0 rejected the call. */
-export const readBefore = (command: ReadonlyArray<string>, flags: Flags) => {
+export const splitAsReleased = (command: ReadonlyArray<string>, flags: Flags) => {
   const end = command.indexOf("--")
-  const parts = partsOf(end === -1 ? command : command.slice(0, end), flags)
+  const parts = tokenize(end === -1 ? command : command.slice(0, end), flags)
   const given = parts.filter(([word]) => isFlag(word))
   const left = [...parts.filter(([word]) => !isFlag(word)), command.slice(end === -1 ? command.length : end + 1)]
   const taken = [...given.flat(), ...(end === -1 ? [] : ["--"])]
@@ -38,7 +38,7 @@ export const readBefore = (command: ReadonlyArray<string>, flags: Flags) => {
 }
 
 const wasAccepted = ([word, value]: Part, flags: Flags): boolean => {
-  const named = namedBy(word).map((flag) => flags.get(flag)?.type._tag)
+  const named = flagsInWord(word).map((flag) => flags.get(flag)?.type._tag)
   const hasValue = word.includes("=") || (value !== undefined && !isFlag(value))
   return named.every((type, index) => type === "Boolean" || (type && hasValue && index === named.length - 1))
 }
@@ -46,4 +46,4 @@ const wasAccepted = ([word, value]: Part, flags: Flags): boolean => {
 const weakening: ReadonlySet<string> = new Set(["--shared", "--permits", "--resize", "--take-back"])
 
 /** Whether the flag lets the command run concurrently with another holder of the lock. */
-export const weakensExclusion = (word: string): boolean => namedBy(word).some((flag) => weakening.has(flag))
+export const weakensExclusion = (word: string): boolean => flagsInWord(word).some((flag) => weakening.has(flag))

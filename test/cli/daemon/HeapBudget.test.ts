@@ -1,6 +1,6 @@
 /** Compares the heap reserves with the memory that V8 reports for the reserved items. */
 import { assert, describe, it } from "@effect/vitest"
-import { entryBytes, eventBytes, holdBytes, roomIn } from "../../../src/cli/daemon/HeapBudget.ts"
+import { budgetFor, entryBytes, eventBytes, holdBytes } from "../../../src/cli/daemon/HeapBudget.ts"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
@@ -45,7 +45,9 @@ describe("The heap budget", () => {
       historyKept: 10_000,
       snapshots: { entries: 100_000, retainedEntries: 10_000, bytesMin: 1 }
     }
-    const shares = [45, 400, 600, 16_000].map((megabytes) => roomIn(megabytes * 2 ** 20, kept) / (megabytes * 2 ** 20))
+    const shares = [45, 400, 600, 16_000].map((megabytes) =>
+      budgetFor(megabytes * 2 ** 20, kept) / (megabytes * 2 ** 20)
+    )
     assert.deepStrictEqual(shares.map((share) => share.toFixed(2)), ["0.10", "0.37", "0.41", "0.50"])
   })
 })

@@ -2,27 +2,30 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import * as OpenFiles from "../../../src/cli/daemon/OpenFileMonitor.ts"
+import * as OpenFileMonitor from "../../../src/cli/daemon/OpenFileMonitor.ts"
 
 describe("The open file monitor", () => {
   it.effect("warns immediately and then once a minute, and logs the recovery", () => {
-    const said: Array<string> = []
-    const logger = Logger.make(({ message }) => void said.push(String(message)))
+    const logged: Array<string> = []
+    const logger = Logger.make(({ message }) => void logged.push(String(message)))
     return Effect.gen(function*() {
       let fault: string | null = null
-      yield* Effect.forkScoped(OpenFiles.watch(() => fault), { startImmediately: true })
-      const saidWith = (next: string | null, seconds: number) => {
+      yield* Effect.forkScoped(OpenFileMonitor.watch(() => fault), { startImmediately: true })
+      const loggedWith = (next: string | null, seconds: number) => {
         fault = next
-        return Effect.map(TestClock.adjust(`${seconds} seconds`), () => said.splice(0).map((line) => line.slice(0, 40)))
+        return Effect.map(
+          TestClock.adjust(`${seconds} seconds`),
+          () => logged.splice(0).map((line) => line.slice(0, 40))
+        )
       }
       const warning = "This process has too many open files, so"
       const recovery = "File descriptors are available again: ac"
-      assert.deepStrictEqual(yield* saidWith(null, 100), [])
-      assert.deepStrictEqual(yield* saidWith("EMFILE", 60), [warning])
-      assert.deepStrictEqual(yield* saidWith("EMFILE", 1), [warning])
-      assert.deepStrictEqual(yield* saidWith(null, 9), [recovery])
-      assert.deepStrictEqual(yield* saidWith("ENFILE", 9), ["This machine has too many open files, so"])
-      assert.deepStrictEqual(yield* saidWith("EACCES", 1), [recovery])
+      assert.deepStrictEqual(yield* loggedWith(null, 100), [])
+      assert.deepStrictEqual(yield* loggedWith("EMFILE", 60), [warning])
+      assert.deepStrictEqual(yield* loggedWith("EMFILE", 1), [warning])
+      assert.deepStrictEqual(yield* loggedWith(null, 9), [recovery])
+      assert.deepStrictEqual(yield* loggedWith("ENFILE", 9), ["This machine has too many open files, so"])
+      assert.deepStrictEqual(yield* loggedWith("EACCES", 1), [recovery])
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 })

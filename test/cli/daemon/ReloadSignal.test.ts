@@ -11,8 +11,8 @@ describe("A node", () => {
     ["with key files reloads them", true, {}, true],
     ["without key files stops, so that its service manager restarts it", false, {}, false],
     ["under systemd keeps running even without key files", false, systemd, true]
-  ])("%s on SIGHUP", (_, hasFiles, environment, isTaken) => {
-    const { takes } = make(hasFiles, environment)
-    assert.deepStrictEqual([takes("SIGHUP"), takes("SIGTERM"), takes("SIGINT")], [isTaken, false, false])
+  ])("%s on SIGHUP", (_, hasFiles, environment, isHandled) => {
+    const { handles } = make(hasFiles, environment)
+    assert.deepStrictEqual([handles("SIGHUP"), handles("SIGTERM"), handles("SIGINT")], [isHandled, false, false])
   })
 })

@@ -4,12 +4,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import * as EventLoopLag from "../../../src/cli/daemon/RuntimeMetrics.ts"
+import * as RuntimeMetrics from "../../../src/cli/daemon/RuntimeMetrics.ts"
 
 /** Fake histograms that all record the lag passed to `late`. */
 const makeClock = () => {
   const all: Array<{ max: number }> = []
-  const start = (): EventLoopLag.Delays => {
+  const start = (): RuntimeMetrics.Delays => {
     const delays = { max: 0, percentile: () => delays.max, reset: () => void (delays.max = 0) }
     all.push(delays)
     return delays
@@ -24,7 +24,7 @@ describe("A peak in event loop lag", () => {
   it.effect("is reported immediately to all readers, for between one and two minutes", () =>
     Effect.gen(function*() {
       const { late, start } = makeClock()
-      const read = yield* EventLoopLag.watch(start)
+      const read = yield* RuntimeMetrics.watchLag(start)
       for (const seconds of [0, 30, 59]) {
         yield* TestClock.adjust(`${seconds} seconds`)
         late(3)

@@ -20,37 +20,37 @@ describe("The systemd notifier", () => {
     Effect.gen(function*() {
       const environment = yield* environmentWith("echo \"$1\" >> \"$TOLD\"")
       yield* Effect.forkScoped(Systemd.watch({ ...environment, WATCHDOG_USEC: "3000" }))
-      const told = () => readFileSync(environment.TOLD, "utf8").split("\n")
-      yield* until("two watchdog pings", Effect.sync(() => told().length > 3 || null))
-      assert.deepStrictEqual(told().slice(0, 3), ["READY=1", "WATCHDOG=1", "WATCHDOG=1"])
+      const recorded = () => readFileSync(environment.TOLD, "utf8").split("\n")
+      yield* until("two watchdog pings", Effect.sync(() => recorded().length > 3 || null))
+      assert.deepStrictEqual(recorded().slice(0, 3), ["READY=1", "WATCHDOG=1", "WATCHDOG=1"])
     }))
 
   it.live("survives signals sent to the whole unit, and restarts its shell after SIGKILL", () =>
     Effect.gen(function*() {
       const environment = yield* environmentWith("echo \"$PPID $1\" >> \"$TOLD\"")
       yield* Effect.forkScoped(Systemd.watch({ ...environment, WATCHDOG_USEC: "30000" }))
-      const told = () => readFileSync(environment.TOLD, "utf8").trim().split("\n").map((line) => line.split(" "))
-      const untilTold = (count: number) =>
-        until(`${count} messages`, Effect.sync(() => told().length >= count ? told() : null))
-      const [[shell = ""] = []] = yield* untilTold(2)
+      const recorded = () => readFileSync(environment.TOLD, "utf8").trim().split("\n").map((line) => line.split(" "))
+      const untilRecorded = (count: number) =>
+        until(`${count} messages`, Effect.sync(() => recorded().length >= count ? recorded() : null))
+      const [[shell = ""] = []] = yield* untilRecorded(2)
       for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"]) process.kill(Number(shell), signal)
-      const heard = yield* untilTold(told().length + 3)
-      assert.deepStrictEqual(new Set(heard.map(([pid]) => pid)), new Set([shell]))
+      const messages = yield* untilRecorded(recorded().length + 3)
+      assert.deepStrictEqual(new Set(messages.map(([pid]) => pid)), new Set([shell]))
       process.kill(Number(shell), "SIGKILL")
       const isNext = ([pid, message]: ReadonlyArray<string>) => pid !== shell && message === "READY=1"
-      yield* until("a new shell sends READY=1", Effect.sync(() => told().some(isNext) || null))
+      yield* until("a new shell sends READY=1", Effect.sync(() => recorded().some(isNext) || null))
     }))
 
   it.live("warns once and keeps retrying if systemd-notify fails", () => {
-    const said: Array<string> = []
-    const logger = Logger.make(({ message }) => void said.push(String(message)))
+    const printed: Array<string> = []
+    const logger = Logger.make(({ message }) => void printed.push(String(message)))
     return Effect.gen(function*() {
       const environment = yield* environmentWith("echo \"$1\" >> \"$TOLD\"; exit 1")
       yield* Effect.forkScoped(Systemd.watch({ ...environment, WATCHDOG_USEC: "3000" }))
-      const told = () => readFileSync(environment.TOLD, "utf8").split("\n")
-      yield* until("three attempts", Effect.sync(() => told().length > 3 || null))
-      assert.deepStrictEqual(told().slice(0, 3), ["READY=1", "READY=1", "READY=1"])
-      assert.match(said.join("\n"), /^Cannot notify systemd that this node is ready: [^\n]*$/)
+      const recorded = () => readFileSync(environment.TOLD, "utf8").split("\n")
+      yield* until("three attempts", Effect.sync(() => recorded().length > 3 || null))
+      assert.deepStrictEqual(recorded().slice(0, 3), ["READY=1", "READY=1", "READY=1"])
+      assert.match(printed.join("\n"), /^Cannot notify systemd that this node is ready: [^\n]*$/)
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 

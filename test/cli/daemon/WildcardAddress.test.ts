@@ -1,7 +1,7 @@
 /** The listen address for a wildcard host, with and without IPv6. */
 import { assert, it } from "@effect/vitest"
 import type { NetworkInterfaceInfo } from "node:os"
-import { hostHere } from "../../../src/cli/daemon/WildcardAddress.ts"
+import { listenHost } from "../../../src/cli/daemon/WildcardAddress.ts"
 
 const at = (address: string, family: "IPv4" | "IPv6") => ({ address, family }) as NetworkInterfaceInfo
 
@@ -18,6 +18,6 @@ it.each([
 ])(
   "host %s falls back to 0.0.0.0 only if it is the IPv6 wildcard and IPv6 is unavailable",
   (host, interfaces, expected) => {
-    assert.strictEqual(hostHere(host, interfaces), expected)
+    assert.strictEqual(listenHost(host, interfaces), expected)
   }
 )

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFile } from "node:child_process"
 import { promisify } from "node:util"
-import * as YoungSpace from "../../../src/cli/daemon/YoungGeneration.ts"
+import * as YoungGeneration from "../../../src/cli/daemon/YoungGeneration.ts"
 
 const module = new URL("../../../src/cli/daemon/YoungGeneration.ts", import.meta.url).href
 
@@ -11,9 +11,9 @@ const module = new URL("../../../src/cli/daemon/YoungGeneration.ts", import.meta
 const program = `
   import { Effect } from "effect"
   import { getHeapSpaceStatistics } from "node:v8"
-  import * as YoungSpace from "${module}"
+  import * as YoungGeneration from "${module}"
   await Effect.runPromise(Effect.scoped(Effect.gen(function*() {
-    if (process.argv[1] === "limited") yield* YoungSpace.limit()
+    if (process.argv[1] === "limited") yield* YoungGeneration.limit()
     const kept = []
     for (let turn = 0; turn < 150; turn++) {
       for (let count = 0; count < 10_000; count++) kept.push({ turn, count: [count] })
@@ -40,7 +40,7 @@ describe("The young generation", () => {
       const factors: Array<number> = []
       let collected = () => {}
       let size = 1
-      yield* YoungSpace.limit({
+      yield* YoungGeneration.limit({
         bytes: () => size * 2 ** 20,
         growBy: (factor) => void factors.push(factor),
         onCollected: (listener) => {

@@ -12,13 +12,13 @@ const defaults = { nodes: 3, ...ports, dataDir: ".holdfast", secure: false }
 
 it.effect("The banner shows HOLDFAST_NODES and the Redis port only if they differ from the defaults", () =>
   Effect.gen(function*() {
-    const said = Effect.fnUntraced(function*(options: Partial<typeof defaults>) {
+    const printed = Effect.fnUntraced(function*(options: Partial<typeof defaults>) {
       const nodes = yield* plan({ ...defaults, ...options }, {})
       return banner(".holdfast", nodes.map((node) => ({ node, pid: 1 })), null, plain)
     })
-    for (const nodes of [1, 3, 5]) assert.notMatch(yield* said({ nodes }), /export|lock clients/)
-    const forRedis = yield* said({ nodes: 1, redisPort: 6379 })
+    for (const nodes of [1, 3, 5]) assert.notMatch(yield* printed({ nodes }), /export|lock clients/)
+    const forRedis = yield* printed({ nodes: 1, redisPort: 6379 })
     assert.include(forRedis, "\nRedis lock clients can connect to 127.0.0.1:6379.\n")
-    const elsewhere = yield* said({ rpcPort: 7091 })
+    const elsewhere = yield* printed({ rpcPort: 7091 })
     assert.include(elsewhere, "  export HOLDFAST_NODES='127.0.0.1:7091,127.0.0.1:7092,127.0.0.1:7093'\n")
   }))

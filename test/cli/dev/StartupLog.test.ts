@@ -4,12 +4,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Logger } from "effect"
 import { TestConsole } from "effect/testing"
-import * as StartLog from "../../../src/cli/dev/StartupLog.ts"
+import * as StartupLog from "../../../src/cli/dev/StartupLog.ts"
 import { prettyLogger } from "../../../src/cli/output/LogOutput.ts"
 import { colored } from "../../../src/cli/output/Style.ts"
 
 /** A node logs an election, an error with a second line, and its shutdown. */
-const start = Effect.fnUntraced(function*(log: StartLog.StartLog) {
+const start = Effect.fnUntraced(function*(log: StartupLog.StartupLog) {
   const written: Array<string> = []
   const logger = Logger.map(prettyLogger(colored), (text) => written.push(...text.split("\n")))
   yield* Effect.logInfo("stands for election").pipe(
@@ -22,9 +22,9 @@ const start = Effect.fnUntraced(function*(log: StartLog.StartLog) {
 })
 
 /** The lines printed for that startup and for one later line. */
-const shown = (isQuiet: boolean, then: (log: StartLog.StartLog) => Effect.Effect<void>) =>
+const shown = (isQuiet: boolean, then: (log: StartupLog.StartupLog) => Effect.Effect<void>) =>
   Effect.gen(function*() {
-    const log = StartLog.make(isQuiet)
+    const log = StartupLog.make(isQuiet)
     yield* start(log)
     yield* then(log)
     yield* log.lines("node2 | ")("12:00:00.000 INFO  serves")
@@ -35,7 +35,7 @@ const shown = (isQuiet: boolean, then: (log: StartLog.StartLog) => Effect.Effect
 describe("The startup log", () => {
   it.effect("shows only warnings and errors of a successful startup", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual(yield* shown(true, ({ forget }) => forget), ["ends", "disk full", "serves"])
+      assert.deepStrictEqual(yield* shown(true, ({ discard }) => discard), ["ends", "disk full", "serves"])
     }))
 
   it.effect("shows the buffered lines too if startup fails", () =>
@@ -46,6 +46,6 @@ describe("The startup log", () => {
   it.effect("shows every line in order if filtering is off", () =>
     Effect.gen(function*() {
       const all = ["stands", "ends", "disk full", "stops", "serves"]
-      assert.deepStrictEqual(yield* shown(false, ({ forget }) => forget), all)
+      assert.deepStrictEqual(yield* shown(false, ({ discard }) => discard), all)
     }))
 })

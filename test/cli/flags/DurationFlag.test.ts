@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Option } from "effect"
-import { parseSpan } from "../../../src/cli/flags/DurationFlag.ts"
+import { parseDuration } from "../../../src/cli/flags/DurationFlag.ts"
 
 describe("A duration flag", () => {
   it.each([
@@ -19,13 +19,13 @@ describe("A duration flag", () => {
     ["1.5 hours", 5_400_000],
     ["250 millis", 250]
   ])("parses %s as %d ms", (text, millis) => {
-    assert.deepStrictEqual(parseSpan(text), Option.some(millis))
+    assert.deepStrictEqual(parseDuration(text), Option.some(millis))
   })
 
   it.each(["", "15", "s", "-1s", "1 s", "15S", "1e3s", "1.s", "1y", "forever", "15 fortnights", "-15 seconds"])(
     "rejects %j",
     (text) => {
-      assert.deepStrictEqual(parseSpan(text), Option.none())
+      assert.deepStrictEqual(parseDuration(text), Option.none())
     }
   )
 })

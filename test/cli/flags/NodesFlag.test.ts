@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { orHowToFindOne, resolveNodes } from "../../../src/cli/flags/NodesFlag.ts"
+import { resolveNodes, withClusterHint } from "../../../src/cli/flags/NodesFlag.ts"
 import { NoNodeAnswers } from "../../../src/client/ClientErrors.ts"
 
 const flag = Option.some
@@ -25,10 +25,10 @@ describe("Node addresses", () => {
 
   it("get a hint in the error only if the defaults are unreachable", () => {
     const silent = new NoNodeAnswers({ message: "no node answers" })
-    const unnamed = orHowToFindOne(["run", "a", "--", "true"], {})
+    const unnamed = withClusterHint(["run", "a", "--", "true"], {})
     assert.match(unnamed(silent).message, /^no node answers\. Run `holdfast dev` .* HOLDFAST_NODES$/)
-    assert.strictEqual(orHowToFindOne(["locks", "--nodes=a:1"], {})(silent), silent)
-    assert.strictEqual(orHowToFindOne(["locks"], { HOLDFAST_NODES: "a:1" })(silent), silent)
+    assert.strictEqual(withClusterHint(["locks", "--nodes=a:1"], {})(silent), silent)
+    assert.strictEqual(withClusterHint(["locks"], { HOLDFAST_NODES: "a:1" })(silent), silent)
   })
 
   it.effect("are rejected with the name of their source if invalid", () =>

@@ -4,12 +4,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { stripVTControlCharacters } from "node:util"
-import { fitted } from "../../../src/cli/output/Help.ts"
+import { wrapHelp } from "../../../src/cli/output/Help.ts"
 import { holdfast } from "../support/running.ts"
 
 describe("Help", () => {
   it("wraps a description with a hanging indent", () => {
-    assert.deepStrictEqual(fitted("FLAGS\n  --ttl time    How long the lock stays taken", 40).split("\n"), [
+    assert.deepStrictEqual(wrapHelp("FLAGS\n  --ttl time    How long the lock stays taken", 40).split("\n"), [
       "FLAGS",
       "  --ttl time    How long the lock stays",
       "                taken"
@@ -18,20 +18,20 @@ describe("Help", () => {
 
   it("ignores color codes when it measures a line", () => {
     const green = "  \u001b[32m--ttl\u001b[0m    How long the \u001b[2m(optional)\u001b[0m lock"
-    assert.deepStrictEqual(fitted(green, 36).split("\n"), [green.slice(0, -5), `${" ".repeat(11)}lock`])
-    assert.strictEqual(fitted(green, 41), green)
+    assert.deepStrictEqual(wrapHelp(green, 36).split("\n"), [green.slice(0, -5), `${" ".repeat(11)}lock`])
+    assert.strictEqual(wrapHelp(green, 41), green)
   })
 
   it("leaves example commands and very narrow columns unwrapped", () => {
     const example = `  holdfast run nightly --at-least 1h -- ./${"job".repeat(20)}.sh --all`
-    assert.strictEqual(fitted(example, 60), example)
-    assert.strictEqual(fitted("  --long-name    says something", 30), "  --long-name    says something")
+    assert.strictEqual(wrapHelp(example, 60), example)
+    assert.strictEqual(wrapHelp("  --long-name    says something", 30), "  --long-name    says something")
   })
 
   it.effect("for `start` fits 80 columns without losing a word", () =>
     Effect.gen(function*() {
       const { stdout } = yield* holdfast("start", "--help")
-      const shown = fitted(stdout, 80)
+      const shown = wrapHelp(stdout, 80)
       const wordsOf = (text: string) => stripVTControlCharacters(text).split(/\s+/)
       assert.deepStrictEqual(wordsOf(shown), wordsOf(stdout))
       assert.isAbove(stdout.split("\n").filter((line) => line.length > 80).length, 10)

@@ -2,7 +2,7 @@
  * Variables from a file with Windows line endings and a byte order mark.
  */
 import { assert, it } from "@effect/vitest"
-import { mend } from "../../../src/cli/process/EnvNormalization.ts"
+import { normalizeEnv } from "../../../src/cli/process/EnvNormalization.ts"
 
 it("normalizeEnv strips carriage returns and a byte order mark from HOLDFAST_ variables, except HOLDFAST_LOCK", () => {
   const variables = {
@@ -12,7 +12,7 @@ it("normalizeEnv strips carriage returns and a byte order mark from HOLDFAST_ va
     HOLDFAST_LOCK: "any name\r",
     OTHER: "value\r"
   }
-  mend(variables)
+  normalizeEnv(variables)
   assert.deepStrictEqual(variables, {
     HOLDFAST_NODE_ID: "node1",
     HOLDFAST_DATA_DIR: "/var/lib/holdfast",

@@ -5,8 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Cause, Exit } from "effect"
 import { CliError } from "effect/cli"
 import { NoLeader, OutcomeUnknown } from "../../../src/api/Problems.ts"
-import { WrongCall } from "../../../src/cli/CommandErrors.ts"
-import { ending } from "../../../src/cli/process/Teardown.ts"
+import { UsageError } from "../../../src/cli/CommandErrors.ts"
+import { exitStatus } from "../../../src/cli/process/Teardown.ts"
 import { NoNodeAnswers } from "../../../src/client/ClientErrors.ts"
 import { WrongSettings } from "../../../src/node/config/WrongSettings.ts"
 
@@ -15,11 +15,11 @@ const help = (...errors: ReadonlyArray<CliError.NonShowHelpErrors>) =>
 
 describe("A command", () => {
   it("exits with 0 and no message on success", () => {
-    assert.deepStrictEqual(ending(Exit.succeed(1)), { message: null, code: 0 })
+    assert.deepStrictEqual(exitStatus(Exit.succeed(1)), { message: null, code: 0 })
   })
 
   it("exits with 1 and a message without a stack trace on failure", () => {
-    assert.deepStrictEqual(ending(Exit.fail(WrongSettings.about("the port is taken"))), {
+    assert.deepStrictEqual(exitStatus(Exit.fail(WrongSettings.about("the port is taken"))), {
       message: "the port is taken",
       code: 1
     })
@@ -27,27 +27,27 @@ describe("A command", () => {
 
   it("exits with 64 and no second message after a parser error", () => {
     const wrong = new CliError.UnknownSubcommand({ subcommand: "x", parent: ["holdfast"], suggestions: [] })
-    assert.deepStrictEqual(ending(Exit.fail(help(wrong))), { message: null, code: 64 })
-    assert.deepStrictEqual(ending(Exit.fail(wrong)), { message: null, code: 64 })
+    assert.deepStrictEqual(exitStatus(Exit.fail(help(wrong))), { message: null, code: 64 })
+    assert.deepStrictEqual(exitStatus(Exit.fail(wrong)), { message: null, code: 64 })
   })
 
   it("exits with 64 and the message after a usage error", () => {
-    assert.deepStrictEqual(ending(Exit.fail(new WrongCall({ message: "no" }))), { message: "no", code: 64 })
+    assert.deepStrictEqual(exitStatus(Exit.fail(new UsageError({ message: "no" }))), { message: "no", code: 64 })
   })
 
   it("exits with 69 if the cluster is unreachable or has no leader", () => {
     const silent = new NoNodeAnswers({ message: "nobody" })
-    assert.deepStrictEqual(ending(Exit.fail(silent)), { message: "nobody", code: 69 })
-    assert.strictEqual(ending(Exit.fail(new NoLeader({}))).code, 69)
-    assert.strictEqual(ending(Exit.fail(new OutcomeUnknown({}))).code, 1)
+    assert.deepStrictEqual(exitStatus(Exit.fail(silent)), { message: "nobody", code: 69 })
+    assert.strictEqual(exitStatus(Exit.fail(new NoLeader({}))).code, 69)
+    assert.strictEqual(exitStatus(Exit.fail(new OutcomeUnknown({}))).code, 1)
   })
 
   it("exits with 0 after --help", () => {
-    assert.deepStrictEqual(ending(Exit.fail(help())), { message: null, code: 0 })
+    assert.deepStrictEqual(exitStatus(Exit.fail(help())), { message: null, code: 0 })
   })
 
   it("exits with 70 and a stack trace after a defect", () => {
-    const { code, message } = ending(Exit.failCause(Cause.die(new Error("broken invariant: x"))))
+    const { code, message } = exitStatus(Exit.failCause(Cause.die(new Error("broken invariant: x"))))
     assert.strictEqual(code, 70)
     assert.match(message ?? "", /^this is a bug: Error: broken invariant: x\n +at .*Teardown\.test\.ts/)
   })

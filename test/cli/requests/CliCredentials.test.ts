@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as AccessKey from "../../../src/access/AccessKey.ts"
-import { proofsIn } from "../../../src/cli/requests/CliCredentials.ts"
+import { credentialsFromEnv } from "../../../src/cli/requests/CliCredentials.ts"
 import { directory } from "../support/Directory.ts"
 
 const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
@@ -17,7 +17,7 @@ it.effect("An access key file may be UTF-8 or UTF-16, with or without a byte ord
     const bySomePowerShells = Buffer.from(`\ufeff${key}\r\n`, "utf16le")
     for (const content of [`${key}\n`, `\ufeff${key}\r\n`, bySomePowerShells]) {
       writeFileSync(file, content)
-      const [proof] = yield* proofsIn({ HOLDFAST_KEY_FILE: file })
+      const [proof] = yield* credentialsFromEnv({ HOLDFAST_KEY_FILE: file })
       assert.strictEqual(proof?.key, key)
     }
   }))

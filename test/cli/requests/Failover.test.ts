@@ -5,12 +5,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { LockHeld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
-import { makeAsk } from "../../../src/cli/requests/Failover.ts"
+import { makeFailover } from "../../../src/cli/requests/Failover.ts"
 import type { ApiClient } from "../../../src/client/transport/HttpOperations.ts"
 
 /** Each fake client is just its node's name. Nodes in `down` are unreachable. */
-const asking = (down: ReadonlySet<string>) =>
-  makeAsk(["a", "b", "c"], (addresses) => {
+const failover = (down: ReadonlySet<string>) =>
+  makeFailover(["a", "b", "c"], (addresses) => {
     const at = addresses.find((address) => !down.has(address))
     return at === undefined ? Effect.fail("nobody") : Effect.succeed({ at, client: at as unknown as ApiClient })
   })
@@ -24,49 +24,49 @@ const passed = (seconds: number) => Effect.replicateEffect(TestClock.adjust(100)
 describe("Failover", () => {
   it.effect("retries on another node after a connection error or an unknown outcome, and stays on that node", () =>
     Effect.gen(function*() {
-      const ask = yield* asking(new Set())
-      const asked: Array<string> = []
-      const answers: Record<string, Effect.Effect<string, unknown>> = {
+      const send = yield* failover(new Set())
+      const attempts: Array<string> = []
+      const responses: Record<string, Effect.Effect<string, unknown>> = {
         a: Effect.fail(new TypeError("fetch failed")),
         b: Effect.succeed("done"),
         c: Effect.fail(new NoLeader({}))
       }
       const operation = (client: ApiClient) => {
-        asked.push(nameOf(client))
-        return answers[nameOf(client)]!
+        attempts.push(nameOf(client))
+        return responses[nameOf(client)]!
       }
-      const first = yield* fork(ask(operation))
+      const first = yield* fork(send(operation))
       yield* passed(1)
       assert.strictEqual(yield* Fiber.join(first), "done")
-      answers["b"] = Effect.fail(new OutcomeUnknown({}))
-      answers["a"] = Effect.succeed("done again")
-      const second = yield* fork(ask(operation))
+      responses["b"] = Effect.fail(new OutcomeUnknown({}))
+      responses["a"] = Effect.succeed("done again")
+      const second = yield* fork(send(operation))
       yield* passed(1)
       assert.strictEqual(yield* Fiber.join(second), "done again")
-      assert.deepStrictEqual(asked, ["a", "b", "b", "a"])
+      assert.deepStrictEqual(attempts, ["a", "b", "b", "a"])
     }))
 
   it.effect("returns a definite error without retrying", () =>
     Effect.gen(function*() {
-      const ask = yield* asking(new Set())
+      const send = yield* failover(new Set())
       const held = new LockHeld({ holders: [], queueLength: 0, lockDelayLeftMs: 0 })
-      assert.strictEqual(yield* Effect.flip(ask(() => Effect.fail(held))), held)
+      assert.strictEqual(yield* Effect.flip(send(() => Effect.fail(held))), held)
     }))
 
   it.effect("gives up after 15 seconds without a leader, and immediately if no node is reachable", () =>
     Effect.gen(function*() {
-      const ask = yield* asking(new Set())
-      const asked = yield* fork(Effect.exit(ask(() => Effect.fail(new NoLeader({})))))
+      const send = yield* failover(new Set())
+      const attempts = yield* fork(Effect.exit(send(() => Effect.fail(new NoLeader({})))))
       yield* passed(14)
-      assert.isUndefined(asked.pollUnsafe())
+      assert.isUndefined(attempts.pollUnsafe())
       yield* passed(2)
-      assert.isTrue(Exit.isFailure(yield* Fiber.join(asked)))
-      assert.isTrue(Exit.isFailure(yield* Effect.exit(asking(new Set(["a", "b", "c"])))))
+      assert.isTrue(Exit.isFailure(yield* Fiber.join(attempts)))
+      assert.isTrue(Exit.isFailure(yield* Effect.exit(failover(new Set(["a", "b", "c"])))))
     }))
 
   it.effect("gives up on time even if the wall clock runs backward", () =>
     Effect.gen(function*() {
-      const ask = yield* asking(new Set())
+      const send = yield* failover(new Set())
       let millis = 0
       const clock = {
         ...yield* Clock.Clock,
@@ -75,38 +75,39 @@ describe("Failover", () => {
         sleep: (time: Duration.Duration) =>
           Effect.andThen(Effect.yieldNow, Effect.sync(() => millis += Duration.toMillis(time)))
       } as Clock.Clock
-      const asked = Effect.provideService(ask(() => Effect.fail(new NoLeader({}))), Clock.Clock, clock)
-      assert.instanceOf(yield* Effect.flip(asked), NoLeader)
+      const attempts = Effect.provideService(send(() => Effect.fail(new NoLeader({}))), Clock.Clock, clock)
+      assert.instanceOf(yield* Effect.flip(attempts), NoLeader)
       assert.isBelow(millis, 16_000)
     }))
 
   it.effect("reports an unknown outcome if an earlier attempt may have taken effect", () =>
     Effect.gen(function*() {
-      const ask = yield* asking(new Set())
-      let asked = 0
-      const operation = () => Effect.suspend(() => Effect.fail((asked += 1) === 2 ? new TypeError() : new NoLeader({})))
-      const error = yield* fork(Effect.flip(ask(operation)))
+      const send = yield* failover(new Set())
+      let attempts = 0
+      const operation = () =>
+        Effect.suspend(() => Effect.fail((attempts += 1) === 2 ? new TypeError() : new NoLeader({})))
+      const error = yield* fork(Effect.flip(send(operation)))
       yield* passed(16)
       assert.instanceOf(yield* Fiber.join(error), OutcomeUnknown)
-      asked = 0
-      const full = Effect.suspend(() => Effect.fail((asked += 1) === 1 ? new TypeError() : new Overloaded({})))
-      const overloaded = yield* fork(Effect.flip(ask(() => full)))
+      attempts = 0
+      const full = Effect.suspend(() => Effect.fail((attempts += 1) === 1 ? new TypeError() : new Overloaded({})))
+      const overloaded = yield* fork(Effect.flip(send(() => full)))
       yield* passed(1)
       assert.instanceOf(yield* Fiber.join(overloaded), OutcomeUnknown)
-      assert.instanceOf(yield* Effect.flip(ask(() => full)), Overloaded)
-      const noLeader = yield* fork(Effect.flip(ask(() => Effect.fail(new NoLeader({})))))
+      assert.instanceOf(yield* Effect.flip(send(() => full)), Overloaded)
+      const noLeader = yield* fork(Effect.flip(send(() => Effect.fail(new NoLeader({})))))
       yield* passed(16)
       assert.instanceOf(yield* Fiber.join(noLeader), NoLeader)
     }))
 
   it.effect("moves a blocking request to the next node once another request times out", () =>
     Effect.gen(function*() {
-      const ask = yield* asking(new Set(["c"]))
+      const send = yield* failover(new Set(["c"]))
       const operation = (client: ApiClient) => nameOf(client) === "a" ? Effect.never : Effect.succeed(nameOf(client))
-      const waiting = yield* fork(ask.waiting(operation))
+      const waiting = yield* fork(send.waiting(operation))
       yield* passed(60)
       assert.isUndefined(waiting.pollUnsafe())
-      const renewal = yield* fork(ask(operation))
+      const renewal = yield* fork(send(operation))
       yield* passed(4)
       assert.isUndefined(renewal.pollUnsafe())
       yield* passed(2)
@@ -116,51 +117,51 @@ describe("Failover", () => {
 
   it.effect("resends a blocking request every two minutes without canceling the earlier one", () =>
     Effect.gen(function*() {
-      const ask = yield* asking(new Set())
-      let asked = 0
-      let hungUp = 0
+      const send = yield* failover(new Set())
+      let attempts = 0
+      let canceled = 0
       const waitThrice = (client: ApiClient) =>
         Effect.suspend(() => {
-          asked += 1
+          attempts += 1
           // The node supersedes the earlier request when it receives the new one.
-          if (asked === 3) return Effect.succeed(nameOf(client))
+          if (attempts === 3) return Effect.succeed(nameOf(client))
           const superseded = Effect.andThen(Effect.sleep("121 seconds"), Effect.fail(new OutcomeUnknown({})))
-          return Effect.onInterrupt(superseded, () => Effect.sync(() => void (hungUp += 1)))
+          return Effect.onInterrupt(superseded, () => Effect.sync(() => void (canceled += 1)))
         })
-      const waiting = yield* fork(ask.waiting(waitThrice))
+      const waiting = yield* fork(send.waiting(waitThrice))
       yield* passed(119)
-      assert.strictEqual(asked, 1)
+      assert.strictEqual(attempts, 1)
       yield* passed(2)
-      assert.deepStrictEqual([asked, hungUp], [2, 0])
+      assert.deepStrictEqual([attempts, canceled], [2, 0])
       yield* passed(118)
-      assert.deepStrictEqual([asked, hungUp], [2, 0])
+      assert.deepStrictEqual([attempts, canceled], [2, 0])
       yield* passed(2)
       assert.strictEqual(yield* Fiber.join(waiting), "a")
-      assert.deepStrictEqual([asked, hungUp], [3, 1])
+      assert.deepStrictEqual([attempts, canceled], [3, 1])
     }))
 
   it.effect("keeps a blocking request open on the old node until the new node responds", () =>
     Effect.gen(function*() {
-      const ask = yield* asking(new Set())
-      const hungUp: Array<string> = []
+      const send = yield* failover(new Set())
+      const canceled: Array<string> = []
       let granted: ((at: string) => void) | null = null
       const waitAt = (client: ApiClient) =>
         Effect.callback<string>((resume) => {
           const at = nameOf(client)
           granted = () => resume(Effect.succeed(at))
-          return Effect.sync(() => void hungUp.push(at))
+          return Effect.sync(() => void canceled.push(at))
         })
-      const waiting = yield* fork(ask.waiting(waitAt))
+      const waiting = yield* fork(send.waiting(waitAt))
       yield* passed(1)
-      yield* fork(ask((client) => nameOf(client) === "b" ? Effect.succeed("b") : Effect.fail(new NoLeader({}))))
+      yield* fork(send((client) => nameOf(client) === "b" ? Effect.succeed("b") : Effect.fail(new NoLeader({}))))
       yield* passed(1)
-      assert.deepStrictEqual(hungUp, [])
+      assert.deepStrictEqual(canceled, [])
       granted!("b")
       assert.strictEqual(yield* Fiber.join(waiting), "b")
-      assert.deepStrictEqual(hungUp, ["a"])
-      const givenUp = yield* fork(ask.waiting(waitAt))
+      assert.deepStrictEqual(canceled, ["a"])
+      const givenUp = yield* fork(send.waiting(waitAt))
       yield* passed(1)
       yield* Fiber.interrupt(givenUp)
-      assert.deepStrictEqual(hungUp, ["a", "b"])
+      assert.deepStrictEqual(canceled, ["a", "b"])
     }))
 })

@@ -12,7 +12,7 @@ import {
 } from "../../../src/api/Problems.ts"
 import { failureOf } from "../../../src/cli/requests/HttpRequests.ts"
 
-const told = (error: unknown) => {
+const exitOf = (error: unknown) => {
   const failure = failureOf("a", error)
   return ["code" in failure ? failure.code : null, failure.message]
 }
@@ -20,20 +20,20 @@ const told = (error: unknown) => {
 describe("A failed request", () => {
   it("reports either that nothing changed or that the outcome is unknown", () => {
     const leaderless = "the cluster has no leader: see holdfast status"
-    assert.deepStrictEqual(told(new NoLeader({})), [69, `${leaderless}. Nothing was changed`])
-    assert.deepStrictEqual(told(new NoLeader({ detail: "A read." })), [69, leaderless])
-    assert.deepStrictEqual(told(new Overloaded({})), [75, "the cluster is overloaded. Nothing was changed"])
+    assert.deepStrictEqual(exitOf(new NoLeader({})), [69, `${leaderless}. Nothing was changed`])
+    assert.deepStrictEqual(exitOf(new NoLeader({ detail: "A read." })), [69, leaderless])
+    assert.deepStrictEqual(exitOf(new Overloaded({})), [75, "the cluster is overloaded. Nothing was changed"])
     const unknown = "the outcome is unknown; the request may have taken effect"
-    assert.deepStrictEqual(told(new OutcomeUnknown({})), [69, unknown])
-    assert.deepStrictEqual(told(new Error("connection refused")), [69, unknown])
+    assert.deepStrictEqual(exitOf(new OutcomeUnknown({})), [69, unknown])
+    assert.deepStrictEqual(exitOf(new Error("connection refused")), [69, unknown])
   })
 
   it("exits with 74 if the lock is not held or the session has ended", () => {
-    assert.deepStrictEqual(told(new NotHolder({})), [
+    assert.deepStrictEqual(exitOf(new NotHolder({})), [
       74,
       "\"a\" is not held by this session with this token; nothing was released"
     ])
-    assert.deepStrictEqual(told(new SessionExpired({})), [74, "the session has ended, and all its locks are lost"])
-    assert.strictEqual(told(new RequestStale({}))[0], 1)
+    assert.deepStrictEqual(exitOf(new SessionExpired({})), [74, "the session has ended, and all its locks are lost"])
+    assert.strictEqual(exitOf(new RequestStale({}))[0], 1)
   })
 })

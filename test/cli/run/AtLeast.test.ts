@@ -27,8 +27,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
-        const look = (command: string) =>
-          Effect.map(runToEnd([command, `--nodes=${node.rpc}`, "nightly"]), (said) => said.stdout)
+        const outputOf = (command: string) =>
+          Effect.map(runToEnd([command, `--nodes=${node.rpc}`, "nightly"]), (result) => result.stdout)
         const first = yield* job(node, "nightly", ["echo", "done"])
         assert.deepInclude(first, { code: 0, stdout: "done\n", stderr: "" })
         const late = yield* job(node, "nightly", ["echo", "done"])
@@ -37,13 +37,13 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
           late.stderr,
           /^holdfast: "nightly" is kept for another [\dhms ]+, after the work of web1 \(token \d+\)\n$/
         )
-        assert.match(yield* look("locks"), /web1 .* [\dhms]+, kept /)
+        assert.match(yield* outputOf("locks"), /web1 .* [\dhms]+, kept /)
         assert.match(
-          yield* look("explain"),
+          yield* outputOf("explain"),
           /\n\nMinimum hold until \S+ \S+: the holder of token \d+ has finished\.\n$/
         )
         assert.strictEqual(
-          yield* look("free"),
+          yield* outputOf("free"),
           `Force-released "nightly". Its holder had already finished.\n`
         )
         assert.deepStrictEqual(yield* holdersOf(node, "nightly"), [])

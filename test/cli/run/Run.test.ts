@@ -45,15 +45,15 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
-        const said = yield* ended(["a b"], [
+        const result = yield* ended(["a b"], [
           "sh",
           "-c",
           `echo "$HOLDFAST_LOCK|$HOLDFAST_TOKEN|$1|$0"; exit 74`,
           "it's",
           "a 'b'"
         ])
-        assert.match(said.stdout, /^a b\|[1-9]\d*\|a 'b'\|it's\n$/)
-        assert.deepStrictEqual([said.code, said.stderr], [74, ""])
+        assert.match(result.stdout, /^a b\|[1-9]\d*\|a 'b'\|it's\n$/)
+        assert.deepStrictEqual([result.code, result.stderr], [74, ""])
         assert.deepInclude(yield* viewOf(node, "a%20b"), { holders: [], queueLength: 0 })
       }),
     slow
@@ -65,9 +65,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
         const print = ["sh", "-c", `echo "$HOLDFAST_LOCK|$HOLDFAST_TOKEN|$HOLDFAST_TOKENS"`]
-        const said = yield* ended(["--lock=several/b", "-l", "several/a"], print)
-        const [, first, ofB, ofA] = /^several\/b\|(\d+)\|(\d+) (\d+)\n$/.exec(said.stdout) ?? []
-        assert.deepStrictEqual([said.code, said.stderr, first], [0, "", ofB])
+        const result = yield* ended(["--lock=several/b", "-l", "several/a"], print)
+        const [, first, ofB, ofA] = /^several\/b\|(\d+)\|(\d+) (\d+)\n$/.exec(result.stdout) ?? []
+        assert.deepStrictEqual([result.code, result.stderr, first], [0, "", ofB])
         assert.isAbove(Number(ofB), Number(ofA))
         const mistaken = yield* ended(["several/b", "-l", "several/a"], print)
         assert.strictEqual(mistaken.code, 127)
@@ -173,10 +173,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
           OTEL_TRACES_SAMPLER: "xray",
           OTEL_EXPORTER_OTLP_TIMEOUT: "soon"
         }
-        const said = yield* runToEnd(["run", `--nodes=${rpc}`, "traced", "--", "echo", "done"], { env })
-        assert.deepInclude(said, { code: 0, stdout: "done\n" })
-        assert.match(said.stderr, /^holdfast: OTEL_TRACES_SAMPLER is "xray", and is ignored/)
-        assert.include(said.stderr, "Traces are lost: their collector cannot be reached")
+        const result = yield* runToEnd(["run", `--nodes=${rpc}`, "traced", "--", "echo", "done"], { env })
+        assert.deepInclude(result, { code: 0, stdout: "done\n" })
+        assert.match(result.stderr, /^holdfast: OTEL_TRACES_SAMPLER is "xray", and is ignored/)
+        assert.include(result.stderr, "Traces are lost: their collector cannot be reached")
       }),
     slow
   )
@@ -221,10 +221,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       const waits = (...args: ReadonlyArray<string>) => started(["waited", ...args], ["echo", "ran"])
       const quiet = yield* waits("--quiet")
       yield* untilQueued(node, "waited", 1)
-      const says = yield* waits()
-      yield* until("it says that it waits", Effect.sync(() => says.stderr().includes("\n") ? true : null))
+      const verbose = yield* waits()
+      yield* until("it says that it waits", Effect.sync(() => verbose.stderr().includes("\n") ? true : null))
       assert.strictEqual(
-        says.stderr(),
+        verbose.stderr(),
         `holdfast: waiting: "waited" is held by the test (token ${yield* token}), with 1 waiter\n`
       )
       assert.strictEqual(quiet.stderr(), "")
@@ -288,9 +288,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 describe.runIf(canLook)("holdfast run without a cluster", () => {
   it.live("exits with 69 without running the command if no node is reachable", () =>
     Effect.gen(function*() {
-      const said = yield* runToEnd(["run", "--nodes=127.0.0.1:9", "lock", "--", "echo", "ran"])
-      assert.deepInclude(said, { code: 69, stdout: "" })
-      assert.include(said.stderr, "127.0.0.1:9")
+      const result = yield* runToEnd(["run", "--nodes=127.0.0.1:9", "lock", "--", "echo", "ran"])
+      assert.deepInclude(result, { code: 69, stdout: "" })
+      assert.include(result.stderr, "127.0.0.1:9")
     }), slow)
 
   it.live("stops the command within the TTL and exits with 74 if the cluster goes down", () =>

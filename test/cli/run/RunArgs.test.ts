@@ -8,10 +8,10 @@ import { CliConfig, CliOutput, Command } from "effect/cli"
 import { TestConsole } from "effect/testing"
 import { run } from "../../../src/cli/commands/Run.ts"
 import { builtIns, flagsFor } from "../../../src/cli/flags/Tokenizer.ts"
-import { withCommandApart } from "../../../src/cli/run/RunArgs.ts"
+import { separateCommand } from "../../../src/cli/run/RunArgs.ts"
 
 const flags = flagsFor(Command.make("holdfast").pipe(Command.withSubcommands([run])), ["run"])
-const split = (call: string) => withCommandApart(["run", ...call.split(" ")], flags)
+const split = (call: string) => separateCommand(["run", ...call.split(" ")], flags)
 
 let given: unknown = null
 const noting = Command.withHandler(run, (all) => Effect.sync(() => void (given = all)))
@@ -50,7 +50,7 @@ layer(parser)("The command of `run`", (it) => {
     ([words]) =>
       Effect.gen(function*() {
         const before = yield* givenBy(["run", ...words])
-        const apart = yield* Effect.option(withCommandApart(["run", ...words], flags))
+        const apart = yield* Effect.option(separateCommand(["run", ...words], flags))
         if (before !== null && apart._tag === "Some") assert.deepStrictEqual(yield* givenBy(apart.value), before)
       }),
     { arbitrary: { runs: 1_000 } }
@@ -159,7 +159,7 @@ describe("The command of `run`", () => {
   it.effect("is quoted and escaped in the suggested command lines", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(
-        withCommandApart(["run", "my db", "./job", "it's\u001b[2J", "--shared"], flags)
+        separateCommand(["run", "my db", "./job", "it's\u001b[2J", "--shared"], flags)
       )
       assert.include(message, String.raw`holdfast run --shared 'my db' -- ./job 'it'\''s\u001b[2J'`)
     }))

@@ -8,14 +8,14 @@ import { spawn } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { deadlineAt, now } from "../../../src/cli/run/Deadline.ts"
-import { runUnder } from "../../../src/cli/run/RunningCommand.ts"
+import { runUnderLease } from "../../../src/cli/run/RunningCommand.ts"
 import type { Signals } from "../../../src/cli/run/Signals.ts"
-import * as Guardian from "../../../src/cli/run/Supervisor.ts"
+import * as Supervisor from "../../../src/cli/run/Supervisor.ts"
 import { until } from "../../e2e/harness/Until.ts"
 import { directory } from "../support/Directory.ts"
 import { canLook, marked, newMark, untilMarked } from "../support/Processes.ts"
 
-const { CannotRun, Ended, GuardianLost } = Guardian.Outcome
+const { CannotRun, Ended, SupervisorLost } = Supervisor.Outcome
 
 const aMinute = 60_000
 const env = { PATH: process.env["PATH"] }
@@ -23,14 +23,14 @@ const env = { PATH: process.env["PATH"] }
 const shell = (script: string) => ({ command: "/bin/sh", args: ["-c", script], env })
 
 /** Starts a command with `millisLeft` remaining of a lease of `leaseMillis`. */
-const started = Effect.fnUntraced(function*(command: Guardian.Command, millisLeft = aMinute, leaseMillis = 0) {
-  const guardian = yield* Guardian.make()
-  guardian.setDeadline(deadlineAt(now(), millisLeft, leaseMillis))
-  guardian.start(command)
-  return guardian
+const started = Effect.fnUntraced(function*(command: Supervisor.Command, millisLeft = aMinute, leaseMillis = 0) {
+  const supervisor = yield* Supervisor.make()
+  supervisor.setDeadline(deadlineAt(now(), millisLeft, leaseMillis))
+  supervisor.start(command)
+  return supervisor
 })
 
-const outcomeOf = (command: Guardian.Command, millisLeft?: number, leaseMillis?: number) =>
+const outcomeOf = (command: Supervisor.Command, millisLeft?: number, leaseMillis?: number) =>
   Effect.scoped(Effect.flatMap(started(command, millisLeft, leaseMillis), ({ outcome }) => outcome))
 
 const elapsed = () => {
@@ -203,7 +203,7 @@ describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
       const { outcome, pid } = yield* started(shell(`sleep ${mark} & wait`))
       yield* untilMarked(mark, 2)
       process.kill(pid, "SIGKILL")
-      assert.deepStrictEqual(yield* outcome, GuardianLost())
+      assert.deepStrictEqual(yield* outcome, SupervisorLost())
       yield* untilMarked(mark, 0)
     }))
 })
@@ -221,8 +221,12 @@ describe.runIf(canLook)("A command", () => {
         why: Effect.succeed("lost" as const)
       }
       let hasPassedOn = false
-      const asked: Signals = { asksToEnd: Effect.never, hasAsked: () => true, passOn: () => (hasPassedOn = true) }
-      const running = yield* Effect.forkChild(runUnder(lease, ["sleep", mark], asked))
+      const asked: Signals = {
+        termination: Effect.never,
+        isTerminating: () => true,
+        forwardTo: () => (hasPassedOn = true)
+      }
+      const running = yield* Effect.forkChild(runUnderLease(lease, ["sleep", mark], asked))
       // The supervisor takes about 50 ms to start, and would then start the command immediately.
       yield* Effect.sleep("500 millis")
       assert.deepStrictEqual([marked(mark), hasPassedOn], [[], false])
@@ -243,17 +247,17 @@ describe.runIf(canLook)("A CLI process that was blocked", () => {
   it.live("still receives the outcome if it writes to the supervisor before reading", () =>
     Effect.gen(function*() {
       const mark = newMark()
-      const guardian = yield* started(shell(`exec sleep ${mark}`))
+      const supervisor = yield* started(shell(`exec sleep ${mark}`))
       yield* untilMarked(mark, 1)
-      guardian.setDeadline(deadlineAt(now(), 300, 0))
+      supervisor.setDeadline(deadlineAt(now(), 300, 0))
       // Blocks the event loop, like a process that is frozen or starved of CPU.
       const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200)
       for (let pauses = 0; pauses < 100 && marked(mark).length > 0; pauses++) pause()
       // The supervisor has killed the command and is sending its report.
       pause()
-      guardian.kill()
-      guardian.setDeadline(deadlineAt(now(), 60_000, 0))
-      assert.deepStrictEqual(yield* guardian.outcome, Ended({ code: null, signal: "SIGKILL", cause: "deadline" }))
+      supervisor.kill()
+      supervisor.setDeadline(deadlineAt(now(), 60_000, 0))
+      assert.deepStrictEqual(yield* supervisor.outcome, Ended({ code: null, signal: "SIGKILL", cause: "deadline" }))
     }))
 })
 

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { TestConsole } from "effect/testing"
 import { stripVTControlCharacters } from "node:util"
 import { run } from "../../../src/cli/commands/Holdfast.ts"
-import { ending } from "../../../src/cli/process/Teardown.ts"
+import { exitStatus } from "../../../src/cli/process/Teardown.ts"
 
 export interface Ran {
   readonly code: number
@@ -15,12 +15,12 @@ export interface Ran {
 
 export const holdfast = (...args: ReadonlyArray<string>): Effect.Effect<Ran> =>
   Effect.gen(function*() {
-    const { code, message } = ending(yield* Effect.exit(run(args)))
-    const said = yield* TestConsole.errorLines
+    const { code, message } = exitStatus(yield* Effect.exit(run(args)))
+    const printed = yield* TestConsole.errorLines
     return {
       code,
       stdout: textOf(yield* TestConsole.logLines),
-      stderr: textOf(message === null ? said : [...said, message])
+      stderr: textOf(message === null ? printed : [...printed, message])
     }
   }).pipe(Effect.provide(TestConsole.layer, { local: true }))
 

@@ -6,7 +6,7 @@ import { Effect, Stream } from "effect"
 import { ExitWith } from "../../../src/cli/CommandErrors.ts"
 import { runMain } from "../../../src/cli/process/Teardown.ts"
 import { deadlineAt, now } from "../../../src/cli/run/Deadline.ts"
-import { runUnder } from "../../../src/cli/run/RunningCommand.ts"
+import { runUnderLease } from "../../../src/cli/run/RunningCommand.ts"
 import * as Signals from "../../../src/cli/run/Signals.ts"
 
 const [millis = "", command = "", ...args] = process.argv.slice(2)
@@ -22,7 +22,7 @@ const lease = {
 }
 
 runMain(
-  Effect.scoped(Effect.flatMap(Signals.make, (signals) => runUnder(lease, [command, ...args], signals))).pipe(
+  Effect.scoped(Effect.flatMap(Signals.make, (signals) => runUnderLease(lease, [command, ...args], signals))).pipe(
     Effect.flatMap((code) => new ExitWith({ code, message: "" }))
   )
 )
