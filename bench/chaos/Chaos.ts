@@ -104,17 +104,17 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
     ({ host = "127.0.0.1", httpPort }) => KeepAlive.make(host, httpPort, responseMillisMax)
   )
   const context: ChaosContext = { nodes: calls, recorder: new Recorder(), isOver: false }
-  const clients = [
-    ...builtInWorkers(context, nodes, addresses),
-    ...yield* externalWorkers(context, external, nodes, addresses)
-  ]
+  const externalContext: ChaosContext = { ...context }
+  const externalWork = yield* externalWorkers(externalContext, external, nodes, addresses)
   const processes = Nemesis.make(faults, operations)
   const network = Nemesis.make(partitions(cables), [])
   const overAt = nowMillis() + minutes * 60_000
   const times = { calmAt: gauges ? overAt - calmShare * minutes * 60_000 : overAt, overAt }
   const samples: Array<Gauges.Sample> = []
   if (gauges) yield* Effect.forkScoped(Gauges.watch(nodes, samples))
-  const working = yield* Effect.forkScoped(Effect.all(clients, { concurrency: "unbounded", discard: true }))
+  const startAll = (all: ReadonlyArray<Effect.Effect<unknown>>) =>
+    Effect.forkScoped(Effect.all(all, { concurrency: "unbounded", discard: true }))
+  const working = [yield* startAll(builtInWorkers(context, nodes, addresses)), yield* startAll(externalWork)] as const
   // Process faults and network faults each depend only on the seed, not on the clients.
   const trouble = Effect.all([
     Random.withSeed(Nemesis.cause(processes, nodes, times), `${seed} processes`),
@@ -123,7 +123,7 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
       : Random.withSeed(Nemesis.cause(network, nodes, times), `${seed} network`)
   ], { concurrency: "unbounded", discard: true })
   const work = Effect.gen(function*() {
-    yield* Effect.raceFirst(trouble, Effect.andThen(Fiber.join(working), Effect.never))
+    yield* Effect.raceFirst(trouble, Effect.andThen(Fiber.joinAll(working), Effect.never))
     yield* Console.error("All faults are healed")
     yield* BenchCluster.caughtUp(nodes)
     // In a short run on a busy machine, some clients have had no grant yet. If they get none now, that is a finding.
@@ -131,9 +131,12 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
       vacuousRunFaults(context.recorder.operations, minutes).length === 0 ? true : null
     )
     yield* Effect.ignore(until("every kind of client was granted a lock", allWereGranted))
+    // External workers are slow to take and pass on a grant. On a busy machine they could starve the last round.
+    externalContext.isOver = true
+    yield* Fiber.join(working[1])
     const millis = yield* lastRound(context)
     context.isOver = true
-    yield* Fiber.join(working)
+    yield* Fiber.join(working[0])
     return millis
   })
   // If the run aborts, for example because a node does not restart, keep the history so far.

@@ -98,11 +98,13 @@ const expectedErrors: ReadonlySet<string | null> = new Set(["wait-timeout", "una
 
 /** Checks the lock repeatedly. Occasionally holds it for long enough that the library has to renew it. */
 const use = Effect.fnUntraced(function*(recorder: Recorder, run: Run, grant: Identity & { readonly token: number }) {
-  const checks = (yield* within(0.03)) ? 80 : yield* Random.nextIntBetween(1, 4)
-  for (let check = 0; check < checks; check += 1) {
+  // The hold is a duration and not a number of checks, because some libraries send a request for each check.
+  const holdMillis = (yield* within(0.03)) ? ttlMillis : yield* Random.nextIntBetween(0, 2 * holdMillisMax)
+  const releaseAt = recorder.now() + holdMillis * 1e6
+  do {
     const start = recorder.now()
     if (!(yield* run.isHeld)) return
     recorder.note({ ...grant, op: "renew", result: "ok", start, end: recorder.now(), leaseMs: 0 })
     yield* Effect.sleep(yield* Random.nextIntBetween(0, holdMillisMax))
-  }
+  } while (recorder.now() < releaseAt)
 })

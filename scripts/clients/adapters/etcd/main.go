@@ -58,6 +58,8 @@ func campaign(ctx context.Context, session *concurrency.Session, c command) (*gr
 		return nil, err
 	}
 	// Rev is the revision at which the candidate joined the queue. A read of its key has that of the grant.
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
 	resp, err := session.Client().Get(ctx, election.Key())
 	if err != nil {
 		return nil, err
