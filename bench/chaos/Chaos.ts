@@ -97,6 +97,9 @@ const cluster = Effect.fnUntraced(function*(count: number) {
   return { cables, addresses: { etcd, redis }, nodes, obstacle }
 })
 
+const startAll = (workers: ReadonlyArray<Effect.Effect<unknown>>) =>
+  Effect.forkScoped(Effect.all(workers, { concurrency: "unbounded", discard: true }))
+
 export const cause = Effect.fnUntraced(function*({ external = [], gauges, minutes, nodes: count, seed }: Options) {
   const { cables, addresses, nodes, obstacle } = yield* cluster(count)
   const calls = yield* Effect.forEach(
@@ -112,8 +115,6 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
   const times = { calmAt: gauges ? overAt - calmShare * minutes * 60_000 : overAt, overAt }
   const samples: Array<Gauges.Sample> = []
   if (gauges) yield* Effect.forkScoped(Gauges.watch(nodes, samples))
-  const startAll = (all: ReadonlyArray<Effect.Effect<unknown>>) =>
-    Effect.forkScoped(Effect.all(all, { concurrency: "unbounded", discard: true }))
   const working = [yield* startAll(builtInWorkers(context, nodes, addresses)), yield* startAll(externalWork)] as const
   // Process faults and network faults each depend only on the seed, not on the clients.
   const trouble = Effect.all([
