@@ -148,29 +148,28 @@ const checkedSummary = [
 ].join("\n")
 
 const totalsSummary = (stats: ReturnType<typeof simulate>): string => {
-  const {
-    crashes,
-    cuts,
-    deadlocks,
-    elections,
-    grants,
-    losses,
-    pauses,
-    reads,
-    snapshots,
-    diskFaults,
-    forceReleases,
-    turns
-  } = stats
-  const count = (number: number) => number.toLocaleString("en-US")
-  const recoverySeconds = (stats.recoveryMillisMax / 1000).toFixed(1)
+  const faults = [
+    count(stats.turns, "step"),
+    count(stats.elections, "election"),
+    count(stats.crashes, "crash", "crashes"),
+    count(stats.cuts, "link failure"),
+    count(stats.pauses, "pause"),
+    count(stats.diskFaults, "disk fault")
+  ]
+  const activity = [
+    count(stats.grants, "grant"),
+    count(stats.losses, "lost lease"),
+    count(stats.forceReleases, "force-release"),
+    count(stats.deadlocks, "detected deadlock"),
+    count(stats.reads, "read"),
+    count(stats.snapshots, "snapshot")
+  ]
   return [
-    `Totals: ${count(turns)} steps, ${elections} elections, ${crashes} crashes, ${cuts} link failures, ` +
-    `${pauses} pauses, ${diskFaults} disk faults,`,
-    `${
-      count(grants)
-    } grants, ${losses} leases lost, ${forceReleases} force-releases, ${deadlocks} deadlocks detected, ` +
-    `${count(reads)} reads, ${count(snapshots)} snapshots.`,
-    `The cluster had fully recovered ${recoverySeconds} s after the faults ended.`
+    `Totals: ${faults.join(", ")},`,
+    `${activity.join(", ")}.`,
+    `The cluster had fully recovered ${(stats.recoveryMillisMax / 1000).toFixed(1)} s after the faults ended.`
   ].join("\n")
 }
+
+const count = (number: number, singular: string, plural = `${singular}s`): string =>
+  `${number.toLocaleString("en-US")} ${number === 1 ? singular : plural}`

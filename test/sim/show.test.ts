@@ -19,7 +19,7 @@ describe("The output of holdfast simulate", () => {
     assert.match(lines.join("\n"), election)
     assert.match(lines.join("\n"), /client\d acquires lock\d with token 1\n/)
     assert.match(lines.join("\n"), / × .*node\d crashes\n/)
-    assert.match(end.join("\n"), /Totals: [\d,]+ steps, \d+ elections/)
+    assert.match(end.join("\n"), /Totals: [\d,]+ steps, \d+ elections?,/)
   })
 
   it("shows force-releases, revocation notices and detected deadlocks", () => {
