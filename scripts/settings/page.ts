@@ -1,13 +1,13 @@
 /**
- * `docs/settings.md`, made from the definitions of the settings.
+ * Generates `docs/settings.md` from the setting definitions.
  */
 import { flagName, type Setting, variableName } from "../../src/node/config/Setting.ts"
 import { sections } from "../../src/node/config/Settings.ts"
 
 const head = `# Settings
 
-Every setting of a node. Give it as a flag of \`holdfast start\`, as a variable of the environment, or by its key in a
-JSON file that \`--config\` names:
+This page lists every configuration setting of a node. Each can be set with a flag of \`holdfast start\`, an
+environment variable, or a key in the JSON file that \`--config\` specifies:
 
 \`\`\`jsonc
 {
@@ -18,12 +18,12 @@ JSON file that \`--config\` names:
 }
 \`\`\`
 
-A flag goes before a variable, a variable before the file, and the file before \`--profile\`. An empty variable and a
-\`null\` in the file count as not set. A wrong value stops the start, and the message names the setting, its value, its
-place and what is allowed. The file may be in UTF-8 or UTF-16.
+The order of precedence is flags, environment variables, the file, then \`--profile\`. An empty variable or a \`null\`
+in the file counts as unset. An invalid value prevents the node from starting, and the error names the setting, its
+value, its source and the allowed values. The file may be encoded in UTF-8 or UTF-16.
 
-Give all nodes of a cluster the same values, except for names, addresses and directories. Other variables turn on
-[traces](observe.md#traces).
+Use the same values on all nodes of a cluster, except for names, addresses and directories. Separate environment
+variables enable [tracing](observe.md#traces).
 `
 
 const tail = `
