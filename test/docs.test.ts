@@ -79,7 +79,7 @@ describe("docs/raft.md", () => {
     ])
     assert.deepStrictEqual(missingFunctions("`Role.run` (`src/node`)"), [])
     assert.deepStrictEqual(
-      missingTests("`durability`: \"a vote, and its request\", \"a lie\"; `interaction/a-wiped-…`"),
+      missingTests("`durability`: \"sends neither a vote nor a vote request\", \"a lie\"; `interaction/a-wiped-…`"),
       [
         "durability: \"a lie\""
       ]

@@ -1,6 +1,6 @@
 /**
- * The client library against three real processes that are killed and frozen in between: its callers go on without an
- * error, one at a time, each with a greater token than the one before.
+ * The client library against three real processes that are killed and frozen. Callers continue without errors, hold the
+ * lock one at a time, and receive increasing tokens.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -8,7 +8,7 @@ import { type Client, createClient, Unavailable } from "../../src/promise.ts"
 import { holdfast } from "../cli/support/running.ts"
 import { TestCluster } from "./harness/TestCluster.ts"
 
-/** What the locks protect: it sees who is in it, and remembers each token it was shown. */
+/** The protected resource. It tracks its current users and records every token. */
 class Resource {
   inside = 0
   together = 0
@@ -23,7 +23,7 @@ class Resource {
   }
 }
 
-/** Uses the resource under the lock, again and again, until the test ends it. */
+/** Uses the resource under the lock repeatedly, until the test stops it. */
 const work = async (client: Client, resource: Resource, isOver: () => boolean): Promise<void> => {
   if (isOver()) return undefined
   await client.withLock("resource", ({ token }) => resource.use(token))
@@ -39,7 +39,7 @@ const untilUsed = (resource: Resource, times: number) =>
   )
 
 layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000 })("A client of three nodes", (it) => {
-  it.effect("works on while the leader is killed, and the next one is frozen", () =>
+  it.effect("keeps working when the leader is killed and its successor is frozen", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { leader } = yield* cluster.healed
@@ -65,7 +65,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       yield* Effect.promise(() => Promise.all(clients.map((client) => client.close())))
     }))
 
-  it.effect("fails at its deadline if no node answers, and goes on when they are back", () =>
+  it.effect("fails at its deadline if no node responds, and recovers when the nodes return", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       yield* cluster.healed
@@ -82,7 +82,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       yield* Effect.promise(() => client.close())
     }))
 
-  it.effect("waits on for a script while the node that it asked is killed", () =>
+  it.effect("keeps a script's acquire waiting when the node that received it is killed", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { leader } = yield* cluster.healed

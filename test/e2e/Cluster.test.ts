@@ -1,6 +1,6 @@
 /**
- * Three real processes in peace: they elect a leader, hand out locks through any node, and hold them for
- * their TTL. What happens when processes die is in Failover.test.ts.
+ * Three real processes without faults: they elect a leader, grant locks through any node, and keep them for their TTL.
+ * Failover.test.ts covers process failures.
  */
 import { assert, layer } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
@@ -13,7 +13,7 @@ import { until } from "./harness/Until.ts"
 
 const nowMillis = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
-/** Holds a lock with a session that has just been renewed through another node, and says when that was asked for. */
+/** Holds a lock with a session just renewed through another node, and returns when the renewal was sent. */
 const holdAndRenew = Effect.fnUntraced(
   function*(name: string, ttlMs: number, [one, other]: readonly [TestNode, TestNode]) {
     while (true) {
@@ -22,14 +22,14 @@ const holdAndRenew = Effect.fnUntraced(
       const sent = yield* nowMillis
       const { status } = yield* renew(other, String(session))
       if (status === 200) return { session: String(session), token: Number(token), sent }
-      // A machine that stands still for so long has lost the session.
+      // If the machine stalled that long, the session has expired.
       assert.isAtLeast((yield* nowMillis) - begun, ttlMs)
     }
   }
 )
 
 layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })("three processes", (it) => {
-  it.effect("are one LEADER and two FOLLOWERs of its term, and know each other", () =>
+  it.effect("elect one LEADER with two FOLLOWERs in its term, and list each other as members", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { followers, leader } = yield* cluster.healed
@@ -68,7 +68,7 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
       assert.deepStrictEqual(tokensOf(yield* show(follower, "a/b é")), [])
     }))
 
-  it.effect("forget a waiter whose client closes its connection", () =>
+  it.effect("remove a waiter whose client closes its connection", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { followers: [follower], leader } = yield* cluster.healed
@@ -88,14 +88,14 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
       assert.deepStrictEqual(tokensOf(yield* show(leader, "hang-up")), [])
     }))
 
-  it.effect("grant a waiter when its predecessor's TTL has run, and not before", () =>
+  it.effect("grant the lock to a waiter when the holder's TTL expires, and not before", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { followers: [follower], leader } = yield* cluster.healed
       assert.isDefined(follower)
       const { sent, session, token } = yield* holdAndRenew("ttl", 1_500, [leader, follower])
       const granted = yield* acquire(follower, "ttl", { ttlMs: 30_000, waitMs: 20_000 })
-      // How soon after it, test/cluster/Leases.test.ts says, whose clock does not go on while a process stands still.
+      // test/cluster/Leases.test.ts checks the upper bound, on a clock that process stalls do not affect.
       assert.isAtLeast((yield* nowMillis) - sent, 1_500)
       assert.strictEqual(granted.status, 200)
       assert.isAbove(Number(granted.body["token"]), token)
@@ -103,7 +103,7 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
     }))
 
   it.effect(
-    `keep locks for clients in other languages, which stop when no node answers${whyNot}`,
+    `serve locks to clients in other languages, which stop when no node responds${whyNot}`,
     () =>
       Effect.gen(function*() {
         const { leader } = yield* (yield* TestCluster).healed
@@ -120,7 +120,7 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
           yield* node.cut
           yield* long.saying("has lost the lock, and stops")
           assert.strictEqual(yield* long.code, 1)
-          // The cluster gives it to the next one all the same.
+          // The cluster still grants the lock to the next client.
           assert.strictEqual((yield* acquire(leader, language, { ttlMs: 1_000, waitMs: 20_000 })).status, 200)
         }))
       }),
@@ -146,7 +146,7 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
     }))
 })
 
-/** Says something to a port, and goes when it is heard or closed. */
+/** Sends data to a port, and returns when it is received or the connection closes. */
 const say = (port: number, bytes: Buffer): Effect.Effect<void> =>
   Effect.callback((resume) => {
     const socket = connect(port, "127.0.0.1", () => socket.end(bytes))

@@ -1,5 +1,5 @@
 /**
- * `holdfast dev`: a whole cluster of processes on this machine, which outlives none of the ways to end it.
+ * `holdfast dev`: a local cluster of processes. However the command ends, no node outlives it.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -19,7 +19,7 @@ const pidsOf = (place: DevPlace) =>
 const untilGone = (pids: ReadonlyArray<number>) =>
   until(`${pids.join()} have ended`, Effect.sync(() => pids.some(isAlive) ? null : true))
 
-/** The first node, which dev has seen end, is run in a terminal of its own, and stopped; then it cannot be started. */
+/** After dev has seen the first node exit, runs that node in another terminal, stops it, and makes its start fail. */
 const startedByHand = Effect.fnUntraced(function*({ dataDir, firstPorts }: DevPlace, dev: Holdfast) {
   const at = (position: number) => `http://127.0.0.1:${firstPorts.http + position}`
   const peers = [0, 1, 2].map((position) => `node${position + 1}@127.0.0.1:${firstPorts.raft + position}`).join(",")
@@ -64,8 +64,8 @@ const startedByHand = Effect.fnUntraced(function*({ dataDir, firstPorts }: DevPl
   yield* until("the failure is told", Effect.sync(() => warningsOf(dev).length === 2 ? true : null))
 })
 
-describe("a cluster on this machine", { concurrent: true }, () => {
-  it.live("shows where each node is, tells of one that dies and does not start it again, and stops on Ctrl-C", () =>
+describe("holdfast dev", { concurrent: true }, () => {
+  it.live("prints each node's address, reports a dead node without restarting it, and stops on Ctrl-C", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       const dev = yield* startDev(place)
@@ -113,11 +113,11 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       assert.lengthOf(warningsOf(dev), 2)
     }))
 
-  it.live("is shown with a leader and without a node that was turned away, and ends when dev is killed", () =>
+  it.live("shows the leader, omits a rejected node, and stops its nodes when it is killed", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       const first = yield* startDev(place)
-      // By then all three are linked, so that their disks are recorded before this.
+      // By then all three nodes are connected, so their disks are already recorded.
       const { nodes: [node1] } = yield* readDevJson(place)
       const granted = yield* request("POST", `http://${node1?.http}/v1/locks/a/acquire`, { ttlMs: 60_000 })
       assert.strictEqual(granted.status, 200)
@@ -143,7 +143,7 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       assert.deepStrictEqual(yield* dev.ended, { code: null, signal: "SIGKILL" })
     }))
 
-  it.live("runs from the source of a clone too, and ends dev when no node is left", () =>
+  it.live("runs from the source of a clone, and exits when no node is left", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(1)
       const dev = yield* startDev(place, { program: [process.execPath, sourceLauncher] })
@@ -154,7 +154,7 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       assert.match(dev.stderr(), /^holdfast: all nodes have exited$/m)
     }))
 
-  it.live("is secure when asked to be, and from then on, with one key for its administrator", () =>
+  it.live("stays secure after one start with --secure, and creates one administrator key", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(1)
       const nodes = `127.0.0.1:${place.firstPorts.rpc}`
@@ -171,13 +171,13 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       assert.deepInclude(yield* whoami(yield* startDev(place)), { code, stdout })
     }))
 
-  it.live("is closed by --secure though it ran without a key before, and is said to be open until then", () =>
+  it.live("enables authentication on an existing cluster with --secure, and reports it as disabled before", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       const stop = (dev: Holdfast) => Effect.andThen(dev.kill("SIGTERM"), dev.ended)
       const asked = request("GET", `http://127.0.0.1:${place.firstPorts.http}/v1/locks`)
       yield* stop(yield* startDev(place))
-      // As an earlier release has left it.
+      // The state that an earlier release leaves behind.
       yield* runToEnd(["cluster-key", "new", join(place.dataDir, "cluster.pem")])
       const open = yield* startDev(place)
       assert.match(
@@ -191,7 +191,7 @@ describe("a cluster on this machine", { concurrent: true }, () => {
       assert.strictEqual((yield* asked).status, 401)
     }))
 
-  it.live("is one to a data directory, and stops on SIGHUP as on Ctrl-C", () =>
+  it.live("allows one cluster per data directory, and stops on SIGHUP as on Ctrl-C", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(1)
       const { dataDir } = place
@@ -231,7 +231,7 @@ describe("a cluster that cannot start", { concurrent: true }, () => {
       assert.isFalse(existsSync(join(place.dataDir, "node1")))
     }))
 
-  it.live("ends with the words of the node that could not, and with all others", () =>
+  it.live("stops all nodes and exits with the error of the node that failed", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       mkdirSync(place.dataDir)

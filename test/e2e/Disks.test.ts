@@ -1,6 +1,6 @@
 /**
- * Disks that are not what a node needs: each stops it with a message that says what to do, and none makes
- * it forget or acknowledge what it has not synced. What a cluster says to such a node is in Rejoin.test.ts.
+ * Unusable disks. Each stops the node with a message that says what to do, and none makes it lose data or acknowledge
+ * unsynced data. Rejoin.test.ts covers how the cluster treats such a node.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -13,8 +13,8 @@ import { argsOf, make } from "./harness/TestNode.ts"
 import { canMount, fill, makeRoom, tmpfs } from "./harness/Tmpfs.ts"
 import { until } from "./harness/Until.ts"
 
-describe("a data directory that", { concurrent: true }, () => {
-  it.live("cannot be made or written stops the start", () =>
+describe("a data directory", { concurrent: true }, () => {
+  it.live("that cannot be created or written fails startup", () =>
     Effect.gen(function*() {
       const directory = yield* tempDir
       writeFileSync(join(directory, "file"), "")
@@ -29,7 +29,7 @@ describe("a data directory that", { concurrent: true }, () => {
       )
     }))
 
-  it.live("another process uses stops the second one, and leaves the first alone", () =>
+  it.live("that is in use stops the second process, and does not affect the first", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
       const [other] = yield* makeNodes(1)
@@ -45,7 +45,7 @@ describe("a data directory that", { concurrent: true }, () => {
       assert.strictEqual((yield* acquire(node, "a", { ttlMs: 1_000 })).status, 200)
     }))
 
-  it.live("belongs to another node stops the start", () =>
+  it.live("that belongs to another node fails startup", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
       yield* node.start
@@ -61,9 +61,9 @@ describe("a data directory that", { concurrent: true }, () => {
     }))
 })
 
-describe("a disk that is full", { concurrent: true }, () => {
+describe("a full disk", { concurrent: true }, () => {
   it.live.runIf(canMount)(
-    "stops a node from taking writes until there is room, and loses nothing it has acknowledged",
+    "suspends writes until space is available, and loses no acknowledged write",
     () =>
       Effect.gen(function*() {
         const disk = yield* tmpfs(6_000)

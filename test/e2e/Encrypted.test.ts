@@ -1,6 +1,6 @@
 /**
- * Two real nodes with a cluster key: they encrypt their traffic, and use TLS at their other ports with every client
- * that begins with it, also with clients that are not ours. The clocks of the nodes are years apart.
+ * Two real nodes with a cluster key. They encrypt peer traffic, and use TLS on their other ports with every client that
+ * initiates it, including third-party clients. The nodes' clocks are years apart.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect, Exit } from "effect"
@@ -37,7 +37,7 @@ interface Stranger {
 
 const trusted = ["--cacert", certificateFile, "--pinnedpubkey", curlPin(key.pin)]
 
-/** Each asks for `/healthz` and trusts the certificate that `cluster-key show` prints. */
+/** Each program requests `/healthz` and trusts the certificate that `cluster-key show` prints. */
 const strangers: ReadonlyArray<Stranger> = [
   {
     program: "curl",
@@ -61,7 +61,7 @@ const withinYears = (position: number) => offByDays(position === 0 ? 366 : -366)
 
 const nodes = TestCluster.layerWith(2, [`--cluster-key-file=${keyFile}`], withinYears)
 
-/** Whether a client that trusts these certificates in a file, and no others, speaks with the node. */
+/** Whether a client that trusts only the certificates in this file can connect to the node. */
 const trusts = (port: number, ca: string): Effect.Effect<boolean> =>
   Effect.callback((resume) => {
     const tls = connect({ host: "127.0.0.1", port, ca, servername: "holdfast" })
@@ -75,7 +75,7 @@ const trusts = (port: number, ca: string): Effect.Effect<boolean> =>
 layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
   "nodes with a cluster key",
   (it) => {
-    it.effect("speak encrypted with each other, and serve probes as they are", () =>
+    it.effect("encrypt peer traffic, and serve probes without TLS", () =>
       Effect.gen(function*() {
         const cluster = yield* TestCluster
         const { leader } = yield* cluster.healed
@@ -85,7 +85,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
         assert.strictEqual((yield* leader.request("GET", "/healthz")).status, 200)
       }))
 
-    it.effect("serve an operator, whose commands find the key in a variable", () =>
+    it.effect("serve operator commands that take the key from an environment variable", () =>
       Effect.gen(function*() {
         const { followers: [follower] } = yield* (yield* TestCluster).healed
         const env = { HOLDFAST_NODES: `127.0.0.1:${follower?.rpcPort}`, HOLDFAST_CLUSTER_KEY_FILE: keyFile }
@@ -108,7 +108,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
         }))
     }
 
-    it.effect(`keep locks for the programs of the documents, which have an access key${whyNot}`, () =>
+    it.effect(`serve locks to the documented example programs, which use an access key${whyNot}`, () =>
       Effect.gen(function*() {
         const { leader } = yield* (yield* TestCluster).healed
         const env = { HOLDFAST_NODES: `127.0.0.1:${leader.rpcPort}`, HOLDFAST_CLUSTER_KEY_FILE: keyFile }
@@ -142,7 +142,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
       }))
 
     it.effect(
-      "close when all of them are there, and are no way in for a node without the key",
+      "enable authentication only when all nodes are up, and reject a node without the key",
       () =>
         Effect.gen(function*() {
           const { followers: [follower], leader } = yield* (yield* TestCluster).healed
@@ -151,7 +151,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
             runToEnd(args, {
               env: { HOLDFAST_NODES: `127.0.0.1:${leader.rpcPort}`, HOLDFAST_CLUSTER_KEY_FILE: keyFile }
             })
-          // It was founded with the key, and so closed.
+          // The cluster was bootstrapped with the key, so authentication is enabled.
           assert.strictEqual((yield* leader.request("GET", "/cluster/status")).status, 401)
           assert.deepInclude(yield* operate("access", "open"), { code: 0, stderr: "" })
           assert.strictEqual((yield* leader.request("GET", "/cluster/status")).status, 200)
@@ -170,7 +170,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
           assert.strictEqual((yield* leader.request("GET", "/cluster/status")).status, 401)
           assert.strictEqual((yield* leader.request("GET", "/healthz")).status, 200)
 
-          // It knows from its own disk that it asks for the key.
+          // The node knows from its own disk that it requires the key.
           yield* follower.kill("SIGKILL")
           const keyless = yield* make({ ...follower, flags: [] })
           assert.isTrue(Exit.isFailure(yield* Effect.exit(keyless.start)))
@@ -187,7 +187,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
       120_000
     )
 
-    it.effect("serve on while their key changes, and clients that trust a file have time for the new one", () =>
+    it.effect("keep serving during key rotation, and give clients that trust a file time to update it", () =>
       Effect.gen(function*() {
         const cluster = yield* TestCluster
         const { nodes } = cluster
@@ -210,7 +210,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
         yield* untilTrusted(yield* show)
         assert.deepStrictEqual(yield* trusted(both), [true, true])
         assert.deepStrictEqual(yield* trusted(key.certificate), [false, false])
-        // The links that stand with the old key end with a restart.
+        // A restart closes the connections that use the old key.
         for (const node of nodes) {
           yield* node.kill("SIGTERM")
           yield* cluster.healed

@@ -12,8 +12,8 @@ import type { TestNode } from "./harness/TestNode.ts"
 import { until } from "./harness/Until.ts"
 
 /**
- * The least silence after which a follower does without its leader: much longer than by default, so that an election
- * before it can only come of a death that was noticed at once.
+ * The minimum election timeout. It is much longer than the default, so an earlier election proves that the leader's
+ * death was detected immediately.
  */
 const electionMillisMin = 1_000
 const flags = [
@@ -25,8 +25,8 @@ const flags = [
 const nowMillis = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
 /**
- * Kills the leader; a survivor is asked for another lock at once. How long the survivors went without a leader before
- * one of them asked for votes, by their logs.
+ * Kills the leader and immediately requests another lock from a survivor. Returns how long the survivors had no leader
+ * before one of them requested votes, according to their logs.
  */
 const killTheLeader = Effect.fnUntraced(function*(name: string) {
   const cluster = yield* TestCluster
@@ -46,10 +46,10 @@ const killTheLeader = Effect.fnUntraced(function*(name: string) {
 })
 
 layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_000 })("when the leader", (it) => {
-  it.effect("is killed, the lock shows the same token and the others elect a new one before any timeout", () =>
+  it.effect("is killed, the lock keeps its token and a new leader is elected before any timeout", () =>
     Effect.gen(function*() {
       const millis: Array<number> = []
-      // A survivor that stands still just then may spoil one or two.
+      // A stalled survivor can spoil one or two attempts.
       while (millis.length < 3 && !millis.some((one) => one < electionMillisMin)) {
         millis.push(yield* killTheLeader(`lock ${millis.length}`))
       }
@@ -66,7 +66,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       const waiting = yield* Effect.forkChild(acquire(follower, "waited for", { ttlMs: 30_000, waitMs: 60_000 }))
       const waits = ({ body: { lastToken, queueLength } }: Reply) =>
         queueLength === 1 || lastToken !== held.body["token"]
-      // A machine that stands still may have come to the end of the TTL by then.
+      // If the machine stalled, the TTL may have expired by then.
       yield* until("it waits", Effect.map(show(follower, "waited for"), (shown) => waits(shown) ? true : null))
       yield* leader.kill("SIGKILL")
       const granted = yield* Fiber.join(waiting)
@@ -90,7 +90,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       assert.strictEqual(fresh.status, 200)
       assert.isAbove(Number(fresh.body["token"]), Number(stale.body["token"]))
       yield* Effect.sleep(Math.max(0, 2 * ttlMs - ((yield* nowMillis) - frozen)))
-      // These are there when it wakes up, before it can have heard of its successor.
+      // These requests are pending when it resumes, before it can learn of its successor.
       const asked = yield* Effect.forkChild(askTheStale(leader, String(stale.body["session"])))
       yield* Effect.sleep(200)
       yield* leader.kill("SIGCONT")
@@ -104,7 +104,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       assert.isAbove(after.term, term)
     }))
 
-  it.effect("and all others stop, and start again, locks and tokens are still there", () =>
+  it.effect("and all followers restart, locks and tokens are preserved", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const before = yield* cluster.healed
@@ -120,7 +120,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       assert.isAbove(Number(next.body["token"]), Number(held.body["token"]))
     }))
 
-  it.effect("and all the others have logged this, no session id is among it", () =>
+  it.effect("and the followers have logged these failovers, no log contains a session ID", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { leader } = yield* cluster.healed
@@ -133,7 +133,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
     }))
 })
 
-/** What a client of the old leader asks, all at once: who holds it, am I alive, may I have it. */
+/** Concurrent requests to the old leader: read the holder, renew the session, and acquire the lock. */
 const askTheStale = (leader: TestNode, session: string) =>
   Effect.all(
     [show(leader, "frozen"), renew(leader, session), acquire(leader, "frozen", { ttlMs: 1_000 })],

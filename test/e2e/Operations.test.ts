@@ -1,6 +1,6 @@
 /**
- * What an operator does to a running cluster of real processes: nodes are added, removed, replaced and
- * stopped, leadership moves, logs become snapshots; meanwhile locks are held, and stay held.
+ * Operations on a running cluster of real processes: adding, removing, replacing and stopping nodes, leadership
+ * transfer and log compaction. Locks stay held throughout.
  */
 import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
@@ -9,7 +9,7 @@ import { calm, makeNodes, settled } from "./harness/TestCluster.ts"
 import { make, type TestNode } from "./harness/TestNode.ts"
 import { until } from "./harness/Until.ts"
 
-/** Three that run, and one that is not a member: it knows the three, and its own address. */
+/** Three running nodes, and a non-member that is configured with their addresses and its own. */
 const threeAndOne = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
   const nodes = yield* makeNodes(4, flags)
   const [first, second, third, fourth] = nodes
@@ -21,9 +21,9 @@ const threeAndOne = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
   return { members, joiner }
 })
 
-/** A cluster that all the tests of an operator change in turn. */
+/** A cluster that the tests share and modify in sequence. */
 class Ground extends Context.Service<Ground, {
-  /** The present members. */
+  /** The current members. */
   members: ReadonlyArray<TestNode>
   readonly joiner: TestNode
 }>()("test/e2e/Ground") {
@@ -39,13 +39,13 @@ const isVoter = (asked: TestNode, { nodeId }: TestNode) =>
 const isGone = (asked: TestNode, { nodeId }: TestNode) =>
   Effect.map(asked.status, ({ members }) => members.every((member) => member.nodeId !== nodeId) ? true : null)
 
-/** A node that is away for a while needs a snapshot. */
+/** A node that is down for a while needs a snapshot. */
 const shortLog = ["--snapshot-entries=50", "--snapshot-retained-entries=10"]
 
-/** What a node logs that misses its leader. */
+/** What a node logs when it loses contact with its leader. */
 const asks = "starting a pre-vote"
 
-/** Fills the log with this many entries at least. */
+/** Appends at least this many entries to the log. */
 const work = Effect.fnUntraced(function*(node: TestNode, cycles: number) {
   const session = yield* openSession(node, 60_000)
   for (let cycle = 0; cycle < cycles; cycle++) {
@@ -55,7 +55,7 @@ const work = Effect.fnUntraced(function*(node: TestNode, cycles: number) {
 })
 
 layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster", (it) => {
-  it.effect("is led by the node named, and writes go on", () =>
+  it.effect("transfers leadership to the named node, and keeps accepting writes", () =>
     Effect.gen(function*() {
       const { members } = yield* Ground
       const { followers: [target], leader, term } = yield* settled(members)
@@ -67,7 +67,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       assert.strictEqual((yield* settled(members)).leader.nodeId, target.nodeId)
     }))
 
-  it.effect("is handed over by a leader that is asked to stop, without an election timeout", () =>
+  it.effect("transfers leadership without an election timeout when the leader is stopped", () =>
     Effect.gen(function*() {
       const { members } = yield* Ground
       const { followers, leader } = yield* settled(members)
@@ -82,14 +82,14 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       yield* Fiber.join(stopping)
       assert.strictEqual(next.status, 200)
       assert.isAbove(Number(next.body["token"]), Number(held.body["token"]))
-      // No follower had to notice the silence of the leader first.
+      // No follower had to time out first.
       assert.deepStrictEqual(yield* elections, before)
       const { leader: now } = yield* settled(followers)
       assert.deepStrictEqual(tokensOf(yield* show(now, "handed over")), [held.body["token"]])
       yield* leader.start
     }))
 
-  it.effect("takes in a node with an empty disk that was started with --join, and a removed one stops", () =>
+  it.effect("admits an empty node started with --join, and a removed node stops", () =>
     Effect.gen(function*() {
       const ground = yield* Ground
       const { joiner, members } = ground
@@ -109,7 +109,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       assert.strictEqual((yield* acquire(joiner, "another", { ttlMs: 1_000 })).status, 200)
     }))
 
-  it.effect("sends a snapshot to a node that was away for longer than the log reaches back", () =>
+  it.effect("sends a snapshot to a node that needs compacted entries", () =>
     Effect.gen(function*() {
       const { members } = yield* Ground
       const { followers: [away], leader } = yield* settled(members)
@@ -131,7 +131,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       assert.deepStrictEqual(tokensOf(yield* show(next, "kept by a snapshot")), [held.body["token"]])
     }))
 
-  it.effect("goes on without its leader when that is removed", () =>
+  it.effect("keeps serving after its leader is removed", () =>
     Effect.gen(function*() {
       const { followers, leader } = yield* settled((yield* Ground).members)
       const held = yield* acquire(leader, "led", { ttlMs: 60_000 })

@@ -1,6 +1,6 @@
 /**
- * The package as its users get it: packed, and unpacked into an empty project. `npm run check -- package` goes on from
- * there: it lets npm install the package, and compiles and runs the examples of the documents.
+ * The package as users receive it: packed, then unpacked into an empty project. `npm run check -- package` goes
+ * further: it installs the package with npm, and compiles and runs the documented examples.
  */
 import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
@@ -13,7 +13,7 @@ import { tempDir } from "./harness/TestCluster.ts"
 
 const root = join(import.meta.dirname, "../..")
 
-/** Runs a program to its end. */
+/** Runs a program to completion. */
 const run = (command: string, args: ReadonlyArray<string>, cwd: string) =>
   Effect.callback<string>((resume) => {
     execFile(command, args, { cwd }, (error, stdout, stderr) =>
@@ -40,13 +40,13 @@ class Project extends Context.Service<Project, { readonly directory: string }>()
 layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
   "The package in a project of its own",
   (it) => {
-    it.effect("can be imported from where there is no file", () =>
+    it.effect("can be imported by code that is not in a file", () =>
       Effect.gen(function*() {
         const { directory } = yield* Project
         assert.strictEqual(yield* run(process.execPath, ["-e", importAll], directory), "true\n")
       }))
 
-    it.effect("has nothing that npm would have to run when it is installed, and a clone still has", () =>
+    it.effect("has no install scripts, although a clone keeps them", () =>
       Effect.gen(function*() {
         const scriptsOf = (folder: string) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8")).scripts
         const packed = scriptsOf(join((yield* Project).directory, "node_modules/holdfast"))
@@ -55,7 +55,7 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
         assert.property(scriptsOf(root), "prepare")
       }))
 
-    it.effect("has the licences of what is inside", () =>
+    it.effect("includes the licenses of its bundled dependencies", () =>
       Effect.gen(function*() {
         const licences = readFileSync(
           join((yield* Project).directory, "node_modules/holdfast/dist/LICENSES.txt"),
@@ -65,7 +65,7 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
         assert.includeMembers(names, ["effect", "@effect/platform-node", "ws", "preact", "htm", "uplot"])
       }))
 
-    it.effect("has what its README links to", () =>
+    it.effect("includes the files that its README links to", () =>
       Effect.gen(function*() {
         const installed = join((yield* Project).directory, "node_modules/holdfast")
         const readme = readFileSync(join(installed, "README.md"), "utf8")

@@ -1,6 +1,6 @@
 /**
- * A node behind a real nginx, for clients that speak HTTP: a wait outlives the proxy's patience, events come at once,
- * names keep their slashes, and the page about the API can change things under a name.
+ * HTTP clients and a node behind a real nginx: a wait outlasts the proxy's timeout, events arrive immediately, names
+ * keep their slashes, and the API reference page can make changes under a host name.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
@@ -12,7 +12,7 @@ import * as Nginx from "./harness/Nginx.ts"
 import { TestCluster } from "./harness/TestCluster.ts"
 import { until } from "./harness/Until.ts"
 
-/** In seconds: far less than the 60 of nginx, for a test to outlast it, and more than a busy machine stands still. */
+/** In seconds. Far below nginx's default of 60, so that a test can outlast it, but longer than a machine stall. */
 const patience = 4
 
 interface Answer {
@@ -20,7 +20,7 @@ interface Answer {
   readonly body: Readonly<Record<string, unknown>>
 }
 
-/** A proxy may answer in words of its own, which are no JSON. */
+/** A proxy may send its own response, which is not JSON. */
 const call = (method: string, url: string, body?: object): Effect.Effect<Answer> =>
   Effect.promise(async (signal) => {
     const headers = { "content-type": "application/json" }
@@ -39,7 +39,7 @@ const places = Effect.fnUntraced(function*(location = "/", more = "") {
 
 const waiting = { ttlMs: 30_000, waitMs: 60_000 }
 
-/** Sends the same request until it is answered with something else than that it still waits. */
+/** Repeats the request until the response is no longer "still waiting". */
 const acquireInPieces = Effect.fnUntraced(function*(url: string, wanted: object) {
   for (let pieces = 1, asked: object = { ...wanted, pollMs: 1000 };; pieces++) {
     const answer = yield* call("POST", `${url}/v1/locks/acquire`, asked)
@@ -61,7 +61,7 @@ const options = { excludeTestServices: true, timeout: 60_000 }
 
 describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
   layer(TestCluster.layerWith(1, []), options)((it) => {
-    it.effect("lets a waiter keep its place for longer than the proxy waits for an answer", () =>
+    it.effect("keeps a waiter's queue position beyond the proxy's response timeout", () =>
       Effect.gen(function*() {
         const { nginx, node } = yield* places("/", `proxy_read_timeout ${patience}s;`)
         const name = "jobs/busy"
@@ -70,7 +70,7 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
         yield* queued(node, name, 1)
         const second = yield* Effect.forkChild(call("POST", `${node}v1/locks/acquire`, { ...waiting, name }))
         yield* queued(node, name, 2)
-        // In one piece the proxy ends the request, and the node takes it out of the queue.
+        // Without long polling, the proxy aborts the request and the node removes it from the queue.
         const ended = yield* call("POST", `${nginx}/v1/locks/acquire`, { ...waiting, name })
         assert.strictEqual(ended.status, 504)
         yield* queued(node, name, 2)
@@ -83,7 +83,7 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
         assert.strictEqual((yield* Fiber.join(second)).status, 200)
       }))
 
-    it.effect("tells events at once", () =>
+    it.effect("delivers events immediately", () =>
       Effect.gen(function*() {
         const { nginx, node } = yield* places()
         const stream = yield* Effect.promise((signal) => fetch(`${nginx}/v1/events?prefix=seen`, { signal }))
@@ -98,7 +98,7 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
         yield* Effect.promise(() => reader.cancel())
       }))
 
-    it.effect("knows locks with a slash, though the proxy decodes it in paths", () =>
+    it.effect("supports lock names with a slash, although the proxy decodes it in paths", () =>
       Effect.gen(function*() {
         const nginx = `${(yield* places("/locks/")).nginx}/locks`
         const cut = yield* call("POST", `${nginx}/v1/locks/a%2Fb/acquire`, { ttlMs: 5000 })
@@ -114,8 +114,8 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
 
 const isAbsent = Nginx.isMissing || Browser.isMissing
 
-describe.skipIf(isAbsent)(`the page about the API behind nginx${Nginx.whyNot}${Browser.whyNot}`, () => {
-  it.live("takes a lock as it is filled in, under a name that the node was told", () =>
+describe.skipIf(isAbsent)(`the API reference page behind nginx${Nginx.whyNot}${Browser.whyNot}`, () => {
+  it.live("acquires a lock with the prefilled request, under a configured host name", () =>
     Effect.gen(function*() {
       const [port = 0] = yield* freePorts(1)
       const address = yield* Nginx.start({ upstreams: [`127.0.0.1:${port}`] })

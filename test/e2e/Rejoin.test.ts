@@ -1,7 +1,7 @@
 /**
- * A node of a cluster whose disk is not the one it had: an old copy, damaged, empty, or that of another cluster. It
- * stops or does not start, says what to do, and the others go on. With `--rejoin` it comes back as a new member with
- * what they know, while what it had is kept.
+ * A member whose disk has changed: an old copy, corrupt, empty, or from another cluster. The node stops or fails to
+ * start and says what to do, while the others keep serving. With `--rejoin` it returns as a new member with the
+ * cluster's data, and its old data is set aside.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -14,7 +14,7 @@ import { argsOf, make } from "./harness/TestNode.ts"
 import { until } from "./harness/Until.ts"
 
 layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000 })("a node whose disk", (it) => {
-  it.effect("is an old copy, or damaged, is told to rejoin, and does", () =>
+  it.effect("is an old copy or corrupt is told to rejoin, and rejoins", () =>
     Effect.gen(function*() {
       const { followers: [damaged], leader } = yield* (yield* TestCluster).healed
       assert.isDefined(damaged)
@@ -53,7 +53,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       yield* rejoining.kill("SIGTERM")
     }))
 
-  it.effect("is new, though the cluster knows its name, ends by name, and the others go on", () =>
+  it.effect("is new under a known name exits with a specific error, and the others keep serving", () =>
     Effect.gen(function*() {
       const { followers: [wiped, other], leader } = yield* (yield* TestCluster).healed
       assert.isDefined(wiped)
@@ -74,9 +74,9 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       assert.deepStrictEqual(tokensOf(yield* show(other, "kept too")), [held.body["token"]])
     }))
 
-  it.effect("belongs to another cluster ends by name, and the others go on", () =>
+  it.effect("belongs to another cluster exits with a specific error, and the others keep serving", () =>
     Effect.gen(function*() {
-      // The test before has ended one.
+      // The previous test stopped one node.
       const { nodes } = yield* TestCluster
       const ended = nodes.find((node) => !node.isRunning())
       assert.isDefined(ended)

@@ -1,7 +1,7 @@
 /**
- * Keys and ids of sessions are known to those who need them, and written down nowhere: a closed cluster of real nodes
- * logs, traces and measures as much as it can, while programs use locks and an operator gives keys. Everything that is
- * left behind is searched for what is secret.
+ * Keys and session IDs must never be recorded. A real cluster with authentication enabled emits all the logs, traces
+ * and metrics that it can, while programs use locks and an operator issues keys. All output is then searched for
+ * secrets.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Redacted } from "effect"
@@ -21,7 +21,7 @@ import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { make } from "./harness/TestNode.ts"
 import { until } from "./harness/Until.ts"
 
-/** The same bytes, as somebody may have written them. */
+/** The same bytes in each plausible encoding. */
 const spellingsOf = (bytes: Buffer): ReadonlyArray<string> =>
   (["latin1", "hex", "base64url"] as const).map((encoding) => bytes.toString(encoding))
 
@@ -42,7 +42,7 @@ const windowsOf = (text: string, length: number): ReadonlySet<string> =>
     )
   )
 
-/** Finds also ids that the test does not know: those of the sessions of this account that a backup has. */
+/** Also finds IDs that the test does not know: those of this account's sessions in a backup. */
 const sessionsIn = (text: string, backup: string, account: string): ReadonlyArray<string> => {
   const known = windowsOf(backup, 43)
   return [...windowsOf(text, 22)].filter((id) => known.has(hashOf(Redacted.make(id) as SessionId, account)))
@@ -55,7 +55,7 @@ const filesBelow = (folder: string) =>
 
 type Env = Readonly<Record<string, string>>
 
-/** Two nodes that write down all they can, and the commands of their operator. */
+/** Two nodes with maximum logging and tracing, and their operator's commands. */
 const makeGround = Effect.gen(function*() {
   const folder = yield* tempDir
   const clusterKey = newKey([])
@@ -80,19 +80,19 @@ const makeGround = Effect.gen(function*() {
 
 type Ground = Effect.Success<typeof makeGround>
 
-/** A script holds a lock, and gives it back. The id of its session is known. */
+/** A script acquires and releases a lock. Its session ID is known. */
 const useByScript = Effect.fnUntraced(function*({ call, clusterKey, nodes }: Ground, worker: Env) {
   const { session, token } = JSON.parse(yield* call(worker, "acquire", "by-script", "--ttl=1m", "--json"))
   const inSession = { ...worker, HOLDFAST_SESSION: session, HOLDFAST_TOKEN: `${token}` }
   yield* call(inSession, "renew")
-  // Programs of release 0.1.0 have the id in the URL.
+  // Clients of release 0.1.0 put the ID in the URL.
   for (const { httpPort } of nodes) {
     yield* request("POST", `http://127.0.0.1:${httpPort}/v1/sessions/${session}/renew`, {}, clusterKey)
   }
   return { session: String(session), release: call(inSession, "release", "by-script") }
 })
 
-/** A browser logs in at each node, and looks at locks with the cookie that it gets. */
+/** A browser logs in to each node, and reads locks with the cookie that it receives. */
 const useByBrowser = Effect.fnUntraced(function*({ nodes }: Ground, key: string) {
   const cookies = nodes.map(async ({ httpPort }) => {
     const url = `http://127.0.0.1:${httpPort}`
@@ -122,7 +122,7 @@ const backUp = Effect.fnUntraced(function*({ addresses, env, folder, operate }: 
   return { backup: readFileSync(file, "latin1"), ps: running.stdout(), run: running.stderr() }
 })
 
-/** What the nodes have measured, logged and stored. They have ended then. */
+/** Stops the nodes and returns their metrics, logs and stored data. */
 const leftBy = Effect.fnUntraced(function*({ nodes, spans }: Ground) {
   const left: Record<string, string> = {}
   for (const { httpPort, nodeId } of nodes) {
@@ -136,8 +136,8 @@ const leftBy = Effect.fnUntraced(function*({ nodes, spans }: Ground) {
   return { ...left, logs: nodes.map(({ said }) => said()).join(""), traces: JSON.stringify(spans) }
 })
 
-describe("Nothing that is left behind", () => {
-  it.live("has a key or the id of a session in it", () =>
+describe("The output and stored data of a cluster", () => {
+  it.live("contain no key and no session ID", () =>
     Effect.gen(function*() {
       const ground = yield* makeGround
       const { call, clusterKey, env, operate } = ground
@@ -167,7 +167,7 @@ describe("Nothing that is left behind", () => {
         ...Object.entries(secrets).flatMap(([what, all]) => all.some((secret) => text.includes(secret)) ? [what] : []),
         ...sessionsIn(text, seen.backup, "worker")
       ]
-      // What is looked for would be found, and there is something to look through.
+      // Check that the search can find a secret, and that there is output to search.
       assert.deepStrictEqual(search(`${key} ${session} ${logins[0]}`), [
         "an access key",
         "a session",

@@ -1,6 +1,6 @@
 /**
- * `holdfast start` as a user or a service manager meets it: what it prints, how it stops, and what it says
- * when it cannot start. One message, an exit code, no stack trace.
+ * `holdfast start` as a user or a service manager sees it: its output, how it stops, and how it reports a failed start
+ * (one message, an exit code, no stack trace).
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -14,8 +14,8 @@ import { acquire } from "./harness/Locks.ts"
 import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { argsOf, make } from "./harness/TestNode.ts"
 
-describe("a node that runs", { concurrent: true }, () => {
-  it.live("says where it listens, and stops on each signal; the exit code tells whether it was asked to", () =>
+describe("a running node", { concurrent: true }, () => {
+  it.live("prints its addresses and stops on each signal, with an exit code that shows if it was requested", () =>
     Effect.forEach(
       [["SIGTERM", 0], ["SIGINT", 0], ["SIGHUP", 129]] as const,
       ([signal, code]) =>
@@ -29,16 +29,16 @@ describe("a node that runs", { concurrent: true }, () => {
           )
           const asked = performance.now()
           yield* holdfast.kill(signal)
-          // npm hands a Ctrl-C on that the terminal has sent already: the second one changes nothing.
+          // npm forwards a Ctrl-C that the terminal has already sent. The duplicate has no effect.
           yield* holdfast.kill(signal)
           assert.deepStrictEqual(yield* holdfast.ended, { code, signal: null })
-          // After that it would have been ended, whatever it was about.
+          // After this time the node would have been terminated forcibly.
           assert.isBelow(performance.now() - asked, 10_000)
         }),
       { concurrency: "unbounded", discard: true }
     ))
 
-  it.live("stops when its standard input ends, if it was asked to, and not otherwise", () =>
+  it.live("stops at the end of standard input only if configured to", () =>
     Effect.gen(function*() {
       const [one] = yield* makeNodes(1)
       const bound = yield* make({ ...one, flags: ["--until-stdin-ends"] })
@@ -50,19 +50,19 @@ describe("a node that runs", { concurrent: true }, () => {
       yield* settled([free])
     }))
 
-  it.live("goes on when its output is closed", () =>
+  it.live("keeps running when its output is closed", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
       const holdfast = yield* node.start
       yield* settled([node])
       yield* holdfast.closeOutput
-      // It logs who knocks with something that is no greeting.
+      // The node logs a connection that sends an invalid handshake.
       for (let knocks = 0; knocks < 3; knocks++) yield* knock(node.raftPort)
       assert.strictEqual((yield* acquire(node, "a", { ttlMs: 1_000 })).status, 200)
       assert.isTrue(node.isRunning())
     }))
 
-  it.live("traces for a collector that its environment names, to the last span", () =>
+  it.live("exports every span to the collector that its environment specifies", () =>
     Effect.gen(function*() {
       const { endpoint, spans } = yield* makeCollector
       const names = [`OTEL_EXPORTER_OTLP_ENDPOINT=${endpoint}`, "OTEL_EXPORTER_OTLP_PROTOCOL=http/json"]
@@ -86,7 +86,7 @@ describe("a node that runs", { concurrent: true }, () => {
 })
 
 describe("a node that cannot start", { concurrent: true }, () => {
-  it.live("says which port is in use", () =>
+  it.live("reports which port is in use", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
       yield* occupy(node.httpPort)
@@ -109,7 +109,7 @@ describe("a node that cannot start", { concurrent: true }, () => {
       })
     }).pipe(Effect.scoped))
 
-  it.live("reports all wrong settings at once, from any source", () =>
+  it.live("reports all invalid settings at once, from any source", () =>
     Effect.gen(function*() {
       const directory = yield* tempDir
       const file = join(directory, "holdfast.json")
@@ -132,8 +132,8 @@ describe("a node that cannot start", { concurrent: true }, () => {
     }))
 })
 
-describe("a call that is wrong", { concurrent: true }, () => {
-  it.live("is answered in a line or two on stderr, with exit code 64", () =>
+describe("a usage error", { concurrent: true }, () => {
+  it.live("prints one or two lines on stderr, and exits with code 64", () =>
     Effect.gen(function*() {
       const calls = [
         { args: ["start", "--profile", "node9"], words: /Invalid value for flag --profile: "node9"/ },
@@ -150,7 +150,7 @@ describe("a call that is wrong", { concurrent: true }, () => {
     }))
 })
 
-/** Says something that is no greeting of a peer. */
+/** Sends data that is not a valid peer handshake. */
 const knock = (port: number): Effect.Effect<void> =>
   Effect.callback((resume) => {
     const socket = connect(port, "127.0.0.1", () => socket.end("knock"))

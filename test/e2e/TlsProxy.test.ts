@@ -1,5 +1,5 @@
 /**
- * A client with a key behind a real nginx that ends TLS, asks for a password, and speaks TLS 1.2 by default.
+ * A client with a key behind a real nginx that terminates TLS, requires a password, and uses TLS 1.2 by default.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Result } from "effect"
@@ -20,7 +20,7 @@ const [clusterKey, ofNode, ofProxy] = [newKey([]), newKey(["127.0.0.1"]), newKey
 const secret = new Uint8Array(16).fill(7)
 const key = format(make(secret, clusterKey.pin))
 
-/** Without a key nobody learns anything of this node. */
+/** This node reveals nothing to a client without a key. */
 const worker = Layer.effectDiscard(
   Effect.flatMap(RaftNode, ({ changeAccess }) =>
     changeAccess((request) => ({
@@ -49,7 +49,7 @@ const withClient = <A, E>(options: ClientOptions, use: (client: LockClient["Serv
 
 describe.skipIf(Nginx.isMissing)(`a client with a key behind nginx with TLS${Nginx.whyNot}`, () => {
   it.live(
-    "says the key to the proxy only if its program trusts the authority of the proxy",
+    "sends the key to the proxy only if the program trusts the proxy's CA",
     () =>
       Effect.gen(function*() {
         const proxy = yield* Nginx.start({
@@ -64,7 +64,7 @@ describe.skipIf(Nginx.isMissing)(`a client with a key behind nginx with TLS${Ngi
           Effect.flip(
             withClient({ nodes, key, ca }, (client) => Effect.scoped(client.acquire("a", { wait: "2 seconds" })))
           )
-        // A busy machine may need more than one try to come so far.
+        // A busy machine may need several attempts to get this far.
         const isTold = (ca: string | undefined) =>
           Effect.map(
             refusal(ca),

@@ -1,5 +1,5 @@
 /**
- * A snapshot has to be described completely, because the entries that it replaces are gone.
+ * Snapshot metadata must be complete, because the entries that the snapshot replaces are gone.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Option, Schema } from "effect"
@@ -16,14 +16,14 @@ const told = {
   membership: { clusterId: "c", members: [{ nodeId: "n1", raft: "127.0.0.1:9081", voter: true, storeId: null }] }
 }
 
-describe("A snapshot's description", () => {
-  it("comes back from JSON as it went", () => {
+describe("Snapshot metadata", () => {
+  it("survives a JSON round trip", () => {
     const snapshot = Option.getOrThrow(decode(told))
     assert.deepStrictEqual(JSON.parse(JSON.stringify(Schema.encodeSync(json)(snapshot))), told)
   })
 
   for (const field of Object.keys(told)) {
-    it(`is none without its ${field}`, () => {
+    it(`is invalid without its ${field}`, () => {
       assert.isTrue(Option.isNone(decode({ ...told, [field]: undefined })))
     })
   }

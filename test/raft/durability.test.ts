@@ -1,6 +1,6 @@
 /**
- * Nothing that promises durability leaves before it is on disk (figure 2, "respond to RPCs after updating
- * on stable storage"; dissertation §10.2.1), and what is not promised does not wait.
+ * A message that promises durability is sent only after the sync (figure 2, "respond to RPCs after updating on stable
+ * storage"; dissertation §10.2.1). Other messages do not wait.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { LogIndex, Term } from "../../src/raft/Entry.ts"
@@ -25,10 +25,10 @@ import {
   vote
 } from "./support/build.ts"
 
-describe("What promises durability waits for the sync", () => {
+describe("Before the sync, a node", () => {
   const follower = node({ self: "n2", log: [1, 1] })
 
-  it("a vote, and its request", () => {
+  it("sends neither a vote nor a vote request", () => {
     const granted = play(follower, from("n1", requestVote({ term: 2, last: [2, 1] })))
     assert.deepStrictEqual(tagsOf(granted), [
       "PersistHardState",
@@ -49,14 +49,14 @@ describe("What promises durability waits for the sync", () => {
     ])
   })
 
-  it("an acknowledgement, behind the entries that it acknowledges", () => {
+  it("does not acknowledge the entries that it has appended", () => {
     const message = appendEntries({ term: 1, prev: [2, 1], entries: entriesOf([1], {}, 3) })
     const stored = play(follower, from("n1", message))
     assert.deepStrictEqual(tagsOf(stored), ["ArmElectionTimer", "PersistEntries", "SendAfterSync"])
     assert.deepStrictEqual(sent(stored, "n1"), [appended({ term: 1, match: 3 })])
   })
 
-  it("a leader's count of itself (dissertation §10.2.1)", () => {
+  it("does not count itself toward a commit as leader (dissertation §10.2.1)", () => {
     const state = leader({ log: [1] })
     const one = play(state, from("n2", appended({ term: 2, match: 2 })))
     assert.deepStrictEqual(only(one, "Commit"), [])
@@ -64,21 +64,21 @@ describe("What promises durability waits for the sync", () => {
     assert.deepStrictEqual(only(two, "Commit").map(({ index }) => Number(index)), [2])
   })
 
-  it("and a leader may commit what it has not synced itself, when a majority of others has", () => {
+  it("may commit as leader if a majority of other nodes has synced the entry", () => {
     const both = ["n2", "n3"].map((name) => from(name, appended({ term: 2, match: 2 })))
     assert.strictEqual(only(play(leader({ log: [1] }), ...both), "Commit").length, 1)
   })
 })
 
-describe("What promises nothing leaves at once", () => {
-  it("entries, before the leader's own disk has them (dissertation §10.2.1)", () => {
+describe("Without waiting for the sync, a node", () => {
+  it("sends entries that are not yet on the leader's own disk (dissertation §10.2.1)", () => {
     const state = leader({ log: [1] })
     const acknowledged = play(state, from("n2", appended({ term: 2, match: 2 }))).state
     const more = play(acknowledged, proposed(7))
     assert.deepStrictEqual(tagsOf(more), ["PersistEntries", "Send"])
   })
 
-  it("pre-votes, their answers and heartbeats", () => {
+  it("sends pre-vote requests, pre-vote responses and heartbeats", () => {
     const state = node({ log: [1] })
     assert.deepStrictEqual(tagsOf(play(state, timedOut(state))), ["ArmElectionTimer", "Send", "Send"])
     const answered = play(state, from("n2", requestVote({ term: 2, last: [1, 1], preVote: true })))
@@ -86,8 +86,8 @@ describe("What promises nothing leaves at once", () => {
   })
 })
 
-describe("The log on disk speaks only for the term it was written in", () => {
-  it("a sync that an older term asked for counts nothing", () => {
+describe("A completed sync", () => {
+  it("is ignored if it was requested in an older term", () => {
     const state = leader({ log: [1], term: 4 })
     const late = Event.Persisted({ term: Term.make(4), index: LogIndex.make(2) })
     const counted = play(state, from("n2", appended({ term: 5, match: 2 })), late)
@@ -96,7 +96,7 @@ describe("The log on disk speaks only for the term it was written in", () => {
 })
 
 describe("In a batch", () => {
-  it("an acknowledgement is dropped when a later message of the batch has brought a newer term", () => {
+  it("an acknowledgement is dropped if a later message of the batch has a newer term", () => {
     const follower = node({ self: "n2", log: [1] })
     const [state, actions] = RaftCore.steps(follower, [
       from("n1", appendEntries({ term: 1, prev: [1, 1], entries: entriesOf([1], {}, 2) })),
@@ -111,7 +111,7 @@ describe("In a batch", () => {
     assert.deepStrictEqual(termsOf(state), [1, 2])
   })
 
-  it("acknowledgements of the term that the batch ends in all leave, in order", () => {
+  it("all acknowledgements of the batch's final term are sent, in order", () => {
     const follower = node({ self: "n2", log: [1] })
     const [, actions] = RaftCore.steps(follower, [
       from("n1", appendEntries({ term: 1, prev: [1, 1], entries: entriesOf([1], {}, 2) })),
@@ -127,14 +127,14 @@ describe("In a batch", () => {
 describe("A sole voter that leads a learner", () => {
   const group = { log: [1], voters: 1, learners: 1 }
 
-  it("lets nobody hear of its term before its term is on disk: after a crash it would lead the same term again", () => {
+  it("sends nothing until its term is on disk, because after a crash it could lead that term again", () => {
     const begun = play(node(group), timedOut(node(group)), proposed(7))
     assert.strictEqual(begun.state.role._tag, "Leader")
     assert.deepStrictEqual(only(begun, "Send"), [])
     assert.isNotEmpty(only(begun, "SendAfterSync"))
   })
 
-  it("waits for its disk no longer once its term is there", () => {
+  it("stops waiting for the disk once its term is persisted", () => {
     const begun = play(node(group), timedOut(node(group))).state
     const later = play(begun, synced(begun), from("n2", appended({ term: 2, match: 2 })), proposed(7))
     assert.isNotEmpty(only(later, "Send"))

@@ -1,5 +1,5 @@
 /**
- * Rules of the core that no other test would miss if they were broken: Stryker changed them, and nothing failed.
+ * Rules of the core that no other test covers. Each test kills a mutant that survived a Stryker run.
  */
 import { assert, describe, it } from "@effect/vitest"
 import * as Compaction from "../../src/raft/Compaction.ts"
@@ -50,8 +50,8 @@ const configEntry = (index: number, membership: Membership): Entry => ({
   payload: { _tag: "Config", membership }
 })
 
-describe("An index of a log", () => {
-  it("is a whole number from 0 on, and nothing else", () => {
+describe("A log index", () => {
+  it("must be a non-negative integer", () => {
     assert.strictEqual(logIndex(0) as number, 0)
     assert.strictEqual(logIndex(2 ** 53 - 1) as number, 2 ** 53 - 1)
     for (const index of [-1, 0.5, NaN, Infinity, 2 ** 53]) assert.throws(() => logIndex(index), /not a valid log index/)
@@ -59,21 +59,21 @@ describe("An index of a log", () => {
 })
 
 describe("A heartbeat", () => {
-  it("that is due for an earlier leadership comes to nothing", () => {
+  it("is not sent if its timer belongs to an earlier leadership", () => {
     const state = leading()
     assert.lengthOf(sent(play(state, Event.HeartbeatDue({ term: Term.make(2) }))), 2)
     assert.deepStrictEqual(play(state, Event.HeartbeatDue({ term: Term.make(1) })), { state, actions: [] })
   })
 
-  it("goes to no node that is not connected", () => {
+  it("is not sent to a disconnected node", () => {
     const { state } = play(leading(), disconnected("n3"))
     const beaten = play(state, Event.HeartbeatDue({ term: Term.make(2) }))
     assert.deepStrictEqual(beaten.actions.map((action) => "to" in action ? action.to as string : action), ["n2"])
   })
 })
 
-describe("What a leader has taken and not committed", () => {
-  it("is counted down by what each commit brings, and by nothing twice", () => {
+describe("A leader's count of uncommitted data", () => {
+  it("decreases with each commit, and no entry is subtracted twice", () => {
     const two = play(leading(), proposed(1), proposed(2)).state
     const first = play(two, Event.Persisted({ term: Term.make(2), index: LogIndex.make(3) }), synced(two))
     const [one, none] = [3, 4].map((match) => play(first.state, from("n2", appended({ term: 2, match }))).state)
@@ -85,7 +85,7 @@ describe("What a leader has taken and not committed", () => {
 })
 
 describe("A leader that removes itself", () => {
-  it("does not give way when what was before its removal is committed", () => {
+  it("does not step down when only entries before its removal are committed", () => {
     const state = play(leading({ voters: 4 }), proposed(1), removeRequested("n1")).state
     const heard = play(state, from("n2", appended({ term: 2, match: 3 })), from("n3", appended({ term: 2, match: 3 })))
     assert.strictEqual(heard.state.commitIndex as number, 3)
@@ -96,12 +96,12 @@ describe("A leader that removes itself", () => {
 describe("A follower that has been removed", () => {
   const removed = play(leading({ voters: 4 }), removeRequested("n4")).state
 
-  it("is kept until its removal is committed, though it has it itself", () => {
+  it("is tracked until its removal is committed, even if it has the entry", () => {
     const told = play(removed, from("n4", appended({ term: 2, match: 3 }))).state
     assert.isDefined(progressOf(told, "n4"))
   })
 
-  it("is kept until it has its removal, though that is committed", () => {
+  it("is tracked until it has the removal entry, even if the entry is committed", () => {
     const heard = ["n2", "n3"].map((id) => from(id, appended({ term: 2, match: 3 })))
     const committed = play(removed, synced(removed), ...heard)
     assert.strictEqual(committed.state.commitIndex as number, 3)
@@ -109,19 +109,19 @@ describe("A follower that has been removed", () => {
     assert.isUndefined(progressOf(play(committed.state, from("n4", appended({ term: 2, match: 3 }))).state, "n4"))
   })
 
-  it("is let go when its link is gone, and a member is not", () => {
+  it("is no longer tracked once it disconnects, unlike a member", () => {
     assert.isUndefined(progressOf(play(removed, disconnected("n4")).state, "n4"))
     assert.isDefined(progressOf(play(removed, disconnected("n3")).state, "n3"))
   })
 
-  it("and the link of an unknown node changes nothing", () => {
+  it("is unaffected by a link event of an unknown node", () => {
     const state = leading()
     assert.strictEqual(Followers.lost(state, NodeId.make("n9")), state)
   })
 })
 
 describe("A learner", () => {
-  it("that is connected is added with its store, and without one else", () => {
+  it("is added with its store if it is connected, and otherwise without a store", () => {
     const stores = (state: RaftState.RaftState) =>
       RaftState.membersOf(play(state, addRequested("n4")).state).map(({ storeId }) => storeId as string | null)
     assert.deepStrictEqual(stores(play(leading(), connected("n4")).state).at(-1), "store-n4")
@@ -150,13 +150,13 @@ describe("A learner that has caught up", () => {
     assert.isFalse(votersAfter(play(state, disconnected("n3")).state, "n4"))
   })
 
-  it("becomes one beside a single voter, who alone is none", () => {
+  it("becomes a voter next to a sole voter, although that voter alone is not a majority", () => {
     assert.isTrue(votersAfter(leader({ log: [1], voters: 1, learners: 1 }), "n2"))
   })
 })
 
 describe("A transfer", () => {
-  it("goes on after one quorum check: an answer of its target is answered", () => {
+  it("survives one quorum check, and still reacts to a response from its target", () => {
     const { state } = play(leading(), transferRequested("n3"), quorumChecked(2))
     assert.deepInclude(
       sent(play(state, from("n2", appended({ term: 2, match: 2 })), from("n3", appended({ term: 2, match: 2 }))), "n3"),
@@ -164,7 +164,7 @@ describe("A transfer", () => {
     )
   })
 
-  it("to no named node goes to the voter with most entries, even if it is named last", () => {
+  it("without a target picks the voter with the most entries, even if it is listed last", () => {
     const heard = [["n2", 2], ["n3", 3], ["n4", 4], ["n5", 1]] as const
     const written = play(leading({ voters: 5 }), proposed(1), proposed(2)).state
     const state = play(written, ...heard.map(([id, match]) => from(id, appended({ term: 2, match })))).state
@@ -172,19 +172,19 @@ describe("A transfer", () => {
   })
 })
 
-describe("Memberships behind a snapshot", () => {
+describe("Memberships covered by a snapshot", () => {
   const configs = Array.from({ length: 30 }, (_, at) => configEntry(at + 1, membershipOf({ voters: 3, learners: at })))
 
   const started = { ...node(), hardState: { term: Term.make(1), votedFor: null } }
   const indexesOf = (state: RaftState.RaftState) => state.configs.map(({ index }) => index as number)
 
-  it("are forgotten except the sixteen before its own", () => {
+  it("are discarded, except for the sixteen before the snapshot's own", () => {
     const state = RaftState.initial({ ...started, entries: configs })
     const [adopted] = Compaction.adopt(state, snapshotOf(25, 1, { configIndex: LogIndex.make(25) }))
     assert.deepStrictEqual(indexesOf(adopted), Array.from({ length: 22 }, (_, at) => at + 9))
   })
 
-  it("do not come back when a node starts, and those after it do", () => {
+  it("are not restored at startup, whereas later memberships are", () => {
     const state = RaftState.initial({
       ...started,
       entries: configs.slice(0, 6),
@@ -196,8 +196,8 @@ describe("Memberships behind a snapshot", () => {
   })
 })
 
-describe("A leader without the snapshot that its log starts behind", () => {
-  it("dies instead of leaving a gap", () => {
+describe("A leader whose log is compacted but whose snapshot is missing", () => {
+  it("crashes instead of leaving a gap", () => {
     const state = { ...leading({ log: [1, 1, 1], snapshot: 3, start: 3 }), snapshot: null }
     const asked = () =>
       play(state, connected("n3", { store: "store-new" }), from("n3", appended({ term: 2, match: 0 })))

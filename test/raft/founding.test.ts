@@ -1,6 +1,6 @@
 /**
- * The first election, a rule of our own (docs/divergence.md): a cluster begins only when every listed node agrees, so
- * that no longer list and no new disk founds a second one.
+ * Bootstrap, an extension to Raft (docs/divergence.md): the first election needs the consent of every listed node, so
+ * that neither a longer peer list nor a new disk can bootstrap a second cluster.
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { Event } from "../../src/raft/Event.ts"
@@ -29,20 +29,20 @@ const joins = (id: string, listed: ReadonlyArray<string> = all, hasEntries = fal
 const yes = (preVote: boolean, ...voters: ReadonlyArray<string>) =>
   voters.map((voter) => from(voter, vote({ term: 1, preVote })))
 
-/** The role of n1 after it has asked, and these have agreed both times. */
+/** The role of n1 after these nodes have granted both its pre-vote and its vote request. */
 const roleWith = (voters: ReadonlyArray<string>, ...before: ReadonlyArray<Event>): string => {
   const state = play(node(), ...before).state
   return play(state, timedOut(state), ...yes(true, ...voters), ...yes(false, ...voters)).state.role._tag
 }
 
-describe("A cluster begins", () => {
-  it("with the votes of all that its first leader lists, and not of a majority", () => {
+describe("Bootstrap", () => {
+  it("needs the votes of all nodes that the first leader lists, not just a majority", () => {
     assert.strictEqual(roleWith(["n2", "n3"]), "Leader")
     assert.strictEqual(roleWith(["n2"]), "PreCandidate")
     assert.strictEqual(roleWith(["n2"], disconnected("n3")), "PreCandidate")
   })
 
-  it("without the vote of a node that is linked, empty and asks to join", () => {
+  it("does not need the vote of a connected, empty node that requests to join", () => {
     const away = disconnected("n3")
     assert.strictEqual(roleWith(["n2"], away, joins("n3")), "Leader")
     assert.strictEqual(roleWith(["n2"], away, joins("n3", all, true)), "PreCandidate")
@@ -50,11 +50,11 @@ describe("A cluster begins", () => {
     assert.strictEqual(roleWith(["n2"], away, joins("n3"), away), "PreCandidate")
   })
 
-  it("never if that node may join another cluster instead", () => {
+  it("does not proceed if that joining node might join another cluster instead", () => {
     assert.strictEqual(roleWith(["n2"], disconnected("n3"), joins("n3", [...all, "n9"])), "PreCandidate")
   })
 
-  it("never with fewer votes than a majority", () => {
+  it("never succeeds with fewer votes than a majority", () => {
     assert.strictEqual(roleWith([], disconnected("n2"), joins("n2"), disconnected("n3"), joins("n3")), "PreCandidate")
   })
 })
@@ -68,25 +68,25 @@ describe("An empty node", () => {
     )
   }
 
-  it("helps to found a cluster of the very nodes that it lists", () => {
+  it("votes to bootstrap only a cluster of exactly the nodes that it lists", () => {
     assert.deepStrictEqual(answers(["n3", "n1", "n2"]), [true, true])
     for (const other of [["n1", "n2"], [...all, "n4"], ["n1", "n2", "n4"]]) {
       assert.deepStrictEqual(answers(other), [false, false])
     }
   })
 
-  it("votes as ever for a node of a release that names no list", () => {
+  it("votes as usual for a candidate of an older release, which sends no list", () => {
     assert.deepStrictEqual(answers(undefined), [true, true])
   })
 
-  it("votes whatever the lists say when the cluster has begun", () => {
+  it("ignores the peer lists when it votes in an existing cluster", () => {
     assert.deepStrictEqual(answers(["n1", "n2"], [1, 1]), [true, true])
   })
 })
 
 describe("A node with a restored backup", () => {
   const alone = { self: "n1", voters: 1, log: [3, 3], start: 2, snapshot: 2 } as const
-  /** Its list has three nodes, and its membership itself. */
+  /** Its peer list has three nodes, but it is the only member. */
   const restored = (more: NodeOptions = {}): RaftState => {
     const state = node({ ...alone, ...more })
     const { initialMembers } = node()
@@ -98,11 +98,11 @@ describe("A node with a restored backup", () => {
     return play(ready, timedOut(ready)).state.role._tag
   }
 
-  it("begins at once if it lists itself alone", () => {
+  it("starts the cluster immediately if it lists only itself", () => {
     assert.strictEqual(roleOf({ ...restored(), initialMembers: membershipOf({ voters: 1 }).members }), "Leader")
   })
 
-  it("else begins when all others are linked, empty, and ask to join", () => {
+  it("otherwise starts once all other nodes are connected, empty and requesting to join", () => {
     assert.notStrictEqual(roleOf(restored()), "Leader")
     assert.notStrictEqual(roleOf(restored(), joins("n2")), "Leader")
     assert.notStrictEqual(roleOf(restored(), joins("n2"), connected("n3", { hasEntries: false })), "Leader")
@@ -110,16 +110,16 @@ describe("A node with a restored backup", () => {
     assert.strictEqual(roleOf(restored(), joins("n2"), joins("n3")), "Leader")
   })
 
-  it("goes on by itself once it has begun", () => {
+  it("no longer waits for other nodes once it has started the cluster", () => {
     assert.strictEqual(roleOf(restored({ votedFor: "n1" })), "Leader")
     assert.strictEqual(roleOf({ ...restored(), snapshot: snapshotOf(2, 3) }), "Leader")
   })
 
-  it("is no node that was left alone when the others were removed, and has not led since", () => {
+  it("is not confused with a node that became the sole member by removals and has not led since", () => {
     assert.strictEqual(roleOf(restored({ start: 1 })), "Leader")
   })
 
-  it("says for whom it waits", () => {
+  it("reports which nodes it is waiting for", () => {
     assert.deepStrictEqual([...Founding.awaited(play(restored(), joins("n2")).state, new Map())], ["n3"])
   })
 })

@@ -1,5 +1,5 @@
 /**
- * Nodes with an empty disk that ask to join. The leader adds them by itself. If a member comes back with another
+ * Nodes with an empty disk that request to join. The leader adds them automatically. If a member returns with another
  * disk, the leader removes the old voter and adds the new server.
  */
 import { assert, describe, it } from "@effect/vitest"
@@ -30,7 +30,7 @@ const leading = (options: NodeOptions = {}) => {
 const joins = (id: string, store = `store-${id}`): Event =>
   connected(id, { store, hasEntries: false, joins: `${id}:9081` })
 
-/** The memberships that are appended, each as `name=store`, learners with a plus before it. */
+/** The appended memberships. Each member is written as `name=store`, and learners have a leading plus. */
 const appendedBy = (state: RaftState, ...events: ReadonlyArray<Event>): ReadonlyArray<string> =>
   only(play(state, ...events), "PersistEntries").flatMap(({ entries }) => entries).flatMap(({ payload }) =>
     payload._tag === "Config"
@@ -45,15 +45,15 @@ const appendedBy = (state: RaftState, ...events: ReadonlyArray<Event>): Readonly
 const members = "n1=store-n1 n2=store-n2 n3=store-n3"
 
 describe("An unknown node that joins", () => {
-  it("becomes a learner with the store it has", () => {
+  it("becomes a learner with its current store", () => {
     assert.deepStrictEqual(appendedBy(leading(), joins("n4")), [`${members} +n4=store-n4`])
   })
 
-  it("is admitted by no node if it does not ask", () => {
+  it("is not admitted unless it requests to join", () => {
     assert.deepStrictEqual(appendedBy(leading(), connected("n4")), [])
   })
 
-  it("waits until the change before is committed, and is not forgotten", () => {
+  it("is admitted after the previous membership change commits", () => {
     const state = play(leading(), joins("n4")).state
     assert.deepStrictEqual(appendedBy(state, joins("n5")), [])
     assert.deepStrictEqual(appendedBy(state, joins("n5"), synced(state), ...heard(3, "n2")), [
@@ -61,7 +61,7 @@ describe("An unknown node that joins", () => {
     ])
   })
 
-  it("waits for an entry of the leader's term", () => {
+  it("is admitted only after an entry of the leader's term commits", () => {
     const state = leader({ log: [1] })
     assert.deepStrictEqual(appendedBy(state, joins("n4")), [])
     assert.deepStrictEqual(appendedBy(state, joins("n4"), synced(state), ...heard(2, "n2")), [
@@ -69,7 +69,7 @@ describe("An unknown node that joins", () => {
     ])
   })
 
-  it("stays out once it has been removed, by the link on which it asked", () => {
+  it("is not readmitted over the same connection after it has been removed", () => {
     const state = play(leading(), joins("n4")).state
     const inside = play(state, synced(state), ...heard(3, "n2")).state
     const removed = play(inside, removeRequested("n4")).state
@@ -86,7 +86,7 @@ describe("An unknown node that joins", () => {
 describe("A member that joins on another disk", () => {
   const back = [disconnected("n3"), joins("n3", "store-new")]
 
-  it("is a learner with the new one from then on: the old voter leaves by the same entry", () => {
+  it("becomes a learner with the new store, in the same entry that removes the old voter", () => {
     assert.deepStrictEqual(appendedBy(leading(), ...back), ["n1=store-n1 n2=store-n2 +n3=store-new"])
   })
 
@@ -96,18 +96,18 @@ describe("A member that joins on another disk", () => {
     assert.lengthOf(only(play(state, synced(state), ...heard(3, "n2")), "Commit"), 1)
   })
 
-  it("does not rejoin if those who are left could not commit without the old one", () => {
+  it("does not rejoin if the remaining voters could not commit without the old voter", () => {
     assert.deepStrictEqual(appendedBy(leading(), disconnected("n2"), ...back), [])
   })
 
-  it("and is recorded as it is if its name never had a disk", () => {
+  it("has its store recorded in place if none was recorded for its name", () => {
     const state = leading({ recorded: ["n1", "n2"], linked: ["n2"] })
     assert.deepStrictEqual(appendedBy(state, joins("n3", "store-new")), ["n1=store-n1 n2=store-n2 n3=store-new"])
   })
 })
 
-describe("A member that an operator has added with a slip in its address", () => {
-  it("is recorded at the address that it has, with its store, when it comes", () => {
+describe("A member that an operator added with a mistyped address", () => {
+  it("is recorded with its actual address and its store when it connects", () => {
     const state = play(leading(), addRequested("n4")).state
     const committed = play(state, synced(state), ...heard(3, "n2")).state
     const comes = connected("n4", { hasEntries: false, joins: "right:9081" })

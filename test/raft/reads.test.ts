@@ -1,6 +1,6 @@
 /**
- * What may confirm a read: only answers to messages of this leadership that were sent after the read came, from
- * voters that count. They show that there is no other leader (dissertation §6.4).
+ * A read is confirmed only by responses to messages that this leader sent in this term after the read arrived, and only
+ * from voters with recorded stores. They prove that there is no other leader (dissertation §6.4).
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Event } from "../../src/raft/Event.ts"
@@ -32,19 +32,19 @@ const leading = (): RaftState => {
 const confirmed = (...events: ReadonlyArray<Event>): number => only(play(leading(), ...events), "ConfirmRead").length
 
 describe("A read is not confirmed", () => {
-  it("without an answer", () => {
+  it("without a response", () => {
     assert.strictEqual(confirmed(asked), 0)
   })
 
-  it("by the answer to a round that began before it", () => {
+  it("by a response to a round that started before the read", () => {
     assert.strictEqual(confirmed(asked, from("n2", appended({ term: 4, match: 2, round: 0 }))), 0)
   })
 
-  it("by an answer of an older term", () => {
+  it("by a response from an older term", () => {
     assert.strictEqual(confirmed(asked, from("n2", appended({ term: 3, match: 2, round: 1 }))), 0)
   })
 
-  it("by a learner, or by a store that is not on record", () => {
+  it("by a learner, or by a voter with an unrecorded store", () => {
     const withLearner = leader({ log: [1], voters: 3, learners: 1 })
     const answer = appended({ term: 2, match: 2, round: 1 })
     assert.lengthOf(only(play(withLearner, asked, from("n4", answer)), "ConfirmRead"), 0)
@@ -52,7 +52,7 @@ describe("A read is not confirmed", () => {
     assert.strictEqual(confirmed(...replaced, asked, from("n2", appended({ term: 4, match: 0, round: 1 }))), 0)
   })
 
-  it("by the refusal of a message that this node sent as the leader of an older term", () => {
+  it("by the rejection of a message that this node sent as the leader of an older term", () => {
     // n1 led term 2 up to round 9. One of those messages reaches n2 when it is in term 4, which n1 leads as well.
     const voter =
       play(node({ self: "n2", log: [1], term: 3 }), from("n1", requestVote({ term: 4, last: [1, 1] }))).state
@@ -69,17 +69,17 @@ describe("A read is not confirmed", () => {
 })
 
 describe("A read is confirmed", () => {
-  it("by a majority that has answered a message sent after it came, whatever the answer says of the log", () => {
+  it("when a majority responds to a later message, whether or not their logs match", () => {
     assert.strictEqual(confirmed(asked, from("n3", appended({ term: 4, match: 0, round: 1 }))), 1)
     assert.strictEqual(confirmed(asked, from("n3", rejected({ term: 4, prev: 2, hint: [1, 1], round: 1 }))), 1)
   })
 
-  it("once", () => {
+  it("only once", () => {
     const answer = appended({ term: 4, match: 2, round: 1 })
     assert.strictEqual(confirmed(asked, from("n2", answer), from("n3", answer), from("n2", answer)), 1)
   })
 
-  it("together with all that came before it", () => {
+  it("together with all earlier reads", () => {
     const second = Event.ReadRequested({ read: 2 })
     assert.strictEqual(confirmed(asked, second, from("n2", appended({ term: 4, match: 2, round: 1 }))), 1)
     assert.strictEqual(confirmed(asked, second, from("n2", appended({ term: 4, match: 2, round: 2 }))), 2)

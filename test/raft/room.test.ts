@@ -1,6 +1,6 @@
 /**
- * What a leader has taken and cannot commit stays bounded: past the bound it has no room, and it has room
- * again as soon as some of it commits.
+ * Backpressure: a leader's uncommitted data is bounded. Above the limit it accepts no proposals, and it resumes as soon
+ * as some entries commit.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { entryBytes } from "../../src/raft/Entry.ts"
@@ -14,17 +14,17 @@ const bytes = entryBytes(
 )
 const settings = { ...defaultSettings, uncommittedBytesMax: 4 * bytes }
 
-describe("A leader has room for proposals", () => {
+describe("Capacity for proposals", () => {
   /** Leads term 2; entries 1 to 3 are of term 1, and entry 4 opens the term. */
   const full = () => play(leader({ log: [1, 1, 1], settings }), ...[1, 2, 3, 4].map(proposed)).state
 
-  it("until more than the bound is uncommitted", () => {
+  it("runs out when a leader's uncommitted data exceeds the limit", () => {
     assert.isTrue(hasRoom(leader({ log: [1, 1, 1], settings })))
     assert.isTrue(hasRoom(play(leader({ log: [1, 1, 1], settings }), ...[1, 2, 3].map(proposed)).state))
     assert.isFalse(hasRoom(full()))
   })
 
-  it("again when some of it commits, and what earlier terms left does not count", () => {
+  it("returns when some entries commit, and excludes entries of earlier terms", () => {
     const state = full()
     const heard = (match: number) => play(state, synced(state), from("n2", appended({ term: 2, match }))).state
     assert.isFalse(hasRoom(heard(3)))
@@ -33,7 +33,7 @@ describe("A leader has room for proposals", () => {
     assert.strictEqual(all.role._tag === "Leader" && all.role.uncommittedBytes, 0)
   })
 
-  it("and who does not lead leaves it to the leader", () => {
+  it("is not checked by a non-leader", () => {
     assert.isTrue(hasRoom(node({ log: [1], settings: { ...settings, uncommittedBytesMax: 0 } })))
   })
 })

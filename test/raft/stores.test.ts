@@ -1,6 +1,6 @@
 /**
- * Recorded stores, a rule of our own (docs/divergence.md): a voter counts only with the disk that the
- * latest membership in the log names for it, so that a wiped disk cannot forget a promise and be counted.
+ * Recorded stores, an extension to Raft (docs/divergence.md): a voter counts only with the disk that the latest
+ * membership in the log records for it. A wiped disk has lost its promises, so it must not count.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { membersOf, type RaftState } from "../../src/raft/RaftState.ts"
@@ -53,7 +53,7 @@ describe("A vote counts only from the store that the candidate's log records", (
     assert.strictEqual(roleAfter(node({ linked: [] }), from("n2", vote({ term: 1, preVote: true }))), "PreCandidate")
   })
 
-  it("stands for election itself only with a recorded store", () => {
+  it("a node starts an election only if its own store is recorded", () => {
     assert.strictEqual(roleAfter(node({ log: [1], recorded: ["n2", "n3"] })), "Follower")
   })
 })
@@ -69,7 +69,7 @@ describe("The first leader records the stores it knows in entry 1", () => {
 
   const voted = (...names: ReadonlyArray<string>) => names.map((name) => from(name, vote({ term: 1 })))
 
-  it("of the voters that elected it, and of the linked nodes that ask to join", () => {
+  it("includes the voters that elected it, and the connected nodes that request to join", () => {
     const joins = connected("n3", { hasEntries: false, joins: "n3:9081", store: "store-new" })
     assert.deepStrictEqual(foundedBy(3, disconnected("n3"), joins, ...voted("n2")), {
       n1: storeOf("n1"),
@@ -78,7 +78,7 @@ describe("The first leader records the stores it knows in entry 1", () => {
     })
   })
 
-  it("the store that voted, also when the link has gone since, so that entry 1 can commit", () => {
+  it("includes a store that voted and then disconnected, so that entry 1 can commit", () => {
     assert.deepStrictEqual(foundedBy(3, ...voted("n2"), disconnected("n2"), ...voted("n3")), {
       n1: storeOf("n1"),
       n2: storeOf("n2"),
@@ -86,20 +86,20 @@ describe("The first leader records the stores it knows in entry 1", () => {
     })
   })
 
-  it("the store that voted, and not the empty disk that has taken its place since", () => {
+  it("records the store that voted, not an empty disk that has since replaced it", () => {
     const replaced = [disconnected("n2"), connected("n2", { store: "store-new", hasEntries: false })]
     assert.strictEqual(foundedBy(3, ...voted("n2"), ...replaced, ...voted("n3"))["n2"], storeOf("n2"))
   })
 })
 
 describe("An empty store", () => {
-  it("votes for a log that has begun, or a first leader that fell before it spoke would block the start", () => {
+  it("votes for a non-empty log, so that a first leader's early crash cannot block bootstrap", () => {
     const { actions, state } = play(node({ self: "n2" }), from("n1", requestVote({ term: 2, last: [1, 1] })))
     assert.strictEqual(state.votedFor, "n1")
     assert.deepStrictEqual(sent({ actions }, "n1"), [vote({ term: 2 })])
   })
 
-  it("that asks to be let in founds nothing: it votes only for a log that has begun", () => {
+  it("that requests to join does not bootstrap a cluster: it votes only for a non-empty log", () => {
     const state = node({ self: "n4", voters: 4 })
     const asking = { ...state, initialMembers: state.initialMembers.filter(({ nodeId }) => nodeId !== state.self) }
     for (const preVote of [true, false]) {
@@ -119,7 +119,7 @@ describe("A leader records a store when it first appears", () => {
     return play(state, synced(state), from("n2", appended({ term: 2, match: 2 }))).state
   }
 
-  it("by an entry of its own, once an entry of its term is committed (dissertation §4.1, as corrected)", () => {
+  it("in a separate entry, after an entry of its term commits (dissertation §4.1, as corrected)", () => {
     const tooEarly = play(begun(), connected("n3")).state
     assert.strictEqual(tooEarly.log.lastIndex, 2)
     assert.isNull(storesOf(tooEarly)["n3"])
@@ -145,14 +145,14 @@ describe("A leader records a store when it first appears", () => {
     assert.strictEqual(storesOf(play(both, synced(both), ...acknowledged(3)).state)["n5"], storeOf("n5"))
   })
 
-  it("and never another one in its place", () => {
+  it("and never replaces it with another store", () => {
     const state = play(opened(), connected("n3"), from("n2", appended({ term: 2, match: 3 }))).state
     const replaced = play(state, disconnected("n3"), connected("n3", { store: "store-new" })).state
     assert.strictEqual(replaced.log.lastIndex, 3)
     assert.strictEqual(storesOf(replaced)["n3"], storeOf("n3"))
   })
 
-  it("which counts from then on, as votes do: who may elect a leader can also commit for it", () => {
+  it("and then counts its acknowledgements like its votes: a node that can elect can also commit", () => {
     const state = play(opened(), connected("n3"), disconnected("n2")).state
     const { actions } = play(state, synced(state), from("n3", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only({ actions }, "Commit").map(({ index }) => Number(index)), [3])
@@ -163,13 +163,13 @@ describe("An acknowledgement counts only from the recorded store", () => {
   const commitsOf = (state: RaftState, ...events: ReadonlyArray<ReturnType<typeof from>>) =>
     only(play(state, synced(state), ...events), "Commit").length
 
-  it("not from a store without a record", () => {
+  it("an unrecorded store does not count", () => {
     const state = leader({ log: [1], recorded: ["n1", "n2"] })
     assert.strictEqual(commitsOf(state, from("n3", appended({ term: 2, match: 2 }))), 0)
     assert.strictEqual(commitsOf(state, from("n2", appended({ term: 2, match: 2 }))), 1)
   })
 
-  it("not from another disk, and what the old one acknowledged is forgotten with it", () => {
+  it("a replacement disk does not count, and the old disk's acknowledgements are discarded", () => {
     const state = leader({ log: [1], linked: ["n2"] })
     const replaced = [disconnected("n2"), connected("n2", { store: "store-new" })]
     assert.strictEqual(commitsOf(state, ...replaced, from("n2", appended({ term: 2, match: 2 }))), 0)
@@ -177,14 +177,14 @@ describe("An acknowledgement counts only from the recorded store", () => {
     assert.strictEqual(commitsOf(acknowledged), 0)
   })
 
-  it("also after a break of the link", () => {
+  it("a replacement disk does not count after a disconnection either", () => {
     const state = play(leader({ log: [1] }), from("n2", appended({ term: 2, match: 2 })), disconnected("n2")).state
     assert.strictEqual(commitsOf(state), 1)
   })
 })
 
 describe("A membership that is truncated falls back to the one before it (dissertation §4.1)", () => {
-  it("to the earlier entry, and to the configured members where there is none", () => {
+  it("uses the earlier entry, or the configured members if there is none", () => {
     const [founding] = entriesOf([1], { recorded: ["n1", "n2"] })
     const [other] = entriesOf([2], { recorded: ["n2", "n3"] })
     const follower = play(

@@ -1,6 +1,6 @@
 /**
- * Only configured members of the cluster affect a node. The message of a stranger changes nothing and gets no answer,
- * with any content and any term.
+ * Only configured members of the cluster affect a node. A message from a non-member changes nothing and gets no
+ * response, regardless of its content and term.
  */
 import { assert, describe, it } from "@effect/vitest"
 import {
@@ -35,7 +35,7 @@ const messages = [
 
 const isHeardWithALink: ReadonlySet<string> = new Set(["AppendEntries", "InstallSnapshot", "RequestVote"])
 
-describe("A node that the membership does not name, with a link,", () => {
+describe("A connected non-member", () => {
   const follower = play(node({ log: [1, 1] }), connected("n9")).state
   const states = {
     "a follower": follower,
@@ -46,13 +46,13 @@ describe("A node that the membership does not name, with a link,", () => {
     !isHeardWithALink.has(message._tag) || (message._tag === "RequestVote" && message.lastLogIndex === 2)
   )
   for (const [whom, state] of Object.entries(states)) {
-    it.each(unheard)(`moves ${whom} by no $_tag of term $term`, (message) => {
+    it.each(unheard)(`does not affect ${whom} with $_tag of term $term`, (message) => {
       assert.deepStrictEqual(play(state, from("n9", message)), { state, actions: [] })
     })
   }
 })
 
-describe("A node that the membership does not name changes nothing", () => {
+describe("A message from a non-member changes nothing", () => {
   const follower = node({ log: [1, 1] })
   const states = {
     "on an empty log": node(),

@@ -1,7 +1,7 @@
 /**
- * Transcripts of the core. Each file in `interaction/` is a list of commands and, indented below each, all
- * that it made the nodes do. `npx vitest run test/raft/transcripts.test.ts -u` writes the files anew from
- * their commands: read the difference before you commit it.
+ * Transcripts of the core. Each file in `interaction/` lists commands, with the nodes' actions indented below each.
+ * `npx vitest run test/raft/transcripts.test.ts -u` regenerates the files from their commands: review the diff before
+ * you commit it.
  */
 import { describe, expect, it } from "@effect/vitest"
 import { readdirSync, readFileSync } from "node:fs"

@@ -1,4 +1,4 @@
-/** What axe finds wrong in a page for people who use it by keyboard, by ear, or with weak eyes. */
+/** Runs axe to find accessibility violations that affect keyboard, screen reader and low-vision users. */
 import axe from "axe-core"
 import { Effect } from "effect"
 import type { Page } from "playwright-core"
@@ -13,7 +13,7 @@ const complaints = (page: Page) =>
 
 const schemes = ["light", "dark"] as const
 
-/** In both colour schemes. */
+/** Checks both color schemes. */
 export const complaintsOfAxe = Effect.fnUntraced(function*(page: Page) {
   const found: Array<string> = []
   for (const colorScheme of schemes) {

@@ -1,6 +1,5 @@
 /**
- * A real browser without a window: the `chromium` of the machine, driven by playwright-core, which brings none of its
- * own.
+ * A real headless browser: the machine's `chromium`, driven by playwright-core, which bundles no browser.
  */
 import { Effect } from "effect"
 import { existsSync } from "node:fs"
@@ -10,24 +9,24 @@ const executablePath = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/
 
 export const isMissing = executablePath === undefined
 
-/** What a test that was left out says of it. */
+/** The reason appended to the title of a skipped test. */
 export const whyNot = isMissing ? " (left out: there is no chromium on this machine)" : ""
 
 export interface Opened {
   readonly page: Page
-  /** What went wrong in the page, as the console of the browser would show it. */
+  /** The page's errors, as the browser console would show them. */
   readonly complaints: ReadonlyArray<string>
-  /** Ends when the page listens for events. It does not show earlier ones. */
+  /** Completes when the page has subscribed to events. The page does not show earlier events. */
   readonly hears: Effect.Effect<unknown>
 }
 
 let running: Promise<Browser> | undefined
 
-/** One for all tests of this process. It ends with the process. */
+/** Shared by all tests of this process, and closed when it exits. */
 const browser = () =>
   running ??= chromium.launch({ executablePath: executablePath!, args: ["--no-sandbox", "--disable-gpu"] })
 
-/** Opens a page that shares nothing with others. It is closed with the scope. */
+/** Opens an isolated page, which is closed with the scope. */
 export const open = Effect.fnUntraced(function*(url: string, width = 1280) {
   const page = yield* Effect.acquireRelease(
     Effect.promise(async () => (await browser()).newPage({ viewport: { width, height: 900 } })),
@@ -44,13 +43,13 @@ export const open = Effect.fnUntraced(function*(url: string, width = 1280) {
   return { page, complaints, hears } satisfies Opened as Opened
 })
 
-/** Ends when the page has begun to listen for events of locks whose names begin so, counted from this call. */
+/** Completes when the page next subscribes to the events of locks with this prefix. */
 export const nextStream = (page: Page, prefix = ""): Effect.Effect<unknown> => {
   const answer = page.waitForResponse((answer) => {
     const { pathname, searchParams } = new URL(answer.url())
     return pathname.endsWith("/v1/events") && searchParams.get("prefix") === prefix
   })
-  // Not every page listens.
+  // Not every page subscribes.
   answer.catch(() => {})
   return Effect.promise(() => answer)
 }

@@ -1,5 +1,5 @@
 /**
- * `holdfast dev` as a test runs it: in a directory and on ports of its own.
+ * Runs `holdfast dev` for a test, with its own directory and ports.
  */
 import { Effect, Schema } from "effect"
 import { readFileSync } from "node:fs"
@@ -10,7 +10,7 @@ import { tempDir } from "./TestCluster.ts"
 
 const Address = Schema.String.check(Schema.isPattern(/^127\.0\.0\.1:\d+$/))
 
-/** As scripts may rely on it. */
+/** Scripts may rely on this format. */
 const DevJson = Schema.Struct({
   pid: Schema.Int,
   nodes: Schema.Array(Schema.Struct({
@@ -48,12 +48,12 @@ export const makePlace = Effect.fnUntraced(function*(nodes: number) {
   return { dataDir, firstPorts, args } satisfies DevPlace
 })
 
-/** Starts it and waits until all its nodes serve. */
+/** Starts the cluster and waits until all nodes are serving. */
 export const startDev = Effect.fnUntraced(function*(place: DevPlace, options?: Options) {
   const dev = yield* run(place.args, options)
   yield* untilSays(dev, /HTTP/)
   const { nodes } = yield* readDevJson(place)
-  // None of them is left behind, even if the test fails.
+  // No node is left running, even if the test fails.
   yield* Effect.addFinalizer(() => Effect.sync(() => nodes.forEach(({ pid }) => pid !== null && end(pid))))
   return dev
 })
@@ -69,7 +69,7 @@ export const readDevJson = ({ dataDir }: DevPlace): Effect.Effect<DevJson> =>
     )
   ))
 
-/** What `dev` itself has logged at a level: a line of a node names the node. */
+/** The lines that `dev` itself logged at a level. A node's lines carry the node's name. */
 const saidBy = (dev: Holdfast, wanted: string): ReadonlyArray<string> =>
   dev.stderr().split("\n").filter((line) => line.startsWith("{")).map((line) => JSON.parse(line))
     .filter(({ annotations, level }) => level === wanted && !Object.hasOwn(Object(annotations), "node"))

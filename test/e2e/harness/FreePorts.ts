@@ -1,7 +1,7 @@
 /**
- * Free ports, for servers that a test starts later, and starts again. Each process has blocks of them to itself. So
- * nobody takes a port between this check and the start of a server, or while a server is down: not the tests beside it,
- * nor those of another clone. They are below the range that the kernel uses for outgoing connections.
+ * Free ports for servers that a test starts later or restarts. Each process reserves its own blocks, so neither
+ * concurrent tests nor those of another clone can take a port before a server starts or while it is down. The ports are
+ * below the kernel's ephemeral range.
  */
 import { Effect } from "effect"
 import { createServer, type Server } from "node:net"
@@ -10,11 +10,11 @@ const first = 20_000
 const last = 32_000
 const blockSize = 100
 
-/** The ports of this process that are left. */
+/** The remaining ports of this process. */
 let next = 0
 let end = 0
 
-/** A row of free ports, counting up. */
+/** Consecutive free ports, in ascending order. */
 export const freePorts = (count: number): Effect.Effect<ReadonlyArray<number>> =>
   Effect.gen(function*() {
     while (true) {
@@ -28,7 +28,7 @@ export const freePorts = (count: number): Effect.Effect<ReadonlyArray<number>> =
     }
   })
 
-/** The first port of a block is taken for as long as this process lives, which says to others whose the block is. */
+/** Reserves a block by listening on its first port for the lifetime of this process. */
 const takeBlock = Effect.gen(function*() {
   const blocks = (last - first) / blockSize
   const begin = process.pid % blocks
@@ -44,7 +44,7 @@ const takeBlock = Effect.gen(function*() {
   return yield* Effect.die(new Error(`all ports from ${first} to ${last} are taken`))
 })
 
-/** Null if somebody else listens there. */
+/** Returns null if the port is in use. */
 const listen = (port: number): Effect.Effect<Server | null> =>
   Effect.callback((resume) => {
     const server = createServer()

@@ -17,26 +17,26 @@ export interface Holdfast {
   readonly pid: number
   readonly stdout: () => string
   readonly stderr: () => string
-  /** Waits until it has ended and all it said has been read. */
+  /** Waits until the process has exited and all its output has been read. */
   readonly ended: Effect.Effect<Ended>
   readonly kill: (signal: NodeJS.Signals) => Effect.Effect<void>
   readonly closeStdin: Effect.Effect<void>
-  /** Goes away from the other end of its output, as a reader that has died. */
+  /** Closes the read end of its output, as if the reader had died. */
   readonly closeOutput: Effect.Effect<void>
 }
 
 export interface Options {
   readonly cwd?: string
   readonly env?: Readonly<Record<string, string>>
-  /** A command that becomes the process, to start it somewhere else. */
+  /** A wrapper command that execs the process, to start it in another environment. */
   readonly within?: ReadonlyArray<string>
-  /** Another Node, and another launcher than that of the tests. */
+  /** A Node binary and launcher to use instead of those of the tests. */
   readonly program?: readonly [node: string, launcher: string]
 }
 
 /**
- * What a user's shell would hand over, without the settings that the tests themselves may run under, and
- * with a cache of compiled code: most of what a node takes to start is the compiling of its modules.
+ * The environment of a user's shell, without the settings of the test run, and with a compile cache: compiling modules
+ * dominates a node's startup time.
  */
 const environment = (): NodeJS.ProcessEnv => {
   const inherited = Object.entries(process.env).filter(([name]) =>
@@ -74,14 +74,14 @@ export const run = (
     ({ ended, kill }) => Effect.andThen(kill("SIGKILL"), ended)
   )
 
-/** Runs a command that ends by itself. */
+/** Runs a command to completion. */
 export const runToEnd = Effect.fnUntraced(function*(args: ReadonlyArray<string>, options?: Options) {
   const holdfast = yield* run(args, options)
   const { code, signal } = yield* holdfast.ended
   return { code, signal, stdout: holdfast.stdout(), stderr: holdfast.stderr() }
 }, Effect.scoped)
 
-/** Waits for a line of stdout. One that has ended will not say it any more. */
+/** Waits for a line of stdout, but only while the process is running. */
 export const untilSays = (holdfast: Holdfast, words: RegExp) =>
   until(`stdout says ${words}`, Effect.sync(() => words.exec(holdfast.stdout()))).pipe(
     Effect.raceFirst(
@@ -93,7 +93,7 @@ export const untilSays = (holdfast: Holdfast, words: RegExp) =>
     )
   )
 
-/** Whether a process with this pid runs. One that has ended and whose parent has not asked does not. */
+/** Whether a process with this pid is running. A zombie does not count. */
 export const isAlive = (pid: number): boolean => {
   try {
     process.kill(pid, 0)

@@ -1,6 +1,6 @@
 /**
- * HTTP as a client of the nodes speaks it: a connection for each request, so that no request meets one
- * that a dead node has left behind. Interrupting a request closes its connection.
+ * An HTTP client for the nodes. Each request has its own connection, so it never reuses one to a dead node.
+ * Interrupting a request closes its connection.
  */
 import { Data, Effect } from "effect"
 import { type IncomingMessage, request as send } from "node:http"
@@ -12,10 +12,10 @@ export interface Reply {
   readonly body: Readonly<Record<string, unknown>>
 }
 
-/** The request got no answer. */
+/** The request received no response. */
 export class NoAnswer extends Data.TaggedError("NoAnswer")<{ readonly message: string }> {}
 
-/** With a cluster key it goes encrypted, as an operator's. */
+/** With a cluster key, the request is encrypted and authenticated as an operator's. */
 export const request = (
   method: string,
   url: string,

@@ -20,6 +20,6 @@ export const release = (node: TestNode, name: string, options: object) =>
 
 export const show = (node: TestNode, name: string) => node.request("GET", path(name))
 
-/** The tokens of the present holders, as an answer shows them. */
+/** The tokens of the current holders in a response. */
 export const tokensOf = ({ body }: Reply): ReadonlyArray<unknown> =>
   Array.isArray(body["holders"]) ? body["holders"].map(({ token }) => token) : []

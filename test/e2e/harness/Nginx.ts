@@ -1,5 +1,5 @@
 /**
- * A real nginx in front of nodes, with the settings that Debian ships and nothing more, unless a test asks for it.
+ * A real nginx in front of nodes. It uses Debian's default settings unless a test adds others.
  */
 import { Effect } from "effect"
 import { spawn } from "node:child_process"
@@ -13,17 +13,17 @@ const program = ["/usr/sbin/nginx", "/usr/bin/nginx", "/usr/local/sbin/nginx"].f
 
 export const isMissing = program === undefined
 
-/** What a test that was left out says of it. */
+/** The reason appended to the title of a skipped test. */
 export const whyNot = isMissing ? " (left out: there is no nginx on this machine)" : ""
 
 export interface Options {
   /** Each as `host:port`. */
   readonly upstreams: ReadonlyArray<string>
-  /** The path under which the nodes are seen. What stands there is cut off before it goes to a node. */
+  /** The path prefix of the nodes. nginx strips it before it forwards a request. */
   readonly location?: string
   /** More directives for that location. */
   readonly more?: string
-  /** Speaks TLS with clients, to whom it shows this certificate, and with nodes. */
+  /** Uses TLS with clients, presenting this certificate, and with nodes. */
   readonly shows?: { readonly certificate: string; readonly privateKey: string }
 }
 
@@ -60,7 +60,7 @@ const isListening = (port: number) =>
     (answer) => answer.headers.get("server")
   )
 
-/** Runs until the scope closes; the address, as `host:port`. */
+/** Runs nginx until the scope closes. Returns its address as `host:port`. */
 export const start = Effect.fnUntraced(function*(options: Options) {
   const directory = join(yield* tempDir, "nginx")
   const [port = 0] = yield* freePorts(1)

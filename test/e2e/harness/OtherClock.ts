@@ -1,6 +1,6 @@
 /**
- * Processes whose time of day is wrong, by libfaketime (Debian: `faketime`). Their timers and everybody else's clock
- * stay right. Where it is not installed, their time of day is right too.
+ * Skews a process's wall clock with libfaketime (Debian: `faketime`). Its timers and the clocks of other processes are
+ * unaffected. Without libfaketime, the clock is not skewed.
  */
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
@@ -12,7 +12,7 @@ const library = (): string | undefined =>
     ? readdirSync(libraries).map((name) => join(libraries, name, "faketime", "libfaketime.so.1")).find(existsSync)
     : undefined
 
-/** What stands before the command of the process. */
+/** The prefix for the process's command line. */
 export const offByDays = (days: number): ReadonlyArray<string> => {
   const path = library()
   const off = `FAKETIME=${days < 0 ? "" : "+"}${days}d`

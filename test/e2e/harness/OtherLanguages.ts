@@ -1,5 +1,5 @@
 /**
- * The clients in other languages that the documents show, run as their users run them.
+ * Runs the documented clients in other languages the way users run them.
  */
 import { Effect } from "effect"
 import { spawn } from "node:child_process"
@@ -15,7 +15,7 @@ const examples = join(import.meta.dirname, "../../../examples/other-languages")
 
 const [python, go, java] = [find("python3"), find("go"), find("javac") && find("java")]
 
-/** How to make each of them ready to run, or null where its language is not installed. */
+/** How to prepare each client, or null if its language is not installed. */
 const python3 = python === null ? null : Effect.succeed([python, join(examples, "holdfast.py")])
 const golang = go === null ? null : Effect.gen(function*() {
   const program = join(yield* tempDir, "holdfast")
@@ -31,7 +31,7 @@ const languages = { Python: python3, Go: golang, Java: jdk }
 
 type Ready = ReadonlyArray<string>
 
-/** Does something with the client in each language that is installed, at the same time because all of them wait. */
+/** Runs `use` for each installed language, concurrently because the clients mostly wait. */
 export const inEachLanguage = <E, R>(use: (program: Ready, language: string) => Effect.Effect<void, E, R>) =>
   Effect.forEach(
     Object.entries(languages),
@@ -42,19 +42,19 @@ export const inEachLanguage = <E, R>(use: (program: Ready, language: string) => 
 
 const missing = Object.entries({ ...languages, curl: find("curl") }).flatMap(([name, there]) => there ? [] : [name])
 
-/** What a test says of the languages that it leaves out. */
+/** The title suffix that lists the skipped languages. */
 export const whyNot = missing.length === 0 ? "" : ` (left out: there is no ${missing.join(", no ")} on this machine)`
 
-/** This one takes a lock, renews its session and releases it. */
+/** This client acquires a lock, renews its session and releases the lock. */
 export const withCurl = join(examples, "holdfast.sh")
 
 /** For programs that share a busy machine. */
 const slow = 60_000
 
-/** Java begins a new process for each test, which is over before its best compiler would pay. */
+/** Each test starts a new JVM, which exits before the optimizing compiler would pay off. */
 const quickJava = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 
-/** Takes a lock for this many steps of 100 ms, by way of this node. Its TTL, in seconds, suits a busy machine. */
+/** Holds a lock through this node for this many 100 ms steps. The TTL, in seconds, allows for a busy machine. */
 export const startClient = Effect.fnUntraced(function*(
   [program = "", ...args]: ReadonlyArray<string>,
   http: number,
@@ -84,7 +84,7 @@ export const startClient = Effect.fnUntraced(function*(
   }
 })
 
-/** Another port of a node. When it is cut, no bytes pass any more, but the connections stay open. */
+/** A proxy port for a node. When it is cut, it forwards no bytes but keeps the connections open. */
 export const cuttable = Effect.fnUntraced(function*(port: number) {
   const sockets = new Set<Socket>()
   const renewal = Promise.withResolvers<void>()
@@ -118,7 +118,7 @@ export const cuttable = Effect.fnUntraced(function*(port: number) {
   const address = server.address()
   return {
     port: typeof address === "object" ? address?.port ?? 0 : 0,
-    /** A renewal of a session has been answered. */
+    /** A session renewal has received a response. */
     renewed: Effect.promise(() => renewal.promise),
     cut: Effect.sync(() => void (isCut = true))
   }

@@ -1,6 +1,6 @@
 /**
- * A cluster of real processes on this machine, each with a disk of its own in a temporary directory. A
- * test kills, freezes and starts nodes as it likes; `healed` makes the cluster whole for the next one.
+ * A local cluster of real processes, each with its own data in a temporary directory. A test can kill, freeze and start
+ * nodes; `healed` restores the cluster for the next test.
  */
 import { Array, Context, Effect, Layer } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -12,7 +12,7 @@ import { until } from "./Until.ts"
 
 type TestNode = Node.TestNode
 
-/** The roles in a cluster that has settled. */
+/** The roles in a stable cluster. */
 export interface Roles {
   readonly leader: TestNode
   readonly followers: ReadonlyArray<TestNode>
@@ -23,7 +23,7 @@ export class TestCluster extends Context.Service<TestCluster, {
   readonly nodes: ReadonlyArray<TestNode>
   /** Waits until these nodes agree on one leader among them. */
   readonly settled: (nodes?: ReadonlyArray<TestNode>) => Effect.Effect<Roles>
-  /** Starts what is dead, thaws what is frozen, and waits until all agree. */
+  /** Starts dead nodes, resumes frozen ones, and waits until all agree on a leader. */
   readonly healed: Effect.Effect<Roles>
 }>()("test/e2e/TestCluster") {
   /** As a user would run it, except for some settings. */
@@ -34,18 +34,18 @@ export class TestCluster extends Context.Service<TestCluster, {
 }
 
 /**
- * With so much patience that no election comes of a process that stands still for two seconds or three, and that
- * requests outlast one that comes all the same.
+ * Timeouts long enough that a stall of two or three seconds causes no election, and that requests outlast an election
+ * if one occurs.
  */
 export const calm = ["--election-millis-min=3000", "--election-millis-max=4000", "--leader-wait-millis=60000"]
 
-/** A directory that is gone with the scope. */
+/** A directory that is removed when the scope closes. */
 export const tempDir = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(tmpdir(), "holdfast-e2e-"))),
   (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
 )
 
-/** What stands before the command of each node. */
+/** The prefix for each node's command line. */
 type Within = (position: number) => ReadonlyArray<string>
 
 /** Nodes that are not started yet. */

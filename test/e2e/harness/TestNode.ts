@@ -1,5 +1,5 @@
 /**
- * One node of a test as a real process: started, killed and started again on its own disk.
+ * One test node as a real process, which can be started, killed and restarted on its own data directory.
  */
 import { Effect, Result, Schema, Scope } from "effect"
 import { readFileSync } from "node:fs"
@@ -13,7 +13,7 @@ export interface Place {
   readonly nodeId: string
   /** The address on which it listens; by default loopback. */
   readonly host?: string
-  /** A command that becomes its process. */
+  /** A wrapper command that execs the node's process. */
   readonly within?: ReadonlyArray<string>
   readonly httpPort: number
   readonly raftPort: number
@@ -24,17 +24,17 @@ export interface Place {
 }
 
 export interface TestNode extends Place {
-  /** Starts it and waits until it serves. */
+  /** Starts the node and waits until it is serving. */
   readonly start: Effect.Effect<Holdfast>
-  /** The same, with more flags for this one time. */
+  /** Starts the node with additional flags, for this start only. */
   readonly startWith: (flags: ReadonlyArray<string>) => Effect.Effect<Holdfast>
-  /** Whether it has been started and has not ended. */
+  /** Whether the node is running. */
   readonly isRunning: () => boolean
-  /** Sends a signal and, if that ends the process, waits for its end. */
+  /** Sends a signal and, if the signal is fatal, waits for the process to exit. */
   readonly kill: (signal: NodeJS.Signals) => Effect.Effect<void>
   /** The process that was started last. */
   readonly process: () => Holdfast
-  /** All that it has printed and logged, over all its starts. */
+  /** The node's output and logs, across all restarts. */
   readonly said: () => string
   readonly request: (method: string, path: string, body?: object) => Effect.Effect<Reply, NoAnswer>
   readonly status: Effect.Effect<Status, NoAnswer>
@@ -98,7 +98,7 @@ export const make = Effect.fnUntraced(function*(place: Place) {
   } satisfies TestNode
 })
 
-/** The cluster asks everybody for a key if it was founded with one. The file may have another key now. */
+/** A cluster that was bootstrapped with a key requires authentication. The file may now contain a different key. */
 const keyOf = ({ flags = [] }: Place): ClusterKey | undefined => {
   const file = flags.find((flag) => flag.startsWith(keyFlag))?.slice(keyFlag.length)
   return file === undefined ? undefined : Result.getOrThrow(parse(readFileSync(file, "latin1")))[0]

@@ -1,5 +1,5 @@
 /**
- * A small disk of its own for one node, which a test fills up. Only root may mount one.
+ * A small private file system for one node, which a test can fill. Mounting it requires root.
  */
 import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
@@ -19,7 +19,7 @@ export const tmpfs = Effect.fnUntraced(function*(kilobytes: number) {
   return path
 })
 
-/** Takes all but so much of what is left; `makeRoom` gives it back. */
+/** Fills the disk except for the given amount. `makeRoom` frees the space again. */
 export const fill = (path: string, kilobytesLeft: number) =>
   Effect.sync(() => {
     const { bavail, bsize } = statfsSync(path)

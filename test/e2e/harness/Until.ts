@@ -1,6 +1,6 @@
 /**
- * Waits on a condition of real processes: real time, because nothing else moves them. A condition that
- * does not come in time fails with its name and with what was seen last.
+ * Polls a condition on real processes, in real time because they have no test clock. On timeout, the error names the
+ * condition and the last observed value.
  */
 import { Data, Effect } from "effect"
 
@@ -8,10 +8,10 @@ export class NotInTime extends Data.TaggedError("NotInTime")<{ readonly message:
 
 const pollMillis = 20
 
-/** Far longer than anything takes that comes at all, also on a machine that is busy with other things. */
+/** Far longer than any successful wait, even on a busy machine. */
 const patienceMillis = 60_000
 
-/** The first value that is not null. A look that fails counts as null. */
+/** Returns the first non-null value. A failed poll counts as null. */
 export const until = <A, E, R>(
   what: string,
   look: Effect.Effect<A | null, E, R>,

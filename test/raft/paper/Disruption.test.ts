@@ -1,7 +1,6 @@
 /**
- * Dissertation §4.2.3, disruptive servers, and §9.6, preventing disruptions when a server rejoins the
- * cluster; with the two ways in which a lost leader is found sooner than its timeout. Each test opens
- * with the sentence of the dissertation that it checks.
+ * Dissertation §4.2.3, disruptive servers, and §9.6, preventing disruptions when a server rejoins the cluster. Also
+ * covers the two ways to detect a lost leader before the election timeout. Capitalized titles quote the dissertation.
  */
 import { assert, describe, it } from "@effect/vitest"
 import {
@@ -22,7 +21,7 @@ import {
   vote
 } from "../support/build.ts"
 
-/** Follows n1, which has just spoken. */
+/** Follows n1, and has just received a message from it. */
 const follower = () => play(node({ self: "n2", log: [1] }), from("n1", appendEntries({ term: 1, prev: [1, 1] }))).state
 const ask = (preVote: boolean) => from("n3", requestVote({ term: 2, last: [1, 1], preVote }))
 
@@ -39,18 +38,18 @@ describe("dissertation §4.2.3, disruptive servers", () => {
     assert.deepStrictEqual(sent(play(silent, ask(false))), [vote({ term: 2 })])
   })
 
-  it("a silence that was broken is none", () => {
+  it("a message from the leader restarts the period in which votes are denied", () => {
     const before = follower()
     const heard = play(before, from("n1", appendEntries({ term: 1, prev: [1, 1] })), leaderSilent(before)).state
     assert.deepStrictEqual(play(heard, ask(false)).actions, [])
   })
 
-  it("a request of the present term is answered: it disrupts nobody", () => {
+  it("a vote request of the current term gets a response, because it is not disruptive", () => {
     const asked = play(follower(), from("n3", requestVote({ term: 1, last: [1, 1] })))
     assert.deepStrictEqual(sent(asked), [vote({ term: 1 })])
   })
 
-  it("the leader itself gives way: who asks for real has found a majority that does not hear it", () => {
+  it("the leader steps down on a real vote request, whose sender has won a pre-vote", () => {
     assert.strictEqual(play(leader({ log: [1] }), from("n3", requestVote({ term: 3, last: [2, 2] }))).state.term, 3)
   })
 })
@@ -73,7 +72,7 @@ describe("dissertation §9.6, pre-vote", () => {
     assert.strictEqual(state.term, 1)
   })
 
-  it("if the candidate's log is sufficiently up-to-date", () => {
+  it("a pre-vote is granted only if the candidate's log is sufficiently up-to-date", () => {
     const { actions } = play(
       node({ self: "n2", log: [1, 1] }),
       from("n3", requestVote({ term: 2, last: [1, 1], preVote: true }))
@@ -81,7 +80,7 @@ describe("dissertation §9.6, pre-vote", () => {
     assert.deepStrictEqual(sent({ actions }), [vote({ term: 1, preVote: true, granted: false })])
   })
 
-  it("and the voters have not received heartbeats from a valid leader for at least a baseline election timeout", () => {
+  it("a pre-vote is granted only after a baseline election timeout without heartbeats from a leader", () => {
     const refused = [vote({ term: 1, preVote: true, granted: false })]
     assert.deepStrictEqual(sent(play(follower(), ask(true))), refused)
     const silent = play(follower(), leaderSilent(follower())).state
@@ -97,7 +96,7 @@ describe("dissertation §9.6, pre-vote", () => {
     assert.deepStrictEqual(tagsOf(asked), ["Send"])
   })
 
-  it("so it may be given to several in a term, and is none of the votes of the term", () => {
+  it("a pre-vote can be granted to several candidates in a term, and does not count as a vote", () => {
     const state = node({ self: "n2", log: [1] })
     const both = play(state, ask(true), from("n1", requestVote({ term: 2, last: [1, 1], preVote: true })))
     assert.deepStrictEqual(sent(both), [vote({ term: 2, preVote: true }), vote({ term: 2, preVote: true })])
@@ -107,7 +106,7 @@ describe("dissertation §9.6, pre-vote", () => {
     assert.strictEqual(play(candidate, from("n3", vote({ term: 2, preVote: true }))).state.role._tag, "Candidate")
   })
 
-  it("A request for a term that is not newer than the voter's is refused, with the term to try above.", () => {
+  it("a pre-vote request for a term that is not newer is rejected, with the voter's term", () => {
     const { actions } = play(node({ self: "n2", log: [1], term: 2 }), ask(true))
     assert.deepStrictEqual(sent({ actions }), [vote({ term: 2, preVote: true, granted: false })])
     const asked = play(node({ log: [1] }), timedOut(node({ log: [1] }))).state
@@ -124,19 +123,19 @@ describe("dissertation §9.6, pre-vote", () => {
 })
 
 describe("A follower that loses the connection to its leader", () => {
-  it("asks soon, and no longer protects it", () => {
+  it("starts a pre-vote early, and stops denying votes on the leader's behalf", () => {
     const lost = play(follower(), disconnected("n1"))
     assert.deepStrictEqual(only(lost, "ArmElectionTimer").map(({ after }) => after), ["lost-leader"])
     assert.deepStrictEqual(sent(play(lost.state, ask(true))), [vote({ term: 2, preVote: true })])
   })
 
-  it("waits as usual if it is the connection of another node, or if it follows no leader", () => {
+  it("keeps its usual timeout if the lost peer is not its leader, or if it has no leader", () => {
     assert.deepStrictEqual(play(follower(), disconnected("n3")).actions, [])
     const candidate = play(follower(), timedOut(follower())).state
     assert.deepStrictEqual(play(candidate, disconnected("n1")).actions, [])
   })
 
-  it("follows again when the leader speaks", () => {
+  it("follows the leader again on its next message", () => {
     const back = play(
       follower(),
       disconnected("n1"),

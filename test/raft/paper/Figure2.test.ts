@@ -1,6 +1,6 @@
 /**
- * Figure 2 of the Raft paper, rule by rule, in its own words. The chapters beside this file look at the
- * same rules more closely.
+ * Figure 2 of the Raft paper, rule by rule, with titles that quote it. The other files in this folder test the same
+ * rules in more detail.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Event } from "../../../src/raft/Event.ts"
@@ -109,7 +109,7 @@ describe("Figure 2, RequestVote RPC, receiver implementation", () => {
 })
 
 describe("Figure 2, Rules for servers, all", () => {
-  it("If commitIndex > lastApplied: apply (§5.3); the core asks for it once whenever it rises", () => {
+  it("If commitIndex > lastApplied: apply (§5.3); the core requests this once per increase", () => {
     const heartbeat = (commit: number) => from("n1", appendEntries({ term: 2, prev: [2, 1], commit }))
     const { actions } = play(follower(), heartbeat(1), heartbeat(1), heartbeat(2))
     assert.deepStrictEqual(only({ actions }, "Commit").map(({ index }) => Number(index)), [1, 2])

@@ -28,7 +28,7 @@ const elect = () => {
 }
 
 describe("§5.3, figure 7", () => {
-  it("the leader for term 8 is elected by those whose logs are no more up-to-date", () => {
+  it("the leader for term 8 is elected by the followers whose logs are no more up-to-date than its own", () => {
     const cluster = elect()
     assert.strictEqual(cluster.state("n1").term, 8)
     assert.deepStrictEqual(cluster.names.filter((name) => cluster.state(name).votedFor === "n1"), [
@@ -46,7 +46,7 @@ describe("§5.3, figure 7", () => {
     assert.deepStrictEqual(cluster.terms(name), [...leader, 8])
   })
 
-  it("all of them together, and everything is committed", () => {
+  it("with all six followers at once, the logs converge and every entry is committed", () => {
     const cluster = elect()
     cluster.settle()
     cluster.heartbeat("n1")

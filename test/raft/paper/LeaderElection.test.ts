@@ -46,7 +46,7 @@ describe("§5.2 Leader election", () => {
     }
   })
 
-  it("a refused vote is no reason to wait longer (figure 2: without granting vote to candidate)", () => {
+  it("denying a vote does not reset the election timer (figure 2: without granting vote to candidate)", () => {
     const state = follower({ log: [1, 1] })
     assert.deepStrictEqual(
       only(play(state, from("n2", requestVote({ term: 2, last: [1, 1] }))), "ArmElectionTimer"),
@@ -63,7 +63,7 @@ describe("§5.2 Leader election", () => {
     ])
   })
 
-  it("and who no longer leads sends none", () => {
+  it("a former leader sends no heartbeats", () => {
     const state = leader({ log: [1] })
     const deposed = play(state, from("n2", vote({ term: 5, granted: false }))).state
     assert.deepStrictEqual(play(deposed, Event.HeartbeatDue({ term: state.term })).actions, [])
@@ -103,7 +103,7 @@ describe("§5.2 Leader election", () => {
     assert.strictEqual(win(follower({ voters: 1 })).state.role._tag, "Leader")
   })
 
-  it("for the same term", () => {
+  it("a candidate counts only votes for its current term", () => {
     const state = candidateOf(candidate(3))
     assert.strictEqual(state.term, 3)
     assert.strictEqual(play(state, from("n2", vote({ term: 2 }))).state.role._tag, "Candidate")
@@ -116,7 +116,7 @@ describe("§5.2 Leader election", () => {
     const armed = (state: RaftState, ...events: ReadonlyArray<Event>) =>
       only(play(state, ...events), "ArmElectionTimer").map(({ after }) => after)
 
-    it("asks again soon, once every voter that it can reach has answered", () => {
+    it("retries early once every reachable voter has responded", () => {
       assert.deepStrictEqual(armed(candidate(5), no("n2"), no("n3"), from("n4", vote({ term: 2 }))), [])
       assert.deepStrictEqual(armed(candidate(5), no("n2"), no("n3"), from("n4", vote({ term: 2 })), no("n5")), [
         "lost-leader"
@@ -125,16 +125,16 @@ describe("§5.2 Leader election", () => {
       assert.deepStrictEqual(armed(alone, no("n2")), ["lost-leader"], "nobody waits for who is dead")
     })
 
-    it("waits while one that it can reach has not, for that one may make it the leader", () =>
+    it("keeps waiting while a reachable voter, whose vote could elect it, has not responded", () =>
       assert.deepStrictEqual(armed(candidate(3), no("n2"), no("n2")), []))
 
-    it("waits on for refusals of an older term, or of a question", () => {
+    it("keeps waiting after rejections of an older term or of a pre-vote", () => {
       const alone = play(candidate(3), disconnected("n3")).state
       const question = from("n2", vote({ term: 2, preVote: true, granted: false }))
       assert.deepStrictEqual(armed(alone, no("n2", 1), question), [])
     })
 
-    it("asks by a pre-vote, in the term in which it lost", () => {
+    it("retries with a pre-vote, without leaving the term in which it lost", () => {
       const alone = play(candidate(3), disconnected("n3")).state
       const { state } = play(alone, no("n2"))
       const again = play(state, timedOut(state))
@@ -153,7 +153,7 @@ describe("§5.2 Leader election", () => {
     assert.deepStrictEqual(sent(again, "n1"), [vote({ term: 2 })], "a request that comes again is granted again")
   })
 
-  it("and a vote that was given before a restart stays given", () => {
+  it("a vote survives a restart", () => {
     const restarted = follower({ self: "n3", term: 2, votedFor: "n1" })
     const asked = play(restarted, from("n2", requestVote({ term: 2, last: [1, 1] })))
     assert.deepStrictEqual(sent(asked, "n2"), [vote({ term: 2, granted: false })])
@@ -197,17 +197,17 @@ describe("§5.2 Leader election", () => {
     assert.strictEqual(play(begun.state, timedOut(asked.state)).state, begun.state, "the timer of before must be stale")
   })
 
-  it("A leader that loses its term watches for the next one: its election timer runs again.", () => {
+  it("A deposed leader restarts its election timer.", () => {
     const deposed = play(leader({ log: [1] }), from("n2", vote({ term: 5, granted: false })))
     assert.deepStrictEqual(only(deposed, "ArmElectionTimer").map(({ after }) => after), ["timeout"])
   })
 
-  it("A candidate that learns of a newer term keeps its own timer, so that who cannot win holds nobody back.", () => {
+  it("A candidate that learns of a newer term keeps its timer, so a node that cannot win delays no other.", () => {
     const told = play(candidate(3), from("n2", vote({ term: 5, granted: false })))
     assert.deepStrictEqual(only(told, "ArmElectionTimer"), [])
   })
 
-  it("A learner has no election to win.", () => {
+  it("A learner does not start an election.", () => {
     const learner = node({ self: "n4", log: [1], learners: 1 })
     const { actions, state } = play(learner, timedOut(learner))
     assert.strictEqual(state.role._tag, "Follower")

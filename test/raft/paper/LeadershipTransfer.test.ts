@@ -1,6 +1,6 @@
 /**
- * Dissertation §3.10, leadership transfer extension: in three steps, and given up when it takes too long.
- * Each test opens with the sentence of the dissertation that it checks.
+ * Dissertation §3.10, leadership transfer extension: three steps, aborted after a timeout. Capitalized titles quote the
+ * dissertation.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NodeId } from "../../../src/raft/Membership.ts"
@@ -53,7 +53,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     assert.deepStrictEqual(sent(play(leading(), transferRequested("n2"))), [told])
   })
 
-  it("and sends it again with each answer that finds it leading: the first may be lost", () => {
+  it("the leader resends TimeoutNow on each response while it still leads, in case the first was lost", () => {
     const { state } = play(leading(), transferRequested("n2"))
     assert.deepStrictEqual(sent(play(state, from("n2", appended({ term: 2, match: 2 }))), "n2"), [told])
     assert.deepStrictEqual(sent(play(state, from("n3", appended({ term: 2, match: 2 }))), "n3"), [])
@@ -67,7 +67,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     assert.deepStrictEqual(sent(asked), [request, request])
   })
 
-  it("It is ignored by whoever is past that term, is no voter, or asks for votes already", () => {
+  it("TimeoutNow is ignored by a node in a later term, by a non-voter and by a candidate", () => {
     const tell = from("n1", timeoutNow({ term: 1 }))
     assert.deepStrictEqual(sent(play(node({ self: "n2", log: [1], term: 2 }), tell)), [])
     assert.deepStrictEqual(sent(play(node({ self: "n4", log: [1], learners: 1 }), tell)), [])
@@ -75,7 +75,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     assert.deepStrictEqual(sent(play(candidate, from("n1", timeoutNow({ term: 2 })))), [])
   })
 
-  it("§4.2.3: the servers that hear the leader grant the vote that it has asked for itself", () => {
+  it("§4.2.3: servers in contact with the leader still grant a vote that the leader initiated", () => {
     const heard = play(node({ self: "n3", log: [1] }), from("n1", appendEntries({ term: 1, prev: [1, 1] }))).state
     const ask = (transfer: boolean) => sent(play(heard, from("n2", requestVote({ term: 2, last: [1, 1], transfer }))))
     assert.deepStrictEqual(ask(true), [vote({ term: 2 })])
@@ -99,7 +99,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     assert.notDeepInclude(sent(play(twice, from("n3", appended({ term: 2, match: 2 })))), told)
   })
 
-  it("and at once when it loses the target", () => {
+  it("the leader aborts the transfer immediately when the target disconnects", () => {
     const { state } = play(leading(), transferRequested("n3"))
     assert.isTrue(Transfer.isRunning(play(state, disconnected("n2")).state))
     assert.isFalse(Transfer.isRunning(play(state, disconnected("n3")).state))
@@ -113,12 +113,12 @@ describe("A transfer", () => {
     return refusal
   }
 
-  it("is refused by a node that does not lead, and by a leader that already has one", () => {
+  it("is rejected by a non-leader, and by a leader with a transfer in progress", () => {
     assert.strictEqual(refusalOf("n2", play(node({ log: [1] })).state), "not-leader")
     assert.strictEqual(refusalOf("n2", play(leading(), transferRequested("n3")).state), "in-progress")
   })
 
-  it("goes to no stranger, no learner, no voter that is cut off, and to no disk that does not count", () => {
+  it("is rejected for a non-member, a learner, a disconnected voter and a voter with an unrecorded store", () => {
     assert.strictEqual(refusalOf("n9"), "no-such-member")
     assert.strictEqual(refusalOf("n4", leading({ learners: 1 })), "not-a-voter")
     assert.strictEqual(refusalOf("n3", play(leading(), disconnected("n3")).state), "unreachable")
@@ -126,19 +126,19 @@ describe("A transfer", () => {
     assert.isNull(refusalOf("n3"))
   })
 
-  it("to no named node goes to the voter that lacks least", () => {
+  it("without a target picks the most up-to-date voter", () => {
     const chosen = play(leading({ voters: 5, learners: 1 }), from("n4", appended({ term: 2, match: 1 })))
     assert.deepStrictEqual(sent(play(chosen.state, transferRequested(null))), [told])
     assert.deepStrictEqual(sent(play(chosen.state, transferRequested(null)), "n2"), [told])
     assert.strictEqual(refusalOf(null, leader({ log: [1], voters: 1, learners: 1 })), "unreachable")
   })
 
-  it("to the leader itself is done already", () => {
+  it("to the leader itself completes immediately", () => {
     assert.isNull(refusalOf("n1"))
     assert.isFalse(Transfer.isRunning(play(leading(), transferRequested("n1")).state))
   })
 
-  it("loses nothing that was taken before it: the target has it all", () => {
+  it("loses no accepted proposal: the target has every entry", () => {
     const { state } = play(leading(), proposed(1), transferRequested("n2"))
     const answered = play(state, synced(state), from("n2", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only(answered, "Commit").map(({ index }) => index as number), [2, 3])

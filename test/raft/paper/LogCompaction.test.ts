@@ -1,5 +1,5 @@
 /**
- * Log compaction (§7 and figure 13), in the paper's own words.
+ * Log compaction (§7 and figure 13). Many titles quote the paper.
  */
 import { assert, describe, it } from "@effect/vitest"
 import * as Compaction from "../../../src/raft/Compaction.ts"
@@ -35,14 +35,14 @@ import {
 const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
 const at = (index: number) => LogIndex.make(index)
 
-/** A follower that has heard that all of this is committed. */
+/** A follower that knows that all these entries are committed. */
 const follower = (log: ReadonlyArray<number>, settings = keepsNothing) =>
   play(
     node({ self: "n2", log, settings }),
     from("n1", appendEntries({ term: log.at(-1)!, prev: [log.length, log.at(-1)!], commit: log.length }))
   ).state
 
-/** A leader of term 3 whose log of `log` is committed and compacted as far as its snapshot of entry 4. */
+/** A leader of term 3 whose `log` is committed, and compacted up to its snapshot at entry 4. */
 const compactedLeader = (settings = keepsNothing) => leader({ log: [1, 1, 2, 2, 2], snapshot: 4, start: 4, settings })
 
 const progressOf = (state: RaftState, peer: string) =>
@@ -90,22 +90,22 @@ describe("§7, snapshots", () => {
     assert.deepStrictEqual([termsOf(state), Number(state.log.lastIndex)], [[2], 4])
   })
 
-  it("and a snapshot that is older than the newest one changes nothing", () => {
+  it("a snapshot older than the latest one changes nothing", () => {
     const state = play(follower([1, 1, 1]), snapshotTaken(snapshotOf(2, 1))).state
     for (const index of [1, 2]) assert.strictEqual(play(state, snapshotTaken(snapshotOf(index, 1))).state, state)
   })
 
-  it("a node that starts has committed what its snapshot covers, and no more", () => {
+  it("at startup, the commit index is the last index of the snapshot", () => {
     const state = node({ log: [1, 1, 2, 2], snapshot: 3, start: 2 })
     assert.deepStrictEqual([Number(state.commitIndex), termsOf(state)], [3, [2, 2]])
   })
 
-  it("a log that does not fit its snapshot stops the node at its start", () => {
+  it("a log that is inconsistent with its snapshot stops the node at startup", () => {
     assert.throws(() => node({ log: [1, 1], start: 2 }), /recovery \(§7\)/)
     assert.throws(() => node({ log: [1, 1, 1], snapshot: 1, start: 2 }), /recovery \(§7\)/)
   })
 
-  it("a log without entries votes and stands for election by where it starts (§5.4.1)", () => {
+  it("a node with a fully compacted log votes and campaigns with the log's start position (§5.4.1)", () => {
     const state = node({ log: [1, 2], snapshot: 2, start: 2 })
     const answer = (last: readonly [number, number]) => sent(play(state, from("n2", requestVote({ term: 3, last }))))
     assert.deepStrictEqual(answer([2, 2]), [vote({ term: 3 })])
@@ -126,7 +126,7 @@ describe("§7, the leader must occasionally send snapshots to followers that lag
     assert.strictEqual(progressOf(state, "n2")?.mode, "Snapshot")
   })
 
-  it("also when the logs agree nowhere behind the snapshot, though the follower's is longer", () => {
+  it("a snapshot is sent if the logs match nowhere after it, even if the follower's log is longer", () => {
     const conflicts = from("n2", rejected({ term: 3, prev: 5, hint: [5, 1] }))
     assert.deepStrictEqual(tagsOf(play(compactedLeader(), conflicts)), ["SendSnapshot"])
   })
@@ -137,7 +137,7 @@ describe("§7, the leader must occasionally send snapshots to followers that lag
     assertHas(sent({ actions }, "n2")[0], { prevLogIndex: 4, prevLogTerm: 2 })
   })
 
-  it("while a snapshot is on its way the follower gets heartbeats behind it, and nothing else", () => {
+  it("while a snapshot is in flight, the follower receives only heartbeats positioned after it", () => {
     const waiting = play(compactedLeader(), asksForMore).state
     assert.deepStrictEqual(sent(play(waiting, Event.Proposed({ bytes: Uint8Array.of(1), time: 0 })), "n2"), [])
     const beat = play(waiting, Event.HeartbeatDue({ term: waiting.term }))
@@ -147,14 +147,14 @@ describe("§7, the leader must occasionally send snapshots to followers that lag
     assert.isTrue(progressOf(notYet.state, "n2")?.active)
   })
 
-  it("an acknowledgement of the snapshot, or of a heartbeat behind it, ends it: the rest follows as entries", () => {
+  it("acknowledging the snapshot, or a heartbeat after it, ends the transfer and resumes replication", () => {
     const waiting = play(compactedLeader(), asksForMore).state
     const { actions, state } = play(waiting, from("n2", appended({ term: 3, match: 4 })))
     assertHas(progressOf(state, "n2"), { mode: "Replicate", matchIndex: 4, nextIndex: 7 })
     assertHas(sent({ actions }, "n2")[0], { prevLogIndex: 4, prevLogTerm: 2 })
   })
 
-  it("one that failed is sent again, but not before the follower has answered the next heartbeat", () => {
+  it("a failed transfer is retried, but only after the follower responds to the next heartbeat", () => {
     const failed = play(compactedLeader(), asksForMore, snapshotFailed("n2", 4))
     assert.deepStrictEqual(only(failed, "SendSnapshot").length, 1)
     const beat = play(failed.state, Event.HeartbeatDue({ term: failed.state.term }))
@@ -163,7 +163,7 @@ describe("§7, the leader must occasionally send snapshots to followers that lag
     assert.deepStrictEqual(tagsOf(again), ["SendSnapshot"])
   })
 
-  it("a failure that is told late, of another snapshot or of none, changes nothing", () => {
+  it("a late failure report, for another snapshot or with none in flight, changes nothing", () => {
     const waiting = play(compactedLeader(), asksForMore).state
     assert.strictEqual(play(waiting, snapshotFailed("n2", 3)).state, waiting)
     assert.strictEqual(play(waiting, snapshotFailed("n3", 4)).state, waiting)
@@ -171,14 +171,14 @@ describe("§7, the leader must occasionally send snapshots to followers that lag
     assert.strictEqual(play(state, snapshotFailed("n1", 2)).state, state)
   })
 
-  it("a follower that comes back is asked what it has before it is sent one again", () => {
+  it("a follower that reconnects is probed before it is sent another snapshot", () => {
     const waiting = play(compactedLeader(), asksForMore).state
     const back = play(waiting, disconnected("n2"), connected("n2"))
     assert.deepStrictEqual(only(back, "SendSnapshot"), [])
     assert.strictEqual(progressOf(back.state, "n2")?.mode, "Probe")
   })
 
-  it("also when all that it may lack has been compacted away meanwhile", () => {
+  it("a follower that reconnects is probed even if all entries it may lack have been compacted", () => {
     const state = leader({ log: [1, 1, 1, 1], settings: keepsNothing })
     const gone = play(state, from("n2", appended({ term: 2, match: 2 })), disconnected("n2")).state
     const committed = play(gone, synced(gone), from("n3", appended({ term: 2, match: 5 }))).state
@@ -187,7 +187,7 @@ describe("§7, the leader must occasionally send snapshots to followers that lag
     assert.deepStrictEqual(sent(back, "n2"), [appendEntries({ term: 2, prev: [5, 2], commit: 5 })])
   })
 
-  it("it is the newest one that is sent, and a newer one does not stop what is on its way", () => {
+  it("the latest snapshot is sent, and a newer one does not abort a transfer in flight", () => {
     const waiting = play(compactedLeader(), asksForMore).state
     const acknowledged = play(waiting, synced(waiting), from("n3", appended({ term: 3, match: 6 }))).state
     const settings = { ...keepsNothing, retainedBytes: 0 }

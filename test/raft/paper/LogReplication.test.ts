@@ -51,7 +51,7 @@ describe("§5.3 Log replication", () => {
     }
   })
 
-  it("a node that does not lead takes none", () => {
+  it("a non-leader does not accept a command", () => {
     const follower = node({ log: [1] })
     assert.strictEqual(play(follower, proposed(7)).state, follower)
   })
@@ -59,7 +59,7 @@ describe("§5.3 Log replication", () => {
   it("The leader retries AppendEntries RPCs indefinitely until all followers eventually store all log entries.", () => {
     const lost = play(settled(), proposed(7)).state
     const beat = play(lost, Event.HeartbeatDue({ term: lost.term }))
-    // A heartbeat asks for the latest entry that was sent, so a loss shows.
+    // A heartbeat refers to the latest entry that was sent, so it reveals a loss.
     assertHas(sent(beat, "n2")[0], { prevLogIndex: 3 })
     const told = play(beat.state, from("n2", rejected({ term: 2, prev: 3, hint: [2, 2] })))
     assert.deepStrictEqual(indexesOf(sent(told, "n2")), [[3]])
@@ -73,7 +73,7 @@ describe("§5.3 Log replication", () => {
     assert.deepStrictEqual(only(three, "Commit").map(({ index }) => Number(index)), [3])
   })
 
-  it("a learner's copy is none of them", () => {
+  it("a learner's replica does not count toward the majority", () => {
     const state = play(settled({ learners: 1 }), proposed(7)).state
     const acknowledged = play(state, synced(state), from("n4", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only(acknowledged, "Commit"), [])
@@ -164,7 +164,7 @@ describe("§5.3 Log replication", () => {
     assert.deepStrictEqual(termsOf(play(state, proposed(7), proposed(8)).state), [1, 2, 2, 2])
   })
 
-  it("never replaces what is committed: that would break leader completeness, and the node stops", () => {
+  it("a node stops instead of replacing a committed entry, which would violate leader completeness", () => {
     const follower = play(
       node({ self: "n2", log: [1, 1] }),
       from("n1", appendEntries({ term: 1, prev: [2, 1], commit: 2 }))
@@ -176,7 +176,7 @@ describe("§5.3 Log replication", () => {
   describe("A single slow follower will not impact performance", () => {
     const settings = { ...defaultSettings, inflightMax: 2, entriesBytesMax: 1 }
 
-    it("nor memory: what is on its way to it is bounded, and more follows as it acknowledges", () => {
+    it("in-flight messages to it are limited, and more are sent as it acknowledges them", () => {
       const busy = play(settled({ settings }), ...[1, 2, 3, 4].map(proposed))
       assert.deepStrictEqual(indexesOf(sent(busy, "n3")), [[3], [4]])
       assert.deepStrictEqual(indexesOf(sent(play(busy.state, from("n3", appended({ term: 2, match: 3 }))), "n3")), [[
@@ -184,20 +184,20 @@ describe("§5.3 Log replication", () => {
       ]])
     })
 
-    it("bytes are bounded too", () => {
+    it("in-flight bytes are also limited", () => {
       const few = { ...defaultSettings, inflightBytesMax: 100, entriesBytesMax: 1 }
       const busy = play(settled({ settings: few }), ...[1, 2, 3, 4].map(proposed))
       assert.deepStrictEqual(indexesOf(sent(busy, "n3")), [[3], [4]])
     })
 
-    it("one that is not connected is sent nothing, and everything when it is back", () => {
+    it("a disconnected follower is sent nothing, and catches up when it reconnects", () => {
       const away = play(settled(), disconnected("n3"), proposed(1), proposed(2))
       assert.deepStrictEqual(sent(away, "n3"), [])
       assert.deepStrictEqual(indexesOf(sent(play(away.state, connected("n3")), "n3")), [[3, 4], []])
     })
   })
 
-  it("The replicated clock never falls along the log, whatever time a new leader begins with.", () => {
+  it("The replicated clock never decreases along the log, regardless of a new leader's initial time.", () => {
     const { state } = play(settled(), Event.Proposed({ bytes: Uint8Array.of(1), time: 50 }), proposed(2))
     assert.strictEqual(state.log.buffer[3]?.time, 50)
   })

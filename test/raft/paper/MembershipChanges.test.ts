@@ -40,7 +40,7 @@ const leading = (options: NodeOptions = {}) => {
   return play(state, synced(state), ...["n2", "n3"].map((id) => from(id, appended({ term: 2, match: 2 })))).state
 }
 
-/** What a change that is asked for appends, in words: a learner has a plus before it. */
+/** Describes the membership that a requested change appends. Learners have a leading plus. */
 const membersAfter = (state: RaftState, ...events: ReadonlyArray<Event>): string | undefined => {
   const entry = only(play(state, ...events), "PersistEntries").at(-1)?.entries.at(-1)
   return entry?.payload._tag === "Config"
@@ -69,7 +69,7 @@ describe("dissertation §4.1, safety", () => {
     assert.deepStrictEqual(only(both, "Commit").map(({ index }) => index as number), [3])
   })
 
-  it("A majority of the new one is needed: who is not in it any more does not count.", () => {
+  it("A majority of the new configuration is required: a removed server does not count.", () => {
     const removed = play(leading(), removeRequested("n3")).state
     const heard = play(removed, synced(removed), from("n3", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only(heard, "Commit"), [])
@@ -82,7 +82,7 @@ describe("dissertation §4.1, safety", () => {
     assert.isNull(refusalOf(committed, removeRequested("n3")))
   })
 
-  it("and until an entry of the leader's term is committed (the correction of 2015)", () => {
+  it("changes also wait until an entry of the leader's term is committed (the correction of 2015)", () => {
     const state = leader({ log: [1] })
     assert.strictEqual(refusalOf(state, removeRequested("n3")), "in-progress")
     const committed = play(state, synced(state), from("n2", appended({ term: 2, match: 2 }))).state
@@ -95,7 +95,7 @@ describe("dissertation §4.1, safety", () => {
     assertHas(followed.role, { _tag: "Follower", leader: "n9" })
   })
 
-  it("and so does one whose log has not begun and that was told no members", () => {
+  it("a server with an empty log and no configured members also accepts AppendEntries", () => {
     const empty = initial({
       self: node().self,
       storeId: storeOf("n1"),
@@ -118,7 +118,7 @@ describe("dissertation §4.1, safety", () => {
     assert.deepStrictEqual(sent(play(stale, from("n9", requestVote({ term: 2, last: [2, 1] })))), [vote({ term: 2 })])
   })
 
-  it("but not to one whose log ends no later than its own, which can be a member of nothing newer", () => {
+  it("a server denies its vote to a non-member whose log ends no later than its own", () => {
     const state = play(node({ self: "n3", log: [1, 1] }), connected("n9")).state
     for (const index of [1, 2]) {
       assert.deepStrictEqual(play(state, from("n9", requestVote({ term: 9, last: [index, 1] }))), {
@@ -130,7 +130,7 @@ describe("dissertation §4.1, safety", () => {
 })
 
 describe("dissertation §4.2.1, catching up new servers", () => {
-  /** Has n4 as a learner, and has ended its log at entry 2 at the last check. */
+  /** Has n4 as a learner. Its log ended at entry 2 at the last check. */
   const learning = () =>
     play(leading({ learners: 1 }), quorumChecked(2), from("n2", appended({ term: 2, match: 2 }))).state
 
@@ -149,14 +149,14 @@ describe("dissertation §4.2.1, catching up new servers", () => {
     assert.isUndefined(membersAfter(leading({ learners: 1 }), ...caughtUp(2)))
   })
 
-  it("not before it knows what it is: it may have been removed and added again", () => {
+  it("a learner is not promoted before it knows it is one: it may have been removed and added again", () => {
     const added = play(learning(), addRequested("n5")).state
     const committed = play(added, synced(added), from("n2", appended({ term: 2, match: 3 }))).state
     assert.isUndefined(membersAfter(committed, ...caughtUp(2)))
     assert.strictEqual(membersAfter(committed, ...caughtUp(3)), "n1 n2 n3 n4 +n5")
   })
 
-  it("not while it is cut off, nor with a disk that is not recorded", () => {
+  it("a learner is not promoted while it is disconnected, or with an unrecorded store", () => {
     assert.isUndefined(
       membersAfter(learning(), from("n4", appended({ term: 2, match: 2 })), disconnected("n4"), quorumChecked(2))
     )
@@ -208,7 +208,7 @@ describe("dissertation §4.2.3, disruptive servers", () => {
     assert.deepStrictEqual(sent(later, "n3"), [])
   })
 
-  it("It knows then that it is removed, and does not stand for election.", () => {
+  it("A server that has learned of its removal does not start elections.", () => {
     const state = node({ self: "n3", log: [1, 1] })
     const [entry] = only(play(leading(), removeRequested("n3")), "PersistEntries")[0]!.entries
     const got = play(state, from("n1", appendEntries({ term: 2, prev: [2, 1], entries: [entry!], commit: 2 }))).state
@@ -218,12 +218,12 @@ describe("dissertation §4.2.3, disruptive servers", () => {
     assert.deepStrictEqual(sent(play(knows, timedOut(knows))), [])
   })
 
-  it("With its link goes what the leader knew of it.", () => {
+  it("The leader stops tracking a removed server when it disconnects.", () => {
     const { state } = play(removed(), disconnected("n3"), connected("n3"))
     assert.deepStrictEqual(sent(play(state, addRequested("n4")), "n3"), [])
   })
 
-  it("One that lacks what was compacted away is let go, and is sent no snapshot to hear it from.", () => {
+  it("A removed server that needs compacted entries is dropped instead of being sent a snapshot.", () => {
     const behind = leader({ log: [1, 1, 1, 1], start: 3, snapshot: 3 })
     const asked = from("n3", rejected({ term: 2, prev: 4, hint: [1, 1] }))
     assert.include(tagsOf(play(behind, asked)), "SendSnapshot")
@@ -235,7 +235,7 @@ describe("dissertation §4.2.3, disruptive servers", () => {
     assert.isAbove(sent(play(removing, Event.HeartbeatDue({ term: removing.term })), "n3").length, 0)
   })
 
-  it("Nothing that it says moves the leader.", () => {
+  it("Messages from a removed server do not affect the leader.", () => {
     const state = removed()
     const asks = [
       requestVote({ term: 9, last: [2, 2] }),
@@ -247,18 +247,18 @@ describe("dissertation §4.2.3, disruptive servers", () => {
   })
 })
 
-describe("A change", () => {
-  it("is refused by who does not lead, and while leadership is handed over", () => {
+describe("A membership change", () => {
+  it("is rejected by a non-leader, and during a leadership transfer", () => {
     assert.strictEqual(refusalOf(node({ log: [1] }), removeRequested("n3")), "not-leader")
     assert.strictEqual(refusalOf(play(leading(), transferRequested("n3")).state, addRequested("n4")), "in-progress")
   })
 
-  it("adds no member twice and removes no unknown node", () => {
+  it("cannot add an existing member or remove an unknown node", () => {
     assert.strictEqual(refusalOf(leading(), addRequested("n3")), "already-member")
     assert.strictEqual(refusalOf(leading(), removeRequested("n4")), "no-such-member")
   })
 
-  it("leaves a majority that counts and can be reached", () => {
+  it("must leave a majority of reachable voters with recorded stores", () => {
     const sole = leader({ log: [1], voters: 1, learners: 1 })
     assert.strictEqual(refusalOf(play(sole, synced(sole)).state, removeRequested("n1")), "last-voter")
     const cut = play(leading(), disconnected("n3")).state

@@ -1,6 +1,6 @@
 /**
- * The bug in single-server changes as the dissertation has them (§4.1), found and mended in 2015: a leader must
- * have committed an entry of its own term before it changes the membership.
+ * The bug in the dissertation's single-server changes (§4.1), found and fixed in 2015: a leader must commit an entry of
+ * its own term before it changes the membership.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NodeId } from "../../../src/raft/Membership.ts"
@@ -16,8 +16,8 @@ const between =
   ({ from, to }: { readonly from: string; readonly to: string }): boolean =>
     (from === a && others.includes(to)) || (to === a && others.includes(from))
 
-describe("Changes of two leaders in turn", () => {
-  it("do not commit by majorities that share nobody: the counter-example", () => {
+describe("Membership changes by two successive leaders", () => {
+  it("cannot commit with disjoint majorities: the counter-example", () => {
     const cluster = new Cluster({ voters: 4, learners: 1, logs: Object.fromEntries(names.map((name) => [name, [1]])) })
     cluster.start(...names)
     cluster.timeout("n1")
@@ -31,7 +31,7 @@ describe("Changes of two leaders in turn", () => {
     cluster.drop(() => true)
     assert.isTrue(memberOf(cluster.state("n5"), NodeId.make("n5"))?.voter)
     assert.isFalse(memberOf(cluster.state("n4"), NodeId.make("n5"))?.voter)
-    // n2 leads next, by n3 and n4, and wants to remove n1 before anybody but n3 has an entry of its term.
+    // n3 and n4 elect n2, which tries to remove n1 while only n3 has received an entry of its term.
     for (const voter of ["n3", "n4"]) cluster.silent(voter)
     cluster.timeout("n2")
     for (let turn = 0; turn < 4; turn++) cluster.deliver(between("n2", "n3", "n4"))

@@ -1,6 +1,6 @@
 /**
- * §8 and dissertation §6.4, processing read-only queries more efficiently; dissertation §6.2, a leader
- * that is cut off steps down. Each test opens with the sentence of the paper that it checks.
+ * §8 and dissertation §6.4, processing read-only queries more efficiently; dissertation §6.2, a partitioned leader
+ * steps down. Capitalized titles follow the paper.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Event } from "../../../src/raft/Event.ts"
@@ -62,12 +62,12 @@ describe("§8 and dissertation §6.4, read-only queries", () => {
     assert.deepStrictEqual(readsOf(play(begun, synced(begun), read(1))), [[1, 2]])
   })
 
-  it("a heartbeat that was lost is made up for by the next one", () => {
+  it("the next heartbeat confirms a read whose heartbeat was lost", () => {
     const beat = play(play(settled(), read(1)).state, Event.HeartbeatDue({ term: settled().term }))
     assertHas(sent(beat, "n2")[0], { round: 1 })
   })
 
-  it("who does not lead answers nothing", () => {
+  it("a non-leader serves no reads", () => {
     const follower = node({ log: [1] })
     assert.deepStrictEqual(play(follower, read(1)).actions, [])
   })
@@ -84,12 +84,12 @@ describe("dissertation §6.2, routing requests to the leader", () => {
     assert.deepStrictEqual(only(checked, "ArmElectionTimer").map(({ after }) => after), ["timeout"])
   })
 
-  it("and stays in its term, with its vote, so that nobody else can be given it", () => {
+  it("a leader that steps down keeps its term and vote, so it cannot vote twice", () => {
     const { state } = play(leader({ log: [1] }), due(leader({ log: [1] })))
     assertHas(state, { term: 2, votedFor: state.self })
   })
 
-  it("to a majority of its cluster", () => {
+  it("the quorum check needs responses from a majority of the cluster", () => {
     const state = leader({ log: [1], voters: 5, learners: 1 })
     const roles = (...names: ReadonlyArray<string>) => play(heard(state, ...names), due(state)).state.role._tag
     assert.strictEqual(roles("n2", "n3"), "Leader")
@@ -98,18 +98,18 @@ describe("dissertation §6.2, routing requests to the leader", () => {
     assert.strictEqual(play(leader({ log: [1], voters: 1 }), due(state)).state.role._tag, "Leader")
   })
 
-  it("in this election timeout, not in the one before", () => {
+  it("the quorum check counts only responses from the current election timeout", () => {
     const first = play(heard(leader({ log: [1] }), "n2"), due(leader({ log: [1] }))).state
     assert.strictEqual(first.role._tag, "Leader")
     assert.strictEqual(play(first, due(first)).state.role._tag, "Follower")
   })
 
-  it("A check that an older term asked for judges nobody.", () => {
+  it("A quorum check that was scheduled in an older term is ignored.", () => {
     const state = leader({ log: [1], term: 4 })
     assert.strictEqual(play(state, Event.QuorumCheckDue({ term: leader({ log: [1] }).term })).state, state)
   })
 
-  it("The reads that wait are given up with the leadership.", () => {
+  it("Pending reads are abandoned when the leader steps down.", () => {
     const deposed = play(settled(), read(1), disconnected("n2"), due(settled()), due(settled()))
     assert.strictEqual(deposed.state.role._tag, "Follower")
     assert.deepStrictEqual(readsOf(play(deposed.state, from("n2", appended({ term: 2, match: 2, round: 1 })))), [])

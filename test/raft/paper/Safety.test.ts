@@ -57,7 +57,7 @@ describe("§5.4.1 Election restriction", () => {
     ])
   })
 
-  it("The voter denies its vote, and the newer term counts all the same.", () => {
+  it("A voter that denies its vote still adopts the newer term.", () => {
     const { actions, state } = play(
       node({ self: "n2", log: [1, 2] }),
       from("n1", requestVote({ term: 9, last: [9, 1] }))
@@ -82,7 +82,7 @@ describe("§5.4.2 Committing entries from previous terms", () => {
 })
 
 /**
- * Index 1 founds the cluster. What the figure calls the entry of a term is the entry that opens it.
+ * Index 1 bootstraps the cluster. The figure's entry of each term is the entry that opens that term.
  *
  * ```
  *        (a)        (b)        (c)        (d)        (e)
@@ -95,7 +95,7 @@ describe("§5.4.2 Committing entries from previous terms", () => {
  */
 const figure8 = () => {
   const names = ["n1", "n2", "n3", "n4", "n5"]
-  // One entry at a time, so that a leader can fall between an old entry and its own.
+  // One entry per message, so that a leader can crash between an old entry and its own.
   const settings = { ...defaultSettings, entriesBytesMax: 1, inflightMax: 1 }
   const logs = Object.fromEntries(names.map((name) => [name, [1]]))
   const cluster = new Cluster({ voters: 5, logs, settings }).start(...names)

@@ -56,7 +56,7 @@ describe("§5.1 Raft basics", () => {
 
   describe("If a server receives a request with a stale term number, it rejects the request.", () => {
     for (const [role, make] of Object.entries(states)) {
-      it(`a ${role} refuses the vote and the entries, and tells its term`, () => {
+      it(`a ${role} rejects the vote request and the entries, and responds with its term`, () => {
         const state = make()
         const asked = play(state, from("n2", requestVote({ term: 2, last: [9, 2] })))
         assert.deepStrictEqual(sent(asked), [vote({ term: state.term, granted: false })])

@@ -1,6 +1,6 @@
 /**
- * A few cores whose wire, disks and timers a test holds in its hands: messages lie on the wire until they
- * are delivered or dropped, timers fire when told, and a crash leaves what was synced.
+ * A cluster of Raft cores whose network, disks and timers the test controls. Messages stay in flight until they are
+ * delivered or dropped, timers fire on demand, and a crash keeps only synced data.
  */
 import type { Action, HardState } from "../../../src/raft/Action.ts"
 import * as Compaction from "../../../src/raft/Compaction.ts"
@@ -25,17 +25,17 @@ interface Disk {
   readonly hardState: HardState
   readonly log: RaftLog.RaftLog
   readonly snapshot: Snapshot | null
-  /** Its node was told no members, and asks to be let in as long as its log is empty. */
+  /** The node has no configured members, and requests to join while its log is empty. */
   readonly joins: boolean
 }
 
-/** Told of every step, before the next one. */
+/** Called after each step, before the next one. */
 export type Observer = (before: RaftState.RaftState, after: RaftState.RaftState, actions: ReadonlyArray<Action>) => void
 
 export interface ClusterOptions extends Group {
-  /** Nodes that ask to be let in. They come last. */
+  /** Nodes that request to join. They are numbered last. */
   readonly joiners?: number
-  /** The log that each node starts with, as terms; empty unless said. */
+  /** The initial log of each node, as terms. Empty by default. */
   readonly logs?: Readonly<Record<string, ReadonlyArray<number>>>
   readonly settings?: RaftState.Settings
   readonly observer?: Observer
@@ -48,7 +48,7 @@ export class Cluster {
   readonly #disks = new Map<string, Disk>()
   readonly #states = new Map<string, RaftState.RaftState>()
   readonly #cuts = new Set<string>()
-  /** What a node whose disk is held has been asked and not done yet. */
+  /** The pending work of a node whose disk is paused. */
   readonly #held = new Map<string, ReadonlyArray<Action>>()
 
   constructor(options: ClusterOptions = {}) {
@@ -83,14 +83,14 @@ export class Cluster {
     return RaftLog.slice(log, LogIndex.make(1), log.lastIndex).map(({ term }) => term)
   }
 
-  /** Starts these nodes from their disks, and connects them with each other and with who is up. */
+  /** Starts these nodes from their disks, and connects them to each other and to the running nodes. */
   start(...names: ReadonlyArray<string>): this {
     for (const name of names) this.#states.set(name, this.#initial(name))
     for (const name of names) for (const peer of this.names) this.connect(name, peer)
     return this
   }
 
-  /** Loses what was not synced, and what was on the wire from and to the node. */
+  /** Discards unsynced data, and the in-flight messages from and to the node. */
   crash(name: string): void {
     this.#states.delete(name)
     this.#held.delete(name)
@@ -111,7 +111,7 @@ export class Cluster {
     this.feed(b, helloOfA)
   }
 
-  /** Cuts both directions. A clean cut is noticed on both sides; else messages are lost without a sign. */
+  /** Cuts both directions. Both sides detect a clean cut; otherwise messages are dropped silently. */
   cut(a: string, b: string, isClean: boolean): void {
     this.#cuts.add(link(a, b))
     this.drop((envelope) => link(envelope.from, envelope.to) === link(a, b))
@@ -140,7 +140,7 @@ export class Cluster {
     this.feed(name, Event.QuorumCheckDue({ term: this.state(name).term }))
   }
 
-  /** The node has a durable snapshot of all that is committed. */
+  /** Gives the node a durable snapshot of all committed entries. */
   snapshot(name: string): void {
     const state = this.state(name)
     const snapshot = Compaction.snapshotAt(state, state.commitIndex)
@@ -153,7 +153,7 @@ export class Cluster {
     this.feed(name, Event.SnapshotFailed({ peer: NodeId.make(peer), index }))
   }
 
-  /** What this node does next is under way to its disk until `sync`. */
+  /** Pauses the node's disk: its next writes stay pending until `sync`. */
   hold(name: string): void {
     this.#held.set(name, [])
   }
@@ -164,7 +164,7 @@ export class Cluster {
     if (held) this.#finish(name, held)
   }
 
-  /** Delivers what is on the wire now, not what comes of it. */
+  /** Delivers the messages now in flight, but not the messages that they trigger. */
   deliver(isMeant: (envelope: Envelope) => boolean = () => true): ReadonlyArray<Envelope> {
     const delivered = this.wire.filter((envelope) => isMeant(envelope) && !this.isWaiting(envelope.to))
     this.wire = this.wire.filter((envelope) => !delivered.includes(envelope))
@@ -174,7 +174,7 @@ export class Cluster {
     return delivered
   }
 
-  /** Delivers until nothing is on its way. */
+  /** Delivers until no message is in flight. */
   settle(isMeant: (envelope: Envelope) => boolean = () => true): void {
     for (let rounds = 0; this.deliver(isMeant).length > 0; rounds++) {
       if (rounds > 1000) throw new Error("the nodes answer each other without end")
@@ -197,7 +197,7 @@ export class Cluster {
     else this.#finish(name, actions)
   }
 
-  /** Writes, syncs, lets go of what waited for that, and tells the core. */
+  /** Writes, syncs, releases whatever waited for the sync, and notifies the core. */
   #finish(name: string, actions: ReadonlyArray<Action>): void {
     const before = this.#disks.get(name)!
     const disk = actions.reduce(written, before)
@@ -207,7 +207,7 @@ export class Cluster {
     if (disk.log !== before.log) this.feed(name, Event.Persisted({ term, index: log.lastIndex }))
   }
 
-  /** The bytes of a snapshot are on the wire as one message. */
+  /** A snapshot is transferred as a single message. */
   #post(from: string, actions: ReadonlyArray<Action>, ...tags: ReadonlyArray<Action["_tag"]>): void {
     for (const action of actions) {
       if (

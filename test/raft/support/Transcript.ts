@@ -1,5 +1,5 @@
 /**
- * The language of the transcripts: one command a line, and everything that the cores did printed below it.
+ * The transcript language: one command per line, followed by everything that the cores did in response.
  */
 import * as Changes from "../../../src/raft/Changes.ts"
 import { Event } from "../../../src/raft/Event.ts"
@@ -14,11 +14,11 @@ type Command = (...words: ReadonlyArray<string>) => void
 export class Transcript {
   #cluster = new Cluster()
   #lines: Array<string> = []
-  /** How deep what is printed stands below its command. */
+  /** The indentation of output below its command. */
   #indent = "  "
   #reads = 0
 
-  /** Does what a line says, and tells what came of it. */
+  /** Runs one command and returns its output. */
   run(line: string): string {
     const [name = "", ...words] = line.split(/\s+/)
     const command = this.#commands[name]
@@ -30,16 +30,16 @@ export class Transcript {
 
   readonly #commands: Readonly<Record<string, Command>> = {
     /**
-     * `nodes 3` has empty disks, `nodes 3 n1=1,1,2 n2=1` logs of these terms, `nodes 3 joiner` one node more, and
-     * with `unseen=n3` those logs do not have the store of n3.
+     * `nodes 3` starts with empty disks, and `nodes 3 n1=1,1,2 n2=1` with logs of these terms. `nodes 3 joiner` adds a
+     * joining node. With `unseen=n3`, the logs do not record the store of n3.
      */
     nodes: (count, ...words) => this.#make(Number(count), words),
     start: (...names) => void this.#cluster.start(...names),
     crash: (name) => this.#cluster.crash(name!),
     restart: (name) => void this.#cluster.start(name!),
-    /** With `rejoin` the node asks to be let in on its new disk. */
+    /** With `rejoin`, the node requests to join with its new disk. */
     wipe: (name, store, rejoin) => this.#cluster.wipe(name!, StoreId.make(store!), rejoin !== undefined),
-    /** The node has taken a snapshot of all that is committed; or one that it was sending was lost. */
+    /** The node has taken a snapshot of all committed entries, or a snapshot that it was sending was lost. */
     snapshot: (name) => this.#cluster.snapshot(name!),
     "fail-snapshot": (name, peer) => this.#cluster.failSnapshot(name!, peer!),
     hold: (name) => this.#cluster.hold(name!),
@@ -55,13 +55,13 @@ export class Transcript {
       this.#change(name!, { _tag: "AddLearner", nodeId: NodeId.make(nodeId!), raft: `${nodeId}:9081` }),
     remove: (name, nodeId) => this.#change(name!, { _tag: "Remove", nodeId: NodeId.make(nodeId!) }),
     read: (name) => this.#cluster.feed(name!, Event.ReadRequested({ read: this.#reads += 1 })),
-    /** `cut n1 n2` one link, `cut n1` all of its links; `half-open` leaves both sides unaware. */
+    /** `cut n1 n2` cuts one link, and `cut n1` all links of n1. With `half-open`, neither side detects it. */
     cut: (name, ...words) => this.#pairs(name!, words, (a, b) => this.#cluster.cut(a, b, !words.includes("half-open"))),
     mend: (name, ...words) => this.#pairs(name!, words, (a, b) => this.#cluster.mend(a, b)),
-    /** What is on its way now, or with `first` the first of it. */
+    /** Applies to the messages now in flight, or with `first` to the first of them. */
     deliver: (first, ...words) =>
       void (first === "first" ? this.#deliver(meant(words), 1) : this.#deliver(meant(first ? [first, ...words] : []))),
-    /** That and all that comes of it; `quietly` counts it only. */
+    /** Also delivers all resulting messages. With `quietly`, prints only their count. */
     settle: (...words) => this.#settle(meant(words.filter((word) => word !== "quietly")), words.includes("quietly")),
     drop: (...words) => {
       for (const envelope of this.#cluster.drop(meant(words))) this.#print(`${route(envelope)} is lost`)
@@ -138,10 +138,10 @@ export class Transcript {
   }
 }
 
-/** A snapshot takes the place of every entry that it covers. */
+/** A snapshot replaces every entry that it covers. */
 const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
 
-/** `n1->n2`, `n1->` from it, `->n2` or `n2` to it; without a word, everything. */
+/** Message filters: `n1->n2`, `n1->` (from n1), `->n2` or `n2` (to n2). No filter matches everything. */
 const meant = (words: ReadonlyArray<string>) => (envelope: Envelope): boolean =>
   words.length === 0 || words.some((word) => {
     const [from, to] = word.includes("->") ? word.split("->") : ["", word]

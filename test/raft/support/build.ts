@@ -1,6 +1,6 @@
 /**
- * Short ways to say what the tests of the core need: nodes with a given log, messages in plain numbers,
- * and what a step has sent. Nodes are called `n1`, `n2`, …, and each has the store `store-n1`, ….
+ * Builders for the tests of the core: nodes with a given log, messages from plain numbers, and the messages that a step
+ * sent. Nodes are named `n1`, `n2`, …, and their stores `store-n1`, ….
  */
 import { assert } from "@effect/vitest"
 import type { Action } from "../../../src/raft/Action.ts"
@@ -21,7 +21,7 @@ export interface Group {
   readonly voters?: number
   /** Learners come after the voters: with 3 voters the first is `n4`. */
   readonly learners?: number
-  /** Whose stores entry 1 records; everybody's unless said otherwise. */
+  /** The nodes whose stores entry 1 records. Defaults to all. */
   readonly recorded?: ReadonlyArray<string>
 }
 
@@ -41,7 +41,7 @@ export const membershipOf = (group: Group = {}): Membership => ({
   members: membersOf(group)
 })
 
-/** A log from the terms of its entries. Entry 1 founds the cluster; the others are commands that differ. */
+/** Builds a log from the terms of its entries. Entry 1 bootstraps the cluster; the others are distinct commands. */
 export const entriesOf = (terms: ReadonlyArray<number>, group: Group = {}, from = 1): ReadonlyArray<Entry> =>
   terms.map((term, at) => ({
     index: LogIndex.make(from + at),
@@ -55,18 +55,18 @@ export const entriesOf = (terms: ReadonlyArray<number>, group: Group = {}, from 
 export interface NodeOptions extends Group {
   readonly self?: string
   readonly log?: ReadonlyArray<number>
-  /** The term on disk; that of the last entry unless said otherwise. */
+  /** The term on disk. Defaults to the term of the last entry. */
   readonly term?: number
   readonly votedFor?: string
-  /** Whose links stand; everybody's unless said otherwise. */
+  /** The connected peers. Defaults to all. */
   readonly linked?: ReadonlyArray<string>
-  /** How much of the log its snapshot covers, and how much of it is compacted away; nothing unless said otherwise. */
+  /** How much of the log the snapshot covers, and how much is compacted. Defaults to none. */
   readonly snapshot?: number
   readonly start?: number
   readonly settings?: RaftState.Settings
 }
 
-/** A node as it starts from such a disk, with its links up. */
+/** A node that has just started from this disk, with its links up. */
 export const node = (options: NodeOptions = {}): RaftState.RaftState => {
   const { learners = 0, log = [], self = "n1", settings, snapshot = 0, start = 0, votedFor, voters = 3 } = options
   const names = namesOf(voters + learners)
@@ -107,7 +107,7 @@ export const leader = (options: NodeOptions = {}): RaftState.Leading => {
   return state
 }
 
-/** Times out and gets the votes of as many as it takes, in the order of their names. A first leader takes all. */
+/** Times out and collects just enough votes, in name order. A first leader needs all votes. */
 export const win = (state: RaftState.RaftState): Played => {
   const asked = play(state, timedOut(state))
   const answers = (preVote: boolean, term: number) =>
@@ -124,7 +124,7 @@ export interface Played {
   readonly actions: ReadonlyArray<Action>
 }
 
-/** Steps through events one by one and gathers what they ask for. */
+/** Applies the events in order and collects the resulting actions. */
 export const play = (before: RaftState.RaftState, ...events: ReadonlyArray<Event>): Played => {
   let state = before
   const actions: Array<Action> = []
@@ -136,7 +136,7 @@ export const play = (before: RaftState.RaftState, ...events: ReadonlyArray<Event
   return { state, actions }
 }
 
-/** What goes to a node, in order; to anybody without a name. */
+/** The messages sent to a node, in order, or to all nodes if none is given. */
 export const sent = ({ actions }: Pick<Played, "actions">, to?: string): ReadonlyArray<RaftMessage> =>
   actions.flatMap((action) =>
     "message" in action && (to === undefined || action.to === to)
@@ -174,7 +174,7 @@ export const removeRequested = (id: string): Event =>
 export const transferRequested = (to: string | null): Event =>
   Event.TransferRequested({ to: to === null ? null : NodeId.make(to) })
 
-/** Everything that is in the node's log now is on its disk. */
+/** Reports that the node's entire log is on disk. */
 export const synced = (state: RaftState.RaftState): Event =>
   Event.Persisted({ term: state.term, index: state.log.lastIndex })
 
@@ -202,7 +202,7 @@ export const disconnected = (peer: string): Event => Event.PeerDisconnected({ pe
 export const from = (sender: string, message: RaftMessage): Event =>
   Event.Received({ from: NodeId.make(sender), message })
 
-/** Asks for a vote with a log that ends in entry `last[0]` of term `last[1]`. */
+/** A vote request for a log that ends with entry `last[0]` of term `last[1]`. */
 export const requestVote = (
   { last, preVote = false, term, transfer = false }: {
     readonly term: number

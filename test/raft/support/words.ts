@@ -58,7 +58,7 @@ export const actionInWords = (action: Action): string => {
   }
 }
 
-/** What a step has changed about who leads whom, or nothing. */
+/** Describes a step's change of role or leader, if any. */
 export const roleInWords = (before: RaftState, after: RaftState): ReadonlyArray<string> => {
   const [was, is] = [roleOf(before), roleOf(after)]
   return was === is ? [] : [`${is}`]
