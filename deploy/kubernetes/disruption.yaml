@@ -1,4 +1,4 @@
-# Machines are drained one by one.
+# Allows machines to be drained only one at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

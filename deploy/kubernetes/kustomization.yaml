@@ -13,7 +13,7 @@ resources:
 configMapGenerator:
   - name: holdfast
     files: [node.sh]
-# Where your registry has the image that `docker build` made.
+# The location in your registry of the image that `docker build` produced.
 images:
   - name: holdfast
     newTag: latest

@@ -1,4 +1,4 @@
-# Nodes speak with nodes. Clients, in this and other namespaces, need the label `holdfast-client: "true"` on their pods.
+# Allows traffic between nodes. Client pods, in any namespace, need the label `holdfast-client: "true"`.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -18,7 +18,7 @@ spec:
       ports:
         - { port: rpc }
         - { port: http }
-    # Prometheus, where it runs in the namespace `monitoring`.
+    # Prometheus, if it runs in the namespace `monitoring`.
     - from:
         - namespaceSelector:
             matchLabels: { kubernetes.io/metadata.name: monitoring }

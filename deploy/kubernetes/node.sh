@@ -1,10 +1,10 @@
-# `start` runs the node of this pod, `leave` is its preStop hook, and `restore` begins a new cluster with a backup. All
-# follows from the name of the pod: holdfast-0, holdfast-1 and holdfast-2 found the cluster, and further ones are members
-# while they run.
+# `start` runs this pod's node, `leave` is its preStop hook, and `restore` bootstraps a new cluster from a backup. The
+# pod's name determines its role: holdfast-0, holdfast-1 and holdfast-2 bootstrap the cluster, and additional pods are
+# members only while they run.
 set -u
 service="${HOSTNAME%-*}"
 number="${HOSTNAME##*-}"
-# Nodes tell their names to clients, which may be in other namespaces.
+# Nodes advertise their names to clients, which may be in other namespaces.
 domain="$service.$POD_NAMESPACE.svc"
 nodes="$domain:7081"
 data="$HOLDFAST_DATA_DIR"
@@ -25,7 +25,7 @@ members=
 look() { members=$(holdfast members list --json --nodes "$nodes" 2>/dev/null); }
 has_leader() { echo "$members" | grep -q '"leaderId": *"'; }
 is_member() { echo "$members" | grep -q "\"nodeId\": *\"$HOSTNAME\""; }
-# A node with a restored backup has entries, and no leader until the other pods come to join it.
+# A node restored from a backup has entries, but no leader until the other pods join it.
 has_cluster() {
   has_leader || holdfast status --json --nodes "$others" 2>/dev/null | grep -q '"lastLogIndex": *[1-9]'
 }
@@ -35,7 +35,8 @@ start() {
   join=--join
   if [ "$number" -ge "$founders" ]; then
     peers="$peers,$HOSTNAME@$HOSTNAME.$domain:9081"
-    # It has left, and joins with an empty disk. One that could not leave is a member still, and keeps its data.
+    # The node has left, and rejoins with an empty disk. A node that could not leave is still a member and keeps its
+    # data.
     if [ -e "$left" ] && has_leader && ! is_member; then rm -rf "$data"/*; fi
   elif ! has_cluster; then
     # There is no cluster to join yet.
@@ -45,17 +46,17 @@ start() {
   exec holdfast start --node-id "$HOSTNAME" --peers "$peers" $join
 }
 
-# Kubernetes kills the node when the grace period of the pod is over, and the node needs ten seconds of that to stop.
+# Kubernetes kills the node when the pod's grace period ends, and the node needs ten seconds of it to stop.
 leave() {
-  # For some seconds more, Services send requests to this pod.
+  # Services keep routing requests to this pod for a few more seconds.
   sleep 5
   if [ "$number" -lt "$founders" ]; then return; fi
-  # A pod cannot know whether it is to come back. The cluster must not count on one that does not.
+  # A pod cannot know whether it will return, and the cluster must not count on one that does not.
   touch "$left"
   timeout 20 sh -c 'until holdfast members remove "$0" --nodes "$1"; do sleep 2; done' "$HOSTNAME" "$nodes"
 }
 
-# Takes the backup from standard input, and flags of `holdfast snapshot restore`.
+# Reads the backup from standard input, and accepts the flags of `holdfast snapshot restore`.
 restore() {
   look
   if has_cluster || ! holdfast status --json --nodes "$HOSTNAME.$domain:7081" | grep -q '"lastLogIndex": *0'; then
@@ -67,7 +68,7 @@ restore() {
   holdfast snapshot restore /tmp/backup --node-id "$HOSTNAME" --raft "$HOSTNAME.$domain:9081" \
     --data-dir "$data/restoring" "$@" || exit
   mv "$data/restoring" "$restored"
-  # The node ends, and Kubernetes starts it again, with the new data.
+  # The node exits, and Kubernetes restarts it with the new data.
   kill 1
 }
 

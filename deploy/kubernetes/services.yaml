@@ -1,4 +1,4 @@
-# Headless: `holdfast` leads to all nodes, and `holdfast-0.holdfast` to one.
+# Headless: `holdfast` resolves to all nodes, and `holdfast-0.holdfast` to one.
 apiVersion: v1
 kind: Service
 metadata:
@@ -6,7 +6,7 @@ metadata:
   labels: { app: holdfast }
 spec:
   clusterIP: None
-  # Nodes must find each other before there is a leader, and none is ready without.
+  # Nodes must find each other to elect a leader, and no node is ready without a leader.
   publishNotReadyAddresses: true
   selector: { app: holdfast }
   ports:
@@ -14,7 +14,7 @@ spec:
     - { name: http, port: 8081 }
     - { name: raft, port: 9081 }
 ---
-# For HTTP: one address, behind which are the nodes that are ready.
+# For HTTP: one address that balances across the ready nodes.
 apiVersion: v1
 kind: Service
 metadata:

@@ -7,7 +7,7 @@ spec:
   # Three or five.
   replicas: 3
   serviceName: holdfast
-  # The first node is ready when it has a leader, and for that it needs the second.
+  # The first node is ready only when there is a leader, which requires the second node.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: holdfast }
@@ -18,7 +18,7 @@ spec:
     metadata:
       labels: { app: holdfast }
     spec:
-      # `leave` takes 25 seconds at most, and a node that stops another ten.
+      # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -56,7 +56,7 @@ spec:
             - { name: rpc, containerPort: 7081 }
             - { name: http, containerPort: 8081 }
             - { name: raft, containerPort: 9081 }
-          # A node may read a large log before it answers.
+          # A node may have to read a large log before it responds.
           startupProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 2
@@ -85,8 +85,8 @@ spec:
       volumes:
         - name: scripts
           configMap: { name: holdfast }
-        # No pod starts before it is there, since a new cluster without it is open to everybody. `optional: true` is for
-        # a cluster that is meant to be open.
+        # No pod starts until this Secret exists, because a new cluster without it has authentication disabled. Set
+        # `optional: true` if that is intended.
         - name: key
           secret:
             secretName: holdfast-cluster-key

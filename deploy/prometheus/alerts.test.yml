@@ -47,8 +47,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: holdfast }
             exp_annotations:
-              summary: "No node knows of a leader"
-              description: "No lock is granted, renewed or released. Too few nodes run, or they do not reach each other: compare `holdfast status` and holdfast_raft_peer_linked."
+              summary: "The cluster has no leader"
+              description: "No lock can be granted, renewed or released. Too few nodes are running, or they cannot reach each other: check `holdfast status` and holdfast_raft_peer_linked."
 
   - name: a follower lags for long
     interval: 15s
@@ -63,8 +63,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: holdfast, instance: n1, peer: n2 }
             exp_annotations:
-              summary: "n2 lacks 1500 entries of the leader's log"
-              description: "If the leader is lost now, this node cannot take over before it has caught up. Is it down, or its disk or network slow?"
+              summary: "n2 is 1500 entries behind the leader"
+              description: "If the leader fails now, this node cannot take over until it catches up. Check whether it is down, or its disk or network is slow."
 
   - name: a disk syncs slowly
     interval: 15s
@@ -82,7 +82,7 @@ tests:
           - exp_labels: { severity: warning, instance: n1 }
             exp_annotations:
               summary: "n1 takes 247ms to sync its log"
-              description: "Every grant waits for the disks of a majority. Above the shortest election timeout (300 ms) leaders are lost by it."
+              description: "Every grant waits for a quorum to write it to disk. Sync latency above the minimum election timeout (300 ms) causes leader changes."
 
   - name: a queue grows
     interval: 15s
@@ -97,8 +97,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: holdfast, instance: n1 }
             exp_annotations:
-              summary: "1000 acquires wait, and more and more"
-              description: "Somebody holds a lock for longer than its callers can bear. `holdfast locks` shows where the queue is, and `holdfast explain` who holds it."
+              summary: "1000 acquires are waiting, and the number is growing"
+              description: "A lock is held too long for the demand on it. `holdfast locks` shows which lock has the queue, and `holdfast explain` shows its holder."
 
   - name: a certificate ends within a week
     interval: 1m
@@ -113,8 +113,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: holdfast, what: certificate }
             exp_annotations:
-              summary: "certificate: ends in 6d 23h 59m 0s"
-              description: "Replace the certificate where it lies: nodes take it within ten seconds. For an account, make another key with `holdfast key new`."
+              summary: "certificate: expires in 6d 23h 59m 0s"
+              description: "Replace the certificate file in place: nodes reload it within ten seconds. For an account, create another key with `holdfast key new`."
 
   - name: a certificate and its key do not fit together
     interval: 15s
@@ -130,7 +130,7 @@ tests:
           - exp_labels: { severity: warning, job: holdfast, instance: n1, what: certificate }
             exp_annotations:
               summary: "n1 cannot use its new files: certificate"
-              description: "It goes on with those from before, and ends at its next start. Its log says what is wrong."
+              description: "The node keeps using the previous files, and will fail at its next start. Its log gives the reason."
 
   - name: a program goes on with a key that lacks a right, and strangers knock
     interval: 15s
@@ -147,8 +147,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: holdfast, right: acquire, reason: no-right }
             exp_annotations:
-              summary: "A program asks in vain: no-right for acquire"
-              description: "Its key has ended, or lacks a right. `Refused a caller` in the logs of the nodes says whose key it is, and what to do."
+              summary: "Requests are being denied: no-right for acquire"
+              description: "A client's key is no longer valid, or lacks a permission. `Refused a caller` in the node logs identifies the key and says what to do."
 
   - name: the memory fills
     interval: 15s
@@ -167,5 +167,5 @@ tests:
               severity: warning
               job: holdfast
             exp_annotations:
-              summary: "Locks and sessions take 90% of the memory for them"
-              description: "When it is full, new locks are refused with 429, and holders keep theirs. End what is not needed, or give the nodes more memory."
+              summary: "Locks and sessions use 90% of their memory limit"
+              description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."

@@ -1,10 +1,10 @@
-/** compose.yaml: Compose builds side by side, and two that build the same image can get into each other's way. */
+/** compose.yaml: Compose builds services concurrently, and two builds of the same image can conflict. */
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { parse } from "yaml"
 
-it("One service builds the image, and the others wait for it instead of a registry", () => {
+it("One service builds the image, and the others wait for it instead of pulling it", () => {
   const { services } = parse(readFileSync(join(import.meta.dirname, "../../compose.yaml"), "utf8"), { merge: true })
   const all: ReadonlyArray<Readonly<Record<string, unknown>>> = Object.values(services)
   assert.lengthOf(all.filter(({ build }) => build !== undefined), 1)

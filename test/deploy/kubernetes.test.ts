@@ -1,5 +1,5 @@
 /**
- * The manifests for Kubernetes: each has the fields that its published schema asks for, and no others.
+ * The Kubernetes manifests: each has the fields that its published schema requires, and no unknown fields.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { execFileSync } from "node:child_process"
@@ -27,8 +27,8 @@ const schemasOf = (apiVersion: string) =>
   apiVersion.startsWith("monitoring.coreos.com/") ? "@kubernetes-models/prometheus-operator" : "kubernetes-models"
 
 /**
- * Remembers which fields are read. Schemas allow fields that they do not know, and Kubernetes drops them, so that a
- * misspelled one does nothing; but a validator reads each field that it knows.
+ * Records which fields are read. Schemas allow unknown fields and Kubernetes drops them, so a misspelled field is
+ * silently ignored. A validator reads every field that it knows, so an unread field is unknown.
  */
 const observed = (value: unknown, path: string, unread: Set<string>): unknown => {
   if (typeof value !== "object" || value === null) return value
@@ -57,7 +57,7 @@ const faultsOf = async (manifest: Manifest): Promise<ReadonlyArray<string>> => {
   return [...unread].map((path) => `${path} is no field`)
 }
 
-/** Runs the script of a pod. Its `holdfast` gives these answers, or else repeats how it was called. */
+/** Runs a pod's script. The stub `holdfast` returns these responses, or otherwise echoes its arguments. */
 const run = (
   name: string,
   what: string,
@@ -69,7 +69,7 @@ const run = (
     writeFileSync(join(place, called), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
   const { members = "", status = "" } = answers
   program("holdfast", `case $1 in members) echo '${members}';; status) echo '${status}';; *) echo "$@";; esac`)
-  // They take no time, and say how long they would take.
+  // The stubs return immediately and print how long they would take.
   program("sleep", "echo $1")
   program("timeout", "echo $1")
   const data = join(place, "data")
@@ -88,11 +88,11 @@ const run = (
 }
 
 describe("deploy/kubernetes", () => {
-  it.each(manifests)("$file is what its schema wants: $manifest.kind", async ({ manifest }) => {
+  it.each(manifests)("$file conforms to its schema: $manifest.kind", async ({ manifest }) => {
     assert.deepStrictEqual(await faultsOf(manifest), [])
   })
 
-  it("would be found out with a wrong value, a missing field or a misspelled one", async () => {
+  it("validation detects an invalid value, a missing field and a misspelled field", async () => {
     const [set] = manifests.flatMap(({ manifest }) => manifest.kind === "StatefulSet" ? [manifest] : [])
     assert.isDefined(set)
     const changed = (change: (text: string) => string) => faultsOf(JSON.parse(change(JSON.stringify(set))))
@@ -102,11 +102,11 @@ describe("deploy/kubernetes", () => {
     assert.strictEqual(misspelled, "/spec/template/spec/containers/0/redinessProbe is no field")
   })
 
-  it("starts no pod without the cluster key: a slip in its name would found an open cluster", () => {
+  it("starts no pod without the cluster key, so a mistyped name cannot disable authentication", () => {
     const { spec: { template: { spec: pod } } } = parse(read("statefulset.yaml"))
     const { secret } = pod.volumes.find(({ name }: { readonly name: string }) => name === "key")
     assert.isUndefined(secret.optional)
-    // The script of the pod looks for this file, and goes on without it.
+    // The pod's script checks for this file, and continues if it is missing.
     assert.deepStrictEqual(secret.items, [{ key: "cluster.pem", path: "cluster.pem" }])
   })
 
@@ -142,7 +142,7 @@ describe("deploy/kubernetes", () => {
     assert.isAtMost(seconds.reduce((sum, each) => sum + each, 10), pod.terminationGracePeriodSeconds)
   })
 
-  it("is all in the kustomization, but what needs the Prometheus Operator", () => {
+  it("lists every manifest in the kustomization, except the one for the Prometheus Operator", () => {
     const { resources }: { readonly resources: ReadonlyArray<string> } = parse(read("kustomization.yaml"))
     assert.sameMembers([...resources, "monitor.yaml"], files)
   })

@@ -1,8 +1,7 @@
 /**
- * What Prometheus and Grafana are given: a node's metrics as promtool wants them, alert rules that fire when they
- * should and not before, and nothing that names a metric which no node has.
- *
- * promtool comes with Debian's package `prometheus`. Where it is not installed, its own checks are left out.
+ * The Prometheus and Grafana files: a node's metrics pass promtool, alert rules fire when they should and not earlier,
+ * and no query refers to a nonexistent metric. promtool is in Debian's `prometheus` package; without it, its checks are
+ * skipped.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -22,7 +21,7 @@ const promtool = (args: ReadonlyArray<string>, input = "") => {
 const isMissing = promtool(["--version"]).isMissing
 const whyNot = isMissing ? " (left out: there is no promtool; Debian has it in the package prometheus)" : ""
 
-/** Names of metrics in queries, with histograms by their own name. */
+/** The metric names in queries, with histograms under their base name. */
 const namesIn = (text: string): ReadonlySet<string> =>
   new Set([...text.matchAll(/holdfast_\w+/g)].map(([name]) => name.replace(/_bucket$/, "")))
 
@@ -38,7 +37,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The metri
     return yield* ask({ target: "/metrics" })
   })
 
-  it.effect.skipIf(isMissing)(`are what promtool wants${whyNot}`, () =>
+  it.effect.skipIf(isMissing)(`pass promtool's checks${whyNot}`, () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* scrape
       assert.strictEqual(status, 200)
@@ -46,7 +45,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The metri
       assert.deepInclude(promtool(["check", "metrics"], body), { said: "", status: 0 })
     }))
 
-  it.effect("count what has happened", () =>
+  it.effect("count the operations performed", () =>
     Effect.gen(function*() {
       const before = valuesOf((yield* scrape).body)
       const after = valuesOf((yield* scrape).body)
@@ -60,7 +59,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The metri
       assert.isAbove(rose("holdfast_raft_commit_duration_seconds_count"), 0)
     }))
 
-  it.effect("name no lock, no session and no label of a client", () =>
+  it.effect("contain no lock name, session or client label", () =>
     Effect.gen(function*() {
       yield* ask(post("/v1/locks/very-secret/acquire", { ttlMs: 5000, label: "very-secret" }))
       yield* ask({ target: "/v1/sessions/very-secret/renew", method: "POST" })
@@ -68,11 +67,11 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The metri
       assert.notInclude((yield* scrape).body, "very-secret")
     }))
 
-  it.effect("have all that the alerts and the dashboard ask for", () =>
+  it.effect("include every metric that the alerts and the dashboard query", () =>
     Effect.gen(function*() {
       const { body } = yield* scrape
       const had = new Set([...body.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name))
-      // What a node has only with peers, as a process of its own, or with certificates.
+      // Metrics that a node exports only with peers, as a separate process, or with certificates.
       const elsewhere = [
         /^holdfast_raft_(peer_linked|follower_lag_entries)$/,
         /^holdfast_process_/,
@@ -111,7 +110,7 @@ describe.skipIf(isMissing)(`The alert rules${whyNot}`, () => {
 })
 
 describe("The dashboard", () => {
-  it("is one that Grafana can load", () => {
+  it("has a structure that Grafana can load", () => {
     const { panels, templating } = JSON.parse(readFileSync(join(deploy, "grafana/holdfast.json"), "utf8"))
     const ids = panels.map(({ id }: { readonly id: number }) => id)
     assert.strictEqual(new Set(ids).size, ids.length)

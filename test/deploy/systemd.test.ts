@@ -1,5 +1,5 @@
 /**
- * The unit of systemd: no mistake in it, locked down as far as a node allows, and with settings that a node takes.
+ * The systemd unit: it is valid, sandboxed as tightly as a node allows, and has settings that a node accepts.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -21,7 +21,7 @@ const analyze = (...args: ReadonlyArray<string>) => {
 const isMissing = analyze("--version").isMissing
 const whyNot = isMissing ? " (left out: there is no systemd-analyze)" : ""
 
-/** The unit in a file, with the program of this clone, because none is installed. */
+/** Writes the unit to a file. It runs this clone's program, because none is installed. */
 const written = (text: string) =>
   Effect.map(directory, (path) => {
     const file = join(path, "holdfast.service")
@@ -29,8 +29,8 @@ const written = (text: string) =>
     return file
   })
 
-describe("The unit of systemd", () => {
-  it.effect.skipIf(isMissing)(`has no mistake that systemd-analyze finds${whyNot}`, () =>
+describe("The systemd unit", () => {
+  it.effect.skipIf(isMissing)(`passes verification by systemd-analyze${whyNot}`, () =>
     Effect.gen(function*() {
       const wrong = analyze("verify", yield* written(unit.replace("Restart=on-failure", "Restart=sometimes")))
       assert.match(wrong.said, /sometimes/)
@@ -39,7 +39,7 @@ describe("The unit of systemd", () => {
     }))
 
   it.effect.skipIf(isMissing)(
-    `is exposed as little as systemd-analyze asks for${whyNot}`,
+    `stays within the exposure threshold of systemd-analyze${whyNot}`,
     () =>
       Effect.gen(function*() {
         const { said, status } = analyze("security", "--offline=yes", "--threshold=15", yield* written(unit))
@@ -47,13 +47,13 @@ describe("The unit of systemd", () => {
       })
   )
 
-  it.effect("has an example of settings that a node takes", () =>
+  it.effect("has example settings that a node accepts", () =>
     Effect.gen(function*() {
       const lines = readFileSync(join(root, "deploy/systemd/holdfast.env"), "utf8").split("\n")
       const given = Object.fromEntries(lines.filter((line) => /^\w/.test(line)).map((line) => line.split("=")))
       const { config, warnings } = yield* NodeConfig.load([environment(given)])
       assert.deepStrictEqual<unknown>([config.nodeId, config.host], ["node1", "::"])
-      // Nodes always say that all who reach their ports can use the locks.
+      // Nodes always warn that anyone who can reach their ports can use the locks.
       assert.deepStrictEqual(warnings.filter((warning) => !warning.startsWith("host is")), [])
     }))
 })

@@ -1,6 +1,6 @@
 /**
- * A machine with containers of Holdfast, which find each other only by names. Each start gives a container another
- * address, and its name points there only when the test says so, as with the DNS of a cluster.
+ * A host with Holdfast containers that find each other only by name. Each start assigns a new address, and the name
+ * resolves to it only when the test updates it, as with cluster DNS.
  */
 import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
@@ -12,7 +12,7 @@ import { limits, podman } from "./Podman.ts"
 
 export interface Container {
   readonly name: string
-  /** All names that lead to it. Several containers may share one. */
+  /** All names that resolve to the container. Several containers may share a name. */
   readonly names: ReadonlyArray<string>
   /** More flags of `podman run`. */
   readonly flags?: ReadonlyArray<string>
@@ -23,7 +23,7 @@ export interface Container {
 /** As compose.yaml and the manifests run a node. */
 const locked = ["--read-only", "--tmpfs", "/tmp", "--cap-drop", "ALL", "--security-opt", "no-new-privileges"]
 
-/** With so much patience that no election comes of a machine that is busy. */
+/** Timeouts long enough that a busy machine causes no election. */
 const calm = ["--env", "HOLDFAST_ELECTION_MILLIS_MIN=2000", "--env", "HOLDFAST_ELECTION_MILLIS_MAX=4000"]
 
 export const makeHost = Effect.gen(function*() {
@@ -34,7 +34,7 @@ export const makeHost = Effect.gen(function*() {
   const volumes = new Set<string>()
   const publish = () => writeFileSync(hosts, ["127.0.0.1 localhost", ...[...addresses.values()].flat(), ""].join("\n"))
   publish()
-  // No way leads out of it.
+  // The network has no external route.
   yield* Effect.acquireRelease(
     podman("network", "create", "--internal", "--disable-dns", network),
     () => Effect.ignore(podman("network", "rm", "--force", network))
@@ -45,7 +45,7 @@ export const makeHost = Effect.gen(function*() {
     publish()
     return podman("rm", "--force", "--time", "0", name)
   }
-  /** Its address, to which its names lead from now on. */
+  /** The container's address, to which its names resolve from now on. */
   const start = Effect.fnUntraced(function*({ args, flags = [], name, names }: Container) {
     const volume = `${network}-${name}`
     volumes.add(volume)
@@ -81,14 +81,14 @@ interface Status {
   readonly members: ReadonlyArray<{ readonly nodeId: string; readonly voter: boolean }>
 }
 
-/** What all nodes say that can be reached from this one. */
+/** The status of every node that this node can reach. */
 const statuses = (name: string) =>
   Effect.map(holdfast(name, "status", "--json"), (text) => {
     const { nodes }: { readonly nodes: ReadonlyArray<{ readonly status: Status | null }> } = JSON.parse(text)
     return nodes.flatMap(({ status }) => status ?? [])
   })
 
-/** Waits until so many nodes are voters that follow one leader, and gives the name of that. */
+/** Waits until this many nodes are voters with the same leader, and returns the leader's name. */
 export const settled = (name: string, count: number) =>
   until(
     `${count} nodes have a leader, as ${name} sees them`,

@@ -1,6 +1,6 @@
 /**
- * Three containers of the image with the names and settings of compose.yaml: they elect a leader, and a lock is held
- * while one is killed and while all are replaced one by one, each time with another address.
+ * Three containers with the names and settings of compose.yaml. They elect a leader, and a lock stays held while one is
+ * killed and while all are replaced in turn, each with a new address.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -27,7 +27,7 @@ const nodes = Object.entries(services).map(([service, { environment, hostname }]
   args: []
 }))
 
-/** It finds the nodes by one name for all of them. */
+/** The client finds the nodes through one shared name. */
 const holder: Container = {
   name: "holder",
   names: ["holder"],
@@ -38,7 +38,7 @@ const holder: Container = {
 const healthy = (name: string) =>
   until(`${name} is healthy`, Effect.as(podman("healthcheck", "run", name), true), 120_000)
 
-/** Wherever the node listens. Another container takes it for its own as little, though they share their addresses. */
+/** The health check finds the node at any listen address, and fails in another container on the same network stack. */
 const healthyBySelf = Effect.fnUntraced(function*({ start }: Effect.Success<typeof makeHost>) {
   const settings = ["--node-id=alone", "--peers=alone@127.0.0.2:9999", "--host=127.0.0.2"]
   yield* start({ name: "alone", names: [], args: ["start", ...settings, "--http-port=9998"] })
@@ -85,7 +85,7 @@ it.live.skipIf(obstacle !== null)(
       yield* comesBack(killed!)
       for (const node of others) {
         yield* podman("stop", "--time", "15", node.name)
-        // Killed for want of an answer it would be 137.
+        // The exit code would be 137 if the container had been killed for not responding.
         assert.strictEqual(yield* podman("inspect", "--format", "{{.State.ExitCode}}", node.name), "0")
         yield* comesBack(node)
       }

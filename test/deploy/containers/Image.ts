@@ -1,6 +1,6 @@
 /**
- * The image, built by the Dockerfile as a user does it. Its base is made here, because tests reach no registry of
- * images: this machine's Node, with its shell and the few programs that the Dockerfile and the manifests call.
+ * Builds the image from the Dockerfile, as a user does. Tests cannot reach an image registry, so the base image is
+ * assembled here from this machine's Node, its shell, and the programs that the Dockerfile and manifests call.
  */
 import { Effect } from "effect"
 import { chmodSync, cpSync, mkdirSync } from "node:fs"
@@ -39,7 +39,7 @@ const build = Effect.gen(function*() {
   else cpSync(packed, join(context, basename(packed)))
   const run = ["--isolation", "chroot", "--format", "docker"]
   yield* buildah("bud", ...run, "--build-arg", `BASE=${base}`, "--tag", image, context)
-  // What an earlier run built has no name any more.
+  // Images from earlier runs are now untagged.
   yield* podman("image", "prune", "--force")
 }).pipe(Effect.scoped)
 

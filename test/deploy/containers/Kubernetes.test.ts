@@ -1,6 +1,6 @@
 /**
- * What the manifests for Kubernetes do when pods come and go. The test plays the kubelet: it runs the commands, hooks
- * and probes of the StatefulSet, gives each pod a new address, and lets names lead there after the pod has started.
+ * How the Kubernetes manifests behave as pods are added and removed. The test acts as the kubelet: it runs the
+ * StatefulSet's commands, hooks and probes, gives each pod a new address, and updates DNS after the pod has started.
  */
 import { afterAll, assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -26,7 +26,7 @@ const { command, lifecycle, readinessProbe }: {
 
 const nameOf = (number: number) => `holdfast-${number}`
 
-/** The script with the names of the first releases, which lead nowhere from other namespaces. */
+/** The script with the host names of the first releases, which do not resolve from other namespaces. */
 const makeOldScript = Effect.map(tempDir, (place) => {
   const file = join(place, "node.sh")
   writeFileSync(file, readFileSync(script, "utf8").replace(/^domain=.*$/m, "domain=$service"))
@@ -38,7 +38,7 @@ chmodSync(outside, 0o777)
 
 afterAll(() => rmSync(outside, { recursive: true }))
 
-/** Where the pods find their Secret: nothing, until the test makes the cluster key. */
+/** The mount of the pods' Secret. It is empty until the test creates the cluster key. */
 const secret = join(outside, "secret")
 mkdirSync(secret)
 
@@ -70,14 +70,14 @@ const isReady = (name: string) => {
 
 const untilReady = (number: number) => until(`${nameOf(number)} is ready`, isReady(nameOf(number)), 120_000)
 
-/** The hook may end with the node, if that ends by itself. */
+/** If the node exits by itself, the hook may be terminated with it. */
 const stop = (number: number) =>
   Effect.andThen(
     Effect.ignore(podman("exec", nameOf(number), ...lifecycle.preStop.exec.command)),
     podman("stop", "--time", `${pod.terminationGracePeriodSeconds}`, nameOf(number))
   )
 
-/** Of the Raft ports, as the members have them. */
+/** The Raft addresses in the membership. */
 const addresses = Effect.map(holdfast(nameOf(0), "members", "list", "--json"), (text) => {
   const { members }: { readonly members: ReadonlyArray<{ readonly raft: string }> } = JSON.parse(text)
   return members.map(({ raft }) => raft).toSorted()
@@ -89,7 +89,7 @@ const restore = Effect.suspend(() => {
   return podman("exec", nameOf(0), shell, "-c", `${shell} ${file} restore --grant-now </outside/backup`)
 })
 
-/** The steps of docs/deploy.md: all volumes go, and the first pod runs alone until it has the backup. */
+/** Follows docs/deploy.md: deletes all volumes, and runs the first pod alone until it has restored the backup. */
 const beginAnew = Effect.fnUntraced(function*({ loseVolume, remove, restart, start }: Effect.Success<typeof makeHost>) {
   yield* holdfast(nameOf(0), "snapshot", "save", "/outside/backup")
   assert.match((yield* Effect.flip(restore)).message, /has to run alone, with an empty disk/)
@@ -100,7 +100,7 @@ const beginAnew = Effect.fnUntraced(function*({ loseVolume, remove, restart, sta
   const state = podman("inspect", "--format", "{{.State.Status}} {{.State.ExitCode}}", nameOf(0))
   yield* until("its node has ended", Effect.map(state, (text) => text === "exited 0" || null), 120_000)
   yield* restart(podOf(0))
-  // The others would end, and be started again, until it answers.
+  // The other pods would exit and restart until this one responds.
   const key = "--env=HOLDFAST_CLUSTER_KEY_FILE=/etc/holdfast-key/cluster.pem"
   yield* until("the first pod is back", podman("exec", key, nameOf(0), "holdfast", "status"), 120_000)
   yield* Effect.forEach([1, 2], (number) => start(podOf(number)), together)
@@ -112,7 +112,7 @@ const beginAnew = Effect.fnUntraced(function*({ loseVolume, remove, restart, sta
 const together = { concurrency: "unbounded", discard: true } as const
 
 it.live.skipIf(obstacle !== null)(
-  "Pods come and go, a lock stays held, and a backup begins a new cluster",
+  "A lock stays held while pods are replaced and scaled, and a backup bootstraps a new cluster",
   () =>
     Effect.gen(function*() {
       const host = yield* makeHost
@@ -139,7 +139,7 @@ it.live.skipIf(obstacle !== null)(
       yield* start(podOf(1, oldScript))
       yield* settled(nameOf(0), 3)
 
-      // A rolling update, which also brings the cluster key, and names for all namespaces.
+      // A rolling update that also introduces the cluster key, and names that resolve in all namespaces.
       yield* makeClusterKey
       yield* Effect.forEach([2, 1, 0], update, { discard: true })
       yield* settled(nameOf(0), 3)
@@ -147,13 +147,13 @@ it.live.skipIf(obstacle !== null)(
       const environment = `fs.readFileSync("/proc/1/environ", "latin1")`
       assert.include(yield* podman("exec", nameOf(0), "node", "-p", environment), "HOLDFAST_CLUSTER_KEY_FILE=/etc/")
 
-      // From three to five, of which one is updated.
+      // Scale from three to five pods, and update one of them.
       yield* Effect.forEach([3, 4], (number) => start(podOf(number)), together)
       yield* settled(nameOf(0), 5)
       yield* update(4)
       yield* settled(nameOf(0), 5)
 
-      // Back to three, with the volumes gone.
+      // Scale back to three, and delete the volumes.
       yield* Effect.forEach([4, 3], (number) => Effect.andThen(stop(number), remove(nameOf(number))), together)
       yield* Effect.forEach([4, 3], (number) => loseVolume(nameOf(number)))
       yield* settled(nameOf(0), 3)

@@ -1,6 +1,6 @@
 /**
- * Containers for tests, with flags that work inside of a container too. Images and layers are kept in a directory of
- * their own; containers, volumes and networks end with their test.
+ * Containers for tests, with flags that also work inside a container. Images and layers are stored in a separate
+ * directory. Containers, volumes and networks are removed when their test ends.
  */
 import { Data, Effect } from "effect"
 import { execFile } from "node:child_process"
@@ -31,5 +31,5 @@ export const podman = (...args: ReadonlyArray<string>): Effect.Effect<string, Co
 export const buildah = (...args: ReadonlyArray<string>): Effect.Effect<string, CommandFailed> =>
   command("buildah", [...storage, ...args])
 
-/** Without them runc asks for more than a machine within a machine may have. */
+/** Without these flags, runc requests more than a nested environment allows. */
 export const limits: ReadonlyArray<string> = ["--ulimit", "nofile=20000:20000", "--ulimit", "nproc=4000:4000"]
