@@ -59,7 +59,7 @@ export const afterRestore = (backup: LockState, options: RestoreOptions): readon
 const nextRange = (token: number): number => {
   const next = (Math.floor(token / tokensPerRange) + 1) * tokensPerRange
   if (Number.isSafeInteger(token) && token >= 0 && next < tokensEnd) return next
-  throw new RangeError(`there are no tokens left above ${token}: they end below 2^53, and a restore takes 2^40 of them`)
+  throw new RangeError(`there are no tokens left above ${token}: tokens must be below 2^53, and a restore skips 2^40`)
 }
 
 const tokensPerRange = 2 ** 40

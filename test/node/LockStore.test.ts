@@ -71,7 +71,7 @@ describe("A lock store", () => {
       const [piece] = piecesOf(from.snapshot())
       const restoring = to.restoring()
       restoring.add(piece!.subarray(0, -1))
-      assert.throws(restoring.install, "the snapshot of the lock state cannot be read: its end is missing")
+      assert.throws(restoring.install, "the snapshot of the lock state cannot be read: it is truncated")
       assert.strictEqual(tokenOf(to, "ours"), 1)
       restoring.add(piece!.subarray(-1))
       assert.strictEqual(tokenOf(to, "ours"), 1)

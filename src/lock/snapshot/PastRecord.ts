@@ -20,7 +20,7 @@ export const readPast = (from: ByteReader, moment: Moment): Past => {
   const name = from.text() as LockName
   const holds: Array<PastHold> = []
   for (let left = from.count(); left > 0; left--) holds.push(readHold(from, moment))
-  if (holds.length === 0) throw new MalformedSnapshot("a history of nothing")
+  if (holds.length === 0) throw new MalformedSnapshot("empty lock history")
   return { name, holds }
 }
 
@@ -40,7 +40,7 @@ const writeHold = (to: ByteWriter, hold: PastHold, moment: Moment): void => {
 const readHold = (from: ByteReader, { lastToken, wallMillis }: Moment): PastHold => {
   const flags = from.byte()
   const reason = endReasons[flags & endReasonMask]
-  if (reason === undefined) throw new MalformedSnapshot("a grant that ended for no reason")
+  if (reason === undefined) throw new MalformedSnapshot("a past grant has an unknown end reason")
   const mode = flags & pastFlags.shared ? "shared" : "exclusive"
   const token = (lastToken - from.count()) as FencingToken
   const label = from.text()

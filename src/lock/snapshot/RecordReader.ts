@@ -50,12 +50,12 @@ export class RecordReader {
     if (kind === recordKinds.claim) this.#readClaim(from, order, more)
     else if (kind === recordKinds.lock) this.#readLock(from, order, more)
     else if (kind === recordKinds.session) this.#readSession(from, order, more)
-    else throw new MalformedSnapshot(`a record of kind ${kind}`)
+    else throw new MalformedSnapshot(`unknown record kind ${kind}`)
   }
 
   /** Call after the last record. Returns the locks in creation order. */
   finish(): ReadonlyArray<Lock> {
-    if (this.#idle > 0) throw new MalformedSnapshot(`${this.#idle} locks that nobody holds or waits for`)
+    if (this.#idle > 0) throw new MalformedSnapshot(`${this.#idle} locks have no holder and no waiter`)
     return this.#locks
   }
 
@@ -67,7 +67,7 @@ export class RecordReader {
     if (isResized === true) lock.resize(lock.permits)
     addLock(this.#state, lock)
     this.#locks.push(lock)
-    if (this.#state.locks.size < this.#locks.length) throw new MalformedSnapshot("the same lock twice")
+    if (this.#state.locks.size < this.#locks.length) throw new MalformedSnapshot("duplicate lock")
     this.#idle++
   }
 
@@ -77,7 +77,9 @@ export class RecordReader {
     const label = from.text()
     const ttlMs = from.number()
     const left = from.number()
-    if (left === Infinity && ttlMs !== Infinity) throw new MalformedSnapshot("a session that never ends")
+    if (left === Infinity && ttlMs !== Infinity) {
+      throw new MalformedSnapshot("a session with a finite TTL has no deadline")
+    }
     const mint = flags & sessionFlags.minted
       ? { lock: from.text() as LockName, request: from.text() as RequestId }
       : undefined
@@ -93,7 +95,7 @@ export class RecordReader {
     if (left !== Infinity) this.#state.deadlines.schedule(session, this.#time(left))
     if (flags & sessionFlags.memory) this.#readMemory(from, session)
     this.#sessions.push(session)
-    if (this.#state.sessions.size < this.#sessions.length) throw new MalformedSnapshot("the same session twice")
+    if (this.#state.sessions.size < this.#sessions.length) throw new MalformedSnapshot("duplicate session")
   }
 
   #readMemory(from: ByteReader, session: Session): void {
@@ -106,10 +108,10 @@ export class RecordReader {
     const long = wish && wishOf(wish)
     const flags = from.byte()
     const phase = phases[flags & phaseMask]
-    if (phase === undefined) throw new MalformedSnapshot("a claim of no phase")
+    if (phase === undefined) throw new MalformedSnapshot("a claim has an unknown phase")
     const lock = this.#lockOf(order - from.count())
     const deadline = flags & claimFlags.deadline ? this.#time(from.number()) : Infinity
-    if (phase === "delayed" && deadline === Infinity) throw new MalformedSnapshot("a lock-delay without an end")
+    if (phase === "delayed" && deadline === Infinity) throw new MalformedSnapshot("a lock-delay has no deadline")
     const claim = phase === "delayed"
       ? new Claim(lock, ended, { ...unasked, wish: long ?? wishOf({ mode: modeOf(flags) }) }, order, 0)
       : this.#readAsked(from, lock, order, flags, phase, long)
@@ -144,11 +146,11 @@ export class RecordReader {
 
   #put(claim: Claim, deadline: number): void {
     const { lock, phase, session } = claim
-    if (phase !== "waiting" && lock.firstWaiting !== undefined) throw new MalformedSnapshot("a grant behind a waiter")
+    if (phase !== "waiting" && lock.firstWaiting !== undefined) throw new MalformedSnapshot("a grant follows a waiter")
     if (phase !== "waiting" && !lock.isResized && !lock.admits(claim)) {
-      throw new MalformedSnapshot("more grants than the lock has")
+      throw new MalformedSnapshot("more grants than the lock allows")
     }
-    if (phase !== "delayed" && lock.find(session, claim.owner)) throw new MalformedSnapshot("the same claim twice")
+    if (phase !== "delayed" && lock.find(session, claim.owner)) throw new MalformedSnapshot("duplicate claim")
     if (lock.isIdle) this.#idle--
     addClaim(this.#state, claim)
     if (deadline !== Infinity) this.#state.deadlines.schedule(claim, deadline)
@@ -163,25 +165,25 @@ export class RecordReader {
   #lockOf(order: number): Lock {
     const last = this.#locks.at(-1)
     const lock = last?.order === order ? last : withOrder(this.#locks, order)
-    if (lock === undefined) throw new MalformedSnapshot("a claim on no lock")
+    if (lock === undefined) throw new MalformedSnapshot("a claim refers to an unknown lock")
     return lock
   }
 
   #sessionOf(order: number): Session {
     const session = withOrder(this.#sessions, order)
-    if (session === undefined) throw new MalformedSnapshot("a claim of no session")
+    if (session === undefined) throw new MalformedSnapshot("a claim refers to an unknown session")
     return session
   }
 
   #token(behind: number): FencingToken {
     const token = this.#moment.lastToken - behind
-    if (token < 1) throw new MalformedSnapshot(`a token of ${token}`)
+    if (token < 1) throw new MalformedSnapshot(`invalid token ${token}`)
     return token as FencingToken
   }
 
   #time(fromNow: number): number {
     const time = this.#moment.time + fromNow
-    if (!Number.isFinite(time)) throw new MalformedSnapshot(`a time of ${time}`)
+    if (!Number.isFinite(time)) throw new MalformedSnapshot(`invalid time ${time}`)
     return time
   }
 }
@@ -199,7 +201,7 @@ const readBeyond = (from: ByteReader): Beyond => {
   try {
     return beyond.read(from)
   } catch {
-    throw new MalformedSnapshot("additions to a record that cannot be read")
+    throw new MalformedSnapshot("unreadable record extensions")
   }
 }
 
@@ -224,7 +226,7 @@ const readOutcome = (from: ByteReader): Outcome => {
   const owner = flags & outcomeFlags.owner ? from.text() : undefined
   const mode = flags & outcomeFlags.shared ? "shared" : "exclusive"
   if (kind === "Released" || kind === "NotHolder") return { kind, lock, owner, token: from.count() as FencingToken }
-  if (kind === undefined || owner === undefined) throw new MalformedSnapshot("an outcome of nothing")
+  if (kind === undefined || owner === undefined) throw new MalformedSnapshot("an outcome lacks a valid kind or owner")
   if (kind === "Granted") return { kind, lock, owner, mode, token: from.count() as FencingToken }
   if (kind === "Deadlock") return { kind, lock, owner, circle: readCircle(from) }
   if (kind === "ModeConflict") return { kind, lock, owner, mode, permits: from.count() }
@@ -242,7 +244,9 @@ const readCircle = (from: ByteReader): Deadlock["circle"] => {
 
 const readRelease = (from: ByteReader): ReleaseOutcome => {
   const outcome = readOutcome(from)
-  if (outcome.kind !== "Released" && outcome.kind !== "NotHolder") throw new MalformedSnapshot("no release")
+  if (outcome.kind !== "Released" && outcome.kind !== "NotHolder") {
+    throw new MalformedSnapshot("expected a release outcome")
+  }
   return outcome
 }
 

@@ -52,13 +52,13 @@ export class Restoring {
   /** Call after the last chunk. Returns the state. */
   finish(): LockState {
     if (this.#phase !== "complete" || this.#unread.length > 0) {
-      throw new MalformedSnapshot(this.#phase === "broken" ? "a piece of it could not be read" : "its end is missing")
+      throw new MalformedSnapshot(this.#phase === "broken" ? "a chunk was unreadable" : "it is truncated")
     }
     return this.#state
   }
 
   #read(piece: Uint8Array): void {
-    if (this.#phase === "broken") throw new MalformedSnapshot("an earlier piece of it could not be read")
+    if (this.#phase === "broken") throw new MalformedSnapshot("an earlier chunk was unreadable")
     let bytes = this.#unread.length === 0 ? piece : joined(this.#unread, piece)
     if (this.#phase === "preamble") {
       if (bytes.length < preambleLength) return this.#wait(bytes)
@@ -88,15 +88,15 @@ export class Restoring {
 
   #verify(block: Uint8Array, checksum: number): void {
     this.#checksum = crc32(block, this.#checksum)
-    if (this.#checksum !== checksum) throw new MalformedSnapshot("its checksum is wrong")
+    if (this.#checksum !== checksum) throw new MalformedSnapshot("checksum mismatch")
   }
 
   #readBlock(block: ByteReader): void {
-    if (this.#phase === "complete") throw new MalformedSnapshot("it goes on behind its end")
+    if (this.#phase === "complete") throw new MalformedSnapshot("unexpected data after the end")
     if (this.#phase === "moment") this.#begin(block)
     while (!block.isAtEnd && this.#phase === "records") this.#readRecord(block, this.#records!)
     while (!block.isAtEnd && this.#phase === "pasts") this.#readPast(block, this.#moment!)
-    if (!block.isAtEnd) throw new MalformedSnapshot("it goes on behind its end")
+    if (!block.isAtEnd) throw new MalformedSnapshot("unexpected data after the end")
   }
 
   #begin(block: ByteReader): void {
@@ -119,7 +119,7 @@ export class Restoring {
     const distance = block.count()
     if (distance === 0) return this.#end(block, records)
     this.#order += distance
-    if (this.#order > this.#state.created) throw new MalformedSnapshot("a record that is younger than the snapshot")
+    if (this.#order > this.#state.created) throw new MalformedSnapshot("a record is newer than the snapshot")
     records.read(block, this.#order)
     this.#count++
   }
@@ -134,7 +134,7 @@ export class Restoring {
 
   #readPast(block: ByteReader, moment: Moment): void {
     const { holds, name } = readPast(block, moment)
-    if (!this.#state.chronicle.history.restore(name, holds)) throw new MalformedSnapshot("the same history twice")
+    if (!this.#state.chronicle.history.restore(name, holds)) throw new MalformedSnapshot("duplicate lock history")
     if (--this.#pastsLeft === 0) this.#phase = "complete"
   }
 }
@@ -143,19 +143,19 @@ const versionOf = (bytes: Uint8Array): FormatVersion => {
   const version = bytes[preambleLength - 1]!
   const ours = preambleOf(2)
   for (let at = 0; at < preambleLength - 1; at++) {
-    if (bytes[at] !== ours[at]) throw new MalformedSnapshot("it does not begin like a snapshot of the lock state")
+    if (bytes[at] !== ours[at]) throw new MalformedSnapshot("the header is not that of a lock snapshot")
   }
   const format = formatVersions.find((known) => known === version)
   if (format !== undefined) return format
   const known = `${formatVersions.slice(0, -1).join(", ")} and ${formatVersions.at(-1)}`
-  throw new MalformedSnapshot(`snapshot format ${version} is unknown to this release, which knows ${known}`)
+  throw new MalformedSnapshot(`snapshot format ${version} is not supported; this release supports ${known}`)
 }
 
 /** The offset of the first block's checksum, which may not have arrived yet. */
 const endOfBlock = (bytes: Uint8Array): number => {
   if (bytes.length < blockLengthBytes) return Infinity
   const length = uint32At(bytes, 0)
-  if (length > blockBytesMax) throw new MalformedSnapshot(`a block of ${length} bytes`)
+  if (length > blockBytesMax) throw new MalformedSnapshot(`a block of ${length} bytes exceeds the limit`)
   return blockLengthBytes + length
 }
 

@@ -45,7 +45,7 @@ export const readCommands = (from: ByteReader): ReadonlyArray<LockCommand> => {
   const known: Array<string> = []
   const commands: Array<LockCommand> = []
   for (let left = from.count(); left > 0; left--) commands.push(readCommand(from, known))
-  if (!from.isAtEnd) throw new Error("bytes are left over behind the commands of an entry")
+  if (!from.isAtEnd) throw new Error("an entry has unexpected bytes after its commands")
   return commands
 }
 
@@ -80,7 +80,7 @@ const readCommand = (from: ByteReader, known: Array<string>): LockCommand => {
       return { _tag: "RenewSession", request, session: readKnown(from, known) as SessionHash }
     }
     default:
-      throw new Error("an entry has a command of a kind that this release does not know")
+      throw new Error("an entry contains a command that this release does not support")
   }
 }
 
@@ -100,7 +100,7 @@ const readKnown = (from: ByteReader, known: Array<string>): string => {
     return text
   }
   const text = known[place - 1]
-  if (text === undefined) throw new Error("an entry refers to a text that it does not have")
+  if (text === undefined) throw new Error("an entry refers to a string that it does not contain")
   return text
 }
 

@@ -1,7 +1,6 @@
 /**
- * Keeps commands out of the log until every member can read them: a node that cannot
- * apply an entry has to stop. A right that a member does not know is kept out as well, since that member would refuse
- * its owner.
+ * Keeps commands out of the log until every member can read them, because a node that cannot apply an entry must stop.
+ * A permission that some member does not know is also kept out, since that member would reject the account.
  */
 import { formatFor } from "../../lock/LockCommand.ts"
 import type { FormatVersion } from "../../lock/snapshot/Format.ts"
@@ -20,15 +19,15 @@ interface Cluster {
 /** The first protocol version whose nodes can read entries of format 4 and lock snapshots of format 3. */
 export const oldestThatReads = 3
 
-/** The first one whose nodes know the right to download a backup. */
+/** The first protocol version that supports the permission to download a backup. */
 const oldestWithBackup = 4
 
-/** The first one whose nodes read lock snapshots of this format, and entries with what came with it. */
+/** The first protocol version that can read each lock snapshot format, and the entries introduced with it. */
 const oldestByFormat = { 2: 0, 3: oldestThatReads, 4: 4, 5: 5 } as const satisfies Readonly<
   Record<FormatVersion, number>
 >
 
-/** The first one whose nodes know all that is in the command; 0 if all nodes do. */
+/** The first protocol version that supports everything in the command, or 0 if all versions do. */
 const oldestFor = (command: Command): number => {
   if (!isAccess(command)) return oldestByFormat[formatFor(command)]
   return "may" in command && command.may?.includes("backup") ? oldestWithBackup : oldestThatReads
@@ -45,8 +44,8 @@ const oldestByQuery: Partial<Record<Query["_tag"], number>> = {
 }
 
 /**
- * The answer to a query that the leader, another node, does not know and so would never answer. Null if it knows the
- * query. A leader that knows no accounts has made no changes to them.
+ * The response to a query that a remote leader does not support and would never answer, or null if it supports the
+ * query. A leader that does not support accounts has made no changes to them.
  */
 export const answerFor = (
   { versions }: Cluster,
@@ -61,9 +60,9 @@ export const answerFor = (
 type NodeTooOld = Extract<Reply, { readonly _tag: "NodeTooOld" }>
 
 /**
- * A node that could not read this command; null if there is none. A leader checks all members. If it was never linked
- * to a member since its start, that member may run any release, unless the log already has such a command. Any other
- * node checks only the leader, which would misread the command.
+ * Returns a node that could not read this command, or null. A leader checks all members. A member that has not
+ * connected since the leader started may run any release, unless the log already contains such a command. A non-leader
+ * checks only the leader, which would misread the command.
  */
 export const unableToRead = (
   { lockStore, versions }: Cluster,
@@ -82,7 +81,7 @@ export const unableToRead = (
 
 type Readable = { readonly command: Command } | { readonly tooOld: NodeId }
 
-/** The command in a form that all members can read, or the node that can read it in no form. */
+/** Returns the command in a form that all members can read, or a node that cannot read any form of it. */
 export const readable = (
   cluster: Cluster,
   state: RaftState,
@@ -96,8 +95,8 @@ export const readable = (
 }
 
 /**
- * The client adds by itself which locks its caller keeps, to find deadlocks. Without this field an acquire waits as
- * it always did. It should not fail only because a node is old or down.
+ * The client automatically adds the locks that its caller holds, for deadlock detection. Without this field an acquire
+ * still waits normally, so it should not fail just because a node is old or down.
  */
 const withoutHint = (command: Command): Command | null =>
   command._tag === "Acquire" && command.wish.holding !== undefined

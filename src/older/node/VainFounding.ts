@@ -1,7 +1,7 @@
 /**
- * A majority of the first release could found a cluster. So the disk of a first leader that fell early may have the
- * first entry of a cluster of which nobody else knows, while the others have founded another one. There is nothing in
- * such a log that counts, and it gives way to that of the others.
+ * Detects an abandoned bootstrap. In the first release, a majority could bootstrap a cluster. A first leader that
+ * crashed early may therefore hold the first entry of a cluster that no other node knows, while the others have
+ * bootstrapped another. Such a log contains nothing of value, and is replaced by theirs.
  */
 import type { Entry } from "../../raft/Entry.ts"
 

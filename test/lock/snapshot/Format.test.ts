@@ -115,21 +115,21 @@ describe("Restoring a snapshot rejects", () => {
   it("an unknown format", () => {
     assert.strictEqual(
       faultOf(withByte(golden.bytes, 4, 6)),
-      "snapshot format 6 is unknown to this release, which knows 2, 3, 4 and 5"
+      "snapshot format 6 is not supported; this release supports 2, 3, 4 and 5"
     )
-    assert.strictEqual(faultOf(Buffer.from("SQLite format 3")), "it does not begin like a snapshot of the lock state")
+    assert.strictEqual(faultOf(Buffer.from("SQLite format 3")), "the header is not that of a lock snapshot")
   })
 
   it("truncation at any offset", () => {
     for (let length = 0; length < golden.bytes.length; length++) {
-      assert.strictEqual(faultOf(golden.bytes.subarray(0, length)), "its end is missing")
+      assert.strictEqual(faultOf(golden.bytes.subarray(0, length)), "it is truncated")
     }
   })
 
   it("trailing bytes", () => {
-    assert.strictEqual(faultOf(golden.bytes, new Uint8Array(1)), "its end is missing")
+    assert.strictEqual(faultOf(golden.bytes, new Uint8Array(1)), "it is truncated")
     const block = golden.bytes.subarray(5)
-    assert.strictEqual(faultOf(golden.bytes, block), "its checksum is wrong")
+    assert.strictEqual(faultOf(golden.bytes, block), "checksum mismatch")
   })
 
   it("a flipped bit at any offset", () => {
@@ -144,8 +144,8 @@ describe("Restoring a snapshot rejects", () => {
     const blocks = piecesOf(goldenTable().snapshot(1))
     assert.isAbove(blocks.length, 10)
     for (let at = 1; at < blocks.length; at++) {
-      const wrong = "its checksum is wrong"
-      assert.strictEqual(faultOf(...blocks.toSpliced(at, 1)), at === blocks.length - 1 ? "its end is missing" : wrong)
+      const wrong = "checksum mismatch"
+      assert.strictEqual(faultOf(...blocks.toSpliced(at, 1)), at === blocks.length - 1 ? "it is truncated" : wrong)
       assert.strictEqual(faultOf(...blocks.toSpliced(at, 0, blocks[at]!)), wrong)
       if (at > 1) assert.strictEqual(faultOf(...blocks.toSpliced(at - 1, 2, blocks[at]!, blocks[at - 1]!)), wrong)
     }
@@ -153,9 +153,9 @@ describe("Restoring a snapshot rejects", () => {
 
   it("every chunk after a malformed one", () => {
     const restoring = restoreLockTable()
-    assert.throws(() => restoring.add(withByte(golden.bytes, 20, 0)), "its checksum is wrong")
-    assert.throws(() => restoring.add(golden.bytes), "an earlier piece of it could not be read")
-    assert.throws(() => restoring.finish(), "a piece of it could not be read")
+    assert.throws(() => restoring.add(withByte(golden.bytes, 20, 0)), "checksum mismatch")
+    assert.throws(() => restoring.add(golden.bytes), "an earlier chunk was unreadable")
+    assert.throws(() => restoring.finish(), "a chunk was unreadable")
   })
 
   // Each of these has a valid checksum, as if the writer had a bug.
@@ -190,30 +190,30 @@ const twins = () => {
 }
 
 const impossible = [
-  "a claim of no phase",
-  "a claim of no session",
-  "a claim on no lock",
-  "a grant behind a waiter",
-  "a grant that ended for no reason",
-  "a history of nothing",
-  "a lock-delay without an end",
+  "a claim has an unknown phase",
+  "a claim refers to an unknown session",
+  "a claim refers to an unknown lock",
+  "a grant follows a waiter",
+  "a past grant has an unknown end reason",
+  "empty lock history",
+  "a lock-delay has no deadline",
   "a number of N bytes",
   "a record ends before its time",
-  "a record of kind N",
-  "a record that is younger than the snapshot",
-  "a token of N",
-  "additions to a record that cannot be read",
-  "an outcome of nothing",
-  "it goes on behind its end",
-  "more grants than the lock has",
-  "N locks that nobody holds or waits for",
+  "unknown record kind N",
+  "a record is newer than the snapshot",
+  "invalid token N",
+  "unreadable record extensions",
+  "an outcome lacks a valid kind or owner",
+  "unexpected data after the end",
+  "more grants than the lock allows",
+  "N locks have no holder and no waiter",
   "N records of N",
   "N where a count should be",
-  "no release",
-  "the same claim twice",
-  "the same history twice",
-  "the same lock twice",
-  "the same session twice"
+  "expected a release outcome",
+  "duplicate claim",
+  "duplicate lock history",
+  "duplicate lock",
+  "duplicate session"
 ]
 
 describe("Starting a second snapshot", () => {

@@ -130,8 +130,8 @@ describe("An entry", () => {
     for (let length = 0; length < bytes.length; length++) {
       assert.throws(() => Codec.batch.decode(bytes.subarray(0, length)))
     }
-    assert.throws(() => Codec.batch.decode(Uint8Array.of(...bytes, 0)), /left over/)
-    assert.throws(() => Codec.batch.decode(Uint8Array.of(9, 0)), /format 9 is unknown/)
-    assert.throws(() => Codec.batch.decode(Uint8Array.of(3, 0, 0, 1, 3, 9)), /does not have/)
+    assert.throws(() => Codec.batch.decode(Uint8Array.of(...bytes, 0)), /unexpected bytes after its commands/)
+    assert.throws(() => Codec.batch.decode(Uint8Array.of(9, 0)), /format 9 is not supported/)
+    assert.throws(() => Codec.batch.decode(Uint8Array.of(3, 0, 0, 1, 3, 9)), /does not contain/)
   })
 })
