@@ -16,6 +16,8 @@ export const KeyRange = Schema.Struct({
   end: Schema.optionalKey(Schema.String),
   /** The lock names, and prefixes ending in `*`, that the caller may see. Absent if that covers the whole range. */
   visible: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** The locks of the range that the caller may acquire, in the same form. Absent if it may acquire all of them. */
+  acquirable: Schema.optionalKey(Schema.Array(Schema.String)),
   /** For a single key that ends in a possible lease ID: the caller's session for that lease. */
   session: Schema.optionalKey(SessionHash)
 })

@@ -19,11 +19,12 @@ import type {
   KeyOperation,
   KeyOutcome,
   KeyPut,
+  KeyRange,
   KeyResult,
   KeyTxn,
   KeyValue
 } from "./KeySchema.ts"
-import { isOwnAccount } from "./KeyView.ts"
+import { isInScopes, isOwnAccount } from "./KeyView.ts"
 
 /** The keys that a transaction with a write may return, and the characters that a read-only one may return. */
 const keysWithWriteMax = 256
@@ -212,7 +213,7 @@ const preparePut = ({ account, scan, state }: Context, put: KeyPut, request: Req
   }
   if (found === undefined) return prepareCreate(state, put, request)
   const { claim, kv } = found
-  if (!isCreatedAs(claim, kv.key, account)) throw new Rejection("other-client", claim.lock.name)
+  if (!isOwn(claim, range, account) || !isCreatedAs(claim, kv.key)) throw new Rejection("other-client", claim.lock.name)
   if (session !== undefined && session !== claim.session) throw new Rejection("other-lease", kv.key)
   return { previous: kv, apply: () => state.setValue(claim, value ?? kv.value) }
 }
@@ -251,7 +252,7 @@ const prepareDelete = ({ account, scan, state }: Context, { range, unlessGranted
     return { previous: undefined, apply: () => {} }
   }
   const { claim, kv } = found
-  if (!isCreatedAs(claim, kv.key, account) && !isLegacyPlainKey(claim, kv.key, account)) {
+  if (!isOwn(claim, range, account) || !(isCreatedAs(claim, kv.key) || isLegacyPlainKey(claim, kv.key))) {
     throw new Rejection("other-client", claim.lock.name)
   }
   const apply = (): void =>
@@ -259,10 +260,12 @@ const prepareDelete = ({ account, scan, state }: Context, { range, unlessGranted
   return { previous: kv, apply }
 }
 
-/** Only a key that an etcd client of the same account has created can be changed, and not through an alias. */
-const isCreatedAs = ({ key, session }: Claim, name: string, account: string | undefined): boolean =>
-  key?.name === name && isOwnAccount(session.account, account)
+const isOwn = ({ lock, session }: Claim, { acquirable }: KeyRange, account: string | undefined): boolean =>
+  isOwnAccount(session.account, account, isInScopes(acquirable, lock.name))
+
+/** Only a key that an etcd client has created can be changed, and not through an alias. */
+const isCreatedAs = ({ key }: Claim, name: string): boolean => key?.name === name
 
 /** Release 5a4fc2e marks the plain keys of etcd clients only by their owner. */
-const isLegacyPlainKey = ({ lock, owner, phase, session }: Claim, name: string, account: string | undefined): boolean =>
-  phase === "held" && name === lock.name && /^etcd [0-9a-f]{12}$/.test(owner) && isOwnAccount(session.account, account)
+const isLegacyPlainKey = ({ lock, owner, phase }: Claim, name: string): boolean =>
+  phase === "held" && name === lock.name && /^etcd [0-9a-f]{12}$/.test(owner)

@@ -60,17 +60,30 @@ const hiddenLease = "-1"
 /** The name of the account that all callers without a key share: see `AccessState.ts`. */
 const anonymous = "anonymous"
 
-/** Whether the caller's account may see the lease of a session and delete its keys. */
-export const isOwnAccount = (ofSession: string | undefined, ofCaller: string | undefined): boolean =>
-  ofSession === undefined || ofSession === anonymous || ofSession === ofCaller
+/**
+ * Whether the caller may see the lease of a claim and change its keys. A client may have obtained an access key since
+ * it created a claim without one, so such a claim also belongs to every account that may acquire its lock.
+ */
+export const isOwnAccount = (
+  ofClaim: string | undefined,
+  ofCaller: string | undefined,
+  mayAcquire: boolean
+): boolean => {
+  const account = ofClaim ?? anonymous
+  return account === (ofCaller ?? anonymous) || (account === anonymous && mayAcquire)
+}
+
+/** Whether the lock is among these names and prefixes. An absent list stands for all locks. */
+export const isInScopes = (scopes: ReadonlyArray<string> | undefined, lock: string): boolean =>
+  scopes === undefined ||
+  scopes.some((scope) => scope.endsWith("*") ? lock.startsWith(scope.slice(0, -1)) : lock === scope)
 
 export const contains = ({ end, start }: KeyRange, key: string): boolean =>
   end === undefined ? key === start : compareUtf8(start, key) <= 0 && (end === "" || compareUtf8(key, end) < 0)
 
 /** Whether the caller has the permission to see this claim. */
 export const isVisible = ({ session, visible }: KeyRange, image: ClaimImage): boolean =>
-  visible === undefined || session === image.session ||
-  visible.some((scope) => scope.endsWith("*") ? image.lock.startsWith(scope.slice(0, -1)) : image.lock === scope)
+  session === image.session || isInScopes(visible, image.lock)
 
 const hasOwnQueueKey = ({ key: { name }, lock }: ClaimImage): boolean => name !== undefined && name !== lock
 
@@ -82,7 +95,7 @@ export const namesOf = (image: ClaimImage): ReadonlyArray<string> =>
 
 /** The keys of a claim within a range, as `account` sees them. */
 export const project = (image: ClaimImage, range: KeyRange, account: string | undefined): ReadonlyArray<KeyValue> => {
-  const isOwn = isOwnAccount(image.account, account)
+  const isOwn = isOwnAccount(image.account, account, isInScopes(range.acquirable, image.lock))
   const lease = isOwn ? image.key.lease ?? hiddenLease : hiddenLease
   const plain = showsPlainKey(image, range) ? keyValue(image, image.lock, image.token!, lease) : undefined
   const name = queueKeyIn(image, range, isOwn, plain !== undefined)

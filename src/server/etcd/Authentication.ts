@@ -38,7 +38,7 @@ export const notEnabledMessage = "etcdserver: authentication is not enabled"
 const notEnabled = (): GrpcError => new GrpcError("failedPrecondition", notEnabledMessage)
 
 const notAKey = (): GrpcError =>
-  invalid("The password is not an access key. To create one: holdfast key new NAME --may 'acquire:*'")
+  invalid("The password is not an access key. To create one: holdfast key new NAME --allow 'acquire:*'")
 
 export const authenticateCall = (guard: Guard["Service"]): Method<Client> => ({
   ...unary(Messages.AuthenticateRequest, Messages.AuthenticateResponse, ({ password }, { caller }: Client) => {

@@ -52,14 +52,17 @@ export interface Client {
 export const leaseSession = ({ node }: Backend, { caller }: Client, lease: bigint): SessionHash =>
   sessionOf(lease, node.accountOf(caller))
 
-/** An interruption stops the wait for the reply. It never withdraws the operation. */
+/**
+ * An interruption stops the wait for the reply. Neither that nor a lost permission withdraws a grant, because the
+ * client may have read it at another node.
+ */
 export const perform = <Tag extends LockReply["_tag"]>(
   { locks }: Backend,
   client: Client,
   session: SessionHash,
   operation: SessionOperation
 ): Effect.Effect<Extract<LockReply, { readonly _tag: Tag }>, Problem | NotAllowed> =>
-  asClient(client, locks.execute<Tag>(operation, { session }))
+  asClient(client, locks.execute<Tag>(operation, { session, keepsGrant: true }))
 
 /** Runs an operation of the lock service with the client's permissions. */
 export const asClient = <A, E>({ caller }: Client, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>

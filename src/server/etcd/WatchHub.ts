@@ -61,7 +61,7 @@ export class WatchHub {
     deliver: (events: ReadonlyArray<KeyEvent>, revision: number) => Effect.Effect<void, E>
   ): Effect.Effect<never, E | Compacted | GrpcError> {
     const backend = this.#backend
-    const { visible: _, ...bare } = range
+    const { acquirable: _, visible: __, ...bare } = range
     const step = Effect.gen({ self: this }, function*() {
       const account = backend.node.sessionAccount(client.caller)
       const allowed = yield* validate(() => authorizeRange(backend, client, bare))

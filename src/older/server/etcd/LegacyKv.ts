@@ -9,6 +9,7 @@ import { encodeValue } from "../../../server/cluster/ValueBytes.ts"
 import { asClient, type Backend, type Client, leaseSession, perform } from "../../../server/etcd/Backend.ts"
 import { fromProblem, fromRejection, leaseNotFound, unsupported } from "../../../server/etcd/Errors.ts"
 import { GrpcError } from "../../../server/etcd/grpc/GrpcError.ts"
+import { mayAcquire } from "../../../server/etcd/KeyPermissions.ts"
 import { queueLockOf, rangeOf } from "../../../server/etcd/KeyRanges.ts"
 import { leaseMin } from "../../../server/etcd/Leases.ts"
 import * as Messages from "../../../server/etcd/Messages.ts"
@@ -291,7 +292,8 @@ const remove = Effect.fnUntraced(function*({ backend, client }: View, kv: KeyVal
     BigInt(token) === kv.createRevision
   )
   if (holder === undefined) return false
-  if (isPlainOwner(holder.owner) && isOwnAccount(holder.account, backend.node.sessionAccount(client.caller)?.account)) {
+  const account = backend.node.sessionAccount(client.caller)?.account
+  if (isPlainOwner(holder.owner) && isOwnAccount(holder.account, account, mayAcquire(backend, client, key.lock))) {
     return yield* release(holder, kv.createRevision)
   }
   return yield* Effect.fail(fromRejection({ _tag: "Rejected", reason: "other-client", detail: key.lock }))
