@@ -38,12 +38,13 @@ const tells = Schema.optionalKey(Schema.Boolean)
 
 /**
  * A condition of a transaction: the session of the lock's first holder, or no holder if `session` is absent. `deadline`
- * is when that session ends on the replicated clock.
+ * is when that session ends on the replicated clock. `busy` is whether the lock has a holder, lock-delay or waiter.
  */
 const Expectation = Schema.Struct({
   lock: LockName,
   session: Schema.optionalKey(SessionHash),
-  deadline: Schema.optionalKey(Schema.Number)
+  deadline: Schema.optionalKey(Schema.Number),
+  busy: Schema.optionalKey(Schema.Boolean)
 })
 export type Expectation = typeof Expectation.Type
 

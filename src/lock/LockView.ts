@@ -36,6 +36,8 @@ export const LockKeys = Schema.Struct({
     holder: Schema.NullOr(Schema.Struct({ ...HolderInside.fields, deadline: Schema.optionalKey(Schema.Number) })),
     /** Whether the lock has a holder, a lock-delay or a waiter. */
     busy: Schema.Boolean,
+    /** The time left of a lock-delay; absent if there is none. */
+    lockDelayLeftMs: Schema.optionalKey(Ms),
     /** The token of the latest ended grant in the history; 0 if there is none. */
     lastToken: Schema.Number
   }))

@@ -6,7 +6,7 @@ import { acquire } from "./AcquireRules.ts"
 import type { Claim } from "./Claim.ts"
 import type { LockName, RequestId } from "./Identifiers.ts"
 import type { Expectation, LockChange, Transact } from "./LockCommand.ts"
-import { holdersOf } from "./LockFacts.ts"
+import { holdersOf, lockDelayLeft } from "./LockFacts.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import type { LockKeys } from "./LockView.ts"
@@ -19,11 +19,14 @@ export const lockKeys = (state: LockState, names: ReadonlyArray<LockName>, now: 
   keys: names.map((name) => {
     const claim = firstHolder(state, name)
     const { deadline = Infinity, hash } = claim?.session ?? {}
+    const lock = state.locks.get(name)
+    const lockDelayLeftMs = lockDelayLeft(state, lock, now)
     return {
       holder: claim === undefined
         ? null
         : { ...holdersOf(claim.lock, now, 1)[0]!, session: hash!, ...(deadline !== Infinity && { deadline }) },
-      busy: state.locks.get(name) !== undefined,
+      busy: lock !== undefined,
+      ...(lockDelayLeftMs > 0 && { lockDelayLeftMs }),
       lastToken: state.chronicle.history.of(name).at(-1)?.token ?? 0
     }
   })
@@ -44,9 +47,10 @@ const firstHolder = (state: LockState, name: LockName): Claim | undefined => {
   return claim?.phase === "held" ? claim : undefined
 }
 
-const isMet = (state: LockState, { deadline, lock, session }: Expectation): boolean => {
+const isMet = (state: LockState, { busy, deadline, lock, session }: Expectation): boolean => {
   const holder = firstHolder(state, lock)?.session
-  return holder?.hash === session && (deadline === undefined || holder?.deadline === deadline)
+  return holder?.hash === session && (deadline === undefined || holder?.deadline === deadline) &&
+    (busy === undefined || busy === (state.locks.get(lock) !== undefined))
 }
 
 /** No change may depend on an earlier one of the same transaction. */

@@ -100,8 +100,6 @@ export interface ExecuteOptions extends SessionHashes {
   readonly seqDone?: number | undefined
   /** The client can learn of a grant by a read or a retry, so an unknown outcome must not withdraw the acquire. */
   readonly keepsGrant?: true
-  /** Called once the command is queued, unless the operation has completed by then. Later commands follow it. */
-  readonly onSubmitted?: (() => void) | undefined
 }
 
 export class Locks extends Context.Service<
@@ -127,14 +125,9 @@ export class Locks extends Context.Service<
 >()("server/Locks") {}
 
 export const makeLocks = (primitives: LockPrimitives): Locks["Service"] => {
-  const execute: Locks["Service"]["execute"] = (operation, { onSubmitted, seqDone, ...session }) =>
+  const execute: Locks["Service"]["execute"] = (operation, { seqDone, ...session }) =>
     awaitReply((settle, parent, caller) => {
-      let isSettled = false
-      const unsubscribe = primitives.perform(operation, { ...session, seqDone, parent, caller }, (reply) => {
-        isSettled = true
-        settle(reply)
-      })
-      if (!isSettled) onSubmitted?.()
+      const unsubscribe = primitives.perform(operation, { ...session, seqDone, parent, caller }, settle)
       return () => unsubscribe()
     })
   const openSession = Effect.fnUntraced(function*(request: OpenSession) {

@@ -10,9 +10,10 @@ import { type Claim, settle, settlePlain, type State } from "./State.ts"
 import type { LimitReached, LockChange, Transact } from "./Vocabulary.ts"
 
 export const transact = (state: State, { changes, expect, request }: Transact): void => {
-  const isMet = expect.every(({ deadline, lock, session }) => {
+  const isMet = expect.every(({ busy, deadline, lock, session }) => {
     const holder = firstHolder(state, lock)?.session
-    return holder?.id === session && (deadline === undefined || holder?.deadline === deadline)
+    return holder?.id === session && (deadline === undefined || holder?.deadline === deadline) &&
+      (busy === undefined || busy === state.locks.has(lock))
   })
   if (!isMet || !changes.every((change, at) => isPossible(state, change, changes.slice(0, at)))) {
     return settlePlain(state, request, "Conflict")

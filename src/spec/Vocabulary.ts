@@ -139,7 +139,9 @@ export type LockChange =
 export interface Transact {
   readonly _tag: "Transact"
   readonly request: string
-  readonly expect: ReadonlyArray<{ readonly lock: string; readonly session?: string; readonly deadline?: number }>
+  readonly expect: ReadonlyArray<
+    { readonly lock: string; readonly session?: string; readonly deadline?: number; readonly busy?: boolean }
+  >
   readonly changes: ReadonlyArray<LockChange>
 }
 

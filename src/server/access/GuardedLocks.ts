@@ -65,7 +65,13 @@ const guardPerform = (
   return whilePermitted(
     watchPermissions,
     (settle) => locks.perform(acquire, inSession, settle),
-    (result) => settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result)
+    (result) => settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result),
+    (unsubscribe) => {
+      if (inSession.keepsGrant !== true) return unsubscribe("withdraw")
+      // The client may already know of a grant through another node, so only a waiter is removed.
+      unsubscribe("ask again")
+      onAcquireDenied(operation, inSession)
+    }
   )
 }
 
@@ -85,7 +91,8 @@ const checkTakes = (guard: Guard["Service"], caller: Caller, changes: ReadonlyAr
 const whilePermitted = (
   watchPermissions: (onDenied: (denial: NotAllowed) => void) => () => void,
   start: (settle: Settle) => Unsubscribe,
-  settle: Settle
+  settle: Settle,
+  cancel: (unsubscribe: Unsubscribe) => void
 ): Unsubscribe => {
   let isSettled = false
   let onResult: Settle = settle
@@ -98,7 +105,7 @@ const whilePermitted = (
   if (isSettled) return unsubscribe
   stopWatching = watchPermissions((denial) => {
     stopWatching()
-    unsubscribe("withdraw")
+    cancel(unsubscribe)
     onResult(denial)
   })
   return (then) => {
@@ -117,12 +124,14 @@ const leaveQueue = Effect.fnUntraced(
   function*(locks: LockPrimitives, denied: AcquireOperation, inSession: SessionContext) {
     const { mint: _, takeBackMs: __, ...acquire } = denied
     if ((yield* locks.queuePosition(acquire.lock, inSession.session, acquire.owner)) === null) return
-    // A non-blocking retry leaves the queue. If the lock was granted in the meantime, the withdrawal releases it.
+    // A non-blocking retry leaves the queue. If the lock was granted in the meantime, the withdrawal releases it,
+    // unless the client may know of that grant.
+    const withdraws = inSession.keepsGrant !== true
     yield* Effect.callback<void>((resume) => {
       const unsubscribe = locks.perform(
         { ...acquire, waitMs: 0 },
         inSession,
-        ({ _tag }) => resume(_tag === "Granted" ? Effect.sync(() => unsubscribe("withdraw")) : Effect.void)
+        ({ _tag }) => resume(_tag === "Granted" && withdraws ? Effect.sync(() => unsubscribe("withdraw")) : Effect.void)
       )
     })
   }

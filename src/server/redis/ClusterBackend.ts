@@ -42,17 +42,21 @@ const waitMillis = 50
 /** Called when a client releases another client's lock without comparing the value. */
 export type OnForeignRelease = (client: Client, release: Release) => void
 
-export const make = (onForeignRelease: OnForeignRelease = () => {}) =>
+/** Whether the client has the `acquire` permission for this lock. */
+export type MayAcquire = (client: Client, name: string) => boolean
+
+export const make = (mayAcquire: MayAcquire, onForeignRelease: OnForeignRelease = () => {}) =>
   Effect.map(
-    makeDependencies(onForeignRelease),
+    makeDependencies(mayAcquire, onForeignRelease),
     (dependencies) => (client: Client): Backend => new ClusterBackend(dependencies, client)
   )
 
-const makeDependencies = Effect.fnUntraced(function*(onForeignRelease: OnForeignRelease) {
+const makeDependencies = Effect.fnUntraced(function*(mayAcquire: MayAcquire, onForeignRelease: OnForeignRelease) {
   const limits = yield* Limits
   const random = yield* SecureRandom.SecureRandom
   return {
     limits,
+    mayAcquire,
     onForeignRelease,
     locks: yield* Locks,
     node: yield* LocalNode,
@@ -84,10 +88,10 @@ class ClusterBackend implements Backend {
     return this.#asClient([{ name }], () => this.#readHolder(name, "stale"))
   }
 
-  commit(plan: Plan, onSubmitted?: () => void): Effect.Effect<Tokens | null, Rejection> {
+  commit(plan: Plan): Effect.Effect<Tokens | null, Rejection> {
     const change = singleChange(plan)
     // Single changes use the commands of earlier releases, so ordinary locking does not prevent a downgrade.
-    const committed = () => change === undefined ? this.#transact(plan) : this.#apply(change, onSubmitted)
+    const committed = () => change === undefined ? this.#transact(plan) : this.#apply(change)
     return this.#asClient(
       plan.changes,
       () => Effect.tap(committed(), (tokens) => tokens === null ? this.#checkRestore(plan) : this.#audit(plan))
@@ -100,13 +104,13 @@ class ClusterBackend implements Backend {
 
   #read(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Failure> {
     return this.#deps.locks.keys(names, "linearizable").pipe(
-      Effect.flatMap(({ keys }) =>
-        Effect.forEach(keys, ({ busy, holder, lastToken }, at): Effect.Effect<KeyState, Failure> => {
-          if (holder !== null) return Effect.succeed(this.#held(holder, holder.deadline ?? Infinity))
-          return busy ? this.#readLockDelay(names[at]!) : Effect.succeed({ _tag: "Free", lastToken })
-        })
+      Effect.map(({ heldBackMs, keys }): KeyStates =>
+        new Map(keys.map(({ busy, holder, lastToken, lockDelayLeftMs = 0 }, at): [string, KeyState] => {
+          const name = names[at]!
+          if (holder !== null) return [name, this.#held(name, holder, holder.deadline ?? Infinity)]
+          return [name, busy && heldBackMs === 0 ? inLockDelay(lockDelayLeftMs) : { _tag: "Free", lastToken }]
+        }))
       ),
-      Effect.map((states): KeyStates => new Map(states.map((state, at) => [names[at]!, state]))),
       Effect.catchIf(isTooOld, () => readInSteps(names, (name) => this.#readFromOlderLeader(name)))
     )
   }
@@ -114,7 +118,7 @@ class ClusterBackend implements Backend {
   #readHolder(name: string, consistency: "stale" | "linearizable"): Effect.Effect<KeyState, Failure> {
     return Effect.map(
       this.#deps.locks.holders(name, consistency),
-      ([holder]) => holder === undefined ? free : this.#held(holder, undefined)
+      ([holder]) => holder === undefined ? free : this.#held(name, holder, undefined)
     )
   }
 
@@ -125,21 +129,20 @@ class ClusterBackend implements Backend {
     )
   }
 
-  /** A lock without a holder that cannot be acquired appears as a key, so that `GET` and `SET NX` agree. */
   #readLockDelay(name: string): Effect.Effect<KeyState, Failure> {
     return Effect.map(
       this.#deps.locks.get(name, "linearizable"),
       ({ lockDelayLeftMs: ttlMs }): KeyState =>
         ttlMs === 0 || this.#deps.node.heldBackMillis() > 0
           ? free
-          : { _tag: "Held", grant: null, value: "holdfast:0", ttlMs }
+          : inLockDelay(ttlMs)
     )
   }
 
-  #held(holder: HolderInside, deadline: number | undefined): KeyState {
+  #held(name: string, holder: HolderInside, deadline: number | undefined): KeyState {
     const { account, expires, expiresInMs, label, session, token, value = "" } = holder
     const isRedis = isRedisSession(session)
-    const isOwn = isRedis && isUsableBy(account, this.#deps.node.sessionAccount(this.#client.caller)?.account)
+    const isOwn = isRedis && this.#mayChange(name, account)
     return {
       _tag: "Held",
       grant: { token, session, deadline, label, isOwn },
@@ -148,22 +151,29 @@ class ClusterBackend implements Backend {
     }
   }
 
-  #apply(change: Change, onSubmitted?: () => void): Effect.Effect<Tokens | null, Failure> {
+  /** A grant without an account, or of `anonymous`, is shared only among the callers that may acquire its lock. */
+  #mayChange(name: string, account: string | undefined): boolean {
+    const own = this.#deps.node.sessionAccount(this.#client.caller)?.account
+    if (account !== undefined && account === own) return true
+    return isUsableBy(account, own) && this.#deps.mayAcquire(this.#client, name)
+  }
+
+  #apply(change: Change): Effect.Effect<Tokens | null, Failure> {
     switch (change._tag) {
       case "Take":
-        return Effect.flatMap(this.#deps.newSession, (session) => this.#take(change, session, onSubmitted))
+        return Effect.flatMap(this.#deps.newSession, (session) => this.#take(change, session))
       case "Update":
-        return this.#extend(change, onSubmitted)
+        return this.#extend(change)
       case "Release":
-        return this.#release(change, onSubmitted)
+        return this.#release(change)
     }
   }
 
-  #take(take: Take, session: string, onSubmitted?: () => void): Effect.Effect<Tokens | null, Failure> {
+  #take(take: Take, session: string): Effect.Effect<Tokens | null, Failure> {
     const { redlock } = this.#deps
     const value = storedValue(take.value)
     return Effect.tap(
-      this.#acquire(take, session, { waitMs: 0, mint: this.#mint(take) }, onSubmitted),
+      this.#acquire(take, session, { waitMs: 0, mint: this.#mint(take) }),
       (tokens) => tokens === null ? redlock.denied(take.name, value) : Effect.sync(() => redlock.granted(value))
     )
   }
@@ -171,11 +181,10 @@ class ClusterBackend implements Backend {
   #acquire(
     { name, value }: Take,
     session: string,
-    options: { readonly waitMs: number; readonly mint?: { readonly ttlMs: number; readonly label: string } },
-    onSubmitted?: () => void
+    options: { readonly waitMs: number; readonly mint?: { readonly ttlMs: number; readonly label: string } }
   ): Effect.Effect<Tokens | null, Failure> {
     const acquire = { _tag: "Acquire", lock: name, owner: "", value: storedValue(value), ...options } as const
-    return this.#perform<"Granted">(acquire, session, onSubmitted).pipe(
+    return this.#perform<"Granted">(acquire, session).pipe(
       Effect.map(({ token }): Tokens | null => new Map([[name, token]])),
       Effect.catchTag(["LockHeld", "ModeConflict", "SessionExpired", "WaitTimeout"], () => Effect.succeed(null))
     )
@@ -201,12 +210,11 @@ class ClusterBackend implements Backend {
     })
   }
 
-  #extend({ grant, name, ttlMs = null }: Update, onSubmitted?: () => void): Effect.Effect<Tokens | null, Failure> {
+  #extend({ grant, name, ttlMs = null }: Update): Effect.Effect<Tokens | null, Failure> {
     const requested = this.#sessionTtl(ttlMs)
     const renewal = this.#perform<"SessionRenewed">(
       { _tag: "RenewSession", ttlMs: requested },
-      grant.session,
-      onSubmitted
+      grant.session
     )
     return Effect.flatMap(Effect.catchTag(renewal, "SessionExpired", () => Effect.succeed(null)), (renewed) =>
       // A session outlives its grant for a moment after a release, so a successful renewal alone proves nothing.
@@ -218,8 +226,8 @@ class ClusterBackend implements Backend {
       }))
   }
 
-  #release({ grant: { session, token }, name }: Release, onSubmitted?: () => void) {
-    return this.#perform<"Released">({ _tag: "Release", lock: name, token }, session, onSubmitted).pipe(
+  #release({ grant: { session, token }, name }: Release) {
+    return this.#perform<"Released">({ _tag: "Release", lock: name, token }, session).pipe(
       // Of concurrent releases, only one ends the grant. Leaders of earlier releases do not report which.
       Effect.flatMap(({ ended }): Effect.Effect<Tokens | null> =>
         ended === false ? Effect.succeed(null) : Effect.as(this.#endSession(session), noTokens)
@@ -230,9 +238,12 @@ class ClusterBackend implements Backend {
 
   #transact(plan: Plan): Effect.Effect<Tokens | null, Failure> {
     const taken = plan.changes.filter(({ _tag }) => _tag === "Take")
-    const expect = plan.conditions.map(({ grant, includesDeadline, name }): Expectation => ({
+    // After a restore, a lock without a holder appears free even if it is busy.
+    const isRestoring = this.#deps.node.heldBackMillis() > 0
+    const expect = plan.conditions.map(({ exists, grant, includesDeadline, name }): Expectation => ({
       lock: LockName.make(name),
       ...grant !== null && { session: SessionHash.make(grant.session) },
+      ...grant === null && (exists || !isRestoring) && { busy: exists },
       ...includesDeadline && grant?.deadline !== undefined && { deadline: grant.deadline }
     }))
     return Effect.forEach(plan.changes, (change) => this.#lockChange(change)).pipe(
@@ -292,11 +303,10 @@ class ClusterBackend implements Backend {
     return Effect.void
   }
 
-  #perform<Tag extends LockReply["_tag"]>(operation: SessionOperation, session: string, onSubmitted?: () => void) {
+  #perform<Tag extends LockReply["_tag"]>(operation: SessionOperation, session: string) {
     return this.#deps.locks.execute<Tag>(operation, {
       session: SessionHash.make(session),
-      keepsGrant: true,
-      onSubmitted
+      keepsGrant: true
     })
   }
 
@@ -319,6 +329,9 @@ class ClusterBackend implements Backend {
 }
 
 const free: KeyState = { _tag: "Free", lastToken: 0 }
+
+/** A lock without a holder that cannot be acquired appears as a key, so that `GET` and `SET NX` agree. */
+const inLockDelay = (ttlMs: number): KeyState => ({ _tag: "Held", grant: null, value: "holdfast:0", ttlMs })
 
 const storedValue = (bytes: string): string => encodeValue(Buffer.from(bytes, "latin1"))
 

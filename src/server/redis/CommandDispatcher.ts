@@ -121,7 +121,7 @@ export class CommandDispatcher {
     }
     if (arity !== undefined) {
       if (this.#transaction !== null && !inTransaction.has(name)) throw unsupported(`${name} in a transaction`)
-      return Effect.flatMap(turn.awaitEarlier(), () => attempt(() => this.#control(name, words.slice(1), turn)))
+      return attempt(() => this.#control(name, words.slice(1), turn))
     }
     const compile = this.#validate(name, words)
     if (this.#transaction !== null) return Effect.succeed(enqueue(this.#transaction, compile, sizeOf(words)))

@@ -1,5 +1,5 @@
 /**
- * One connection of the Redis port: reads commands, starts them in order, and writes their replies in order.
+ * One connection of the Redis port: reads commands, executes them one at a time, and writes their replies in order.
  *
  * A command that has started is never interrupted by the client. After `QUIT`, the end of the input or a protocol
  * error, all earlier commands complete before the connection closes.
@@ -59,10 +59,10 @@ export class Connection implements MemoryUser {
     const run = yield* FiberSet.makeRuntime()
     yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
     yield* Effect.raceFirst(Effect.ignore(this.#read(first, pull, run)), Deferred.await(this.#stopped))
-    yield* this.#pipeline.drained
+    yield* this.#pipeline.ready
   }, Effect.scoped)
 
-  /** Stops reading. The commands in flight complete. */
+  /** Stops reading. The running command completes. */
   stop(): void {
     Deferred.doneUnsafe(this.#stopped, Effect.void)
   }

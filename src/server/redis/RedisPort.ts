@@ -64,8 +64,10 @@ const makeShared = Effect.gen(function*() {
     flush: (yield* DevControl) === null ? null : yield* makeFlush,
     authenticateClient: yield* makeAuthenticate,
     logRejection: yield* makeRejectionLog("Redis", traffic.redisRefusals),
-    makeBackend: yield* ClusterBackend.make(({ caller }, { grant: { label, token }, name }) =>
-      guard.audit(caller, { does: "Release", to: { lock: name, token, holder: label }, outcome: "done" })
+    makeBackend: yield* ClusterBackend.make(
+      ({ caller }, name) => guard.permissionsOf(caller)?.allows("acquire", name) ?? true,
+      ({ caller }, { grant: { label, token }, name }) =>
+        guard.audit(caller, { does: "Release", to: { lock: name, token, holder: label }, outcome: "done" })
     )
   }
 })
@@ -147,4 +149,4 @@ const makeAuthenticate = Effect.gen(function*() {
   })
 })
 
-const notAKey = "The password must be a Holdfast access key. To create one: holdfast key new NAME --may 'acquire:*'"
+const notAKey = "The password must be a Holdfast access key. To create one: holdfast key new NAME --allow 'acquire:*'"

@@ -5,7 +5,9 @@
  */
 import { Effect } from "effect"
 import { Locks } from "../Locks.ts"
-import { uniqueValueLengthMin } from "./Transaction.ts"
+
+/** Lock libraries draw a random value for each grant. A shorter value may be used for the next grant too. */
+const uniqueValueLengthMin = 16
 
 const rememberedValuesMax = 1_000
 

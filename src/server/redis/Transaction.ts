@@ -34,8 +34,8 @@ export interface Backend {
   readonly read: (names: ReadonlyArray<string>) => Effect.Effect<KeyStates, Rejection>
   /** This node's copy, which may be stale. */
   readonly readLocal: (name: string) => Effect.Effect<KeyState, Rejection>
-  /** Returns null after a conflict, which has changed nothing. `onSubmitted` is called only for a single change. */
-  readonly commit: (plan: Plan, onSubmitted?: () => void) => Effect.Effect<Tokens | null, Rejection>
+  /** Returns null after a conflict, which has changed nothing. */
+  readonly commit: (plan: Plan) => Effect.Effect<Tokens | null, Rejection>
   /** Waits briefly in the lock's queue, but not beyond `until`. The waiter has left the queue when this returns. */
   readonly wait: (take: Take, until: Effect.Effect<void>) => Effect.Effect<Tokens | null, Rejection>
 }
@@ -66,23 +66,18 @@ interface Context {
 const conflictsMax = 32
 
 export const transact = Effect.fnUntraced(function*(context: Context) {
-  const { backend, turn } = context
   let run = yield* execute(context, nothingKnown)
   if (run.view.names.length > 0) {
     const guess = yield* firstGuess(context, run)
     const tokens = guess && (yield* commitGuess(context, guess))
     if (guess && tokens) return yield* replyAfter(context, guess.run, tokens)
     if (guess?.change._tag === "Take") run = guess.ifUnavailable!
-    // Blocks later commands, unless they have started already.
-    turn.reclaim()
-    if (!run.view.isComplete) yield* turn.awaitEarlier()
   }
   for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
     if (conflicts > 0 || !run.view.isComplete) run = yield* executeOnSnapshot(context, run.view.names)
     if (run.rejection !== null) return yield* Effect.fail(run.rejection)
     if (run.plan.changes.length === 0) return run.reply
-    if (!turn.reclaim()) return yield* Effect.fail(outOfOrder)
-    const tokens = yield* backend.commit(run.plan)
+    const tokens = yield* context.backend.commit(run.plan)
     if (tokens !== null) return yield* replyAfter(context, run, tokens)
   }
   return yield* Effect.fail(contended)
@@ -121,46 +116,30 @@ const executeOnSnapshot = Effect.fnUntraced(function*(context: Context, first: R
 interface Guess {
   readonly run: Execution
   readonly change: Change
-  /** A conflict will not lead to another change, which would then come after those of later commands. */
-  readonly canHandOver: boolean
   /** For an acquire: the execution for the case that it fails. */
   readonly ifUnavailable?: Execution
 }
 
-/** Lock libraries draw a random value for each grant. A shorter value may be used for the next grant too. */
-export const uniqueValueLengthMin = 16
-
 /** Finds the single change of a command on one lock, if possible without asking the leader. */
 const firstGuess = Effect.fnUntraced(function*(context: Context, blind: Execution) {
-  const { backend, turn } = context
   const [name = "", other] = blind.view.names
   if (other !== undefined || blind.view.needsRead) return null
-  yield* turn.awaitEarlier(name)
   const take = singleChange(blind.plan)
   if (take !== undefined) {
     const ifUnavailable = yield* execute(context, new Map([[name, { _tag: "Unavailable" }]]))
-    return { run: blind, change: take, canHandOver: ifUnavailable.view.isComplete, ifUnavailable } as Guess
+    return { run: blind, change: take, ifUnavailable } as Guess
   }
-  const local = yield* backend.readLocal(name)
+  const local = yield* context.backend.readLocal(name)
   if (local._tag !== "Held") return null
-  let run = yield* execute(context, new Map([[name, local]]))
-  if (singleChange(run.plan) === undefined) return null
-  // If the command requires this unique value, a stale copy can only mean that there is nothing left to change.
-  let canHandOver = local.value.length >= uniqueValueLengthMin &&
-    (yield* execute(context, new Map([[name, { ...local, value: "" }]]))).plan.changes.length === 0
-  if (!canHandOver && !turn.isAlone()) {
-    run = yield* execute(context, yield* backend.read([name]))
-    canHandOver = true
-  }
+  const run = yield* execute(context, new Map([[name, local]]))
   const change = singleChange(run.plan)
-  return change?.name === name ? { run, change, canHandOver } as Guess : null
+  return change?.name === name ? { run, change } as Guess : null
 })
 
-const commitGuess = Effect.fnUntraced(function*({ backend, turn }: Context, { canHandOver, change, run }: Guess) {
-  if (!canHandOver) yield* turn.awaitEarlier()
-  const tokens = yield* backend.commit(run.plan, canHandOver ? () => turn.handOver(change.name) : undefined)
+const commitGuess = Effect.fnUntraced(function*({ backend, turn }: Context, { change, run }: Guess) {
+  const tokens = yield* backend.commit(run.plan)
   // If this node failed during the wait, no client would know of the grant, so that grant must expire.
-  const mayWait = tokens === null && change._tag === "Take" && change.ttlMs !== null && turn.isAlone() && turn.reclaim()
+  const mayWait = tokens === null && change._tag === "Take" && change.ttlMs !== null && turn.isAlone()
   return mayWait ? yield* backend.wait(change, turn.awaitSuccessor) : tokens
 })
 
@@ -177,12 +156,6 @@ const contended = new Rejection(
   "TRYAGAIN",
   "conflict",
   `Other clients changed these locks during each of Holdfast's ${conflictsMax} attempts. Nothing was done.`
-)
-
-const outOfOrder = new Rejection(
-  "TRYAGAIN",
-  "conflict",
-  "The lock changed hands while Holdfast was executing later commands of this pipeline. Nothing was done."
 )
 
 const dependsOnToken = new Rejection(

@@ -24,7 +24,7 @@ export interface Grant {
   /** On the replicated clock; undefined if the leader does not report it. */
   readonly deadline: number | undefined
   readonly label: string
-  /** Whether a Redis client of the caller's account holds it. */
+  /** Whether the caller may change it. */
   readonly isOwn: boolean
 }
 
@@ -63,6 +63,8 @@ export type Change = Take | Update | Release
 export interface Condition {
   readonly name: string
   readonly grant: Grant | null
+  /** Without a grant, this distinguishes a lock-delay from a free lock. */
+  readonly exists: boolean
   readonly includesDeadline: boolean
 }
 
@@ -177,7 +179,12 @@ export class TransactionView {
       const state = this.#known.get(name)
       const held = state?._tag === "Held" ? state : undefined
       const grant = held?.grant ?? null
-      conditions.push({ name, grant, includesDeadline: grant !== null && access.hasReadTtl })
+      conditions.push({
+        name,
+        grant,
+        exists: held !== undefined,
+        includesDeadline: grant !== null && access.hasReadTtl
+      })
       const change = access.write === undefined ? null : changeOf(name, held, access, access.write)
       if (change !== null) changes.push(change)
     }

@@ -98,6 +98,16 @@ describe("A Redis lock", () => {
       assert.strictEqual(yield* (yield* connect()).ask("GET a"), "v")
     }).pipe(Effect.provide(cluster)))
 
+  it.effect("without an account can be changed only by a client that may acquire it", () =>
+    Effect.gen(function*() {
+      yield* (yield* connect()).pipeline(acquire, "SETNX b v")
+      const { ask, pipeline } = yield* connect({ mayAcquire: (_, name) => name === "b" })
+      for (const line of ["DEL a", "PEXPIRE a 1000", "SET a w XX", "DEL a b"]) {
+        assert.match(String(yield* ask(line)), /^-ERR "a" is held by/)
+      }
+      assert.deepStrictEqual(yield* pipeline("GET a", "PTTL a", "DEL b"), ["v", 5_000, 1])
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("leaves no session behind", () =>
     Effect.gen(function*() {
       const { holder, waiter } = yield* holderAndWaiter
@@ -133,6 +143,39 @@ describe("A Redis lock", () => {
       for (const line of [acquire, "MSETNX b 1 c 1"]) assert.match(String(yield* ask(line)), /^-REJECTED .* backup/)
       assert.deepStrictEqual(rejections, ["SET restore", "MSETNX restore"])
     }).pipe(Effect.provide(cluster)))
+})
+
+describe("A lock in lock-delay", () => {
+  const delayed = Effect.gen(function*() {
+    const request = { ttlMs: 1_000, waitMs: 0, label: "", owner: "", mode: "exclusive", permits: 1 } as const
+    yield* (yield* Locks).acquire("a", { ...request, lockDelayMs: 5_000 })
+    yield* TestClock.adjust(2_000)
+  })
+
+  const acquireIfExists = (
+    exists: number
+  ) => ["EVAL", `if redis.call('exists', 'a') == ${exists} then return redis.call('setnx', 'b', 'v') end return -1`, 0]
+
+  it.effect("appears as a key with its remaining delay, from a single read", () =>
+    Effect.gen(function*() {
+      yield* delayed
+      const { ask } = yield* connect({ locks: () => ({ get: () => Effect.die("unexpected second read") }) })
+      assert.strictEqual(yield* ask("GET a"), "holdfast:0")
+      assert.approximately(Number(yield* ask("PTTL a")), 4_000, 2)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect.each([["begins", 0], ["ends", 1]] as const)(
+    "makes a script run again if the delay %s before its commit",
+    ([, exists]) =>
+      Effect.gen(function*() {
+        const client = yield* connect()
+        if (exists === 1) yield* delayed
+        yield* Effect.andThen(client.pause, client.send(acquireIfExists(exists)))
+        yield* exists === 1 ? TestClock.adjust(5_000) : delayed
+        yield* client.resume
+        assert.deepStrictEqual([yield* client.receive(1), yield* client.ask("EXISTS b")], [[-1], 0])
+      }).pipe(Effect.provide(cluster))
+  )
 })
 
 describe("An acquire of a held lock", () => {

@@ -14,7 +14,7 @@ const unique = "0123456789abcdef"
 const repeat = (count: number, line: Line): ReadonlyArray<Line> => Array.from({ length: count }, () => line)
 
 describe("A pipeline", () => {
-  it.effect("submits changes to different locks in order, without waiting for each commit", () =>
+  it.effect("submits a change only after the previous one has committed, so that a resend cannot reorder them", () =>
     Effect.gen(function*() {
       const client = yield* connect()
       yield* client.pipeline(`SETNX a ${unique}`, `SETNX b ${unique}`, "SETNX c short")
@@ -26,9 +26,10 @@ describe("A pipeline", () => {
         "DEL c",
         "SETNX d v"
       )
-      assert.deepStrictEqual(client.operations, ["Release", "RenewSession", "Release", "Acquire"])
+      assert.deepStrictEqual(client.operations, ["Release"])
       yield* client.resume
       assert.deepStrictEqual(yield* client.receive(4), [1, 1, 1, 1])
+      assert.deepStrictEqual(client.operations, ["Release", "RenewSession", "Release", "Acquire"])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("reads a lock only after an earlier change to another lock has committed", () =>
@@ -67,7 +68,7 @@ describe("A pipeline", () => {
       assert.deepStrictEqual(yield* client.receive(3), [1, "changed", 1])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("rejects a change that could only be retried after a later command", () =>
+  it.effect("retries a change after a conflict, before the next command starts", () =>
     Effect.gen(function*() {
       const [client, other] = [yield* connect(), yield* connect()]
       yield* client.ask(`SETNX a ${unique}`)
@@ -75,8 +76,9 @@ describe("A pipeline", () => {
       yield* client.send(["EVAL", release, 1, "a", unique], "SETNX b v")
       yield* other.pipeline("DEL a", `SETNX a ${unique}`)
       yield* client.resume
-      assert.match(String(yield* client.receive(2)), /^-TRYAGAIN .* Nothing was done\.,1$/)
-      assert.strictEqual(yield* other.ask("GET a"), unique)
+      assert.deepStrictEqual(yield* client.receive(2), [1, 1])
+      assert.deepStrictEqual(client.operations, ["Acquire", "Release", "Release", "Acquire"])
+      assert.strictEqual(yield* other.ask("GET a"), null)
     }).pipe(Effect.provide(cluster)))
 })
 

@@ -169,7 +169,7 @@ const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: R
 
 const connect = Effect.fnUntraced(function*({ host, keyring, rng }: SessionlessContext, { auth, node }: Running) {
   const client = makeClient(1, { host: "127.0.0.1", port: 6379 }, callerOf(keyring, host))
-  const makeBackend = yield* ClusterBackend.make().pipe(
+  const makeBackend = yield* ClusterBackend.make(() => true).pipe(
     Effect.provideService(Locks, auth.locks),
     Effect.provideService(LocalNode, localNodeOf(node)),
     Effect.provideService(Limits, limits),

@@ -32,6 +32,7 @@ export type Line = string | ReadonlyArray<string | number>
 export interface Options extends Partial<DispatcherContext> {
   readonly from?: string
   readonly memory?: ClientMemory
+  readonly mayAcquire?: ClusterBackend.MayAcquire
   readonly onForeignRelease?: ClusterBackend.OnForeignRelease
   /** Replaces parts of the cluster as this connection sees it. */
   readonly locks?: (locks: Locks["Service"]) => Partial<Locks["Service"]>
@@ -40,7 +41,8 @@ export interface Options extends Partial<DispatcherContext> {
 export const connect = Effect.fnUntraced(function*(options: Options = {}) {
   const real = yield* Locks
   const { locks, operations, pause, resume } = pausable({ ...real, ...options.locks?.(real) })
-  const makeBackend = yield* Effect.provideService(ClusterBackend.make(options.onForeignRelease), Locks, locks)
+  const { mayAcquire = () => true, onForeignRelease } = options
+  const makeBackend = yield* Effect.provideService(ClusterBackend.make(mayAcquire, onForeignRelease), Locks, locks)
   const client = makeClient(1, { host: "10.0.0.1", port: 6379 }, { ...noCredentials, from: options.from ?? "10.0.0.7" })
   const rejections: Array<string> = []
   const pacer = options.pacer ?? new Pacer((go) => go())
