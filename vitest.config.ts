@@ -19,21 +19,21 @@ const withProcesses = [
 ]
 
 /** Tests that ask V8 how much memory something takes: what other tests leave in their process would count too. */
-const withOwnHeap = ["test/lock/Records.test.ts", "test/cli/daemon/HeapBudget.test.ts"]
+const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/HeapBudget.test.ts"]
 
 /**
  * What takes longest, in the order in which it begins. Begun last, each would keep one core busy and the other idle.
  * Those that mostly wait, for connections and leases, stand between those that compute.
  */
 const longest = [
-  "node/transport/TransportTls",
+  "transport/TransportTls",
   "sim/core",
-  "cluster/Trouble",
+  "cluster/RandomFaults",
   "lock/LockTable.model",
   "sim/nodes",
   "sim/shrinking",
   "client/promise",
-  "node/transport/TransportTcp",
+  "transport/TransportTcp",
   "launcher",
   "client/Faults",
   "cluster/Members",

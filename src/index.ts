@@ -4,7 +4,6 @@
  * exported here for discoverability; its types are in `holdfast/promise`.
  */
 export { Api } from "./api/Api.ts"
-export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/LaterProblems.ts"
 export {
   InvalidRequest,
   LockHeld,
@@ -16,6 +15,7 @@ export {
   SessionExpired,
   WaitTimeout
 } from "./api/Problems.ts"
+export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/VersionedProblems.ts"
 export {
   type AcquireError,
   type AskError,

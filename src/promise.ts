@@ -2,7 +2,6 @@
  * The entry point for programs that use promises: `createClient`, its types and its errors. It exposes no Effect types
  * and contains no server code.
  */
-export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/LaterProblems.ts"
 export {
   InvalidRequest,
   LockHeld,
@@ -14,6 +13,7 @@ export {
   SessionExpired,
   WaitTimeout
 } from "./api/Problems.ts"
+export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/VersionedProblems.ts"
 export { LockLost, type LossReason, NoNodeAnswers, Unavailable } from "./client/ClientErrors.ts"
 export type { Freed } from "./client/ForceRelease.ts"
 export { type Notice } from "./client/Notice.ts"

@@ -33,6 +33,14 @@ const plants: ReadonlyArray<Plant> = [
   { rule: "layer-testing", from: "src/testing/Up.ts", source: `import { target } from "../cli/Target.ts"` },
   { rule: "no-testing", from: "src/client/Testing.ts", source: `import { target } from "../testing/Target.ts"` },
   { rule: "layer-server", from: "src/server/Up.ts", source: `import "../cli/Target.ts"` },
+  { rule: "layer-server", from: "src/server/Protocol.ts", source: `import "../ports/http/Target.ts"` },
+  { rule: "layer-ports", from: "src/ports/Up.ts", source: `import "../client/Target.ts"` },
+  { rule: "separate-ports", from: "src/ports/redis/Sibling.ts", source: `import "../http/Target.ts"` },
+  { rule: "separate-ports", from: "src/ports/etcd/Bypass.ts", source: `import "../../node/RaftNode.ts"` },
+  { rule: "layer-time", from: "src/time/Up.ts", source: `import "../node/Target.ts"` },
+  { rule: "layer-config", from: "src/config/Up.ts", source: `import "../node/Target.ts"` },
+  { rule: "layer-storage", from: "src/storage/Up.ts", source: `import "../node/Target.ts"` },
+  { rule: "layer-transport", from: "src/transport/Up.ts", source: `import "../node/Target.ts"` },
   { rule: "layer-dashboard", from: "src/dashboard/Up.ts", source: `import "../server/Target.ts"` },
   { rule: "layer-learn", from: "src/learn/Up.ts", source: `import "../server/Target.ts"` },
   { rule: "layer-cli", from: "src/cli/Inside.ts", source: `import { target } from "../server/Target.ts"` },
@@ -49,9 +57,9 @@ const plants: ReadonlyArray<Plant> = [
   { rule: "no-unresolved", from: "src/node/Nowhere.ts", source: `import { target } from "./NotThere.ts"` }
 ]
 
-const targets = ["raft", "lock", "node", "api", "client", "server", "cli", "sim", "spec", "testing"].map((name) =>
-  `src/${name}/Target.ts`
-)
+const targets = ["raft", "lock", "node", "api", "client", "server", "cli", "sim", "spec", "testing", "ports/http"].map((
+  name
+) => `src/${name}/Target.ts`)
 
 const withPlants = async (): Promise<Cruise> => {
   const copy = mkdtempSync(join(tmpdir(), "holdfast-layers-"))

@@ -13,9 +13,9 @@ const read = (path: string) => readFileSync(join(root, path), "utf8")
 const page = read("docs/messages.md")
 
 /** Peers in one process, for tests and simulations: nobody sees what it says. */
-const network = "src/node/transport/Network.ts"
+const network = "src/transport/MemoryNetwork.ts"
 
-const said = globSync("src/{,older/}{cli,client,node,server}/**/*.ts", { cwd: root })
+const said = globSync("src/{,older/}{cli,client,config,node,ports,server,storage,transport}/**/*.ts", { cwd: root })
   .filter((path) => path !== network)
   .flatMap((path) => saidIn(path, read(path)))
 

@@ -4,10 +4,10 @@
  * Requests are not retried.
  */
 import { Effect, Random } from "effect"
-import type { Message } from "../../src/server/etcd/grpc/Message.ts"
-import { ownerOf, sessionOf } from "../../src/server/etcd/Leases.ts"
-import * as Messages from "../../src/server/etcd/Messages.ts"
-import { open } from "../../test/server/etcd/support/RawEtcd.ts"
+import type { Message } from "../../src/ports/etcd/grpc/Message.ts"
+import { ownerOf, sessionOf } from "../../src/ports/etcd/Leases.ts"
+import * as Messages from "../../src/ports/etcd/Messages.ts"
+import { open } from "../../test/ports/etcd/support/RawEtcd.ts"
 import type { Operation } from "../../test/spec/history/Operation.ts"
 import type { PortAddress } from "../lib/BenchCluster.ts"
 import type { ChaosContext } from "./HttpClient.ts"

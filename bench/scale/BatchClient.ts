@@ -4,7 +4,7 @@
  */
 import { Context, Deferred, Effect, Layer, Option, Schedule } from "effect"
 import { parseAddress } from "../../src/api/Address.ts"
-import type { Group, Outcome } from "../../src/api/rpc/Conversation.ts"
+import type { Group, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 

@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
-import type { Operation } from "../../src/api/rpc/Conversation.ts"
+import type { Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import type { BatchClient } from "./BatchClient.ts"
 
 /** Longer than any benchmark, because these sessions are not renewed. */

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
-import type { Operation } from "../../src/api/rpc/Conversation.ts"
+import type { Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import type * as BatchClient from "./BatchClient.ts"
 import * as Sessions from "./Sessions.ts"
 

@@ -2,10 +2,10 @@
  * Simulates 10,000 clients that hold all locks of a table. Each entry passes eight locks to the next client and renews
  * four sessions.
  */
+import { plain } from "../../src/lock/AcquireParams.ts"
 import { FencingToken, LockName, RequestId, SessionHash } from "../../src/lock/Identifiers.ts"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import type { LockTable } from "../../src/lock/LockTable.ts"
-import { plain } from "../../src/lock/Wish.ts"
 
 export class Clients {
   readonly table: LockTable

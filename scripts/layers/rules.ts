@@ -1,62 +1,75 @@
 /**
- * Which layers may import which others, as rules of dependency-cruiser. Imports go in one direction, from the command
- * line down to the two pure cores, and never in a circle. All other imports are forbidden.
+ * The allowed imports between layers, as dependency-cruiser rules. Imports point one way, from the command line down
+ * to the pure cores, and never form a cycle at load time. All other imports are forbidden.
  */
 import type { IForbiddenRuleType } from "dependency-cruiser"
 
 interface Layer {
   readonly name: string
-  /** Patterns of what it may import of `src/` besides itself. */
+  /** Patterns for the parts of `src/` that the layer may import, besides itself. */
   readonly may: ReadonlyArray<string>
   readonly why: string
 }
 
-// What a command gives to a node of its own process, beside the assembly.
-const assemblies = "^src/server/((SingleNode|DevNode)|metrics/RuntimeProbe)\\.ts$"
+/** What a command needs to run a node in its own process. */
+const assemblies = "^src/(ports/(SingleNode|DevNode)|server/metrics/RuntimeProbe)\\.ts$"
+
+const belowNode = "data|net|time|config|transport|storage|raft|lock|access"
+
+const protocols = ["http", "rpc", "redis", "etcd"]
 
 const layers: ReadonlyArray<Layer> = [
-  { name: "data", may: [], why: "bytes and tables know nothing of what they hold" },
-  { name: "net", may: [], why: "connections prove who is at their other end, whatever is said on them" },
-  { name: "raft", may: [], why: "consensus knows nothing of locks, nodes or the world" },
-  { name: "lock", may: ["^src/data/"], why: "the lock state machine knows nothing of consensus, nodes or the world" },
-  { name: "spec", may: [], why: "the specification is compared with the product, so it shares nothing with it" },
-  { name: "access", may: [], why: "who may do what is known without consensus, locks or the world" },
+  { name: "data", may: [], why: "byte codecs and data structures are generic" },
+  { name: "net", may: [], why: "sockets, TLS and framing are independent of any protocol" },
+  { name: "time", may: [], why: "timers depend only on the clock service" },
+  { name: "raft", may: [], why: "consensus is independent of locks and I/O" },
+  { name: "lock", may: ["^src/data/"], why: "the lock state machine is independent of consensus and I/O" },
+  { name: "spec", may: [], why: "the specification is compared with the product, so it shares no code with it" },
+  { name: "access", may: [], why: "accounts and permissions are independent of consensus, locks and I/O" },
   {
-    name: "node",
-    may: ["^src/(data|net|raft|lock|access)/"],
-    why: "the shell joins the two cores and knows nobody above it"
+    name: "config",
+    may: ["^src/(data|raft|lock)/", "^src/transport/(Transport|keys/Certificate(Authority)?)\\.ts$"],
+    why: "settings import only the types of what they configure"
   },
+  { name: "storage", may: ["^src/(data|raft|config)/"], why: "the stores are replaceable layers below the node" },
+  {
+    name: "transport",
+    may: ["^src/(data|net|time|raft|config)/", "^src/storage/PeerMark\\.ts$"],
+    why: "the transport is a replaceable layer below the node"
+  },
+  { name: "node", may: [`^src/(${belowNode})/`], why: "the node joins the two cores and is independent of clients" },
   {
     name: "api",
     may: ["^src/(data|raft|lock|access)/", "^src/net/(Framing|WireSchema)\\.ts$"],
-    why: "schemas and endpoints, which clients import without a server"
+    why: "clients import schemas and endpoints without a server"
   },
   {
     name: "client",
-    may: ["^src/(data|net|api|access)/", "^src/node/config/(ConfigFile|FileFault|Nearest|ReadFault)\\.ts$"],
-    why: "a client speaks the API and carries no server with it"
+    may: ["^src/(data|net|api|access)/", "^src/config/(ConfigFile|SpellingSuggestion|KeyFileErrors)\\.ts$"],
+    why: "a client uses the API and includes no server"
   },
-  { name: "fencing", may: [], why: "what refuses a stale token needs no client and no server" },
+  { name: "fencing", may: [], why: "a fence needs neither a client nor a server" },
   { name: "dashboard", may: ["^src/api/"], why: "the dashboard talks to a node over HTTP, and imports only API types" },
   {
     name: "learn",
     may: ["^src/(data|raft|lock)/", "^src/node/time/LeaderClock\\.ts$", "^src/sim/Rng\\.ts$"],
-    why: "the page that teaches Raft runs the cores in a browser, and nothing that needs a machine"
+    why: "the Raft tutorial runs the cores in a browser"
   },
-  { name: "server", may: ["^src/(data|net|api|node|raft|lock|access)/"], why: "handlers turn requests into proposals" },
+  { name: "server", may: [`^src/(${belowNode}|api|node)/`], why: "the services are independent of any port" },
+  { name: "ports", may: [`^src/(${belowNode}|api|node|server)/`], why: "ports translate protocols into service calls" },
   {
     name: "testing",
-    may: ["^src/(data|client|server|api|node|lock|access)/"],
-    why: "a cluster in memory is made of what is there"
+    may: ["^src/(data|client|server|api|node|lock|access|ports/rpc|transport/keys)/"],
+    why: "the in-memory cluster is assembled from the production parts"
   },
   {
     name: "cli",
-    may: ["^src/(net|client|api|node|access)/", "^src/sim/Show\\.ts$", assemblies],
+    may: ["^src/(net|time|config|client|api|node|access|storage|transport/keys)/", "^src/sim/Show\\.ts$", assemblies],
     why: "commands start assemblies and use clients"
   }
 ]
 
-/** What a layer has for older releases stands together in `src/older/`, in a folder of its name. */
+/** A layer's code for older releases is in the folder of the same name in `src/older/`. */
 const withOlder = (pattern: string): string => pattern.replace("^src/", "^src/(older/)?")
 
 const layerRules = layers.map(({ may, name, why }): IForbiddenRuleType => ({
@@ -67,11 +80,20 @@ const layerRules = layers.map(({ may, name, why }): IForbiddenRuleType => ({
   to: { path: "^src/", pathNot: [`^src/${name}/`, ...may].map(withOlder) }
 }))
 
-// Which names a pure core may take from these modules is a rule of `.oxlintrc.json`: dependency-cruiser
-// sees files, and not names.
+// dependency-cruiser sees only files, so `.oxlintrc.json` restricts the names that a pure core imports from these.
 const effectData = "(^|/)node_modules/effect/dist/(index|[A-Z]\\w+|encoding/(index|SchemaBinary))\\.js$"
 
 const otherRules: ReadonlyArray<IForbiddenRuleType> = [
+  {
+    name: "separate-ports",
+    comment: "a port reaches the node through the guarded services, and never imports another port",
+    severity: "error",
+    from: { path: `^src/(?:older/)?ports/(${protocols.join("|")})/` },
+    to: {
+      path: [`^src/(older/)?ports/(${protocols.join("|")})/`, "^src/node/RaftNode\\.ts$"],
+      pathNot: "^src/(older/)?ports/$1/"
+    }
+  },
   {
     name: "pure-core",
     comment: "data, raft, lock and spec reach no disk, clock, randomness or socket",
@@ -81,28 +103,28 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
   },
   {
     name: "entries",
-    comment: "what a program imports from the package is the client's side and carries no server",
+    comment: "the package's entry points include no server",
     severity: "error",
     from: { path: "^src/[^/]+$", pathNot: "^src/testing\\.ts$" },
     to: { path: "^src/", pathNot: ["^src/(index|promise|fencing)\\.ts$", "^src/(older/)?(client|api|fencing)/"] }
   },
   {
     name: "no-testing",
-    comment: "only the tests of programs take the cluster in memory, by its own entry",
+    comment: "only the testing entry points import the in-memory cluster",
     severity: "error",
     from: { path: "^src/", pathNot: "^src/(promise/)?testing(/|\\.ts$)" },
     to: { path: "^src/testing(/|\\.ts$)" }
   },
   {
     name: "no-sim",
-    comment: "the simulators import the product, and of that only the command that shows one imports them",
+    comment: "of the product, only the simulate command and the tutorial import the simulator",
     severity: "error",
     from: { path: "^src/", pathNot: ["^src/(sim|learn)/", "^src/cli/commands/Simulate\\.ts$"] },
     to: { path: "^src/sim/" }
   },
   {
     name: "no-spec",
-    comment: "the specification judges the product; only a simulator, a test or a tool asks it",
+    comment: "only simulators, tests and tools import the specification",
     severity: "error",
     from: { path: "^src/", pathNot: "^src/(spec|sim)/" },
     to: { path: "^src/spec/" }
@@ -116,10 +138,9 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
   },
   {
     name: "no-dev-dependency",
-    comment:
-      "what the product imports is in the package; a further one needs an ADR. The build puts a page for that file",
+    comment: "a new dependency needs an ADR. The build replaces the two exempt files with static assets",
     severity: "error",
-    from: { path: "^src/", pathNot: "^src/server/http/(LearnFile|DashboardFiles)\\.ts$" },
+    from: { path: "^src/", pathNot: "^src/ports/http/(LearnFile|DashboardFiles)\\.ts$" },
     to: {
       dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"],
       pathNot: "(^|/)node_modules/(effect|@effect/platform-node|@peculiar/asn1-(schema|x509)|htm|preact|uplot)/"
@@ -127,14 +148,14 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
   },
   {
     name: "no-circle",
-    comment: "files that need each other to be loaded; a circle of types alone, as of a lock and its claims, is none",
+    comment: "no import cycle at load time. A cycle of type imports is allowed",
     severity: "error",
     from: {},
     to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only"] } }
   },
   {
     name: "no-unresolved",
-    comment: "an import that leads nowhere hides the layer it belongs to",
+    comment: "an unresolved import cannot be checked",
     severity: "error",
     from: {},
     to: { couldNotResolve: true }

@@ -16,7 +16,7 @@ import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
-import { runDifferential } from "../../test/server/redis/differential/Runner.ts"
+import { runDifferential } from "../../test/ports/redis/differential/Runner.ts"
 import { optionsOf, usageError } from "../CommandLine.ts"
 import { withCluster } from "../package/cluster.ts"
 import { runIn } from "../package/Command.ts"

@@ -1,8 +1,8 @@
 /**
  * Generates `docs/settings.md` from the setting definitions.
  */
-import { flagName, type Setting, variableName } from "../../src/node/config/Setting.ts"
-import { sections } from "../../src/node/config/Settings.ts"
+import { flagName, type Setting, variableName } from "../../src/config/Setting.ts"
+import { sections } from "../../src/config/Settings.ts"
 
 const head = `# Settings
 
@@ -27,7 +27,7 @@ variables enable [tracing](observe.md#traces).
 `
 
 const tail = `
-<!-- Made from src/node/config/Settings.ts by \`npm run docs:settings\`. -->
+<!-- Made from src/config/Settings.ts by \`npm run docs:settings\`. -->
 `
 
 /** Where a node derives the value, the sentence ends with how. */

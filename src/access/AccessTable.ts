@@ -18,7 +18,7 @@ import {
   type Key,
   keysMax
 } from "./AccessState.ts"
-import { Permissions, permissionsMax } from "./Rights.ts"
+import { Permissions, permissionsMax } from "./Permissions.ts"
 
 /** A key and its account. */
 export interface Holder {

@@ -5,9 +5,9 @@ import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
 import { AccountLimits, Act } from "../access/AccessState.ts"
 import type { Fields } from "./Fields.ts"
-import { openEnum } from "./KnownWord.ts"
-import { AccessRefused } from "./LaterProblems.ts"
+import { openEnum } from "./OpenEnum.ts"
 import { bodyErrors, InvalidRequest, NodeTooOld, NotFound, unavailable, writeErrors } from "./Problems.ts"
+import { AccessRefused } from "./VersionedProblems.ts"
 
 const KeyView = Schema.Struct({
   id: Schema.String,

@@ -2,8 +2,8 @@
  * The middleware that identifies the caller of every non-public endpoint. Each such endpoint can deny a request.
  */
 import { HttpApiMiddleware } from "effect/http-api"
-import { Forbidden, Unauthenticated } from "./LaterProblems.ts"
 import { unreadable } from "./Problems.ts"
+import { Forbidden, Unauthenticated } from "./VersionedProblems.ts"
 
 export class Authentication extends HttpApiMiddleware.Service<Authentication>()("api/Authentication", {
   error: [Unauthenticated, Forbidden, ...unreadable]

@@ -5,7 +5,7 @@
  * credential, so it is `Redacted` as soon as it is decoded.
  */
 import { Effect, Redacted, Result, Schema, type SchemaAST, SchemaTransformation } from "effect"
-import { checked, permissionsMax, words } from "../access/Rights.ts"
+import { checked, permissionsMax, words } from "../access/Permissions.ts"
 import { LockOrder } from "../lock/LockSearch.ts"
 import { NodeId } from "../raft/Membership.ts"
 import { Address } from "./Address.ts"

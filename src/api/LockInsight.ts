@@ -6,10 +6,10 @@
 import { Schema } from "effect"
 import { losses, returns } from "../lock/EndReason.ts"
 import { LockMode, optionalAccount } from "./Fields.ts"
-import { openEnum } from "./KnownWord.ts"
-import { InCircle } from "./LaterProblems.ts"
+import { openEnum } from "./OpenEnum.ts"
 import { Holder } from "./Problems.ts"
 import { Notice } from "./Sessions.ts"
+import { InCircle } from "./VersionedProblems.ts"
 
 const Waiter = Schema.Struct({
   position: Schema.Natural,

@@ -3,7 +3,7 @@
  */
 import { Schema } from "effect"
 import type { Fields } from "./Fields.ts"
-import { lockCursor, pageQuery } from "./Pages.ts"
+import { lockCursor, pageQuery } from "./Pagination.ts"
 
 const makeLockPageOptions = (fields: Fields) =>
   Schema.Struct({ prefix: Schema.optionalKey(fields.prefix), ...pageQuery(fields, lockCursor) })

@@ -9,7 +9,7 @@ import { HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
 import { type Fields, LockMode, orElse, SessionId } from "./Fields.ts"
 import { Explanation, History, waitingOn } from "./LockInsight.ts"
 import { makeSearchOptions } from "./LockSearch.ts"
-import { lockCursor } from "./Pages.ts"
+import { lockCursor } from "./Pagination.ts"
 import {
   bodyErrors,
   Deadlock,

@@ -4,7 +4,7 @@
  * They are for display. Counters reset when a node starts, and the reader computes rates.
  */
 import { Schema } from "effect"
-import { openEnum } from "./KnownWord.ts"
+import { openEnum } from "./OpenEnum.ts"
 
 const NodeState = openEnum(["LEADER", "FOLLOWER", "CANDIDATE", "PRE_CANDIDATE", "LEARNER"])
 

@@ -8,11 +8,11 @@
  */
 import { Effect, Schema } from "effect"
 import { HttpApiError, HttpApiSchema } from "effect/http-api"
+import { knowEachOther } from "./ErrorIdentity.ts"
 import { LockMode } from "./Fields.ts"
 import { Holder } from "./Holder.ts"
-import { knowEachOther } from "./KnownErrors.ts"
-import { Deadlock, InCircle, NodeTooOld } from "./LaterProblems.ts"
 import { detail, kind, problems, type Slug } from "./ProblemKinds.ts"
+import { Deadlock, InCircle, NodeTooOld } from "./VersionedProblems.ts"
 
 export { Deadlock, Holder, NodeTooOld, problems, type Slug }
 

@@ -6,7 +6,7 @@
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
 import { expires, type Fields, kept, optionalAccount, orElse, SessionId } from "./Fields.ts"
-import { pageQuery, sessionCursor } from "./Pages.ts"
+import { pageQuery, sessionCursor } from "./Pagination.ts"
 import {
   bodyErrors,
   InvalidRequest,

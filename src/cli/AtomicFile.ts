@@ -4,7 +4,7 @@
  */
 import { Effect, FileSystem, Option, Path, type PlatformError, Schema, Stream } from "effect"
 import { randomBytes } from "node:crypto"
-import { fileFault, isUnsyncable } from "../node/config/FileFault.ts"
+import { fileFault, isUnsyncable } from "../config/FileErrors.ts"
 
 /** Returns the result of `check`, which reads the temporary file before it is moved into place. */
 export const writeAtomically = Effect.fnUntraced(function*<E, R, A, E2>(

@@ -8,7 +8,6 @@ import type { RpcClientError } from "effect/rpc"
 import type { HostAndPort } from "../api/Address.ts"
 import { firstRelease, type Leadership, type Members, type SnapshotTaken, type Status } from "../api/Cluster.ts"
 import type { NodeId } from "../api/Fields.ts"
-import type { NotAllowed } from "../api/LaterProblems.ts"
 import type { Explanation, History } from "../api/LockInsight.ts"
 import type { LockPage } from "../api/Locks.ts"
 import {
@@ -20,6 +19,7 @@ import {
   type Unavailable,
   type Unreadable
 } from "../api/Problems.ts"
+import type { NotAllowed } from "../api/VersionedProblems.ts"
 import {
   describeRpcError,
   isConnectionError,

@@ -3,10 +3,10 @@
  */
 import { Schema } from "effect"
 import { RpcClientError } from "effect/rpc"
-import { knowEachOther } from "../api/KnownErrors.ts"
-import { Forbidden, type NotAllowed, Unauthenticated } from "../api/LaterProblems.ts"
-import type { Problem } from "../api/rpc/Conversation.ts"
+import { knowEachOther } from "../api/ErrorIdentity.ts"
+import type { Problem } from "../api/rpc/StreamProtocol.ts"
 import { ProtocolMismatch } from "../api/rpc/Wire.ts"
+import { Forbidden, type NotAllowed, Unauthenticated } from "../api/VersionedProblems.ts"
 
 /** One node did not respond. */
 export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import { type InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems.ts"
-import type { Free } from "../api/rpc/Conversation.ts"
+import type { Free } from "../api/rpc/StreamProtocol.ts"
 import type { AskError } from "./ClientErrors.ts"
 import type { Client } from "./engine/Client.ts"
 import { notHeldMessage } from "./LockMessages.ts"

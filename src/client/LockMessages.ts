@@ -3,7 +3,7 @@
  */
 import { Duration } from "effect"
 import type { Deadlock, LockHeld, ModeConflict } from "../api/Problems.ts"
-import type { Wish } from "../api/rpc/Conversation.ts"
+import type { Wish } from "../api/rpc/StreamProtocol.ts"
 
 type Held = Pick<LockHeld, "holders" | "queueLength" | "lockDelayLeftMs">
 

@@ -2,9 +2,9 @@
  * Handles client requests. The leader proposes each request as an entry, and responds once it is committed and
  * applied. Any other node redirects the client to the leader.
  */
+import { plain } from "../lock/AcquireParams.ts"
 import { LockName, RequestId, SessionHash } from "../lock/Identifiers.ts"
 import type { LockCommand } from "../lock/LockCommand.ts"
-import { plain } from "../lock/Wish.ts"
 import * as LeaderClock from "../node/time/LeaderClock.ts"
 import { logIndex } from "../raft/Entry.ts"
 import { Event } from "../raft/Event.ts"

@@ -9,17 +9,17 @@
 import { noMoreClaims, noMoreSessions } from "./AccountRules.ts"
 import { Claim } from "./Claim.ts"
 import { circleOf } from "./Deadlock.ts"
-import { takeBackFor } from "./FreeRules.ts"
+import { takeBackFor } from "./ForceReleaseRules.ts"
 import type { LockMode } from "./Identifiers.ts"
-import { leaveAll } from "./Leaving.ts"
 import type { Lock } from "./Lock.ts"
 import type { Acquire, Mint } from "./LockCommand.ts"
-import { expiredReply, grantedReply, lockHeldReply, ttlOf } from "./LockFacts.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
-import { bytesOfWish } from "./Records.ts"
-import type { AcquireOutcome, Outcome } from "./RequestMemory.ts"
+import { bytesOfWish } from "./RecordList.ts"
+import { expiredReply, grantedReply, lockHeldReply, ttlOf } from "./ReplyFields.ts"
 import type { Session } from "./Session.ts"
+import type { AcquireOutcome, Outcome } from "./SessionDedup.ts"
+import { leaveAll } from "./WaiterRemoval.ts"
 
 interface Conflict {
   readonly mode: LockMode

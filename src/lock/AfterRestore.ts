@@ -9,7 +9,7 @@
  */
 import type { Lock } from "./Lock.ts"
 import { LockState } from "./LockState.ts"
-import { keepOutlasting, outlasts } from "./Outlasting.ts"
+import { keepOutlasting, outlasts } from "./RestoredGrants.ts"
 
 export interface RestoreOptions {
   /** The start time of the new cluster's clock, unless the backup's clock is later. */

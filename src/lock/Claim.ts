@@ -6,13 +6,13 @@
  * delayed, into its session's list. The meaning of its deadline depends on the phase. Only `LockState` mutates this
  * record (see `changing`). There may be a million claims, so rarely used fields live in a separate object.
  */
-import type { Created } from "./CreationList.ts"
-import { absent, type Due } from "./DeadlineHeap.ts"
+import type { Created } from "../data/CreationList.ts"
+import { absent, type Due } from "../data/DeadlineHeap.ts"
+import type { Wish } from "./AcquireParams.ts"
 import type { FencingToken, LockMode, Owner, RequestId } from "./Identifiers.ts"
 import type { ClaimKey } from "./keys/KeyView.ts"
 import type { Lock } from "./Lock.ts"
 import type { Session } from "./Session.ts"
-import type { Wish } from "./Wish.ts"
 
 export type Phase = "waiting" | "held" | "delayed"
 

@@ -5,8 +5,8 @@
  * grant only moves the boundary between the two, so no claim overtakes another. Lookup by (session, owner) or by token
  * is O(1): a short list is scanned, and a long one is indexed. Only `LockState` mutates this record (see `changing`).
  */
+import type { Created } from "../data/CreationList.ts"
 import type { Claim } from "./Claim.ts"
-import type { Created } from "./CreationList.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 import type { Session } from "./Session.ts"
 

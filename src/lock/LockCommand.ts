@@ -5,10 +5,10 @@
  * contain no clock readings: the entry has a timestamp, and times in commands are durations.
  */
 import { Schema } from "effect"
+import { isShort, Wish, wishOf } from "./AcquireParams.ts"
 import { FencingToken, LockName, Ms, msNamed, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
 import { KeyTxn } from "./keys/KeySchema.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
-import { isShort, Wish, wishOf } from "./Wish.ts"
 
 /** The session's account, if its client is authenticated. No key is logged until all members support this field. */
 const account = Schema.optionalKey(Schema.String)

@@ -5,10 +5,10 @@
  * It has two bounds. Each lock keeps only its latest few grants, and when the total is exceeded, the locks whose last
  * grant ended longest ago are evicted first. The total comes from the leader's settings, through the log.
  */
-import { type Created, CreationList } from "./CreationList.ts"
+import { type Created, CreationList } from "../data/CreationList.ts"
+import { ShardedMap } from "../data/ShardedMap.ts"
 import type { EndReason } from "./EndReason.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
-import { ShardedMap } from "./ShardedMap.ts"
 
 /** An ended grant. Immutable. */
 export interface PastHold {

@@ -4,7 +4,7 @@
 import { Schema } from "effect"
 import { Count, FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
 import { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
-import { LockExplained, LockPastAndPresent } from "./LockInsight.ts"
+import { LockExplained, LockPastAndPresent } from "./LockDetails.ts"
 import { SearchAnswer, SearchQuery } from "./LockSearch.ts"
 import type { LockTable } from "./LockTable.ts"
 import { HolderInside, LockKeys, LockView, OwnClaim, SessionInside, SessionView } from "./LockView.ts"

@@ -4,9 +4,9 @@
  * A read returns a copy, changes nothing, and costs time proportional to its result. Only `holders` exposes session
  * hashes, and none exposes session IDs: a reader must not be able to impersonate a listed session.
  */
+import { compareUtf8 } from "../data/Utf8Order.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
-import { holdersOf, keptBy, lease, lockDelayLeft, provenBy } from "./LockFacts.ts"
 import type { LockState } from "./LockState.ts"
 import type {
   HolderInside,
@@ -20,8 +20,8 @@ import type {
   SessionPageOptions,
   SessionView
 } from "./LockView.ts"
+import { holdersOf, keptBy, lease, lockDelayLeft, provenBy } from "./ReplyFields.ts"
 import type { Session } from "./Session.ts"
-import { compareUtf8 } from "./Utf8Order.ts"
 
 export const lock = (state: LockState, name: LockName, now: number): LockView => {
   const found = state.locks.get(name)

@@ -5,14 +5,14 @@
  * yields between queries and merges the results.
  */
 import { Schema } from "effect"
+import { compareUtf8 } from "../data/Utf8Order.ts"
 import { Count, LockName, Ms } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
-import { withRenewals } from "./LockFacts.ts"
 import { lockView } from "./LockReader.ts"
 import type { LockState } from "./LockState.ts"
 import { LockView } from "./LockView.ts"
-import { compareUtf8 } from "./Utf8Order.ts"
-import { waitingOn, WaitingStep } from "./WaitingOn.ts"
+import { withRenewals } from "./ReplyFields.ts"
+import { waitingOn, WaitingStep } from "./WaitForChain.ts"
 
 export const LockOrder = Schema.Literals(["name", "holder", "held", "waiting", "waited"])
 export type LockOrder = typeof LockOrder.Type

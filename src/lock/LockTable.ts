@@ -6,19 +6,19 @@
  * returns only copies.
  */
 import type { Revoked } from "./AccountRules.ts"
-import type { LimitsOf } from "./AccountUse.ts"
-import { addressed } from "./Addressing.ts"
+import type { LimitsOf } from "./AccountUsage.ts"
 import { type AfterRestore, afterRestore, type RestoreOptions } from "./AfterRestore.ts"
-import type { Note } from "./Chronicle.ts"
-import { applyEntry, nextDeadline } from "./EntryRules.ts"
+import { applyEntry, nextDeadline } from "./ApplyEntry.ts"
+import { addressed } from "./CommandVersioning.ts"
+import type { Note } from "./EventRecorder.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
 import { keyEvents, touchedKeys } from "./keys/KeyEvents.ts"
 import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
 import { readKeys } from "./keys/KeyTxnRules.ts"
 import type { LockCommand } from "./LockCommand.ts"
+import * as LockInsight from "./LockDetails.ts"
+import type { LockExplained, LockPastAndPresent } from "./LockDetails.ts"
 import type { LockEvent } from "./LockEvent.ts"
-import * as LockInsight from "./LockInsight.ts"
-import type { LockExplained, LockPastAndPresent } from "./LockInsight.ts"
 import * as LockReader from "./LockReader.ts"
 import type { Settled } from "./LockReply.ts"
 import * as LockSearch from "./LockSearch.ts"
@@ -37,11 +37,11 @@ import type {
   SessionPageOptions,
   Totals
 } from "./LockView.ts"
-import { type NoRoom, noRoomFor } from "./RoomRules.ts"
+import { type NoRoom, noRoomFor } from "./MemoryQuota.ts"
 import type { FormatVersion, Part } from "./snapshot/Format.ts"
-import { Restoring } from "./snapshot/Restoring.ts"
-import { Snapshotting } from "./snapshot/Snapshotting.ts"
-import * as StateText from "./StateText.ts"
+import { Restoring } from "./snapshot/SnapshotDecoder.ts"
+import { Snapshotting } from "./snapshot/SnapshotEncoder.ts"
+import * as StateText from "./StateDigest.ts"
 import { lockKeys } from "./TransactRules.ts"
 
 export interface LockTable {

@@ -10,9 +10,9 @@ import { ownToken } from "./Identifiers.ts"
 import type { Abandon, Release, SetValue } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
-import { answer } from "./Losses.ts"
-import type { Outcome, ReleaseOutcome } from "./RequestMemory.ts"
+import { answer } from "./LossNotifications.ts"
 import type { Session } from "./Session.ts"
+import type { Outcome, ReleaseOutcome } from "./SessionDedup.ts"
 
 export const release = (state: LockState, command: Release): void => {
   const session = state.sessions.get(command.session)

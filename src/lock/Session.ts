@@ -5,15 +5,15 @@
  * creating attempt is the latest one, the client does not know the session ID. Only `LockState` mutates this record
  * (see `changing`).
  */
-import type { AccountUse } from "./AccountUse.ts"
+import type { Created } from "../data/CreationList.ts"
+import { absent, type Due } from "../data/DeadlineHeap.ts"
+import type { AccountUse } from "./AccountUsage.ts"
 import type { Claim, Notice } from "./Claim.ts"
-import type { Created } from "./CreationList.ts"
-import { absent, type Due } from "./DeadlineHeap.ts"
 import type { Loss } from "./EndReason.ts"
 import type { LockName, RequestId, SessionHash } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
-import type { Lost } from "./Losses.ts"
-import { type Numbered, type Outcome, type Recalled, type ReleaseOutcome, RequestMemory } from "./RequestMemory.ts"
+import type { Lost } from "./LossNotifications.ts"
+import { type Numbered, type Outcome, type Recalled, type ReleaseOutcome, RequestMemory } from "./SessionDedup.ts"
 
 /** A revocation of the whole session: renewals are accepted up to `until`, and it ends when its TTL elapses. */
 export interface TakenBack extends Notice {

@@ -2,13 +2,13 @@
  * Rules for opening, renewing and ending sessions.
  */
 import { giveTo, noMoreSessions } from "./AccountRules.ts"
-import { noticesTo } from "./FreeRules.ts"
-import { leaveQueues } from "./Leaving.ts"
+import { noticesTo } from "./ForceReleaseRules.ts"
 import { type EndSession, isPlainRenewal, type OpenSession, type RenewSession } from "./LockCommand.ts"
-import { expiredReply, lease } from "./LockFacts.ts"
 import type { LockState } from "./LockState.ts"
-import { isDisowned } from "./Losses.ts"
+import { isDisowned } from "./LossNotifications.ts"
+import { expiredReply, lease } from "./ReplyFields.ts"
 import type { Session } from "./Session.ts"
+import { leaveQueues } from "./WaiterRemoval.ts"
 
 export const openSession = (state: LockState, command: OpenSession): void => {
   const { account, notices = false, request, session } = command

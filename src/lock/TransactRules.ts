@@ -2,17 +2,17 @@
  * Conditional changes of several locks at once, for Redis transactions and scripts, and the read on which they are
  * based. Every condition is checked before the first change, so a transaction takes effect completely or not at all.
  */
+import { wishOf } from "./AcquireParams.ts"
 import { acquire } from "./AcquireRules.ts"
 import type { Claim } from "./Claim.ts"
 import type { LockName, RequestId } from "./Identifiers.ts"
 import type { Expectation, LockChange, Transact } from "./LockCommand.ts"
-import { holdersOf, lockDelayLeft } from "./LockFacts.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import type { LockKeys } from "./LockView.ts"
-import { isDisowned } from "./Losses.ts"
+import { isDisowned } from "./LossNotifications.ts"
+import { holdersOf, lockDelayLeft } from "./ReplyFields.ts"
 import { ttlFor } from "./SessionRules.ts"
-import { wishOf } from "./Wish.ts"
 
 export const lockKeys = (state: LockState, names: ReadonlyArray<LockName>, now: number): LockKeys => ({
   heldBackMs: Math.max(0, state.grantsAfter - now),

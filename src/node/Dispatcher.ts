@@ -7,12 +7,12 @@ import { LogIndex } from "../raft/Entry.ts"
 import { Event } from "../raft/Event.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import type { RaftMessage } from "../raft/RaftMessage.ts"
+import type { PeerMessage } from "../transport/PeerMessage.ts"
+import type { TransportEvent } from "../transport/Transport.ts"
 import type { NodeEvent } from "./Inbox.ts"
-import type { PeerMessage } from "./peers/PeerMessage.ts"
 import type { ReceivedRejection } from "./peers/Rejections.ts"
 import type { Replica } from "./Replica.ts"
 import type { Pending } from "./requests/Requests.ts"
-import type { TransportEvent } from "./Transport.ts"
 
 export interface TurnInput {
   readonly events: Array<Event>

@@ -3,8 +3,8 @@
  * place to run background fibers. It holds no Raft state.
  */
 import { Effect, type Fiber, FiberMap, type Scope } from "effect"
+import type { NodeConfig } from "../config/NodeConfig.ts"
 import type { NodeMetrics } from "./metrics/NodeMetrics.ts"
-import type { NodeConfig } from "./NodeConfig.ts"
 import type { RequestTraces } from "./tracing/RequestTraces.ts"
 
 export interface Environment {

@@ -7,7 +7,7 @@
  */
 import { Effect } from "effect"
 import { isLeading, isRemoved, memberOf, type RaftState } from "../raft/RaftState.ts"
-import type { Administration } from "./administration/Administration.ts"
+import type { Administration } from "./Administration.ts"
 import type { Environment } from "./Environment.ts"
 import { NodeRefused } from "./NodeErrors.ts"
 import type { DialedPeers } from "./peers/DialedPeers.ts"

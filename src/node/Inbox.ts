@@ -7,15 +7,15 @@
  */
 import type { Queue } from "effect"
 import type { Event } from "../raft/Event.ts"
-import type { AdminSubmitted } from "./administration/Administration.ts"
+import type { LogStoreError } from "../storage/LogStore.ts"
+import type { TransportEvent } from "../transport/Transport.ts"
+import type { AdminSubmitted } from "./Administration.ts"
 import type { ApplyDue } from "./Applier.ts"
-import type { LogStoreError } from "./LogStore.ts"
 import type { TickDue } from "./Proposer.ts"
 import type { RetryDue } from "./requests/Router.ts"
 import type { Submitted } from "./requests/Submitter.ts"
 import type { SnapshotFetched } from "./snapshots/SnapshotFetcher.ts"
 import type { SnapshotRequested } from "./snapshots/Snapshotter.ts"
-import type { TransportEvent } from "./Transport.ts"
 
 export type NodeEvent =
   /** Passed to the core unchanged: timers, completed syncs and the results of snapshot work. */

@@ -6,9 +6,9 @@
  */
 import { Effect, Queue } from "effect"
 import type { Event } from "../raft/Event.ts"
+import type { LogStore, LogStoreError, LogWrite } from "../storage/LogStore.ts"
 import type { Environment } from "./Environment.ts"
 import type { LeaderTracker } from "./LeaderTracker.ts"
-import type { LogStore, LogStoreError, LogWrite } from "./LogStore.ts"
 
 interface Dependencies {
   readonly env: Environment

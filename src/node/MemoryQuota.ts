@@ -2,17 +2,17 @@
  * Keeps the lock state within the memory limit of every voter.
  *
  * All nodes hold the same state, so the leader compares the size of its own copy with the smallest limit of any voter.
- * It rejects a command that would exceed that limit before the command enters the log (`lock/RoomRules.ts`). Memory is
+ * It rejects a command that would exceed that limit before the command enters the log (`lock/MemoryQuota.ts`). Memory is
  * reserved when a command is accepted, not only when it is applied.
  */
 import { Context, Effect } from "effect"
-import { bytesAskedBy, type NoRoom } from "../lock/RoomRules.ts"
+import { bytesAskedBy, type NoRoom } from "../lock/MemoryQuota.ts"
 import type { LogIndex } from "../raft/Entry.ts"
 import { membersOf, type RaftState } from "../raft/RaftState.ts"
+import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import { type Command, isAccess } from "./Command.ts"
 import type { LockStore } from "./LockStore.ts"
 import type { Peers } from "./peers/Peers.ts"
-import * as CoalescedTimers from "./time/Beat.ts"
 
 /** The most bytes that the lock state may use in this process; 0 means unlimited. */
 export const MemoryLimit = Context.Reference<number>("node/MemoryLimit", { defaultValue: () => 0 })

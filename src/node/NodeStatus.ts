@@ -1,11 +1,11 @@
 /**
  * A node's local view of itself and its cluster. Computing it involves no other node.
  */
+import { ownAddresses, ownCompatAddresses } from "../config/AdvertisedAddresses.ts"
+import { formatAddress } from "../config/PeerList.ts"
 import { LogIndex, type Term } from "../raft/Entry.ts"
 import type { Member, NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState } from "../raft/RaftState.ts"
-import { ownAddresses, ownCompatAddresses } from "./config/OwnAddresses.ts"
-import { formatAddress } from "./config/Peers.ts"
 import type { MemoryUsage } from "./MemoryQuota.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
 import type { Replica } from "./Replica.ts"

@@ -12,9 +12,9 @@ import { Effect, Queue } from "effect"
 import type { Term } from "../raft/Entry.ts"
 import { Event } from "../raft/Event.ts"
 import { leaderOf, type RaftState } from "../raft/RaftState.ts"
+import * as Timer from "../time/Timer.ts"
 import * as Replicators from "./peers/Replicators.ts"
 import type { Replica } from "./Replica.ts"
-import * as Timer from "./time/Alarm.ts"
 import { type LeaderFibers, runTurn, type TurnError } from "./TurnRunner.ts"
 
 /** A state of the machine. A new term starts a new role, even if the tag stays the same. */

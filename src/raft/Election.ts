@@ -5,8 +5,8 @@
  * than its own.
  */
 import { Action } from "./Action.ts"
+import * as Founding from "./Bootstrap.ts"
 import { Term } from "./Entry.ts"
-import * as Founding from "./Founding.ts"
 import * as Leadership from "./Leadership.ts"
 import type { NodeId, StoreId } from "./Membership.ts"
 import { counts } from "./Quorum.ts"

@@ -12,12 +12,12 @@ import * as Installation from "./Installation.ts"
 import * as Leadership from "./Leadership.ts"
 import * as Links from "./Links.ts"
 import type { NodeId } from "./Membership.ts"
+import * as Strangers from "./NonMemberMessages.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
 import { memberOf, type RaftState } from "./RaftState.ts"
 import * as ReadIndex from "./ReadIndex.ts"
 import * as Receiver from "./Receiver.ts"
 import { nothing, type Step } from "./Step.ts"
-import * as Strangers from "./Strangers.ts"
 import * as Transfer from "./Transfer.ts"
 
 export const step = (state: RaftState, event: Event): Step => {

@@ -6,8 +6,8 @@ import { Context, Effect, Layer } from "effect"
 import type { Unreadable } from "../api/Problems.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { accountOf, type Caller } from "./access/Caller.ts"
-import { orUnreadable } from "./cluster/Answers.ts"
-import { sessionAccountOf } from "./cluster/SessionIds.ts"
+import { orUnreadable } from "./locks/ErrorMapping.ts"
+import { sessionAccountOf } from "./locks/SessionIds.ts"
 
 export class LocalNode extends Context.Service<
   LocalNode,

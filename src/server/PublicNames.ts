@@ -4,10 +4,10 @@
  *
  * The node layer cannot import this module, so its part of the table is `node/tracing/PublicNames.ts`.
  */
-import type * as LaterProblems from "../api/LaterProblems.ts"
 import type * as Problems from "../api/Problems.ts"
+import type * as LaterProblems from "../api/VersionedProblems.ts"
 import type { NodeStatus } from "../node/NodeStatus.ts"
-import type { Operation, Requirement } from "./access/Required.ts"
+import type { Operation, Requirement } from "./access/RequiredPermissions.ts"
 
 /** The audit field `does`, and the span name and `rpc.method` of a client operation. */
 export const operationNames = {

@@ -3,10 +3,10 @@
  *
  * A limit never rejects a release, a renewal or the end of a session.
  */
-import { endSession, leaveQueues } from "./Ends.ts"
+import type { Acquire, LimitReached, Limits, Revoked } from "./Commands.ts"
+import { endSession, leaveQueues } from "./Expiry.ts"
 import { fits } from "./Grants.ts"
 import { type Session, type State, takenOf } from "./State.ts"
-import type { Acquire, LimitReached, Limits, Revoked } from "./Vocabulary.ts"
 
 const sessionsOf = ({ sessions }: State, account: string): ReadonlyArray<Session> =>
   [...sessions.values()].filter((session) => session.account === account)

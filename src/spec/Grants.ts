@@ -3,8 +3,8 @@
  *
  * Locks are granted only here, so this module contains all rules for mutual exclusion, ordering and tokens.
  */
-import { grantedFact } from "./Facts.ts"
-import { remember, tellOutcome } from "./Memory.ts"
+import type { Acquire } from "./Commands.ts"
+import { remember, tellOutcome } from "./RequestDedup.ts"
 import {
   type Claim,
   isMinting,
@@ -17,7 +17,7 @@ import {
   takenOf,
   takeOf
 } from "./State.ts"
-import type { Acquire } from "./Vocabulary.ts"
+import { grantedFact } from "./Views.ts"
 
 /** A new claim always joins the end of the queue. If the lock was idle, the claim sets its limit. */
 export const enqueue = (state: State, session: Session, asked: Acquire): Claim => {

@@ -6,12 +6,12 @@
  * compares the two.
  */
 import { noMoreClaims } from "./Accounts.ts"
-import { free, leave } from "./Ends.ts"
+import type { Acquire, KeyPut, KeyTxn, Reply } from "./Commands.ts"
+import { free, leave } from "./Expiry.ts"
 import { enqueue, grant } from "./Grants.ts"
 import { modified } from "./Revisions.ts"
 import { isOver } from "./Sessions.ts"
 import { type Claim, settle, type State, takenOf } from "./State.ts"
-import type { Acquire, KeyPut, KeyTxn, Reply } from "./Vocabulary.ts"
 
 export const keyTxn = (state: State, { request, txn }: KeyTxn): void => {
   if (!state.hasRevisions) state.lastToken++

@@ -5,17 +5,17 @@
  * searches instead of indexes, and stores only what it needs. `docs/semantics.md` explains it step by step.
  */
 import { revoke } from "./Accounts.ts"
-import { acquire } from "./Acquiring.ts"
-import { endWhatIsDue, mortals } from "./Ends.ts"
-import { checkToken, viewLock, viewSessions } from "./Facts.ts"
+import { acquire } from "./Acquire.ts"
+import type { Command, Limits, LockView, Revoked, SessionView, Settled } from "./Commands.ts"
+import { endWhatIsDue, mortals } from "./Expiry.ts"
+import { free } from "./ForceRelease.ts"
 import { heldBack, wake, wakeHeldBack } from "./Grants.ts"
 import { keyTxn } from "./Keys.ts"
-import { abandon, release, setValue } from "./Releasing.ts"
+import { abandon, release, setValue } from "./Release.ts"
 import { end, open, renew } from "./Sessions.ts"
 import type { State } from "./State.ts"
-import { free } from "./TakingBack.ts"
 import { transact } from "./Transactions.ts"
-import type { Command, Limits, LockView, Revoked, SessionView, Settled } from "./Vocabulary.ts"
+import { checkToken, viewLock, viewSessions } from "./Views.ts"
 
 /** The state that a cluster inherits from a backup. */
 export interface Restored {

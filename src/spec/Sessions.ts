@@ -5,13 +5,13 @@
  * shorten a session. After its client has left, a session lasts for one more TTL, but the client can no longer use it.
  */
 import { noMoreSessions } from "./Accounts.ts"
-import { endSession, leaveQueues } from "./Ends.ts"
-import { leaseOf } from "./Facts.ts"
-import { isDisowned } from "./Losses.ts"
-import { isStale } from "./Memory.ts"
+import type { Acquire, OfSession, OpenSession } from "./Commands.ts"
+import { endSession, leaveQueues } from "./Expiry.ts"
+import { noticesTo } from "./ForceRelease.ts"
+import { isDisowned } from "./LossNotifications.ts"
+import { isStale } from "./RequestDedup.ts"
 import { type Session, settle, settlePlain, type State } from "./State.ts"
-import { noticesTo } from "./TakingBack.ts"
-import type { Acquire, OfSession, OpenSession } from "./Vocabulary.ts"
+import { leaseOf } from "./Views.ts"
 
 export const openSession = (
   state: State,

@@ -4,7 +4,7 @@
  * It is plain data. Nothing derivable is stored, so it cannot become inconsistent. Sessions and locks are kept in
  * creation order.
  */
-import type { Acquire, Deadlock, Limits, ModeConflict, Plain, Release, Reply, Settled, Wish } from "./Vocabulary.ts"
+import type { Acquire, Deadlock, Limits, ModeConflict, Plain, Release, Reply, Settled, Wish } from "./Commands.ts"
 
 /** The caller that force-releases a lock, and its reason. */
 export interface Taker {

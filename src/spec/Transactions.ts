@@ -1,13 +1,13 @@
 /**
  * Conditional changes of several locks at once. A transaction takes effect completely or not at all.
  */
-import { acquire } from "./Acquiring.ts"
-import { endSession, free } from "./Ends.ts"
-import { isDisowned } from "./Losses.ts"
+import { acquire } from "./Acquire.ts"
+import type { LimitReached, LockChange, Transact } from "./Commands.ts"
+import { endSession, free } from "./Expiry.ts"
+import { isDisowned } from "./LossNotifications.ts"
 import { modified } from "./Revisions.ts"
 import { isOver, ttlFor } from "./Sessions.ts"
 import { type Claim, settle, settlePlain, type State } from "./State.ts"
-import type { LimitReached, LockChange, Transact } from "./Vocabulary.ts"
 
 export const transact = (state: State, { changes, expect, request }: Transact): void => {
   const isMet = expect.every(({ busy, deadline, lock, session }) => {

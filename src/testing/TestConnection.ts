@@ -3,13 +3,13 @@
  * Delayed responses arrive in order. As on a real network, a dropped response also ends its link.
  */
 import { Deferred, Effect, Latch, Stream } from "effect"
-import type * as Conversation from "../api/rpc/Conversation.ts"
-import * as Packed from "../api/rpc/Packed.ts"
+import * as Packed from "../api/rpc/BatchCodec.ts"
+import type * as Conversation from "../api/rpc/StreamProtocol.ts"
 import { NoAnswer } from "../client/ClientErrors.ts"
 import type { ClientTransport } from "../client/transport/ClientTransport.ts"
+import type { Conversations } from "../ports/rpc/ClientStreams.ts"
 import { type Caller, CurrentCaller } from "../server/access/Caller.ts"
-import { type Events, eventsIn } from "../server/Events.ts"
-import type { Conversations } from "../server/rpc/Conversations.ts"
+import { type Events, eventsIn } from "../server/events/Events.ts"
 
 type Outcomes = ReadonlyArray<Conversation.Outcome>
 type OnOutcomes = (outcomes: Outcomes) => void

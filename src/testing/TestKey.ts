@@ -4,7 +4,7 @@
  */
 import { Effect, Result } from "effect"
 import type { AccessCommand } from "../access/AccessCommand.ts"
-import { checked } from "../access/Rights.ts"
+import { checked } from "../access/Permissions.ts"
 import type { RaftNode } from "../node/RaftNode.ts"
 import type { Caller } from "../server/access/Caller.ts"
 

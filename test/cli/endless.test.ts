@@ -1,8 +1,8 @@
 /** A lock that never expires is shown as "never", not as a large number. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
-import { endless } from "../server/http/FakeLocks.ts"
-import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
+import { endless } from "../ports/http/FakeLocks.ts"
+import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 import { holdfast } from "./support/running.ts"
 
 layer(RpcTestServer.layer(), { excludeTestServices: true })("A lock that never expires", (it) => {

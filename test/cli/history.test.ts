@@ -4,7 +4,7 @@ import { Deferred, Effect, Option } from "effect"
 import { parseAddress } from "../../src/api/Address.ts"
 import { connect } from "../../src/client/RpcNode.ts"
 import { watchEvents, type WatchUpdate } from "../../src/client/RpcWatch.ts"
-import { json, post, send } from "../server/http/RawHttp.ts"
+import { json, post, send } from "../ports/http/RawHttp.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 

@@ -3,8 +3,8 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
+import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 import { makeAdminRecorder } from "../server/FakeAdmin.ts"
-import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
 import { holdfast } from "./support/running.ts"
 
 const live = { excludeTestServices: true }

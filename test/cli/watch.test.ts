@@ -9,8 +9,8 @@ import { run } from "../../src/cli/commands/Holdfast.ts"
 import { watchEvents, type WatchUpdate } from "../../src/client/RpcWatch.ts"
 import { EventLog } from "../../src/node/EventLog.ts"
 import { Term } from "../../src/raft/Entry.ts"
-import { json, post, send, until } from "../server/http/RawHttp.ts"
-import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
+import { json, post, send, until } from "../ports/http/RawHttp.ts"
+import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 import * as RealNode from "./support/RealNode.ts"
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast watch", (it) => {

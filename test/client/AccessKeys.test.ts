@@ -5,8 +5,8 @@ import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { type AddressInfo, createServer, type Server } from "node:net"
 import * as AccessKey from "../../src/access/AccessKey.ts"
-import { Forbidden } from "../../src/api/LaterProblems.ts"
 import { preamble } from "../../src/api/rpc/Wire.ts"
+import { Forbidden } from "../../src/api/VersionedProblems.ts"
 import { newKey } from "../../src/cli/NewKey.ts"
 import { AdminClient } from "../../src/client/AdminClient.ts"
 import { CredentialsError } from "../../src/client/ClientErrors.ts"
@@ -20,9 +20,9 @@ import {
 import { describeHttpError } from "../../src/client/transport/HttpErrors.ts"
 import { makeApiClient } from "../../src/client/transport/HttpOperations.ts"
 import type { ClusterKey } from "../../src/net/ClusterKey.ts"
-import { ClusterKeys } from "../../src/node/keys/ClusterKeys.ts"
-import * as HttpTestServer from "../server/http/HttpTestServer.ts"
-import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
+import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
+import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
+import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 
 const [present, older, foreign] = [newKey([]), newKey([]), newKey([])]
 const keys = Layer.succeed(ClusterKeys, Effect.succeed([present, older]))

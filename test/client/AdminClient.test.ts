@@ -8,8 +8,8 @@ import { createServer, type Socket } from "node:net"
 import { preamble } from "../../src/api/rpc/Wire.ts"
 import { AdminClient, statusOf } from "../../src/client/AdminClient.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import * as HttpTestServer from "../server/http/HttpTestServer.ts"
-import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
+import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
+import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 
 const at = (port: number) => ({ host: "127.0.0.1", port })
 

@@ -6,7 +6,7 @@ import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber, Logger, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import type { LockClient } from "../../src/client/LockClient.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as InSession from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during } from "../cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 

@@ -11,7 +11,7 @@ import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import * as InSession from "../../src/server/InSession.ts"
+import * as InSession from "../../src/server/locks/SessionApi.ts"
 import type { makeCluster } from "../cluster/Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>

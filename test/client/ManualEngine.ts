@@ -4,7 +4,7 @@
  */
 import { Clock, Effect, Queue, Redacted } from "effect"
 import { SessionId } from "../../src/api/Fields.ts"
-import type { Group, Operation, Outcome, Problem } from "../../src/api/rpc/Conversation.ts"
+import type { Group, Operation, Outcome, Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import type { AcquireError } from "../../src/client/ClientErrors.ts"
 import type { AcquireRequest } from "../../src/client/engine/AcquireRequest.ts"
 import { Acquisition } from "../../src/client/engine/Acquisition.ts"
@@ -15,10 +15,10 @@ import { SessionPool } from "../../src/client/engine/SessionPool.ts"
 import { LockName, RequestId } from "../../src/lock/Identifiers.ts"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
 import type { RaftNode } from "../../src/node/RaftNode.ts"
-import { Draining } from "../../src/server/cluster/Draining.ts"
-import { makePerform } from "../../src/server/cluster/Performing.ts"
-import { hashOf } from "../../src/server/cluster/SessionIds.ts"
-import { outcomeOf } from "../../src/server/rpc/ClientStream.ts"
+import { outcomeOf } from "../../src/ports/rpc/ClientStream.ts"
+import { Draining } from "../../src/server/locks/Drain.ts"
+import { hashOf } from "../../src/server/locks/SessionIds.ts"
+import { makePerform } from "../../src/server/locks/SessionOperations.ts"
 
 /** An operation that the client has sent. */
 export interface Sent {

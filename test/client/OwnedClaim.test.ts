@@ -3,7 +3,7 @@
  * one implies that all earlier ones have ended.
  */
 import { assert, describe, it } from "@effect/vitest"
-import type { Wish } from "../../src/api/rpc/Conversation.ts"
+import type { Wish } from "../../src/api/rpc/StreamProtocol.ts"
 import { OwnedClaim } from "../../src/client/engine/OwnedClaim.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
 

@@ -5,7 +5,7 @@ import { assert, describe } from "@effect/vitest"
 import { TestClock } from "effect/testing"
 import type { Numbered, Position } from "../../src/node/EventLog.ts"
 import type { RaftNode } from "../../src/node/RaftNode.ts"
-import * as SessionApi from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 const start: Position = { index: 0, n: 0 }

@@ -4,7 +4,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import * as SessionApi from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 const noon = Date.parse("2026-01-02T12:00:00.000Z")

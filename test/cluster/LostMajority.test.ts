@@ -7,10 +7,10 @@ import { Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import { ClusterAdmin } from "../../src/server/ClusterAdmin.ts"
-import { ClusterStatus } from "../../src/server/ClusterStatus.ts"
-import { makeLogs } from "../node/transport/Logs.ts"
+import { ClusterAdmin } from "../../src/server/cluster/ClusterAdmin.ts"
+import { ClusterStatus } from "../../src/server/cluster/ClusterStatus.ts"
 import { serverDefaults } from "../support/ServerDefaults.ts"
+import { makeLogs } from "../transport/Logs.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 const wayOut = /permanently lost.*, see "A majority is lost" in docs\/operate\.md\.$/

@@ -5,10 +5,10 @@
 import { assert, describe } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import type { AdminOutcome } from "../../src/node/administration/AdminAsk.ts"
-import { ourVersions } from "../../src/node/transport/Protocol.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import * as SessionApi from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/locks/SessionApi.ts"
+import type { AdminOutcome } from "../../src/transport/AdminRequest.ts"
+import { ourVersions } from "../../src/transport/Protocol.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>

@@ -6,7 +6,7 @@ import { assert, describe } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import * as SessionApi from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 /** Gives every node a memory limit of this many bytes. */

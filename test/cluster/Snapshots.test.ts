@@ -5,9 +5,9 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { ourVersions } from "../../src/node/transport/Protocol.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import * as SessionApi from "../../src/server/InSession.ts"
+import * as SessionApi from "../../src/server/locks/SessionApi.ts"
+import { ourVersions } from "../../src/transport/Protocol.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }

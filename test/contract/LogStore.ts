@@ -3,10 +3,10 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Cause, Effect, Exit, type Scope } from "effect"
-import type { LogStore, LogWrite } from "../../src/node/LogStore.ts"
 import { LogIndex } from "../../src/raft/Entry.ts"
-import { commandOf, configOf, entriesOf, entryAt, hardStateOf, noopAt, placeOf } from "../node/logstore/Entries.ts"
-import { AnyScript, emptyModel, type Model, modelOf, nextModel, type Script, writeOf } from "../node/logstore/Model.ts"
+import type { LogStore, LogWrite } from "../../src/storage/LogStore.ts"
+import { commandOf, configOf, entriesOf, entryAt, hardStateOf, noopAt, placeOf } from "../storage/log/Entries.ts"
+import { AnyScript, emptyModel, type Model, modelOf, nextModel, type Script, writeOf } from "../storage/log/Model.ts"
 import { type Fixture, n1, n2, type On, reopened, use, write } from "./logstore/Fixture.ts"
 import { marks } from "./logstore/Marks.ts"
 import { starts } from "./logstore/Starts.ts"

@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, type Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { blocksOf, loaded, snapshotAt, writeAt } from "../node/snapshotstore/Snapshots.ts"
+import { blocksOf, loaded, snapshotAt, writeAt } from "../storage/snapshots/Snapshots.ts"
 import { type Fixture, type On, use } from "./snapshotstore/Fixture.ts"
 import { transfers } from "./snapshotstore/Transfers.ts"
 

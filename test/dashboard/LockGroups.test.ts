@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import type { LockView } from "../../src/api/Locks.ts"
-import { lockCursor } from "../../src/api/Pages.ts"
+import { lockCursor } from "../../src/api/Pagination.ts"
 import type { LockSearch } from "../../src/dashboard/Api.ts"
 import { groupedLocks } from "../../src/dashboard/LockGroups.ts"
 

@@ -9,7 +9,7 @@ import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import * as RealNode from "../cli/support/RealNode.ts"
-import { post, send } from "../server/http/RawHttp.ts"
+import { post, send } from "../ports/http/RawHttp.ts"
 
 const deploy = join(import.meta.dirname, "../../deploy")
 

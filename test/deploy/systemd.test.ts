@@ -6,8 +6,8 @@ import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { environment } from "../../src/node/config/ConfigSource.ts"
-import { NodeConfig } from "../../src/node/NodeConfig.ts"
+import { environment } from "../../src/config/ConfigSource.ts"
+import { NodeConfig } from "../../src/config/NodeConfig.ts"
 import { directory } from "../cli/support/Directory.ts"
 
 const root = join(import.meta.dirname, "../..")

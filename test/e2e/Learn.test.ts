@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import type { Page } from "playwright-core"
 import { chapters } from "../../src/learn/Chapters.ts"
 import { noActions } from "../../src/learn/chapters/Chapter.ts"
-import * as HttpTestServer from "../server/http/HttpTestServer.ts"
+import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import { complaintsOfAxe } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
 

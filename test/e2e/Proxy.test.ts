@@ -4,8 +4,8 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
-import { OwnOrigins } from "../../src/server/http/Origin.ts"
-import * as HttpTestServer from "../server/http/HttpTestServer.ts"
+import { OwnOrigins } from "../../src/ports/http/Origin.ts"
+import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import * as Browser from "./harness/Browser.ts"
 import { freePorts } from "./harness/FreePorts.ts"
 import * as Nginx from "./harness/Nginx.ts"

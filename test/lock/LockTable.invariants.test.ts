@@ -6,7 +6,7 @@ import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import type { Settled } from "../../src/lock/LockReply.ts"
 import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import { type Entry, History, lockNames, Player } from "./support/History.ts"
-import { endOutlasting } from "./support/outlasting.ts"
+import { endOutlasting } from "./support/restoredGrants.ts"
 
 interface Step {
   readonly table: LockTable

@@ -11,7 +11,7 @@ import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import { LockSpec } from "../../src/spec/LockSpec.ts"
 import { open, token } from "./support/commands.ts"
 import { account, type Entry, History, lockNames, Player, Revocations, withAccounts } from "./support/History.ts"
-import { nothing, plants } from "./support/plants.ts"
+import { nothing, plants } from "./support/injectedBugs.ts"
 
 const readerDelay = 3
 

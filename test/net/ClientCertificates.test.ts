@@ -6,11 +6,11 @@ import { Effect, Result } from "effect"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
 import { connect } from "node:tls"
 import { dialVerified } from "../../src/client/transport/TlsDial.ts"
-import * as Entrance from "../../src/net/Entrance.ts"
-import { IdleConnections } from "../../src/net/Places.ts"
-import { provenBy } from "../../src/net/Proven.ts"
-import { authorityFiles } from "../../src/node/keys/Authority.ts"
-import { a, authority, e, files, intermediate, type Pair, web } from "../node/keys/Pki.ts"
+import { IdleConnections } from "../../src/net/ConnectionLimiter.ts"
+import * as Entrance from "../../src/net/TlsDetection.ts"
+import { provenBy } from "../../src/net/TlsIdentity.ts"
+import { authorityFiles } from "../../src/transport/keys/CertificateAuthority.ts"
+import { a, authority, e, files, intermediate, type Pair, web } from "../transport/keys/Pki.ts"
 
 const ownOf = ({ certificate, privateKey }: Pair) => ({ cert: certificate, key: privateKey })
 

@@ -7,12 +7,12 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { type AddressInfo, createConnection, type Socket } from "node:net"
 import { CurrentHostNames, HostNames, ways } from "../../src/net/HostNames.ts"
-import * as TransportTcp from "../../src/node/transport/TransportTcp.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import { makeLogs } from "../node/transport/Logs.ts"
-import { openNode } from "../node/transport/Node.ts"
-import { listening } from "../node/transport/Relay.ts"
-import { host } from "../node/transport/TcpHarness.ts"
+import * as TransportTcp from "../../src/transport/TransportTcp.ts"
+import { makeLogs } from "../transport/Logs.ts"
+import { openNode } from "../transport/Node.ts"
+import { listening } from "../transport/Relay.ts"
+import { host } from "../transport/TcpHarness.ts"
 
 /** `respond` completes the oldest pending lookup. */
 const makeNames = () => {

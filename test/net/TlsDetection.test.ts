@@ -9,12 +9,12 @@ import { connect, type ConnectionOptions, type TLSSocket } from "node:tls"
 import { preamble } from "../../src/api/rpc/Wire.ts"
 import { newKey } from "../../src/cli/NewKey.ts"
 import { pinOf } from "../../src/net/ClusterKey.ts"
-import { OwnCertificate, parse } from "../../src/node/keys/Certificate.ts"
-import { ClusterKeys } from "../../src/node/keys/ClusterKeys.ts"
-import { makeLogs } from "../node/transport/Logs.ts"
-import * as HttpTestServer from "../server/http/HttpTestServer.ts"
-import { encode, open, post, send, until } from "../server/http/RawHttp.ts"
-import * as RpcTestServer from "../server/rpc/RpcTestServer.ts"
+import { OwnCertificate, parse } from "../../src/transport/keys/Certificate.ts"
+import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
+import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
+import { encode, open, post, send, until } from "../ports/http/RawHttp.ts"
+import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
+import { makeLogs } from "../transport/Logs.ts"
 
 const [current, older] = [newKey([]), newKey([])]
 const keys = Layer.succeed(ClusterKeys, Effect.succeed([current, older]))

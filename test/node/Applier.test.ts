@@ -9,7 +9,7 @@ import { RaftNode } from "../../src/node/RaftNode.ts"
 import type { Outcome } from "../../src/node/requests/Requests.ts"
 import { LogIndex, Term } from "../../src/raft/Entry.ts"
 import { RaftMessage } from "../../src/raft/RaftMessage.ts"
-import { layer, peers, timings, Wire } from "./transport/Wire.ts"
+import { layer, peers, timings, Wire } from "./ScriptedPeers.ts"
 
 const [two] = peers
 const term = Term.make(2)

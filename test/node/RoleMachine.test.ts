@@ -12,7 +12,7 @@ import { TaskObserver } from "../../src/node/TurnRunner.ts"
 import { Term } from "../../src/raft/Entry.ts"
 import { RaftMessage } from "../../src/raft/RaftMessage.ts"
 import { appended, appendEntries } from "../raft/support/build.ts"
-import { electionMillis, layer, peers, timings, Wire } from "./transport/Wire.ts"
+import { electionMillis, layer, peers, timings, Wire } from "./ScriptedPeers.ts"
 
 const [two, three] = peers
 
@@ -78,7 +78,7 @@ describe("The inbox", () => {
       "node/Turn.ts",
       "node/Proposer.ts",
       "node/requests/Reads.ts",
-      "node/administration/Administration.ts"
+      "node/Administration.ts"
     ])
   })
 })

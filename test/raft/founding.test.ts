@@ -3,8 +3,8 @@
  * that neither a longer peer list nor a new disk can bootstrap a second cluster.
  */
 import { assert, describe, it } from "@effect/vitest"
+import * as Founding from "../../src/raft/Bootstrap.ts"
 import type { Event } from "../../src/raft/Event.ts"
-import * as Founding from "../../src/raft/Founding.ts"
 import type { RaftState } from "../../src/raft/RaftState.ts"
 import {
   connected,

@@ -4,7 +4,7 @@
  */
 import { Effect, Stream } from "effect"
 import * as Problems from "../../src/api/Problems.ts"
-import { ClusterAdmin } from "../../src/server/ClusterAdmin.ts"
+import { ClusterAdmin } from "../../src/server/cluster/ClusterAdmin.ts"
 
 export interface AdminRecorder {
   readonly changes: Array<readonly [operation: string, ...input: ReadonlyArray<unknown>]>

@@ -1,8 +1,8 @@
 /** The settings and counters that the server's layers require. A test overrides one by providing it outside. */
 import { type Context, Effect, Layer, Option } from "effect"
 import { defaults, Limits } from "../../src/api/Limits.ts"
+import { OwnOrigins } from "../../src/ports/http/Origin.ts"
 import { PlainHttp } from "../../src/server/access/Caller.ts"
-import { OwnOrigins } from "../../src/server/http/Origin.ts"
 import { makeTraffic, Traffic } from "../../src/server/metrics/Traffic.ts"
 import { tlsDefaults } from "./TlsDefaults.ts"
 

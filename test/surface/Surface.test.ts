@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { openApiEntries } from "../../scripts/surface/openApi.ts"
 import { difference, readSnapshot, recordAdditions, snapshotDirectory } from "../../scripts/surface/Snapshot.ts"
 import { currentSurface } from "../../scripts/surface/surface.ts"
-import { tempDir } from "../node/logstore/Directory.ts"
+import { tempDir } from "../storage/log/Directory.ts"
 
 describe("the public surface", () => {
   it("contains every entry of the snapshot", async () => {

@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import { createServer, type IncomingHttpHeaders } from "node:http"
 import type { AddressInfo } from "node:net"
-import type { TraceSettings } from "../../src/node/config/TraceSettings.ts"
+import type { TraceSettings } from "../../src/config/TraceSettings.ts"
 
 export interface Span {
   readonly traceId: string

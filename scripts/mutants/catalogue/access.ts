@@ -27,7 +27,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a session ID is usable from any account",
-    file: "server/cluster/SessionIds.ts",
+    file: "server/locks/SessionIds.ts",
     from: "  const own = account === null && !text.includes(\"\\0\") ? text : `${account ?? \"\"}\\0${text}`\n",
     to: "  const own = account === null ? text : text\n",
     drive: "node",
@@ -35,7 +35,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "an account acquires locks without permission",
-    file: "server/access/Required.ts",
+    file: "server/access/RequiredPermissions.ts",
     from: "      return isAllowed ? null : { kind: right, name }\n",
     to: "      return isAllowed || right === \"acquire\" ? null : { kind: right, name }\n",
     drive: "node",
@@ -59,7 +59,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "nodes accept only the newest cluster key in their file",
-    file: "node/transport/Handshake.ts",
+    file: "transport/Handshake.ts",
     from: "  const common = pins.find((pin) => others.has(pin))\n",
     to: "  const common = pins.slice(0, 1).find((pin) => others.has(pin))\n",
     drive: "node",
@@ -89,14 +89,14 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "the rate limiter blocks an account after the clock steps backward",
-    file: "server/access/Rates.ts",
+    file: "server/access/RateLimiter.ts",
     from: "Math.max(0, now - bucket.at)",
     to: "(now - bucket.at)",
     test: "test/server/access/Rules.test.ts"
   },
   {
     name: "a running request survives the expiry of its key",
-    file: "server/access/Lookout.ts",
+    file: "server/access/RevocationWatcher.ts",
     from: " && now < watch.endsAt",
     to: "",
     test: "test/server/access/Rules.test.ts"
@@ -110,16 +110,16 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "an acquire can list another account's locks as held",
-    file: "lock/Addressing.ts",
+    file: "lock/CommandVersioning.ts",
     from: "holder !== undefined && holder.session.account === account",
     to: "holder !== undefined",
-    test: "test/server/access/Neighbours.test.ts"
+    test: "test/server/access/AccountIsolation.test.ts"
   },
   {
     name: "the limits of the anonymous account are not enforced",
-    file: "server/cluster/SessionIds.ts",
+    file: "server/locks/SessionIds.ts",
     from: "limits === undefined ? undefined : { account: anonymous }",
     to: "limits === undefined ? undefined : undefined",
-    test: "test/server/access/Neighbours.test.ts"
+    test: "test/server/access/AccountIsolation.test.ts"
   }
 ]

@@ -6,19 +6,19 @@ import type { Mutant } from "../Mutant.ts"
 export const advancedMutants: ReadonlyArray<Mutant> = [
   {
     name: "a takeBackMs of 0 force-releases the lock",
-    file: "lock/Wish.ts",
+    file: "lock/AcquireParams.ts",
     from: "if (asked.takeBackMs !== 0) return asked",
     to: "if (asked.takeBackMs !== -1) return asked"
   },
   {
     name: "a force-released lock ends before its holder's lease",
-    file: "lock/FreeRules.ts",
+    file: "lock/ForceReleaseRules.ts",
     from: "const ends = Math.max(state.time + taking.withinMs, leaseEndOf(holder.session))",
     to: "const ends = state.time + taking.withinMs"
   },
   {
     name: "a second force-release extends the grace period",
-    file: "lock/FreeRules.ts",
+    file: "lock/ForceReleaseRules.ts",
     from: "if (ends < holder.deadline) {",
     to: "if (ends !== holder.deadline) {"
   },
@@ -30,19 +30,19 @@ export const advancedMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a holder without revocation notices loses one lock instead of its session",
-    file: "lock/FreeRules.ts",
+    file: "lock/ForceReleaseRules.ts",
     from: "return !wholeSession && hears(holder, taking) ? takeGrant",
     to: "return !wholeSession ? takeGrant"
   },
   {
     name: "an acquire force-releases more holders than necessary",
-    file: "lock/FreeRules.ts",
+    file: "lock/ForceReleaseRules.ts",
     from: "    if (needed <= 0) break\n",
     to: ""
   },
   {
     name: "a node restored from a snapshot sends no revocation notices",
-    file: "lock/Adding.ts",
+    file: "lock/RecordInsertion.ts",
     from: "  else if (claim.notice !== undefined) state.noticed.add(claim)\n",
     to: ""
   },

@@ -19,13 +19,13 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a lease ends within the millisecond of its deadline",
-    file: "lock/EntryRules.ts",
+    file: "lock/ApplyEntry.ts",
     from: "due.deadline < state.time",
     to: "due.deadline <= state.time"
   },
   {
     name: "a lease survives the first entry after its deadline",
-    file: "lock/EntryRules.ts",
+    file: "lock/ApplyEntry.ts",
     from: "due.deadline < state.time",
     to: "due.deadline < state.time - 1"
   },
@@ -57,7 +57,7 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "the holder is not notified of an immediate force-release",
-    file: "lock/Losses.ts",
+    file: "lock/LossNotifications.ts",
     from: "  if (notice?.tells !== true || ",
     to: "  if (notice?.tells !== true || state.time > 0 || "
   },
@@ -142,7 +142,7 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a timed-out waiter keeps its place",
-    file: "lock/EntryRules.ts",
+    file: "lock/ApplyEntry.ts",
     from: "      return state.leave(claim, { kind: \"WaitTimedOut\" })",
     to: "      return state.deadlines.cancel(claim)"
   },
@@ -155,13 +155,13 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "the outcome of a request is forgotten",
-    file: "lock/RequestMemory.ts",
+    file: "lock/SessionDedup.ts",
     from: "return this.#outcomes.get(seq) ?? (this",
     to: "return (this"
   },
   {
     name: "an acknowledged request is applied again",
-    file: "lock/RequestMemory.ts",
+    file: "lock/SessionDedup.ts",
     from: "if (seq !== undefined && seq <= Math.max(this.#seqDone, seqDone)) return \"Stale\"",
     to: ""
   },
@@ -185,13 +185,13 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "locks are granted between simultaneous expirations",
-    file: "lock/EntryRules.ts",
+    file: "lock/ApplyEntry.ts",
     from: "    else state.endSession(due, due.isLeft ? \"closed\" : \"expired\")\n",
     to: "    else state.endSession(due, due.isLeft ? \"closed\" : \"expired\")\n    state.wake()\n"
   },
   {
     name: "the deadline heap loses its order",
-    file: "lock/DeadlineHeap.ts",
+    file: "data/DeadlineHeap.ts",
     from: "    this.#rise(item)\n",
     to: "    if (item.slot > 6) this.#rise(item)\n"
   },

@@ -55,7 +55,7 @@ export const membershipMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a node accepts messages only from known leaders",
-    file: "raft/Strangers.ts",
+    file: "raft/NonMemberMessages.ts",
     from: "    case \"InstallSnapshot\":\n      return true",
     to: "    case \"InstallSnapshot\":\n      return false"
   }

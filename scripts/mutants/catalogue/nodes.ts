@@ -75,25 +75,25 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   },
   {
     name: "a snapshot is used before its data is synced",
-    file: "node/snapshotstore/DiskSnapshotStore.ts",
+    file: "storage/snapshots/DiskSnapshotStore.ts",
     from: "  yield* file.sync\n",
     to: ""
   },
   {
     name: "a snapshot is used before its directory is synced",
-    file: "node/snapshotstore/SnapshotCatalog.ts",
+    file: "storage/snapshots/SnapshotCatalog.ts",
     from: "    yield* disk.sync\n",
     to: ""
   },
   {
     name: "the oldest snapshot is loaded at startup",
-    file: "node/snapshotstore/SnapshotCatalog.ts",
+    file: "storage/snapshots/SnapshotCatalog.ts",
     from: "found.toSorted((a, b) => b.index - a.index)[0]",
     to: "found.toSorted((a, b) => a.index - b.index)[0]"
   },
   {
     name: "an older snapshot replaces a newer one in the catalog",
-    file: "node/snapshotstore/SnapshotCatalog.ts",
+    file: "storage/snapshots/SnapshotCatalog.ts",
     from: "latest !== null && latest.stored.snapshot.index > stored.snapshot.index",
     to: "latest !== null && latest.stored.snapshot.index < 0"
   },

@@ -8,21 +8,21 @@ const drive = { drive: "node", needsRedis: true } as const
 export const redisMutants: ReadonlyArray<Mutant> = [
   {
     name: "SET NX succeeds if the lock is held with the same value",
-    file: "server/redis/KeyCommands.ts",
+    file: "ports/redis/KeyCommands.ts",
     from: "condition.name === \"NX\" && !view.has(name)",
     to: "condition.name === \"NX\" && (!view.has(name) || view.value(name) === value)",
     ...drive
   },
   {
     name: "a transaction is not conditional on the locks that it only read",
-    file: "server/redis/ClusterBackend.ts",
+    file: "ports/redis/ClusterBackend.ts",
     from: "{ _tag: \"Transact\", expect, changes }",
     to: "{ _tag: \"Transact\", expect: [], changes }",
     ...drive
   },
   {
     name: "a waiter is told \"not acquired\" while it is still in the queue",
-    file: "server/redis/ClusterBackend.ts",
+    file: "ports/redis/ClusterBackend.ts",
     from: "if (waiter.pollUnsafe() !== undefined) return yield* Fiber.join(waiter)",
     to: "return waiter.pollUnsafe() === undefined ? null : yield* Fiber.join(waiter)",
     ...drive

@@ -6,13 +6,13 @@ import type { Mutant } from "../Mutant.ts"
 export const snapshotMutants: ReadonlyArray<Mutant> = [
   {
     name: "a snapshot resets the tokens",
-    file: "lock/snapshot/Restoring.ts",
+    file: "lock/snapshot/SnapshotDecoder.ts",
     from: "Object.assign(this.#state, { created, grantsAfter, lastToken, time })",
     to: "Object.assign(this.#state, { created, grantsAfter, lastToken: 0 * lastToken, time })"
   },
   {
     name: "a snapshot resets the replicated clock",
-    file: "lock/snapshot/Restoring.ts",
+    file: "lock/snapshot/SnapshotDecoder.ts",
     from: "Object.assign(this.#state, { created, grantsAfter, lastToken, time })",
     to: "Object.assign(this.#state, { created, grantsAfter, lastToken, time: 0 * time })"
   },
@@ -42,13 +42,13 @@ export const snapshotMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a record changed during a snapshot is written in its new state",
-    file: "lock/snapshot/Snapshotting.ts",
+    file: "lock/snapshot/SnapshotEncoder.ts",
     from: "if (!this.#copies.has(record.order)) this.#copies.add(",
     to: "if (record.order < 0) this.#copies.add("
   },
   {
     name: "a record changed twice during a snapshot is written in its intermediate state",
-    file: "lock/snapshot/Snapshotting.ts",
+    file: "lock/snapshot/SnapshotEncoder.ts",
     from:
       "if (!this.#copies.has(record.order)) this.#copies.add({ order: record.order, bytes: this.#bytesOf(record) })",
     to: "if (this.#copies.has(record.order)) this.#copies.remove(record.order)\n" +
@@ -56,7 +56,7 @@ export const snapshotMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a record created during a snapshot is included",
-    file: "lock/snapshot/Snapshotting.ts",
+    file: "lock/snapshot/SnapshotEncoder.ts",
     from: "this.#next !== undefined && this.#next.order <= this.#moment.created ? this.#next : undefined",
     to: "this.#next"
   },

@@ -4,7 +4,7 @@
  */
 import { Arbitrary, Schema } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
-import type { Note } from "../../../src/lock/Chronicle.ts"
+import type { Note } from "../../../src/lock/EventRecorder.ts"
 import type { Settled } from "../../../src/lock/LockReply.ts"
 import type { Command } from "../../../src/node/Command.ts"
 import type * as Histories from "../../../test/lock/support/History.ts"

@@ -5,12 +5,11 @@
 import { Schema } from "effect"
 import { Headers } from "effect/http"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { latestWords } from "../../older/api/KnownWords.ts"
+import { latestWords } from "../../older/api/EnumOptIn.ts"
 import { Address } from "../Address.ts"
 import { Leadership, Members, SnapshotTaken, Status } from "../Cluster.ts"
 import { WatchEvent } from "../Events.ts"
 import { Consistency, EventId, NodeId } from "../Fields.ts"
-import { Forbidden, Unauthenticated } from "../LaterProblems.ts"
 import { Explanation, History } from "../LockInsight.ts"
 import { LockPage } from "../Locks.ts"
 import {
@@ -23,6 +22,7 @@ import {
   SnapshotFailed
 } from "../Problems.ts"
 import { SessionPage } from "../Sessions.ts"
+import { Forbidden, Unauthenticated } from "../VersionedProblems.ts"
 
 const changeErrors = [ChangeInProgress, ChangeRefused, NoLeader, OutcomeUnknown, Overloaded] as const
 

@@ -4,7 +4,7 @@
 import { Console, Effect, FileSystem, Option, Result, Schema, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { anonymous } from "../../access/AccessState.ts"
-import { checked, Permissions, words } from "../../access/Rights.ts"
+import { checked, Permissions, words } from "../../access/Permissions.ts"
 import type { AccountView, KeyMade, WhoAmI } from "../../api/Access.ts"
 import { makeFields, makeSentences } from "../../api/Fields.ts"
 import { defaults } from "../../api/Limits.ts"

@@ -1,21 +1,21 @@
 /**
- * `holdfast start`: runs one node until it is stopped or fails. Every node setting in `node/config/Settings.ts` is also
+ * `holdfast start`: runs one node until it is stopped or fails. Every node setting in `config/Settings.ts` is also
  * a flag.
  */
 import { Console, Context, Effect, Layer, Option, Stdio, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
-import { environment, file, flags as flagSource } from "../../node/config/ConfigSource.ts"
-import { profile, profileNames } from "../../node/config/Profile.ts"
-import { flagName, type Setting } from "../../node/config/Setting.ts"
-import { settings } from "../../node/config/Settings.ts"
-import * as TraceSettings from "../../node/config/TraceSettings.ts"
-import { setAsideOnce } from "../../node/logstore/Rejoining.ts"
+import { environment, file, flags as flagSource } from "../../config/ConfigSource.ts"
+import { NodeConfig } from "../../config/NodeConfig.ts"
+import { profile, profileNames } from "../../config/Profile.ts"
+import { flagName, type Setting } from "../../config/Setting.ts"
+import { settings } from "../../config/Settings.ts"
+import * as TraceSettings from "../../config/TraceSettings.ts"
 import { MemoryLimit } from "../../node/MemoryQuota.ts"
-import { NodeConfig } from "../../node/NodeConfig.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import * as Otlp from "../../node/tracing/Otlp.ts"
-import { type DevControl, DevNode } from "../../server/DevNode.ts"
-import { SingleNode } from "../../server/SingleNode.ts"
+import { type DevControl, DevNode } from "../../ports/DevNode.ts"
+import { SingleNode } from "../../ports/SingleNode.ts"
+import { setAsideOnce } from "../../storage/log/Rejoin.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import * as HealthSocket from "../daemon/HealthSocket.ts"
 import * as HeapBudget from "../daemon/HeapBudget.ts"

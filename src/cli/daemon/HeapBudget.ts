@@ -5,7 +5,7 @@
  * state: a follower that is far behind loads the leader's snapshot while it still has its own state.
  */
 import { getHeapStatistics } from "node:v8"
-import type { NodeConfig } from "../../node/NodeConfig.ts"
+import type { NodeConfig } from "../../config/NodeConfig.ts"
 
 type Retention = Pick<NodeConfig["Service"], "eventsKept" | "historyKept" | "snapshots">
 

@@ -7,7 +7,7 @@
  */
 import { Effect } from "effect"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
-import * as Beat from "../../node/time/Beat.ts"
+import * as Beat from "../../time/CoalescedTimers.ts"
 
 export interface Heap {
   readonly usedBytes: () => number

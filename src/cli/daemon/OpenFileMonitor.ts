@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { closeSync, openSync } from "node:fs"
 import { devNull } from "node:os"
-import * as Beat from "../../node/time/Beat.ts"
+import * as Beat from "../../time/CoalescedTimers.ts"
 
 /** Opens a file. Returns the error code, or null on success. */
 const probe = (): string | null => {

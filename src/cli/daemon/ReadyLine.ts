@@ -1,9 +1,9 @@
 /**
  * The line that a node prints on stdout once it is serving. `holdfast dev` parses it, so `listens: ` must not change.
  */
-import { openDoors } from "../../node/config/Doors.ts"
-import { formatAddress } from "../../node/config/Peers.ts"
-import type { NodeConfig } from "../../node/NodeConfig.ts"
+import { openDoors } from "../../config/CompatPorts.ts"
+import type { NodeConfig } from "../../config/NodeConfig.ts"
+import { formatAddress } from "../../config/PeerList.ts"
 
 export const readyLine = (config: NodeConfig["Service"]): string => {
   const { dataDir, host, httpPort, nodeId, raftPort, rpcPort } = config

@@ -5,7 +5,7 @@
  */
 import { Effect, Latch, Layer } from "effect"
 import { closeSync, openSync } from "node:fs"
-import { LookNow } from "../../node/keys/Watched.ts"
+import { LookNow } from "../../transport/keys/WatchedKeyFiles.ts"
 
 export interface ReloadSignal {
   /** Triggers a reload and returns true, or returns false if the signal should stop the node. */

@@ -3,7 +3,7 @@
  * `::`. The container image relies on this to use one setting for both kinds of system.
  */
 import { networkInterfaces } from "node:os"
-import { isWildcard } from "../../node/config/Peers.ts"
+import { isWildcard } from "../../config/PeerList.ts"
 
 /** The address to listen on for the configured `host`. */
 export const listenHost = (host: string, interfaces: typeof networkInterfaces = networkInterfaces): string => {

@@ -1,9 +1,9 @@
 /**
  * The banner that `holdfast dev` prints once its cluster is up: the nodes' addresses, and which nodes have exited.
  */
-import { doors, openDoors } from "../../node/config/Doors.ts"
-import { formatAddress } from "../../node/config/Peers.ts"
-import { version } from "../../node/Version.ts"
+import { doors, openDoors } from "../../config/CompatPorts.ts"
+import { formatAddress } from "../../config/PeerList.ts"
+import { version } from "../../config/Version.ts"
 import { defaultNodes } from "../flags/NodesFlag.ts"
 import { quoted } from "../output/ShellOutput.ts"
 import type { Style } from "../output/Style.ts"

@@ -3,12 +3,12 @@
  * `holdfast start` would validate them, before the first node starts.
  */
 import { Array, Effect } from "effect"
-import { environment, preset } from "../../node/config/ConfigSource.ts"
-import { type DoorPorts, doors, openDoors } from "../../node/config/Doors.ts"
-import { formatAddress, isWildcard } from "../../node/config/Peers.ts"
-import { flagName } from "../../node/config/Setting.ts"
-import { WrongSettings } from "../../node/config/WrongSettings.ts"
-import { type Loaded, NodeConfig } from "../../node/NodeConfig.ts"
+import { type DoorPorts, doors, openDoors } from "../../config/CompatPorts.ts"
+import { environment, preset } from "../../config/ConfigSource.ts"
+import { type Loaded, NodeConfig } from "../../config/NodeConfig.ts"
+import { formatAddress, isWildcard } from "../../config/PeerList.ts"
+import { flagName } from "../../config/Setting.ts"
+import { WrongSettings } from "../../config/SettingsError.ts"
 import type { Color } from "../output/Style.ts"
 import { clusterKeyFileIn } from "./Secrets.ts"
 

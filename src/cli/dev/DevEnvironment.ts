@@ -1,7 +1,7 @@
 /**
  * The internal environment variables through which a node detects that `holdfast dev` started it.
  */
-import type { DevControl } from "../../server/DevNode.ts"
+import type { DevControl } from "../../ports/DevNode.ts"
 
 const variable = "HOLDFAST_DEV_CONTROL"
 

@@ -3,9 +3,9 @@
  * so readers never see a partial version.
  */
 import { Effect, FileSystem, Path, Semaphore } from "effect"
-import { openDoors } from "../../node/config/Doors.ts"
-import { fileFault } from "../../node/config/FileFault.ts"
-import { formatAddress } from "../../node/config/Peers.ts"
+import { openDoors } from "../../config/CompatPorts.ts"
+import { fileFault } from "../../config/FileErrors.ts"
+import { formatAddress } from "../../config/PeerList.ts"
 import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
 

@@ -3,7 +3,7 @@
  * one short line per event, and anything else gets JSON.
  */
 import { Cause, Effect, Formatter, Layer, Logger, References, Stdio } from "effect"
-import type { Logging } from "../../node/NodeConfig.ts"
+import type { Logging } from "../../config/NodeConfig.ts"
 import { type Style, styleFor } from "./Style.ts"
 import { escapeForTerminal } from "./TerminalEscape.ts"
 

@@ -12,8 +12,8 @@ import {
   readKeyFile
 } from "../../client/transport/EnvironmentKey.ts"
 import { withTrustRoots } from "../../client/transport/TrustRoots.ts"
+import { pemOf } from "../../config/ConfigFile.ts"
 import { parse } from "../../net/ClusterKey.ts"
-import { pemOf } from "../../node/config/ConfigFile.ts"
 
 export const credentialsFromEnv = (variables: Readonly<Record<string, string | undefined>>): CredentialsLookup => {
   const given = (name: string) => variables[name] === "" ? undefined : variables[name]

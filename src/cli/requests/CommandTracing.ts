@@ -9,7 +9,7 @@ import { warn } from "../output/Print.ts"
 
 export const traced = Effect.fnUntraced(function*<A, E, R>(use: Effect.Effect<A, E, R>) {
   if (!Object.keys(process.env).some((name) => name.startsWith("OTEL_"))) return yield* use
-  const TraceSettings = yield* Effect.promise(() => import("../../node/config/TraceSettings.ts"))
+  const TraceSettings = yield* Effect.promise(() => import("../../config/TraceSettings.ts"))
   const { settings, warnings } = TraceSettings.read(process.env)
   for (const warning of warnings) yield* warn(warning)
   if (settings === null) return yield* use

@@ -3,10 +3,10 @@
  */
 import { Effect, Layer, Logger, type Option } from "effect"
 import { Flag } from "effect/cli"
-import { forLock } from "../../access/Proposing.ts"
+import { forLock } from "../../access/PermissionHints.ts"
 import type { HostAndPort } from "../../api/Address.ts"
-import { Forbidden, type NotAllowed } from "../../api/LaterProblems.ts"
 import { type InvalidRequest, Overloaded } from "../../api/Problems.ts"
+import { Forbidden, type NotAllowed } from "../../api/VersionedProblems.ts"
 import { statusOf } from "../../client/AdminClient.ts"
 import { type AcquireError, type NoAnswer, type NoNodeAnswers, unreachableError } from "../../client/ClientErrors.ts"
 import { processLabel } from "../../client/DefaultLabel.ts"

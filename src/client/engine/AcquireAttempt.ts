@@ -6,7 +6,7 @@
  * transit is released. The end of the session removes whatever remains.
  */
 import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
-import type { Acquire, Outcome, Problem } from "../../api/rpc/Conversation.ts"
+import type { Acquire, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { type AcquireRequest, waitMillisMax } from "./AcquireRequest.ts"
 import type { Call, CallResult, TimedOut } from "./Call.ts"
 import { type ClientSession, lostFraction } from "./ClientSession.ts"

@@ -1,7 +1,7 @@
 /**
  * The validated parameters of one acquire.
  */
-import type { Wish } from "../../api/rpc/Conversation.ts"
+import type { Wish } from "../../api/rpc/StreamProtocol.ts"
 
 /** A lock and its fencing token. */
 export interface LockRef {

@@ -3,7 +3,7 @@
  * whenever the previous one ends without a decision, for example because its session expired.
  */
 import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
-import type { Problem } from "../../api/rpc/Conversation.ts"
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { AcquireError, Unavailable } from "../ClientErrors.ts"
 import { AcquireAttempt, type AttemptCaller } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"

@@ -3,7 +3,7 @@
  * settled.
  */
 import type { SessionId } from "../../api/Fields.ts"
-import type { Operation, Outcome, Problem } from "../../api/rpc/Conversation.ts"
+import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 
 export type CallResult = Outcome | TimedOut
 

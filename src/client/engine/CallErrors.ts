@@ -1,8 +1,7 @@
 /**
  * The errors and warnings that the client reports when a call fails.
  */
-import { forLock } from "../../access/Proposing.ts"
-import { Forbidden } from "../../api/LaterProblems.ts"
+import { forLock } from "../../access/PermissionHints.ts"
 import {
   Deadlock,
   InvalidRequest,
@@ -12,7 +11,8 @@ import {
   Overloaded,
   WaitTimeout
 } from "../../api/Problems.ts"
-import type { Problem } from "../../api/rpc/Conversation.ts"
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
+import { Forbidden } from "../../api/VersionedProblems.ts"
 import { type AcquireError, Unavailable } from "../ClientErrors.ts"
 import { deadlockMessage, heldMessage, modeConflictMessage } from "../LockMessages.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"

@@ -7,10 +7,10 @@
  */
 import { Clock, Context, Effect, FiberSet, Latch, Layer, Queue, Random, type Stream, Tracer } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
-import type { NotAllowed } from "../../api/LaterProblems.ts"
 import type { LockView } from "../../api/Locks.ts"
 import type { InvalidRequest } from "../../api/Problems.ts"
-import type { Operation, Outcome, Problem } from "../../api/rpc/Conversation.ts"
+import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
+import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "../ClientErrors.ts"
 import type { EngineOptions } from "../ClientOptions.ts"
 import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"

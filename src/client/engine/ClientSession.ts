@@ -9,7 +9,7 @@
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
 import { SessionExpired } from "../../api/Problems.ts"
-import type { Notice, Operation, Problem } from "../../api/rpc/Conversation.ts"
+import type { Notice, Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { BriefMap } from "../../data/BriefMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
 import { unsupportedField } from "../../older/client/OlderNode.ts"

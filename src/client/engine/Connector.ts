@@ -3,7 +3,7 @@
  * with staggered starts, and the next link is opened before the current one is closed.
  */
 import { Effect, Exit, type Fiber, Latch, Queue, Random, Scope } from "effect"
-import type { Outcome } from "../../api/rpc/Conversation.ts"
+import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
 import type { ClientTransport, Link } from "../transport/ClientTransport.ts"
 import { unreachableMessage } from "./CallErrors.ts"

@@ -6,7 +6,7 @@
  * sequence number, other renewals are idempotent, and a session that was opened twice expires with its TTL.
  */
 import { Queue } from "effect"
-import type { Group, Operation, Outcome, Problem } from "../../api/rpc/Conversation.ts"
+import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { BriefMap } from "../../data/BriefMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
 import type { Call, CallOptions, CallSession } from "./Call.ts"

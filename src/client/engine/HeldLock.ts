@@ -5,7 +5,7 @@
  * Every access checks the clock instead of relying on a timer, so a process that was paused sees the loss at once.
  */
 import { Effect } from "effect"
-import type { Notice as NoticeMessage } from "../../api/rpc/Conversation.ts"
+import type { Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
 import { LockLost, type LossReason } from "../ClientErrors.ts"
 import type { Notice } from "../Notice.ts"
 import type { CallResult } from "./Call.ts"

@@ -5,7 +5,7 @@
  * An invalid call rejects with `InvalidRequest`. An unknown option is ignored, with one warning per name.
  */
 import { InvalidRequest } from "../../api/Problems.ts"
-import { nearestOf } from "../../node/config/Nearest.ts"
+import { nearestOf } from "../../config/SpellingSuggestion.ts"
 import { warn } from "./Environment.ts"
 import type { ClientOptions } from "./PromiseClientOptions.ts"
 import type { FreeOptions, WorkOptions } from "./Types.ts"

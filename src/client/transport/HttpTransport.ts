@@ -7,8 +7,8 @@
  */
 import { Deferred, Effect, FiberSet, Layer, Queue, Redacted, Schema, Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
-import { isNotAllowed, type NotAllowed } from "../../api/LaterProblems.ts"
-import type { Group, Operation } from "../../api/rpc/Conversation.ts"
+import type { Group, Operation } from "../../api/rpc/StreamProtocol.ts"
+import { isNotAllowed, type NotAllowed } from "../../api/VersionedProblems.ts"
 import { CurrentHostNames } from "../../net/HostNames.ts"
 import { NodeVersion } from "../../older/client/NodeVersion.ts"
 import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"

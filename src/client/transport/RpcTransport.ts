@@ -4,13 +4,13 @@
 import { Effect, Layer, Option, Queue, Stream } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
 import type { WatchEvent } from "../../api/Events.ts"
-import type { NotAllowed } from "../../api/LaterProblems.ts"
+import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import { toLegacyBatch } from "../../older/client/OlderNode.ts"
 import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
-import * as ConversationLink from "./ConversationLink.ts"
 import { expandNodes } from "./NodeResolution.ts"
+import * as ConversationLink from "./StreamLink.ts"
 
 /** The timeout for a node's first response. */
 const responseMillisMax = 3_000

@@ -6,7 +6,7 @@
 import { Config, Effect, Option } from "effect"
 import { readFile } from "node:fs/promises"
 import { InvalidRequest } from "../../api/Problems.ts"
-import { pemOf } from "../../node/config/ConfigFile.ts"
+import { pemOf } from "../../config/ConfigFile.ts"
 import { CredentialsError } from "../ClientErrors.ts"
 import type { Credentials } from "./Credentials.ts"
 

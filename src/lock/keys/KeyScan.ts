@@ -3,11 +3,11 @@
  *
  * The budget decides whether a write takes effect, so its numbers are part of the entry format and must not change.
  */
+import { compareUtf8 } from "../../data/Utf8Order.ts"
 import type { Claim } from "../Claim.ts"
 import type { LockName } from "../Identifiers.ts"
 import type { Lock } from "../Lock.ts"
 import type { LockState } from "../LockState.ts"
-import { compareUtf8 } from "../Utf8Order.ts"
 import type { KeyRange, KeysRejected, KeyValue } from "./KeySchema.ts"
 import { type ClaimImage, imageOf, isVisible, project } from "./KeyView.ts"
 

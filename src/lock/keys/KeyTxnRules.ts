@@ -3,14 +3,14 @@
  *
  * Every reason to reject it is checked before the write, so a rejected transaction changes nothing.
  */
+import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { noMoreClaims } from "../AccountRules.ts"
+import { wishOf } from "../AcquireParams.ts"
 import type { Claim } from "../Claim.ts"
 import type { RequestId } from "../Identifiers.ts"
 import type { Acquire, KeyTxnCommand } from "../LockCommand.ts"
 import type { LockReply } from "../LockReply.ts"
 import type { LockState } from "../LockState.ts"
-import { compareUtf8 } from "../Utf8Order.ts"
-import { wishOf } from "../Wish.ts"
 import { KeyScan, Rejection } from "./KeyScan.ts"
 import type {
   KeyCompare,

@@ -8,9 +8,9 @@
  * Mutual exclusion rests on one invariant: every claim ahead of an etcd waiter has a queue key with a lower create
  * revision. A claim in lock-delay keeps its keys, because the lock is still unavailable.
  */
+import { compareUtf8 } from "../../data/Utf8Order.ts"
 import type { Claim } from "../Claim.ts"
 import type { FencingToken, LockName, SessionHash } from "../Identifiers.ts"
-import { compareUtf8 } from "../Utf8Order.ts"
 import type { KeyRange, KeyValue } from "./KeySchema.ts"
 
 /** What the key view stores in a claim. Most claims of other clients have none of it. */

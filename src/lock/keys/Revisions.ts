@@ -9,7 +9,7 @@
  */
 import type { Claim } from "../Claim.ts"
 import type { LockState } from "../LockState.ts"
-import { bytesOfKey } from "../Records.ts"
+import { bytesOfKey } from "../RecordList.ts"
 import type { Session } from "../Session.ts"
 import { type ClaimImage, type ClaimKey, imageOf } from "./KeyView.ts"
 

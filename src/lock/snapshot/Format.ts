@@ -17,10 +17,10 @@ import { Schema } from "effect"
 import { bySchema } from "../../data/BySchema.ts"
 import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
+import { Wish } from "../AcquireParams.ts"
 import type { Phase } from "../Claim.ts"
 import { FencingToken, LockName } from "../Identifiers.ts"
-import type { Outcome } from "../RequestMemory.ts"
-import { Wish } from "../Wish.ts"
+import type { Outcome } from "../SessionDedup.ts"
 
 /** Changes with every change of the layout, so that no release misreads a snapshot. */
 export type FormatVersion = 2 | 3 | 4 | 5

@@ -6,15 +6,15 @@
  */
 import { kindBySchema } from "../../data/BySchema.ts"
 import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
-import { addClaim, addLock, addSession } from "../Adding.ts"
+import { type Wish, wishOf } from "../AcquireParams.ts"
 import { Claim, type Phase } from "../Claim.ts"
 import type { FencingToken, LockMode, LockName, RequestId, SessionHash } from "../Identifiers.ts"
 import { Lock } from "../Lock.ts"
 import type { Deadlock, InCircle } from "../LockReply.ts"
 import type { LockState } from "../LockState.ts"
-import type { Outcome, ReleaseOutcome } from "../RequestMemory.ts"
+import { addClaim, addLock, addSession } from "../RecordInsertion.ts"
 import { Session } from "../Session.ts"
-import { type Wish, wishOf } from "../Wish.ts"
+import type { Outcome, ReleaseOutcome } from "../SessionDedup.ts"
 import {
   type Beyond,
   beyond,

@@ -6,12 +6,12 @@
  * omitted.
  */
 import type { ByteWriter } from "../../data/ByteWriter.ts"
+import { isShort } from "../AcquireParams.ts"
 import { Claim } from "../Claim.ts"
 import { Lock } from "../Lock.ts"
 import type { Deadlock } from "../LockReply.ts"
-import type { Outcome, RequestMemory } from "../RequestMemory.ts"
 import { Session } from "../Session.ts"
-import { isShort } from "../Wish.ts"
+import type { Outcome, RequestMemory } from "../SessionDedup.ts"
 import {
   type Beyond,
   beyond,

@@ -9,10 +9,10 @@ import { MalformedSnapshot } from "../../data/ByteReader.ts"
 import type { AfterRestore, RestoreOptions } from "../../lock/AfterRestore.ts"
 import { type LockTable, restoreLockTable } from "../../lock/LockTable.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
+import { readBlocks, readHeader, type Source } from "../../storage/snapshots/SnapshotFile.ts"
+import * as SnapshotStoreFile from "../../storage/snapshots/SnapshotStoreFile.ts"
+import { SnapshotStoreError } from "../../storage/SnapshotStore.ts"
 import { accessIn } from "../LockStore.ts"
-import { SnapshotStoreError } from "../SnapshotStore.ts"
-import { readBlocks, readHeader, type Source } from "../snapshotstore/SnapshotFile.ts"
-import * as SnapshotStoreFile from "../snapshotstore/SnapshotStoreFile.ts"
 
 /** The backup cannot be used. `message` includes the remedy. */
 export class BackupRefused extends Schema.TaggedError<BackupRefused>()("BackupRefused", { message: Schema.String }) {}

@@ -10,7 +10,7 @@ import { AccessAnswer, AccessCommand, AccessQuery, AccessReply } from "../../acc
 import { AccessState } from "../../access/AccessState.ts"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
-import type { Note } from "../../lock/Chronicle.ts"
+import type { Note } from "../../lock/EventRecorder.ts"
 import { FlatCommand, formatFor, gather, type LockCommand } from "../../lock/LockCommand.ts"
 import { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
 import { LockReply } from "../../lock/LockReply.ts"

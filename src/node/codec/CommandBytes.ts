@@ -6,6 +6,7 @@
 import { bySchema, kindBySchema, type Mutable } from "../../data/BySchema.ts"
 import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
+import { isShort, plain, type Wish, wishOf } from "../../lock/AcquireParams.ts"
 import type { LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
 import {
   type Acquire,
@@ -16,7 +17,6 @@ import {
   type LockCommand,
   type Release
 } from "../../lock/LockCommand.ts"
-import { isShort, plain, type Wish, wishOf } from "../../lock/Wish.ts"
 
 /**
  * Numbers and strings are encoded by `ByteWriter`. An interned string is written as 0 and the string at its first

@@ -2,12 +2,12 @@
  * The node's side of the peer handshake: what it reports about itself, and whether it admits a connecting peer. This
  * module collects the facts and words the rejections; `AdmissionRules.ts` decides.
  */
-import { mayBeVain } from "../../older/node/VainFounding.ts"
+import { mayBeVain } from "../../older/node/AbandonedBootstrap.ts"
 import { LogIndex } from "../../raft/Entry.ts"
 import type { ClusterId, Member } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import { clusterIdOf, configAt, memberOf, type RaftState, wasMember } from "../../raft/RaftState.ts"
-import type { Hello, Refusal } from "../Transport.ts"
+import type { Hello, Refusal } from "../../transport/Transport.ts"
 import { decide, type Decision, type MembershipStatus } from "./AdmissionRules.ts"
 import type { Peers } from "./Peers.ts"
 import type { StaleStoreDetector } from "./StaleStoreDetector.ts"

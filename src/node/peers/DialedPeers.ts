@@ -3,11 +3,11 @@
  * one in the log, and the transport prefers the address that a peer announces itself.
  */
 import { Effect, Option } from "effect"
+import type { NodeConfig } from "../../config/NodeConfig.ts"
+import { parseAddress } from "../../config/PeerList.ts"
 import type { Member, NodeId } from "../../raft/Membership.ts"
 import { type Config, configAt, isLeading, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
-import { parseAddress } from "../config/Peers.ts"
-import type { NodeConfig } from "../NodeConfig.ts"
-import type { Address } from "../Transport.ts"
+import type { Address } from "../../transport/Transport.ts"
 import { type Admission, membershipStatus } from "./Admission.ts"
 import type { Outbox } from "./Outbox.ts"
 import type { Peers } from "./Peers.ts"

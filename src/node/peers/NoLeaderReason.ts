@@ -3,12 +3,12 @@
  * text appears in the log, in `status`, in `/readyz` and in failed requests.
  */
 import { Effect } from "effect"
-import * as Founding from "../../raft/Founding.ts"
+import { formatAddress } from "../../config/PeerList.ts"
+import * as Founding from "../../raft/Bootstrap.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { leaderOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftState.ts"
-import { formatAddress } from "../config/Peers.ts"
+import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 import type { Environment } from "../Environment.ts"
-import * as CoalescedTimers from "../time/Beat.ts"
 import type { Admission } from "./Admission.ts"
 import type { DialedPeers } from "./DialedPeers.ts"
 import type { Peers } from "./Peers.ts"

@@ -4,8 +4,8 @@
  */
 import { Effect } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
-import type { Links } from "../Transport.ts"
-import type { PeerMessage } from "./PeerMessage.ts"
+import type { PeerMessage } from "../../transport/PeerMessage.ts"
+import type { Links } from "../../transport/Transport.ts"
 
 export class Outbox {
   readonly #messages = new Map<NodeId, Array<PeerMessage>>()

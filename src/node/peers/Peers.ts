@@ -3,7 +3,7 @@
  * disconnects, so its addresses and protocol version remain known.
  */
 import type { NodeId } from "../../raft/Membership.ts"
-import type { Hello, Refusal, TransportEvent } from "../Transport.ts"
+import type { Hello, Refusal, TransportEvent } from "../../transport/Transport.ts"
 
 export interface Peer {
   readonly isConnected: boolean

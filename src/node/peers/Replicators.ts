@@ -9,9 +9,9 @@ import { Effect, Queue, Scope } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
+import type { PeerMessage } from "../../transport/PeerMessage.ts"
+import type { Links } from "../../transport/Transport.ts"
 import type { Fibers } from "../Environment.ts"
-import type { Links } from "../Transport.ts"
-import type { PeerMessage } from "./PeerMessage.ts"
 
 export interface Replicators {
   readonly has: (to: NodeId) => boolean

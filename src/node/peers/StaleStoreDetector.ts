@@ -11,11 +11,11 @@
 import { LogIndex } from "../../raft/Entry.ts"
 import type { StoreId } from "../../raft/Membership.ts"
 import { isLeading, membersOf, type RaftState } from "../../raft/RaftState.ts"
-import { peerMarksMax, type Recovered } from "../LogStore.ts"
+import { peerMarksMax, type Recovered } from "../../storage/LogStore.ts"
+import type { PeerMark } from "../../storage/PeerMark.ts"
+import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
+import type { Hello, Refusal } from "../../transport/Transport.ts"
 import { NodeRefused } from "../NodeErrors.ts"
-import type { Hello, Refusal } from "../Transport.ts"
-import type { PeerMark } from "./PeerMark.ts"
-import type { PeerMessageOf } from "./PeerMessage.ts"
 
 export class StaleStoreDetector {
   readonly #ownBoots: number

@@ -6,7 +6,7 @@
  * renewals. A lease starts at the timestamp of its entry, so the delay can only lengthen it.
  */
 import { Clock, Context, Effect, type Scope } from "effect"
-import * as Timer from "../time/Alarm.ts"
+import * as Timer from "../../time/Timer.ts"
 import type { Pending } from "./Requests.ts"
 
 export interface RenewalPacer {

@@ -10,11 +10,16 @@ import type { NodeId } from "../../raft/Membership.ts"
 import { RaftMessage } from "../../raft/RaftMessage.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
+import {
+  type IncomingSnapshot,
+  type SnapshotStore,
+  SnapshotStoreError,
+  type StoredSnapshot
+} from "../../storage/SnapshotStore.ts"
+import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
 import type { Environment } from "../Environment.ts"
 import type { LockStore, SnapshotLoader } from "../LockStore.ts"
 import type { Outbox } from "../peers/Outbox.ts"
-import type { PeerMessageOf } from "../peers/PeerMessage.ts"
-import { type IncomingSnapshot, type SnapshotStore, SnapshotStoreError, type StoredSnapshot } from "../SnapshotStore.ts"
 
 /** An offered snapshot is complete and ready to install. */
 export interface SnapshotFetched {

@@ -10,10 +10,10 @@ import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../../storage/SnapshotStore.ts"
+import type { PeerMessage, PeerMessageOf } from "../../transport/PeerMessage.ts"
 import type { Environment } from "../Environment.ts"
 import type { Outbox } from "../peers/Outbox.ts"
-import type { PeerMessage, PeerMessageOf } from "../peers/PeerMessage.ts"
-import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import type { Snapshotter } from "./Snapshotter.ts"
 
 interface Dependencies {

@@ -11,11 +11,11 @@ import { snapshotAt } from "../../raft/Compaction.ts"
 import type { LogIndex } from "../../raft/Entry.ts"
 import { Event } from "../../raft/Event.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
+import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../../storage/SnapshotStore.ts"
 import type { Applier } from "../Applier.ts"
 import type { Environment } from "../Environment.ts"
 import type { LockStore } from "../LockStore.ts"
 import { SnapshotRefused } from "../NodeErrors.ts"
-import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 
 /** A caller requests a snapshot of this node. */
 export interface SnapshotRequested {

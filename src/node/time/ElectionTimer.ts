@@ -5,13 +5,13 @@
  * The deadlines survive a role change; the fiber that waits for them belongs to the current role.
  */
 import { Effect, Queue, type Scope } from "effect"
+import type { Timings } from "../../config/NodeConfig.ts"
 import type { Action } from "../../raft/Action.ts"
 import { Event } from "../../raft/Event.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { membersOf, type RaftState } from "../../raft/RaftState.ts"
+import * as Timer from "../../time/Timer.ts"
 import type { Environment } from "../Environment.ts"
-import type { Timings } from "../NodeConfig.ts"
-import * as Timer from "./Alarm.ts"
 
 type Reset = Extract<Action, { readonly _tag: "ArmElectionTimer" }>
 

@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
-import type { Operation, Outcome } from "../../api/rpc/Conversation.ts"
+import type { Operation, Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { ApiClient, InSession, NodeClient } from "../../client/transport/HttpOperations.ts"
 import { NodeVersion } from "./NodeVersion.ts"
 import { unsupportedField } from "./OlderNode.ts"

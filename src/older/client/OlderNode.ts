@@ -3,7 +3,7 @@
  * that changes its meaning is rejected locally, with an error that names the node.
  */
 import { NodeTooOld } from "../../api/Problems.ts"
-import { type Group, laterFields, type Operation, type Outcome } from "../../api/rpc/Conversation.ts"
+import { type Group, laterFields, type Operation, type Outcome } from "../../api/rpc/StreamProtocol.ts"
 
 export const toLegacyBatch = (
   groups: ReadonlyArray<Group>,

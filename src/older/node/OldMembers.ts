@@ -2,9 +2,9 @@
  * Keeps commands out of the log until every member can read them, because a node that cannot apply an entry must stop.
  * A permission that some member does not know is also kept out, since that member would reject the account.
  */
+import { wishOf } from "../../lock/AcquireParams.ts"
 import { formatFor } from "../../lock/LockCommand.ts"
 import type { FormatVersion } from "../../lock/snapshot/Format.ts"
-import { wishOf } from "../../lock/Wish.ts"
 import { type Answer, type Command, isAccess, type Query, type Reply } from "../../node/Command.ts"
 import type { LockStore } from "../../node/LockStore.ts"
 import type { NodeId } from "../../raft/Membership.ts"

@@ -18,18 +18,18 @@ import type {
   RightsSet,
   WhoAmI
 } from "../../api/Access.ts"
-import { AccessRefused } from "../../api/LaterProblems.ts"
 import { type NodeTooOld, NotFound, type Unavailable } from "../../api/Problems.ts"
+import { AccessRefused } from "../../api/VersionedProblems.ts"
 import type { ClusterKey } from "../../net/ClusterKey.ts"
-import { ClusterKeys } from "../../node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
-import { nodeTooOld, orUnavailable } from "../cluster/Answers.ts"
+import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
+import { nodeTooOld, orUnavailable } from "../locks/ErrorMapping.ts"
 import { wallTime } from "../WallTime.ts"
+import { awaitAccessChanges } from "./AccessSync.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
-import { awaitAccessChanges } from "./CatchingUp.ts"
-import { enableAuthentication } from "./Closing.ts"
+import { enableAuthentication } from "./EnableAuthentication.ts"
 import { Guard } from "./Guard.ts"
-import type { UnauthenticatedCallers } from "./Strangers.ts"
+import type { UnauthenticatedCallers } from "./UnauthenticatedCallers.ts"
 
 export class AccessAdmin extends Context.Service<AccessAdmin, {
   /** The current caller's permissions, according to this node. */

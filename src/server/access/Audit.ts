@@ -8,11 +8,11 @@
 import { Clock, Effect, Exit, FiberSet, References } from "effect"
 import { anonymous, idOf } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import type { NotAllowed } from "../../api/LaterProblems.ts"
+import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import { countDenial, type RefusalReason, Traffic } from "../metrics/Traffic.ts"
 import { operationNames, permissionNames, problemNames, type ProblemTag } from "../PublicNames.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
-import { type Operation, required, type Requirement } from "./Required.ts"
+import { type Operation, required, type Requirement } from "./RequiredPermissions.ts"
 
 /** `begun` is for an operation whose result comes later, such as a download. */
 type Success = "done" | "begun"

@@ -4,8 +4,8 @@
  */
 import { Context, Effect } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import type { Proven } from "../../net/Proven.ts"
-import type { Tls } from "../../node/config/Tls.ts"
+import type { Tls } from "../../config/TlsSettings.ts"
+import type { Proven } from "../../net/TlsIdentity.ts"
 
 export interface Caller {
   /** The hash of the access key: see `AccessKey.hashOf`. Null if the caller has none. */

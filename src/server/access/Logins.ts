@@ -9,8 +9,8 @@ import { Clock, Context, Effect, Layer } from "effect"
 import { Buffer } from "node:buffer"
 import { createHmac, timingSafeEqual } from "node:crypto"
 import { idOf } from "../../access/AccessState.ts"
-import { ClusterKeys } from "../../node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
+import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 
 export const loginMillis = 12 * 60 * 60 * 1_000
 

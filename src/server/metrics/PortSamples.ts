@@ -1,8 +1,8 @@
 /**
  * Collects the metrics of the ports, the TLS files and the process for a scrape.
  */
-import type { FileState } from "../../node/keys/Watched.ts"
-import type { Expiry } from "../Expiring.ts"
+import type { FileState } from "../../transport/keys/WatchedKeyFiles.ts"
+import type { Expiry } from "../access/ExpiryWarnings.ts"
 import { permissionNames } from "../PublicNames.ts"
 import type { Exposition } from "./Exposition.ts"
 import type { RuntimeReading } from "./RuntimeProbe.ts"

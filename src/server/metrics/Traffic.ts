@@ -4,7 +4,7 @@
  */
 import { Context, Layer } from "effect"
 import { Histogram } from "../../node/metrics/Histogram.ts"
-import type { Requirement } from "../access/Required.ts"
+import type { Requirement } from "../access/RequiredPermissions.ts"
 
 export interface RouteTraffic {
   readonly method: string

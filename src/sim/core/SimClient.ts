@@ -3,10 +3,10 @@
  * releases locks. Occasionally it cancels, pauses, force-releases, ends its session, or crashes. It stops relying on
  * its locks at its local deadline; until then, the service must honor its guarantees.
  */
+import { type Wish as Asked, wishOf } from "../../lock/AcquireParams.ts"
 import { FencingToken, LockName, type SessionHash } from "../../lock/Identifiers.ts"
 import type { Free } from "../../lock/LockCommand.ts"
 import type { Deadlock, Granted, LockReply, Notice } from "../../lock/LockReply.ts"
-import { type Wish as Asked, wishOf } from "../../lock/Wish.ts"
 import type { Holding, Holdings } from "../Holdings.ts"
 import type { Rng } from "../Rng.ts"
 import { drawRate, type Scenario } from "../Scenario.ts"

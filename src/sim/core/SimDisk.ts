@@ -2,13 +2,13 @@
  * The simulated disk: the state that survives a crash, and the writes in flight. A snapshot is a separate file, so it
  * may exist before the log refers to it.
  */
-import type { LogWrite } from "../../node/LogStore.ts"
 import type { HardState } from "../../raft/Action.ts"
 import { LogIndex, Term } from "../../raft/Entry.ts"
 import { ClusterId, type Member, type NodeId, type StoreId } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import { initial, type RaftState, type Settings } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { LogWrite } from "../../storage/LogStore.ts"
 import type { Rng } from "../Rng.ts"
 import type { Image } from "./SimMachine.ts"
 

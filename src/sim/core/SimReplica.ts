@@ -3,6 +3,7 @@
  * needs: `SimNode` runs the turns and performs their tasks.
  */
 import { Effect, Queue } from "effect"
+import type { NodeConfig } from "../../config/NodeConfig.ts"
 import type { RequestId } from "../../lock/Identifiers.ts"
 import { type LockCommand, renewalsFirst } from "../../lock/LockCommand.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
@@ -10,13 +11,12 @@ import { isOfLocks } from "../../node/Command.ts"
 import type { Environment } from "../../node/Environment.ts"
 import type { NodeEvent } from "../../node/Inbox.ts"
 import type { LockStore } from "../../node/LockStore.ts"
-import type { LogStoreError } from "../../node/LogStore.ts"
 import { NodeMetrics } from "../../node/metrics/NodeMetrics.ts"
-import type { NodeConfig } from "../../node/NodeConfig.ts"
 import * as Replica from "../../node/Replica.ts"
 import { makePending, type Outcome, type Pending, type Requests } from "../../node/requests/Requests.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { LogStoreError } from "../../storage/LogStore.ts"
 import type { Scenario } from "../Scenario.ts"
 import { commandsOf, encode, type SimMachine } from "./SimMachine.ts"
 

@@ -8,7 +8,7 @@ import { NoLeader, OutcomeUnknown } from "../../../src/api/Problems.ts"
 import { UsageError } from "../../../src/cli/CommandErrors.ts"
 import { exitStatus } from "../../../src/cli/process/Teardown.ts"
 import { NoNodeAnswers } from "../../../src/client/ClientErrors.ts"
-import { WrongSettings } from "../../../src/node/config/WrongSettings.ts"
+import { WrongSettings } from "../../../src/config/SettingsError.ts"
 
 const help = (...errors: ReadonlyArray<CliError.NonShowHelpErrors>) =>
   new CliError.ShowHelp({ commandPath: ["holdfast"], errors })

@@ -4,10 +4,10 @@
  */
 import { writeFileSync } from "node:fs"
 import type { Part } from "../../../src/lock/snapshot/Format.ts"
-import { makeEncoder } from "../../../src/node/snapshotstore/SnapshotFile.ts"
 import { LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import type { Snapshot } from "../../../src/raft/Snapshot.ts"
+import { makeEncoder } from "../../../src/storage/snapshots/SnapshotFile.ts"
 import { acquire, queue } from "../../lock/support/commands.ts"
 import { piecesOf } from "../../lock/support/snapshots.ts"
 import { Story } from "../../lock/support/Story.ts"

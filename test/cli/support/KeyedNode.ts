@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import { join } from "node:path"
-import { LookNow } from "../../../src/node/keys/Watched.ts"
+import { LookNow } from "../../../src/transport/keys/WatchedKeyFiles.ts"
 import { directory } from "./Directory.ts"
 import * as RealNode from "./RealNode.ts"
 import { holdfast } from "./running.ts"

@@ -3,10 +3,10 @@
  */
 import { NodeFileSystem } from "@effect/platform-node"
 import { Context, Effect, Layer, Logger, Schedule } from "effect"
-import { flags } from "../../../src/node/config/ConfigSource.ts"
-import { NodeConfig } from "../../../src/node/NodeConfig.ts"
+import { flags } from "../../../src/config/ConfigSource.ts"
+import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { SingleNode } from "../../../src/server/SingleNode.ts"
+import { SingleNode } from "../../../src/ports/SingleNode.ts"
 import { freePorts } from "../../e2e/harness/FreePorts.ts"
 import { directory } from "./Directory.ts"
 

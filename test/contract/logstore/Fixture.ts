@@ -2,9 +2,9 @@
  * The fixture for the `LogStore` contract: one disk that can be made to fail, on which stores are opened in sequence.
  */
 import { Effect, type Scope } from "effect"
-import type { LogStore, LogStoreError, LogWrite } from "../../../src/node/LogStore.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { type Model, modelOf } from "../../node/logstore/Model.ts"
+import type { LogStore, LogStoreError, LogWrite } from "../../../src/storage/LogStore.ts"
+import { type Model, modelOf } from "../../storage/log/Model.ts"
 
 export interface Fixture {
   /** Opens a store on the disk, until the scope closes. */

@@ -3,10 +3,10 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import type { PeerMark } from "../../../src/node/peers/PeerMark.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { StoreId } from "../../../src/raft/Membership.ts"
-import { hardStateOf } from "../../node/logstore/Entries.ts"
+import type { PeerMark } from "../../../src/storage/PeerMark.ts"
+import { hardStateOf } from "../../storage/log/Entries.ts"
 import { type Fixture, type On, use, write } from "./Fixture.ts"
 
 const markOf = (boots: number, matchIndex: number): PeerMark => ({ boots, matchIndex: LogIndex.make(matchIndex) })

@@ -4,8 +4,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { LogIndex } from "../../../src/raft/Entry.ts"
-import { entriesOf, entryAt, hardStateOf, placeOf } from "../../node/logstore/Entries.ts"
-import { emptyModel } from "../../node/logstore/Model.ts"
+import { entriesOf, entryAt, hardStateOf, placeOf } from "../../storage/log/Entries.ts"
+import { emptyModel } from "../../storage/log/Model.ts"
 import { type On, reopened, use, write } from "./Fixture.ts"
 
 const term1 = hardStateOf(1, null)

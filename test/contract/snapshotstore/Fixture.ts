@@ -3,7 +3,7 @@
  * sequence.
  */
 import { Effect, type Scope } from "effect"
-import type { SnapshotStore, SnapshotStoreError } from "../../../src/node/SnapshotStore.ts"
+import type { SnapshotStore, SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
 
 export interface Fixture {
   /** Opens a store on the disk, until the scope closes. */

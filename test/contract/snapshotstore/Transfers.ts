@@ -3,8 +3,8 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, type Scope, Stream } from "effect"
-import type { IncomingSnapshot, SnapshotStore, StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
-import { blocksOf, loaded, snapshotAt, writeAt } from "../../node/snapshotstore/Snapshots.ts"
+import type { IncomingSnapshot, SnapshotStore, StoredSnapshot } from "../../../src/storage/SnapshotStore.ts"
+import { blocksOf, loaded, snapshotAt, writeAt } from "../../storage/snapshots/Snapshots.ts"
 import { type Fixture, type On, use } from "./Fixture.ts"
 
 type Store = SnapshotStore["Service"]

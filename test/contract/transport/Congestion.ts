@@ -3,7 +3,7 @@
  */
 import { assert, type Vitest } from "@effect/vitest"
 import { Effect, Fiber, Latch, Scope } from "effect"
-import { numbered } from "../../node/transport/Node.ts"
+import { numbered } from "../../transport/Node.ts"
 import { collect, expectNext, expectSilence, linked, MiB, n1, n2, n3, type On, range } from "./Harness.ts"
 
 export const congestion = (test: Vitest.Tester<Scope.Scope>, on: On): void => {

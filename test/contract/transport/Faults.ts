@@ -4,8 +4,8 @@
  */
 import { assert, type Vitest } from "@effect/vitest"
 import { type Duration, Effect, Queue, Scope } from "effect"
-import type { TransportEvent } from "../../../src/node/Transport.ts"
-import { numbered } from "../../node/transport/Node.ts"
+import type { TransportEvent } from "../../../src/transport/Transport.ts"
+import { numbered } from "../../transport/Node.ts"
 import { collect, expectNext, expectSilence, linked, n1, n2, n3, type On, range } from "./Harness.ts"
 
 export const faults = (test: Vitest.Tester<Scope.Scope>, on: On): void => {

@@ -3,10 +3,10 @@
  */
 import { assert } from "@effect/vitest"
 import { type Duration, Effect, Queue, Scope } from "effect"
-import type { Address, Refusal, TransportError, TransportEvent } from "../../../src/node/Transport.ts"
-import type { Versions } from "../../../src/node/transport/Preamble.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import type { TestNode } from "../../node/transport/Node.ts"
+import type { Versions } from "../../../src/transport/Preamble.ts"
+import type { Address, Refusal, TransportError, TransportEvent } from "../../../src/transport/Transport.ts"
+import type { TestNode } from "../../transport/Node.ts"
 
 /** The address that a node announces: none, its own, or an unreachable one. */
 export type Announces = "nothing" | "itself" | "nowhere"

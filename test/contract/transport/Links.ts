@@ -3,7 +3,7 @@
  */
 import { assert, type Vitest } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
-import { numbered } from "../../node/transport/Node.ts"
+import { numbered } from "../../transport/Node.ts"
 import { collect, expectNext, expectSilence, n1, n2, n3, type On } from "./Harness.ts"
 
 export const links = (test: Vitest.Tester<Scope.Scope>, on: On, agreed: number): void => {

@@ -3,10 +3,10 @@
  */
 import { assert, type Vitest } from "@effect/vitest"
 import { Effect, Schema, Scope } from "effect"
-import { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
-import { ourVersions, versionOf } from "../../../src/node/transport/Protocol.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { numbered } from "../../node/transport/Node.ts"
+import { PeerMessage } from "../../../src/transport/PeerMessage.ts"
+import { ourVersions, versionOf } from "../../../src/transport/Protocol.ts"
+import { numbered } from "../../transport/Node.ts"
 import { collect, expectNext, expectSilence, type Harness, linked, MiB, n1, n2, type On, range } from "./Harness.ts"
 
 export const messages = (

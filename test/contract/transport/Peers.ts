@@ -3,9 +3,9 @@
  */
 import { assert, type Vitest } from "@effect/vitest"
 import { Effect, Exit, Latch, Scope } from "effect"
-import { formatAddress } from "../../../src/node/config/Peers.ts"
+import { formatAddress } from "../../../src/config/PeerList.ts"
 import type { NodeId } from "../../../src/raft/Membership.ts"
-import { numbered, type TestNode } from "../../node/transport/Node.ts"
+import { numbered, type TestNode } from "../../transport/Node.ts"
 import {
   collect,
   expectNext,

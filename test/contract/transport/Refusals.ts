@@ -3,7 +3,7 @@
  */
 import { assert, type Vitest } from "@effect/vitest"
 import { Effect, Queue, Scope } from "effect"
-import { numbered } from "../../node/transport/Node.ts"
+import { numbered } from "../../transport/Node.ts"
 import { collect, expectNext, expectSilence, n1, n2, n3, next, numbersIn, type On, unknownNode } from "./Harness.ts"
 
 export const refusals = (test: Vitest.Tester<Scope.Scope>, on: On): void => {

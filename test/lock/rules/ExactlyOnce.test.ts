@@ -2,7 +2,7 @@
  * Request deduplication with `seq` and `seqDone`.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { outcomesMax, releasesMax } from "../../../src/lock/RequestMemory.ts"
+import { outcomesMax, releasesMax } from "../../../src/lock/SessionDedup.ts"
 import { abandon, acquire, end, open, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 

@@ -7,7 +7,7 @@ import { Arbitrary, Schema } from "effect"
 import { type LockTable, makeLockTable } from "../../../src/lock/LockTable.ts"
 import { open, queue } from "../support/commands.ts"
 import { type Entry, History, lockNames, Player } from "../support/History.ts"
-import { endOutlasting } from "../support/outlasting.ts"
+import { endOutlasting } from "../support/restoredGrants.ts"
 import { bytesOf, restored } from "../support/snapshots.ts"
 
 /** Applies a history to a table that is restored from its own snapshot before every entry. */

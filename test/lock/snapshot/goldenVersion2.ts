@@ -3,7 +3,7 @@
  * reason. Never change this data: a node with such a snapshot on disk would no longer start. A new format gets a new
  * version, and this one must remain readable.
  */
-import type { Note } from "../../../src/lock/Chronicle.ts"
+import type { Note } from "../../../src/lock/EventRecorder.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { abandon, acquire, end, mint, open, queue, release } from "../support/commands.ts"
 

@@ -1,6 +1,7 @@
 /**
  * Command builders. The defaults are lock `l`, owner `""`, exclusive mode and no wait.
  */
+import { plain, type Said, type Wish } from "../../../src/lock/AcquireParams.ts"
 import { FencingToken, LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import {
   type Abandon,
@@ -10,7 +11,6 @@ import {
   type LockCommand,
   type Release
 } from "../../../src/lock/LockCommand.ts"
-import { plain, type Said, type Wish } from "../../../src/lock/Wish.ts"
 
 export const name = (lock: string) => LockName.make(lock)
 export const token = (value: number) => FencingToken.make(value)

@@ -2,9 +2,9 @@
  * Entries come back as they were. `test/golden/` has those of earlier releases.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { plain } from "../../../src/lock/AcquireParams.ts"
 import { FencingToken, LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { Acquire, LockCommand } from "../../../src/lock/LockCommand.ts"
-import { plain } from "../../../src/lock/Wish.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 
 const [one, two] = [SessionHash.make("1".repeat(43)), SessionHash.make("2".repeat(43))]

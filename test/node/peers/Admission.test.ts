@@ -5,10 +5,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Admission } from "../../../src/node/peers/Admission.ts"
 import { Peers } from "../../../src/node/peers/Peers.ts"
 import { StaleStoreDetector } from "../../../src/node/peers/StaleStoreDetector.ts"
-import type { Hello } from "../../../src/node/Transport.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
+import type { Hello } from "../../../src/transport/Transport.ts"
 import {
   appended,
   appendEntries,

@@ -4,8 +4,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Rejections from "../../../src/node/peers/Rejections.ts"
-import type { Refusal } from "../../../src/node/Transport.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
+import type { Refusal } from "../../../src/transport/Transport.ts"
 import { node } from "../../raft/support/build.ts"
 import { makeReplica } from "../support/replica.ts"
 

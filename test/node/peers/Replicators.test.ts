@@ -4,10 +4,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
 import { makeFibers } from "../../../src/node/Environment.ts"
-import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
 import * as Replicators from "../../../src/node/peers/Replicators.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftMessage } from "../../../src/raft/RaftMessage.ts"
+import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
 import { appendEntries, entriesOf, leader } from "../../raft/support/build.ts"
 
 const follower = NodeId.make("n2")

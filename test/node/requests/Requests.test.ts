@@ -2,8 +2,8 @@
  * Tests the table of pending requests: when a request times out, with which failure, and when it is retried.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { plain } from "../../../src/lock/AcquireParams.ts"
 import { LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
-import { plain } from "../../../src/lock/Wish.ts"
 import {
   forwardedDeadline,
   type Operation,

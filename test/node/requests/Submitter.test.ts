@@ -12,7 +12,7 @@ import { paceMillis, unpacedMax } from "../../../src/node/requests/RenewalPacer.
 import type { Outcome } from "../../../src/node/requests/Requests.ts"
 import { Term } from "../../../src/raft/Entry.ts"
 import { RaftMessage } from "../../../src/raft/RaftMessage.ts"
-import { layer, peers, timings, Wire } from "../transport/Wire.ts"
+import { layer, peers, timings, Wire } from "../ScriptedPeers.ts"
 
 const [two, three] = peers
 const term = Term.make(2)

@@ -4,10 +4,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import { TestClock } from "effect/testing"
-import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
 import { LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import * as Progress from "../../../src/raft/Progress.ts"
+import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
 import { leader, node, snapshotOf } from "../../raft/support/build.ts"
 import { inboxCapacity, makeReplica } from "../support/replica.ts"
 

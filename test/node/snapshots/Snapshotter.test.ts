@@ -4,9 +4,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { failure } from "../../../src/node/snapshotstore/SnapshotErrors.ts"
+import { failure } from "../../../src/storage/snapshots/SnapshotErrors.ts"
 import { node } from "../../raft/support/build.ts"
-import { snapshotAt } from "../snapshotstore/Snapshots.ts"
+import { snapshotAt } from "../../storage/snapshots/Snapshots.ts"
 import { makeReplica } from "../support/replica.ts"
 
 describe("A snapshot that could not be written", () => {

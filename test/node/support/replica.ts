@@ -3,23 +3,23 @@
  * in-memory stores, and records the messages that it sends.
  */
 import { Clock, Context, Effect, Layer, Queue } from "effect"
+import type { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { type Environment, makeFibers } from "../../../src/node/Environment.ts"
 import type { NodeEvent } from "../../../src/node/Inbox.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
-import { LogStore, type LogStoreError } from "../../../src/node/LogStore.ts"
-import * as LogStoreMemory from "../../../src/node/logstore/LogStoreMemory.ts"
 import { NodeMetrics } from "../../../src/node/metrics/NodeMetrics.ts"
-import type { NodeConfig } from "../../../src/node/NodeConfig.ts"
-import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
 import type { Peers } from "../../../src/node/peers/Peers.ts"
 import * as Replica from "../../../src/node/Replica.ts"
-import { SnapshotStore } from "../../../src/node/SnapshotStore.ts"
-import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
-import { monotonicMillis } from "../../../src/node/time/Alarm.ts"
-import type { Hello } from "../../../src/node/Transport.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import type { Snapshot } from "../../../src/raft/Snapshot.ts"
+import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
+import { LogStore, type LogStoreError } from "../../../src/storage/LogStore.ts"
+import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
+import { SnapshotStore } from "../../../src/storage/SnapshotStore.ts"
+import { monotonicMillis } from "../../../src/time/Timer.ts"
+import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
+import type { Hello } from "../../../src/transport/Transport.ts"
 
 export interface Overrides {
   readonly config?: Partial<NodeConfig["Service"]>

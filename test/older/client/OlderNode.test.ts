@@ -5,13 +5,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { createServer, type Server } from "node:net"
-import type { Acquire, Group, Outcome } from "../../../src/api/rpc/Conversation.ts"
-import * as Packed from "../../../src/api/rpc/Packed.ts"
+import * as Packed from "../../../src/api/rpc/BatchCodec.ts"
+import type { Acquire, Group, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { conversationPreamble, frameBodies, framed, preamble } from "../../../src/api/rpc/Wire.ts"
 import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../../src/client/transport/RpcTransport.ts"
 import { readSocket } from "../../../src/net/SocketReader.ts"
-import { until } from "../../server/http/RawHttp.ts"
+import { until } from "../../ports/http/RawHttp.ts"
 
 const leader = framed(Packed.outcomes.encode([{ _tag: "Leader", address: null }]))
 

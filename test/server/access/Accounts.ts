@@ -5,7 +5,7 @@ import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { type Caller, CurrentCaller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
-import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
 

@@ -1,6 +1,6 @@
 /** A guard without keys. It allows everything, or denies everything with the given error. */
 import { Effect, Layer } from "effect"
-import type { NotAllowed } from "../../../src/api/LaterProblems.ts"
+import type { NotAllowed } from "../../../src/api/VersionedProblems.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 
 export const layer = (refuses: NotAllowed | null = null) =>

@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { RateLimiter } from "../../../src/server/access/Rates.ts"
-import * as SessionApi from "../../../src/server/InSession.ts"
+import { RateLimiter } from "../../../src/server/access/RateLimiter.ts"
+import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
 import { accountWith, as, change, guarded, live, noWait, tagOf, withKey } from "./Accounts.ts"
 
 const worker = withKey("worker")

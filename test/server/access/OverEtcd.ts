@@ -1,11 +1,11 @@
 /** What clients of etcd can ask for, over a connection within the machine. */
 import { Effect } from "effect"
-import type { Operation } from "../../../src/server/access/Required.ts"
-import { statuses } from "../../../src/server/etcd/grpc/GrpcError.ts"
-import type { Message } from "../../../src/server/etcd/grpc/Message.ts"
-import * as Messages from "../../../src/server/etcd/Messages.ts"
-import { open } from "../etcd/support/RawEtcd.ts"
-import { type ClosedNode, type Probes, toResult } from "./ClosedNode.ts"
+import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
+import type { Message } from "../../../src/ports/etcd/grpc/Message.ts"
+import * as Messages from "../../../src/ports/etcd/Messages.ts"
+import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
+import { open } from "../../ports/etcd/support/RawEtcd.ts"
+import { type ClosedNode, type Probes, toResult } from "./SecuredNode.ts"
 
 /** A lease that nobody has. */
 const id = 1n << 62n

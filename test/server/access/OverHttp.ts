@@ -2,8 +2,8 @@
 import { Effect } from "effect"
 import { Api } from "../../../src/api/Api.ts"
 import type { ApiClient } from "../../../src/client/transport/HttpOperations.ts"
-import type { Operation } from "../../../src/server/access/Required.ts"
-import { type ClosedNode, type Probes, toResult } from "./ClosedNode.ts"
+import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
+import { type ClosedNode, type Probes, toResult } from "./SecuredNode.ts"
 
 type Endpoint = { [Group in keyof ApiClient]: `${Group}.${keyof ApiClient[Group] & string}` }[keyof ApiClient]
 

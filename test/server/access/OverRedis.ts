@@ -1,8 +1,8 @@
 /** Requests of a Redis client, over a loopback connection. */
 import { Effect } from "effect"
-import type { Operation } from "../../../src/server/access/Required.ts"
-import { open } from "../redis/support/RawRedis.ts"
-import { type ClosedNode, type Probes, toResult } from "./ClosedNode.ts"
+import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
+import { open } from "../../ports/redis/support/RawRedis.ts"
+import { type ClosedNode, type Probes, toResult } from "./SecuredNode.ts"
 
 const release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
 

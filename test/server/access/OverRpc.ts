@@ -3,8 +3,8 @@ import { Cause, Effect, Exit, Stream } from "effect"
 import { RpcClient, type RpcGroup, RpcMiddleware } from "effect/rpc"
 import { NodeRpcs, RpcAuthentication } from "../../../src/api/rpc/NodeRpcs.ts"
 import { protocolTo, type RpcNode } from "../../../src/client/RpcNode.ts"
-import type { Operation } from "../../../src/server/access/Required.ts"
-import { type ClosedNode, type Probes, proofsBy, toResult } from "./ClosedNode.ts"
+import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
+import { type ClosedNode, type Probes, proofsBy, toResult } from "./SecuredNode.ts"
 
 type Call = RpcGroup.Rpcs<typeof NodeRpcs>["_tag"]
 

@@ -4,16 +4,16 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Operation, required } from "../../../src/server/access/Required.ts"
-import * as Dashboard from "../../../src/server/http/Dashboard.ts"
-import * as Learn from "../../../src/server/http/Learn.ts"
-import * as ProblemPages from "../../../src/server/http/ProblemPages.ts"
-import { ClosedNode, kinds, type Probe, type Result } from "./ClosedNode.ts"
-import { overConversations } from "./OverConversations.ts"
+import * as Dashboard from "../../../src/ports/http/Dashboard.ts"
+import * as Learn from "../../../src/ports/http/Learn.ts"
+import * as ProblemPages from "../../../src/ports/http/ProblemPages.ts"
+import { type Operation, required } from "../../../src/server/access/RequiredPermissions.ts"
 import { overEtcd } from "./OverEtcd.ts"
 import { overHttp } from "./OverHttp.ts"
 import { overRedis } from "./OverRedis.ts"
 import { old, overRpc } from "./OverRpc.ts"
+import { overConversations } from "./OverStreams.ts"
+import { ClosedNode, kinds, type Probe, type Result } from "./SecuredNode.ts"
 
 const ports = {
   "HTTP": overHttp,

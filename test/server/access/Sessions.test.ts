@@ -10,9 +10,9 @@ import type { SessionId } from "../../../src/api/Fields.ts"
 import type { Acquire, Free } from "../../../src/api/Locks.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
-import * as SessionApi from "../../../src/server/InSession.ts"
-import { Locks } from "../../../src/server/Locks.ts"
-import * as ClusterLocks from "../../../src/server/LocksCluster.ts"
+import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
+import { Locks } from "../../../src/server/locks/Locks.ts"
+import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
 import { accountWith, as, live, noWait, operator, tagOf, withKey } from "./Accounts.ts"
 
 const [ann, bob] = [withKey("ann"), withKey("bob")]

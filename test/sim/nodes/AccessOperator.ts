@@ -9,7 +9,7 @@
 import { Effect } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
-import { enableAuthentication } from "../../../src/server/access/Closing.ts"
+import { enableAuthentication } from "../../../src/server/access/EnableAuthentication.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import { isDriftBounded, type Scenario } from "../../../src/sim/Scenario.ts"

@@ -4,7 +4,7 @@
  * `AuthorizationOracle` to decide who may acquire a lock.
  */
 import type { AccessCommand, AccessReply } from "../../../src/access/AccessCommand.ts"
-import type { Limits, Revoked } from "../../../src/spec/Vocabulary.ts"
+import type { Limits, Revoked } from "../../../src/spec/Commands.ts"
 
 interface Account {
   readonly may: ReadonlyArray<string>

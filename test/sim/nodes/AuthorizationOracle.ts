@@ -6,9 +6,9 @@
  * older than the node's state when the request arrived and, for a waiter, shortly before the grant.
  */
 import { Clock, Effect } from "effect"
-import { isNotAllowed } from "../../../src/api/LaterProblems.ts"
+import { isNotAllowed } from "../../../src/api/VersionedProblems.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
-import { type Locks, makeLocks } from "../../../src/server/Locks.ts"
+import { type Locks, makeLocks } from "../../../src/server/locks/Locks.ts"
 import type { AccountModel } from "./AccountModel.ts"
 import type { NodeStats } from "./NodeStats.ts"
 import type { ViolationLog } from "./ViolationLog.ts"

@@ -3,13 +3,13 @@
  * The production guard then protects the locks, and `AuthorizationOracle` checks its decisions.
  */
 import { Context, Effect, Exit, Layer } from "effect"
-import { ClusterKeys } from "../../../src/node/keys/ClusterKeys.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
-import { Locks } from "../../../src/server/Locks.ts"
+import { Locks } from "../../../src/server/locks/Locks.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
+import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import * as AuthorizationOracle from "./AuthorizationOracle.ts"
 import type { NodeStats } from "./NodeStats.ts"
 import type { Oracle } from "./Oracle.ts"

@@ -3,8 +3,8 @@
  * stops, and may stall or drop responses. A client may also be partitioned from all nodes for a while.
  */
 import { type Cause, Clock, Deferred, Effect, Queue, Stream } from "effect"
-import type * as Conversation from "../../../src/api/rpc/Conversation.ts"
-import * as Packed from "../../../src/api/rpc/Packed.ts"
+import * as Packed from "../../../src/api/rpc/BatchCodec.ts"
+import type * as Conversation from "../../../src/api/rpc/StreamProtocol.ts"
 import { NoAnswer } from "../../../src/client/ClientErrors.ts"
 import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
 import { failWhenDenied } from "../../../src/server/access/Guard.ts"

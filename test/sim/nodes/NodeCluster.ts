@@ -3,12 +3,12 @@
  * repaired.
  */
 import { Cause, type Clock, Effect, Exit, type Scope } from "effect"
-import { Network } from "../../../src/node/transport/Network.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { hasAllStores, mayLose } from "../../../src/sim/DiskLoss.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import { drawRate, type Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
+import { Network } from "../../../src/transport/MemoryNetwork.ts"
 import { NodeDisk } from "./NodeDisk.ts"
 import { NodeHost, type Running } from "./NodeHost.ts"
 import type { NodeStats } from "./NodeStats.ts"

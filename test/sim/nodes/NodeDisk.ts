@@ -3,17 +3,17 @@
  * loses some or all unsynced data.
  */
 import { Effect, Layer } from "effect"
-import { type LogStore, LogStoreError } from "../../../src/node/LogStore.ts"
-import * as LogStoreMemory from "../../../src/node/logstore/LogStoreMemory.ts"
-import { SnapshotStoreError } from "../../../src/node/SnapshotStore.ts"
-import { partName } from "../../../src/node/snapshotstore/DiskSnapshotStore.ts"
-import * as SnapshotStoreMemory from "../../../src/node/snapshotstore/SnapshotStoreMemory.ts"
 import type { HardState } from "../../../src/raft/Action.ts"
 import { type Entry, LogIndex } from "../../../src/raft/Entry.ts"
 import { type NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import * as RaftLog from "../../../src/raft/RaftLog.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Disk } from "../../../src/sim/World.ts"
+import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
+import { type LogStore, LogStoreError } from "../../../src/storage/LogStore.ts"
+import { partName } from "../../../src/storage/snapshots/DiskSnapshotStore.ts"
+import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
+import { SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
 
 export class NodeDisk implements Disk {
   readonly #logDisk = LogStoreMemory.makeDisk()

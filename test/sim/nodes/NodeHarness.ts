@@ -3,7 +3,6 @@
  * component has its own random number generator.
  */
 import { Clock, Effect } from "effect"
-import { Network } from "../../../src/node/transport/Network.ts"
 import { permitsMax } from "../../../src/sim/core/Workload.ts"
 import { Holdings } from "../../../src/sim/Holdings.ts"
 import { checkerOf } from "../../../src/sim/invariants/all.ts"
@@ -11,6 +10,7 @@ import * as ReplicatedClock from "../../../src/sim/invariants/ReplicatedClock.ts
 import { Rng } from "../../../src/sim/Rng.ts"
 import { drawRate, isReliable, type Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
+import { Network } from "../../../src/transport/MemoryNetwork.ts"
 import { AccessOperator, accounts } from "./AccessOperator.ts"
 import { isSecure, type Keyring } from "./ClientAuth.ts"
 import { ClientLinks } from "./ClientLinks.ts"

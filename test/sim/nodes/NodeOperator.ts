@@ -3,10 +3,10 @@
  * change that could leave too few disks for a quorum.
  */
 import { Effect } from "effect"
-import type { AdminAsk } from "../../../src/node/administration/AdminAsk.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
+import type { AdminAsk } from "../../../src/transport/AdminRequest.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import type { NodeStats } from "./NodeStats.ts"

@@ -6,10 +6,10 @@
  */
 import { Deferred, Effect, Fiber, Logger, Random, type Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { Network } from "../../../src/node/transport/Network.ts"
 import { type Scenario, slowestRate } from "../../../src/sim/Scenario.ts"
 import { noRecorder, type SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
+import { Network } from "../../../src/transport/MemoryNetwork.ts"
 import { runMutex } from "./EtcdProgram.ts"
 import { runLibraryClient } from "./LibraryClient.ts"
 import type { NodeCluster } from "./NodeCluster.ts"

@@ -7,8 +7,8 @@
  */
 import { Effect, Layer } from "effect"
 import * as Codec from "../../../src/node/codec/Codec.ts"
-import { founds } from "../../../src/node/keys/FoundedClosed.ts"
 import { type Applied, LockStore } from "../../../src/node/LockStore.ts"
+import { founds } from "../../../src/node/SecureBootstrap.ts"
 import type { Entry } from "../../../src/raft/Entry.ts"
 import { describeMismatch } from "../../../src/sim/core/SpecConformance.ts"
 import type { Holdings } from "../../../src/sim/Holdings.ts"

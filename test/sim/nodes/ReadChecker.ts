@@ -2,7 +2,7 @@
  * Checks that reads are linearizable. A read must return the lock's state after some entry between the last one applied
  * anywhere when the read was requested and the last one applied when it returned (dissertation §6.4).
  */
-import type { LockView } from "../../../src/spec/Vocabulary.ts"
+import type { LockView } from "../../../src/spec/Commands.ts"
 
 /** The part of a view that does not change with time alone. */
 export type ObservedLock = Pick<LockView, "mode" | "permits" | "queueLength" | "lastToken"> & {

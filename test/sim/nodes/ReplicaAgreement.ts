@@ -5,7 +5,7 @@
  */
 import { Effect } from "effect"
 import type { Numbered, Position } from "../../../src/node/EventLog.ts"
-import type { StoredSnapshot } from "../../../src/node/SnapshotStore.ts"
+import type { StoredSnapshot } from "../../../src/storage/SnapshotStore.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost, Running } from "./NodeHost.ts"
 import type { ViolationLog } from "./ViolationLog.ts"

@@ -6,7 +6,7 @@
 import { Clock, Effect, Option } from "effect"
 import type { Grant } from "../../../src/api/Locks.ts"
 import { CurrentCaller } from "../../../src/server/access/Caller.ts"
-import * as SessionApi from "../../../src/server/InSession.ts"
+import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
 import { type AcquireSpec, drawAcquire, drawTtl } from "../../../src/sim/core/Workload.ts"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Holding } from "../../../src/sim/Holdings.ts"

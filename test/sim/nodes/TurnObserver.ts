@@ -3,8 +3,6 @@
  * handed to the transport, by which time the state that it depends on must be durable.
  */
 import { Effect, Layer } from "effect"
-import type { PeerMessage } from "../../../src/node/peers/PeerMessage.ts"
-import { type Links, Transport } from "../../../src/node/Transport.ts"
 import type { Task } from "../../../src/node/Turn.ts"
 import { TaskObserver } from "../../../src/node/TurnRunner.ts"
 import type { Action } from "../../../src/raft/Action.ts"
@@ -12,6 +10,8 @@ import type { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import type { InvariantChecker } from "../../../src/sim/invariants/all.ts"
 import { recordTurn, type SimRecorder } from "../../../src/sim/SimRecorder.ts"
+import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
+import { type Links, Transport } from "../../../src/transport/Transport.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import type { ViolationLog } from "./ViolationLog.ts"
 

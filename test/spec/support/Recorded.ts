@@ -2,8 +2,8 @@
  * Generates the history that clients of a correct service would record. Each client sends one request at a time to a
  * `LockSpec`, each request takes effect at some point before its reply, and some replies are lost.
  */
+import type { Command, Reply } from "../../../src/spec/Commands.ts"
 import { LockSpec } from "../../../src/spec/LockSpec.ts"
-import type { Command, Reply } from "../../../src/spec/Vocabulary.ts"
 import type { Operation } from "../history/Operation.ts"
 import { Numbers } from "./Numbers.ts"
 

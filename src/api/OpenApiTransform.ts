@@ -1,0 +1,203 @@
+/**
+ * Postprocesses the generated OpenAPI description:
+ *
+ * - It hides codec details: numbers in queries and headers are typed as numbers, and problems have their class names.
+ * - It adds descriptions to fields, parameters and operations, examples, and security requirements.
+ * - It relaxes the schemas, so that generated clients require no more than a node does. An optional request field is
+ *   nullable and has no `default`, which generators read as "always present". A response may gain fields.
+ */
+import { securitySchemes } from "./Authentication.ts"
+import { fieldDescription } from "./FieldDescriptions.ts"
+import { makeSentences } from "./Fields.ts"
+import type { Limits } from "./Limits.ts"
+import { operationDescriptions, parameterExamples } from "./OperationDescriptions.ts"
+
+type Json = Readonly<Record<string, unknown>>
+
+export const transformOpenApi = (limits: Limits) => {
+  const sentences = makeSentences(limits)
+  const overrides = schemaOverrides(limits)
+  return (description: Json): Json => {
+    const described = describeFields(
+      sentences,
+      JSON.parse(
+        JSON.stringify(description).replaceAll(/(\w)Encoded"/g, "$1\""),
+        (key, value: unknown) => {
+          if (isOpenEnum(value)) return { ...value, allOf: undefined, enum: value.allOf[0].enum }
+          if (!isDescribed(value)) return value
+          const name = isParameter(value) ? value.name : key
+          return { ...value, schema: overrides.get(name) ?? value.schema, description: fieldDescription("", name) }
+        }
+      )
+    )
+    const { components, paths, ...rest } = relax(described)
+    return {
+      ...rest,
+      components: { ...components, securitySchemes },
+      paths: mapEntries(paths, (path) => mapEntries(path, (operation) => withSecurity(withDescription(operation))))
+    }
+  }
+}
+
+/** Every non-public operation can return 401. The empty requirement applies while authentication is disabled. */
+const withSecurity = (operation: Json): Json => ({
+  ...operation,
+  security: Object.hasOwn(Object(operation["responses"]), "401") ? [{ key: [] }, { login: [] }, {}] : []
+})
+
+/** Adds the operation's description, and the examples that `/docs` prefills. */
+const withDescription = (operation: Json): Json => {
+  const { about, example } = operationDescriptions[String(operation["operationId"])] ?? {}
+  const { parameters, requestBody } = operation as {
+    readonly parameters: ReadonlyArray<Json>
+    readonly requestBody?: { readonly content: Record<string, Json> }
+  }
+  return {
+    ...operation,
+    description: about,
+    parameters: parameters.map((parameter) =>
+      parameter["required"] === true
+        ? { ...parameter, examples: oneOf(parameterExamples[String(parameter["name"])]) }
+        : parameter
+    ),
+    ...(requestBody === undefined || example === undefined ? {} : {
+      requestBody: {
+        ...requestBody,
+        content: mapEntries(requestBody.content, (media) => ({ ...media, examples: oneOf(example) }))
+      }
+    })
+  }
+}
+
+/** `/docs` prefills only named examples, and the name must be the same throughout a request. */
+const oneOf = (value: unknown) => ({ default: { value } })
+
+const schemaOverrides = (limits: Limits): ReadonlyMap<string, Json> => {
+  const sentences = makeSentences(limits)
+  return new Map<string, Json>([
+    ["session", { type: "string", description: sentences.session }],
+    ["cursor", { type: "string", description: sentences.cursor }],
+    ["limit", {
+      type: "integer",
+      minimum: 1,
+      maximum: limits.pageLengthMax,
+      default: limits.pageLengthDefault,
+      description: sentences.limit
+    }],
+    ["retry-after", { type: "integer", minimum: 0 }]
+  ])
+}
+
+/** Whether this is an open enum, which the generator describes as a string with a constraint. */
+const isOpenEnum = (value: unknown): value is { readonly allOf: readonly [{ readonly enum: ReadonlyArray<string> }] } =>
+  typeof value === "object" && value !== null && "allOf" in value && Array.isArray(value.allOf) &&
+  value.allOf.length === 1 && "enum" in value.allOf[0]
+
+/** Whether this is a parameter, a header or a media type. Each of these has a schema. */
+const isDescribed = (value: unknown): value is Json & { readonly schema: unknown } =>
+  typeof value === "object" && value !== null && "schema" in value
+
+const isParameter = (value: unknown): value is { readonly name: string } =>
+  isDescribed(value) && typeof value["name"] === "string" && typeof value["in"] === "string"
+
+interface ObjectSchema extends Json {
+  readonly properties?: Readonly<Record<string, Json>>
+  readonly required?: ReadonlyArray<string>
+}
+
+interface Description extends Json {
+  readonly paths: Readonly<Record<string, Readonly<Record<string, Json>>>>
+  readonly components: Json & { readonly schemas: Readonly<Record<string, ObjectSchema>> }
+}
+
+/** Describes each body field, and the valid values of request fields. The sentences complete "must be …". */
+const describeFields = (
+  sentences: Readonly<Record<string, string | undefined>>,
+  description: Description
+): Description => {
+  const { components } = description
+  const sent = requestSchemas(description)
+  const schemas = mapEntries(components.schemas, (schema, name) => {
+    const mustBe = sent.has(name) ? sentences : {}
+    return schema.properties === undefined
+      ? schema
+      : { ...schema, properties: mapEntries(schema.properties, describeField(name, mustBe)) }
+  })
+  return { ...description, components: { ...components, schemas } }
+}
+
+const describeField =
+  (schema: string, mustBe: Readonly<Record<string, string | undefined>>) => (property: Json, field: string): Json => {
+    const meaning = fieldDescription(schema, field)
+    const sentence = isConstrained(property) ? mustBe[field] : undefined
+    return { ...property, description: sentence === undefined ? meaning : `${meaning} It must be ${sentence}.` }
+  }
+
+/** A field without a type accepts anything or must be absent, so it gets no constraint. */
+const isConstrained = (property: Json): boolean => "type" in property || "$ref" in property
+
+/** The names of the schemas that are request bodies. */
+const requestSchemas = ({ paths }: Description): ReadonlySet<string> => {
+  const operations = Object.values(paths).flatMap((path) => Object.values(path))
+  const bodies = operations.map(({ requestBody = null }) => JSON.stringify(requestBody))
+  return new Set(bodies.flatMap((body) => [...body.matchAll(/schemas\/(\w+)/g)].map(([, name = ""]) => name)))
+}
+
+const mapEntries = <A, B>(
+  record: Readonly<Record<string, A>>,
+  f: (value: A, key: string) => B
+): Record<string, B> => Object.fromEntries(Object.entries(record).map(([key, value]) => [key, f(value, key)]))
+
+/**
+ * Optional fields whose absence is dangerous: without `token` a force-release hits any holder, without `expiresInMs` a
+ * key never expires, without `to` any node may become leader, and without `now` a revoked account keeps its locks. A
+ * program that has lost such a value sends null, 0 or "", so these are rejected.
+ */
+export const neverUnset: ReadonlySet<string> = new Set(["token", "expiresInMs", "to", "now"])
+
+const relax = (description: Description): Description => {
+  const { components, paths } = description
+  const sent = requestSchemas(description)
+  return {
+    ...description,
+    paths: mapEntries(
+      paths,
+      (path) => mapEntries(path, (operation) => ({ ...operation, responses: extensible(operation["responses"]) }))
+    ),
+    components: {
+      ...components,
+      schemas: mapEntries(
+        components.schemas,
+        (schema, name) => sent.has(name) ? withOptional(schema) : extensible(schema)
+      )
+    }
+  }
+}
+
+const extensible = <A>(schema: A): A =>
+  JSON.parse(JSON.stringify(schema, (key, value: unknown) => key === "additionalProperties" ? undefined : value))
+
+const withOptional = (schema: ObjectSchema): ObjectSchema => {
+  const { properties = {}, required = [] } = schema
+  const fields = Object.entries(properties).filter(([, property]) => !("not" in property))
+  const isNullable = (name: string) => !required.includes(name) && !neverUnset.has(name)
+  return {
+    ...schema,
+    properties: Object.fromEntries(
+      fields.map(([name, property]) => [name, isNullable(name) ? optional(property) : property])
+    )
+  }
+}
+
+const optional = ({ default: fallback, description, ...property }: Json): Json => {
+  const about = fallback === undefined || fallback === ""
+    ? description
+    : `${String(description)} Default: ${JSON.stringify(fallback)}.`
+  const { enum: choices, type } = property
+  return {
+    ...property,
+    ...(typeof type === "string" ? { type: [type, "null"] } : {}),
+    ...(Array.isArray(choices) ? { enum: [...choices, null] } : {}),
+    description: about
+  }
+}

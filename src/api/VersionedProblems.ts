@@ -1,0 +1,98 @@
+/**
+ * The problems that were added after the first release. Its clients cannot decode them (see `src/older/`), so they
+ * occur only in response to requests that those clients cannot send.
+ */
+import { Schema } from "effect"
+import { HttpApiError } from "effect/http-api"
+import { AccessRefusal } from "../access/AccessCommand.ts"
+import { knowEachOther } from "./ErrorIdentity.ts"
+import { detail, kind } from "./ProblemKinds.ts"
+
+/** One step of a wait-for cycle: this client holds or waits for the lock, and also waits for the next step's lock. */
+export const InCircle = Schema.Struct({
+  /** Both are null for a lock that the caller may not read. */
+  name: Schema.NullOr(Schema.String),
+  label: Schema.NullOr(Schema.String),
+  /** Null if this client is a waiter ahead of the caller. */
+  token: Schema.NullOr(Schema.Natural)
+}).annotate({ identifier: "InCircle" })
+
+/**
+ * The lock cannot be granted until something times out: its holders are waiting for locks that the caller holds. An
+ * acquire with a bounded wait fails with `WaitTimeout` instead.
+ * @example
+ * ```ts
+ * import { createClient, Deadlock } from "holdfast/promise"
+ *
+ * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
+ * const failure: unknown = await client.withLock("a", () => client.withLock("a", () => {})).catch((error) => error)
+ * if (failure instanceof Deadlock) console.log(failure.circle.map(({ label, name }) => `${label} has ${name}`))
+ * ```
+ */
+export class Deadlock extends HttpApiError.Problem<Deadlock>()("Deadlock", kind("deadlock"), {
+  detail: detail("The lock's holders are waiting for locks that the caller holds. The request has left the queue."),
+  /** The wait-for cycle, ending at the caller. */
+  circle: Schema.Array(InCircle)
+}) {}
+
+/**
+ * A node runs an older release that does not support the request. Upgrade all nodes first. Nothing was done.
+ * @example
+ * ```ts
+ * import { createClient, NodeTooOld } from "holdfast/promise"
+ *
+ * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
+ * const failure: unknown = await client.acquire("pool", { permits: 8, take: 2 }).catch((error: unknown) => error)
+ * if (failure instanceof NodeTooOld) console.log(`upgrade ${failure.node} first`)
+ * ```
+ */
+export class NodeTooOld extends HttpApiError.Problem<NodeTooOld>()("NodeTooOld", kind("node-too-old"), {
+  detail: Schema.String,
+  /** The first node that does not support the request. */
+  node: Schema.String
+}) {}
+
+/**
+ * The request requires an access key, and its key is missing or invalid. The client does not retry it.
+ * @example
+ * ```ts
+ * import { createClient, Unauthenticated } from "holdfast/promise"
+ *
+ * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * if (failure instanceof Unauthenticated) console.log(failure.detail)
+ * ```
+ */
+export class Unauthenticated
+  extends HttpApiError.Problem<Unauthenticated>()("Unauthenticated", kind("unauthenticated"), { detail: Schema.String })
+{}
+
+/**
+ * The key's account lacks the permission named in `detail`. The client does not retry the request.
+ * @example
+ * ```ts
+ * import { createClient, Forbidden } from "holdfast/promise"
+ *
+ * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
+ * const failure: unknown = await client.tryAcquire("report").catch((error: unknown) => error)
+ * if (failure instanceof Forbidden) console.log(failure.detail)
+ * ```
+ */
+export class Forbidden extends HttpApiError.Problem<Forbidden>()("Forbidden", kind("forbidden"), {
+  detail: Schema.String
+}) {}
+
+/** Any request can fail with these. */
+export type NotAllowed = Unauthenticated | Forbidden
+
+export const isNotAllowed = (value: unknown): value is NotAllowed =>
+  value instanceof Unauthenticated || value instanceof Forbidden
+
+export class AccessRefused extends HttpApiError.Problem<AccessRefused>()("AccessRefused", kind("access-refused"), {
+  detail: Schema.String,
+  /** `not-ready`: a member prevents authentication from being enabled. */
+  reason: Schema.Literals([...AccessRefusal.literals, "not-ready"])
+}) {}
+
+// All problems of this file that the package exports.
+knowEachOther({ Deadlock, Forbidden, NodeTooOld, Unauthenticated })

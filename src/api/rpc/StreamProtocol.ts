@@ -1,0 +1,158 @@
+/**
+ * The stream protocol between the client library and a node. The client sends batches of operations, and the node sends
+ * batches of outcomes. Each outcome has the ID of its operation and is sent as soon as it is known, so a waiting
+ * acquire delays no other response. Each batch is one frame, on a connection that carries nothing else.
+ *
+ * Field names are part of the wire format.
+ */
+import { Schema } from "effect"
+import { later } from "../../lock/AcquireParams.ts"
+import { LockMode, SessionId } from "../Fields.ts"
+import { LockView } from "../Locks.ts"
+import {
+  Deadlock,
+  InvalidRequest,
+  LockHeld,
+  ModeConflict,
+  NodeTooOld,
+  NoLeader,
+  NotHolder,
+  OutcomeUnknown,
+  Overloaded,
+  RequestStale,
+  SessionExpired,
+  WaitTimeout
+} from "../Problems.ts"
+import { Forbidden, Unauthenticated } from "../VersionedProblems.ts"
+
+/** The fields of an acquire that an older node may not support. */
+export { laterFields } from "../../lock/AcquireParams.ts"
+
+/** Chosen by the client, and unique within the stream. */
+const id = Schema.Natural
+
+export const Operation = Schema.TaggedUnion({
+  /** A liveness check. The node responds immediately. */
+  Ping: { id },
+  /** `notices` declares that the client handles revocation notices. */
+  OpenSession: { id, ttlMs: Schema.Int, label: Schema.String, notices: Schema.optionalKey(Schema.Literal(true)) },
+  /**
+   * `ttlMs` changes the session's TTL; a shorter TTL applies only while the session holds one lock. `leaves` declares
+   * that the client has finished, and its locks stay held until the TTL expires. A late duplicate, detected by `seq`,
+   * only renews the session.
+   */
+  RenewSession: {
+    id,
+    ttlMs: Schema.optionalKey(Schema.Int),
+    leaves: Schema.optionalKey(Schema.Literal(true)),
+    seq: Schema.optionalKey(Schema.Natural)
+  },
+  EndSession: { id },
+  /** Equivalent to an HTTP acquire with a session. */
+  Acquire: {
+    id,
+    seq: Schema.Natural,
+    lock: Schema.String,
+    owner: Schema.String,
+    waitMs: Schema.Int,
+    mode: Schema.optionalKey(LockMode),
+    permits: Schema.optionalKey(Schema.Int),
+    lockDelayMs: Schema.optionalKey(Schema.Int),
+    maxHoldMs: Schema.optionalKey(Schema.Int),
+    value: Schema.optionalKey(Schema.String),
+    ...later,
+    /** The parent of the node's spans, if the client traces (W3C Trace Context). */
+    traceparent: Schema.optionalKey(Schema.String)
+  },
+  Release: { id, seq: Schema.Natural, lock: Schema.String, owner: Schema.String, token: Schema.Natural },
+  /** A linearizable read of a lock. */
+  Look: { id, lock: Schema.String },
+  /** Checks whether the token belongs to a current holder. */
+  Check: { id, lock: Schema.String, token: Schema.Natural },
+  /** Revokes a lock from its holder, as over HTTP. */
+  Free: {
+    id,
+    lock: Schema.String,
+    token: Schema.optionalKey(Schema.Natural),
+    withinMs: Schema.Int,
+    reason: Schema.optionalKey(Schema.String),
+    label: Schema.String,
+    scope: Schema.Literals(["lock", "session"])
+  }
+})
+export type Operation = typeof Operation.Type
+export type Acquire = typeof Operation.cases.Acquire.Type
+export type Free = typeof Operation.cases.Free.Type
+export type Release = typeof Operation.cases.Release.Type
+
+/** The options of an acquire. Missing fields have the node's defaults. */
+export type Wish = Omit<Acquire, "_tag" | "id" | "seq" | "lock" | "owner" | "waitMs" | "traceparent">
+
+/** Operations of one session, in order. A group without a session has the operations that open one or only read. */
+export const Group = Schema.Struct({
+  session: Schema.optionalKey(SessionId),
+  /** The client has received the outcomes of all requests up to this `seq`. */
+  seqDone: Schema.optionalKey(Schema.Natural),
+  operations: Schema.Array(Operation)
+})
+export type Group = typeof Group.Type
+
+/** Why an operation failed, or that its outcome is unknown. */
+export const Problem = Schema.Union([
+  InvalidRequest,
+  LockHeld,
+  ModeConflict,
+  NoLeader,
+  NotHolder,
+  OutcomeUnknown,
+  Overloaded,
+  RequestStale,
+  SessionExpired,
+  WaitTimeout,
+  Deadlock,
+  NodeTooOld,
+  Unauthenticated,
+  Forbidden
+])
+export type Problem = typeof Problem.Type
+
+/** A revocation notice for one of the session's locks. */
+export const Notice = Schema.Struct({
+  lock: Schema.String,
+  token: Schema.Natural,
+  /** The time until the grant ends. Renewals do not extend it. */
+  endsInMs: Schema.Natural,
+  /** The caller that revokes the lock. */
+  by: Schema.String,
+  reason: Schema.optionalKey(Schema.String)
+})
+export type Notice = typeof Notice.Type
+
+export const Outcome = Schema.TaggedUnion({
+  Pong: { id },
+  SessionOpened: { id, session: SessionId },
+  /** `ttlMs` is the effective TTL, in response to a renewal that requested one. Older nodes omit it. */
+  SessionRenewed: {
+    id,
+    notices: Schema.optionalKey(Schema.Array(Notice)),
+    ttlMs: Schema.optionalKey(Schema.Natural)
+  },
+  SessionEnded: { id },
+  /** `expiresInMs` is 0 if this is a retry of a `seq` whose grant has already ended. */
+  Granted: {
+    id,
+    token: Schema.Natural,
+    expiresInMs: Schema.Natural,
+    holdEndsInMs: Schema.optionalKey(Schema.Natural)
+  },
+  Released: { id },
+  Seen: { id, lock: LockView },
+  Checked: { id, valid: Schema.Boolean },
+  Freed: { id, endsInMs: Schema.Natural, alsoEnds: Schema.Array(Schema.NullOr(Schema.String)) },
+  Failed: { id, problem: Problem },
+  /** Unsolicited: the RPC address of the current leader, as far as the node knows. */
+  Leader: { address: Schema.NullOr(Schema.String) },
+  /** Unsolicited: the next renewal will return a revocation notice, so the client should renew now. */
+  RenewNow: {}
+})
+export type Outcome = typeof Outcome.Type

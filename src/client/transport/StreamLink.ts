@@ -1,0 +1,167 @@
+/**
+ * The client's side of the stream protocol, over one TCP connection. Batches are written immediately. Incoming bytes
+ * flow through a Stream that decodes them with a Schema, and the outcomes are handled as their bytes arrive. Reading
+ * uses no timer, so it also works under a frozen test clock.
+ *
+ * The link ends once, with a reason. A node that stops responding also ends it.
+ */
+import { type Cause, Deferred, Effect, Schema, type Scope, Stream } from "effect"
+import type { Socket as EffectSocket } from "effect/socket"
+import type { Socket } from "node:net"
+import type { HostAndPort } from "../../api/Address.ts"
+import * as Packed from "../../api/rpc/BatchCodec.ts"
+import type { Group, Outcome } from "../../api/rpc/StreamProtocol.ts"
+import * as Wire from "../../api/rpc/Wire.ts"
+import { type BytePull, FrameReader, type FramingError } from "../../net/Framing.ts"
+import { causeOf, readSocket } from "../../net/SocketReader.ts"
+import { connectTimeoutMessage, describeConnectError } from "../ClientErrors.ts"
+import { dial, whenConnected } from "./Dial.ts"
+
+/** Each error is the reason why the link ended. */
+export interface ConversationLink {
+  /** Succeeds when the socket can take another batch. */
+  readonly send: (groups: ReadonlyArray<Group>) => Effect.Effect<void, string>
+  /** Succeeds when the node has sent its first outcomes. */
+  readonly ready: Effect.Effect<void, string>
+  readonly ended: Effect.Effect<never, string>
+  /** Whether the node sent its preamble and no frame, as a node does that supports only older versions. */
+  readonly isVersionRejected: () => boolean
+}
+
+type OnOutcomes = (outcomes: ReadonlyArray<Outcome>) => void
+
+/** An error response may list many holders with long values. */
+const frameBytesMax = 16 * 1024 * 1024
+
+/** The interval between keep-alives. The node must send something within each interval. */
+const keepAliveMillis = 5_000
+
+interface State {
+  readonly net: Socket
+  readonly ready: Deferred.Deferred<void, string>
+  readonly ended: Deferred.Deferred<never, string>
+  /** What the link is waiting for. */
+  phase: "connect" | "preamble" | "first-frame" | "next-frame"
+  /** Whether any bytes have arrived since the last keep-alive. */
+  isActive: boolean
+}
+
+/** Opens a link, which ends with the scope. */
+export const open = Effect.fnUntraced(function*(
+  to: HostAndPort,
+  onOutcomes: OnOutcomes,
+  version: Wire.ConversationVersion = 2
+): Effect.fn.Return<ConversationLink, string, Scope.Scope> {
+  const net = yield* Effect.mapError(dial(to), describeConnectError)
+  const pull = yield* readSocket(net)
+  const state: State = {
+    net,
+    ready: Deferred.makeUnsafe(),
+    ended: Deferred.makeUnsafe(),
+    phase: "connect",
+    isActive: true
+  }
+  whenConnected(net, () => {
+    state.phase = "preamble"
+    net.write(Wire.conversationPreamble(version))
+  })
+  yield* receive(state, pull, onOutcomes).pipe(
+    Effect.catch((error) => Effect.sync(() => end(state, reasonFor(state, error)))),
+    Effect.catchDefect(() => Effect.sync(() => end(state, incompatible))),
+    Effect.ensuring(Effect.sync(() => end(state, disconnected))),
+    Effect.forkScoped({ startImmediately: true })
+  )
+  yield* Effect.forkScoped(keepAlive(state))
+  return {
+    send: (groups) => send(state, groups),
+    ready: Deferred.await(state.ready),
+    ended: Deferred.await(state.ended),
+    isVersionRejected: () => state.phase === "first-frame"
+  }
+})
+
+const decodeOutcomes = Schema.decodeEffect(Packed.OutcomesFromBytes)
+
+/** Socket → Stream → Schema → the client's engine. */
+const receive = Effect.fnUntraced(function*(
+  state: State,
+  pull: BytePull<EffectSocket.SocketError>,
+  onOutcomes: OnOutcomes
+) {
+  const reader = new FrameReader<EffectSocket.SocketError>(Effect.map(pull, (chunks) => {
+    state.isActive = true
+    return chunks
+  }))
+  yield* reader.next(Wire.preambleFormat)
+  state.phase = "first-frame"
+  yield* reader.remaining.pipe(
+    Wire.frameBodies(frameBytesMax),
+    Stream.filter((body) => body.length > 0),
+    Stream.mapEffect((body) => {
+      state.phase = "next-frame"
+      return decodeOutcomes(body)
+    }),
+    Stream.takeWhile(() => !Deferred.isDoneUnsafe(state.ended)),
+    Stream.runForEach((outcomes) =>
+      Effect.sync(() => {
+        Deferred.doneUnsafe(state.ready, Effect.void)
+        onOutcomes(outcomes)
+      })
+    )
+  )
+})
+
+type ReceiveError = EffectSocket.SocketError | Wire.ProtocolMismatch | FramingError | Schema.SchemaError | Cause.Done
+
+const reasonFor = ({ phase }: State, error: ReceiveError): string => {
+  switch (error._tag) {
+    case "SocketError":
+      return phase === "connect" ? describeConnectError(causeOf(error)) : disconnected
+    case "ProtocolMismatch":
+      return error.message
+    case "FramingError":
+      return error.reason === "truncated" ? disconnected : incompatible
+    case "SchemaError":
+      return incompatible
+    case "Done":
+      return disconnected
+  }
+}
+
+const disconnected = "ended the connection"
+
+const incompatible = "does not support this release's RPC protocol"
+
+/** Only the first reason is kept. */
+const end = ({ ended, net, ready }: State, reason: string): void => {
+  Deferred.doneUnsafe(ended, Effect.fail(reason))
+  Deferred.doneUnsafe(ready, Effect.fail(reason))
+  net.destroy()
+}
+
+const send = ({ ended, net }: State, groups: ReadonlyArray<Group>): Effect.Effect<void, string> =>
+  Effect.suspend(() => {
+    if (!net.writable) return Deferred.await(ended)
+    const hasCapacity = net.write(Wire.framed(Packed.batch.encode(groups)))
+    return hasCapacity ? Effect.void : Effect.raceFirst(drained(net), Deferred.await(ended))
+  })
+
+const drained = (net: Socket): Effect.Effect<void> =>
+  Effect.callback((resume) => {
+    const onDrain = () => resume(Effect.void)
+    net.once("drain", onDrain)
+    return Effect.sync(() => net.off("drain", onDrain))
+  })
+
+/** Keeps the node from closing an idle connection, and detects a node that has stopped responding. */
+const keepAlive = (state: State): Effect.Effect<void> =>
+  Effect.sleep(keepAliveMillis).pipe(
+    Effect.andThen(Effect.sync(() => {
+      if (state.phase === "connect") return end(state, connectTimeoutMessage)
+      if (!state.isActive) return end(state, "stopped responding")
+      state.isActive = false
+      state.net.write(Wire.keepAliveFrame)
+    })),
+    Effect.repeat({ until: () => state.net.destroyed }),
+    Effect.asVoid
+  )

@@ -1,0 +1,94 @@
+/**
+ * The sources of settings, in order of precedence: flags, the environment, a file, a profile. Each source knows how it
+ * spells a setting, so that errors can quote it, and which of its names are unknown.
+ */
+import { Effect, FileSystem, Schema } from "effect"
+import * as ConfigFile from "./ConfigFile.ts"
+import { fileFault } from "./FileErrors.ts"
+import { flagName, variableName } from "./Setting.ts"
+import { keys } from "./Settings.ts"
+import { shown, unknownSetting, WrongSettings } from "./SettingsError.ts"
+
+export interface ConfigSource {
+  readonly values: Readonly<Record<string, unknown>>
+  /** How this source names the setting, such as `HOLDFAST_HTTP_PORT`. */
+  readonly place: (key: string) => string
+  /** Names that look like settings but are not. */
+  readonly unknownNames: ReadonlyArray<string>
+}
+
+/** Command-line flags, by setting key. */
+export const flags = (values: Readonly<Record<string, string>>): ConfigSource => ({
+  values,
+  place: (key) => `--${flagName(key)}`,
+  unknownNames: []
+})
+
+/** A named set of values. */
+export const preset = (name: string, values: Readonly<Record<string, unknown>>): ConfigSource => ({
+  values,
+  place: () => name,
+  unknownNames: []
+})
+
+/** Variables with the same prefix that belong to clients, `holdfast run`, `holdfast dev` or the launcher. */
+const otherVariables = new Set([
+  "HOLDFAST_NODES",
+  "HOLDFAST_KEY",
+  "HOLDFAST_KEY_FILE",
+  "HOLDFAST_CA_FILE",
+  "HOLDFAST_TOKEN",
+  "HOLDFAST_TOKENS",
+  "HOLDFAST_BEAT",
+  "HOLDFAST_STARTED_IGNORING",
+  "HOLDFAST_LOCK",
+  "HOLDFAST_SESSION",
+  "HOLDFAST_DEV_CONTROL",
+  "HOLDFAST_DEV_NODES"
+])
+
+/**
+ * Kubernetes sets these variables for any Service whose name starts with `holdfast`. For a Service named
+ * `holdfast-http`, `HOLDFAST_HTTP_PORT` holds an address such as `tcp://10.0.0.1:8081`.
+ */
+const isServiceLink = (name: string, value: string): boolean =>
+  /_SERVICE_(HOST|PORT|PORT_\w+)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/.test(name) ||
+  (name.endsWith("_PORT") && /^(tcp|udp|sctp):\/\/\S+:\d+$/.test(value))
+
+/** Environment variables. An empty variable counts as unset. */
+export const environment = (variables: Readonly<Record<string, string | undefined>>): ConfigSource => {
+  const known = new Map(keys.map((key) => [variableName(key), key]))
+  const given = Object.entries(variables).flatMap(([name, value = ""]) =>
+    name.startsWith("HOLDFAST_") && value !== "" && !isServiceLink(name, value) ? [[name, value] as const] : []
+  )
+  return {
+    values: Object.fromEntries(given.flatMap(([name, value]) => {
+      const key = known.get(name)
+      return key === undefined ? [] : [[key, value]]
+    })),
+    place: variableName,
+    unknownNames: given.map(([name]) => name).filter((name) => !known.has(name) && !otherVariables.has(name))
+  }
+}
+
+const Settings = Schema.Record(Schema.String, Schema.Unknown)
+
+/** A configuration file: one JSON object keyed by setting. A null value counts as unset. */
+export const file = Effect.fnUntraced(function*(path: string) {
+  const fs = yield* FileSystem.FileSystem
+  const content = yield* fs.readFile(path).pipe(
+    Effect.mapError((error) => WrongSettings.about(`the config file ${path} cannot be read: ${fileFault(error)}`))
+  )
+  const json = yield* Effect.fromResult(ConfigFile.parse(content)).pipe(
+    Effect.mapError((fault) => WrongSettings.about(`the config file ${path} ${fault}`))
+  )
+  const settings = yield* Schema.decodeUnknownEffect(Settings)(json).pipe(
+    Effect.mapError(() => WrongSettings.about(`the config file ${path} must contain a JSON object, not ${shown(json)}`))
+  )
+  const unknownNames = Object.keys(settings).filter((name) => !keys.includes(name))
+  if (unknownNames.length > 0) {
+    return yield* new WrongSettings({ errors: unknownNames.map((name) => unknownSetting(name, path, keys)) })
+  }
+  const values = Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== null))
+  return { values, place: (key) => `"${key}" in ${path}`, unknownNames } satisfies ConfigSource
+})

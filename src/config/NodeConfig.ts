@@ -1,0 +1,150 @@
+/**
+ * The configuration of one node: its identity, its cluster and its limits. All values in a `NodeConfig` are valid and
+ * consistent with each other. None is secret.
+ */
+import { Context, Effect, Layer, Result, Struct } from "effect"
+import { defaultLimits, type Limits } from "../lock/Limits.ts"
+import type { NodeId } from "../raft/Membership.ts"
+import { type Cluster, clusterOf } from "./ClusterSettings.ts"
+import type { ConfigSource } from "./ConfigSource.ts"
+import { checkConstraints } from "./Constraints.ts"
+import type { Peers } from "./PeerList.ts"
+import { timings, type Values } from "./Settings.ts"
+import { WrongSettings } from "./SettingsError.ts"
+import { read } from "./SettingsReader.ts"
+import { checkTls, type Tls, tlsOf } from "./TlsSettings.ts"
+import { unknownNames, warningsOf } from "./Warnings.ts"
+
+/** The values of the timing settings. */
+export type Timings = { readonly [Key in keyof typeof timings]: number }
+
+/**
+ * A node takes a snapshot when its log has grown by `entries` entries, or by `bytesMin` bytes or the size of the latest
+ * snapshot, whichever is larger.
+ */
+export interface SnapshotPolicy {
+  readonly entries: number
+  readonly bytesMin: number
+  /** Entries kept in the log after a snapshot, so that a slow follower need not fetch the whole snapshot. */
+  readonly retainedEntries: number
+}
+
+export interface Logging {
+  readonly level: "trace" | "debug" | "info" | "warn" | "error" | "none"
+  readonly format: "auto" | "pretty" | "json"
+}
+
+/** The merged and validated settings from all sources. */
+export interface Loaded {
+  readonly config: NodeConfig["Service"]
+  readonly logging: Logging
+  /** Valid settings that may still be a mistake. */
+  readonly warnings: ReadonlyArray<string>
+}
+
+export class NodeConfig extends Context.Service<NodeConfig, {
+  readonly nodeId: NodeId
+  /** The address that all ports bind to. */
+  readonly host: string
+  readonly httpPort: number
+  readonly raftPort: number
+  readonly rpcPort: number
+  /** Null if the Redis port is disabled. */
+  readonly redisPort: number | null
+  /** Null if the etcd port is disabled. */
+  readonly etcdPort: number | null
+  /** The origins that may send state-changing requests from a browser. */
+  readonly ownOrigins: ReadonlyArray<string>
+  /** How long an HTTP connection may be idle. */
+  readonly keepAliveMillis: number
+  readonly dataDir: string
+  /** Only the path; the code that needs the key reads the file. */
+  readonly clusterKeyFile: string | null
+  readonly tls: Tls
+  /** The Raft addresses of all members, including this node. A joining node may list only some of them. */
+  readonly peers: Peers
+  /** Whether a node with an empty log joins a cluster instead of bootstrapping one. */
+  readonly joins: boolean
+  readonly timings: Timings
+  readonly snapshots: SnapshotPolicy
+  /** How many events this node keeps for watchers that reconnect. */
+  readonly eventsKept: number
+  /** How many ended grants the cluster's history keeps while this node is leader. */
+  readonly historyKept: number
+  readonly limits: Limits
+}>()("node/NodeConfig") {
+  /** Reads the sources, with earlier ones taking precedence. Fails with all errors at once. */
+  static readonly load: (
+    sources: ReadonlyArray<ConfigSource>,
+    joins?: boolean
+  ) => Effect.Effect<Loaded, WrongSettings> = Effect
+    .fnUntraced(function*(sources, joins = false) {
+      const parsed = yield* read(sources)
+      const cluster = clusterOf(parsed, joins)
+      const derived = {
+        raftPort: Result.isSuccess(cluster) ? cluster.success.self.port : null,
+        clockStepMillisMax: parsed.values.electionMillisMin
+      }
+      const errors = [
+        ...parsed.errors,
+        ...Result.isFailure(cluster) ? cluster.failure : [],
+        ...checkConstraints(parsed, derived),
+        ...checkTls(parsed)
+      ]
+      if (Result.isFailure(cluster) || errors.length > 0) {
+        // A missing setting may be present under a misspelled name.
+        return yield* new WrongSettings({ errors: [...errors, ...unknownNames(sources)] })
+      }
+      // There are no errors, so every setting has a valid value.
+      const values = parsed.values as Values
+      return {
+        config: complete(values, cluster.success, joins),
+        logging: { level: values.logLevel, format: values.logFormat },
+        warnings: warningsOf(sources, parsed, cluster.success, joins)
+      }
+    })
+
+  /** Like `load`, as a layer that logs the warnings. */
+  static readonly layer = (sources: ReadonlyArray<ConfigSource>): Layer.Layer<NodeConfig, WrongSettings> =>
+    Layer.effect(
+      NodeConfig,
+      Effect.gen(function*() {
+        const { config, warnings } = yield* NodeConfig.load(sources)
+        for (const warning of warnings) yield* Effect.logWarning(warning)
+        return config
+      })
+    )
+}
+
+const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boolean): NodeConfig["Service"] => ({
+  nodeId,
+  host: values.host,
+  httpPort: values.httpPort,
+  raftPort: values.raftPort ?? self.port,
+  rpcPort: values.rpcPort,
+  redisPort: values.redisPort,
+  etcdPort: values.etcdPort,
+  ownOrigins: values.ownOrigins ?? [],
+  keepAliveMillis: values.keepAliveMillis,
+  dataDir: values.dataDir ?? `.holdfast/${nodeId}`,
+  clusterKeyFile: values.clusterKeyFile,
+  tls: tlsOf(values),
+  peers,
+  joins,
+  timings: timingsOf(values),
+  snapshots: {
+    entries: values.snapshotEntries,
+    bytesMin: values.snapshotBytesMin,
+    retainedEntries: values.snapshotRetainedEntries
+  },
+  eventsKept: values.eventsKept,
+  historyKept: values.historyKept,
+  limits: limitsOf(values)
+})
+
+const timingsOf = (values: Values): Timings => ({
+  ...Struct.pick(values, Struct.keys(timings)),
+  clockStepMillisMax: values.clockStepMillisMax ?? values.electionMillisMin
+})
+
+const limitsOf = (values: Values): Limits => Struct.pick(values, Struct.keys(defaultLimits))

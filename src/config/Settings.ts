@@ -1,0 +1,267 @@
+/**
+ * Every setting of a node, in the order of the help text and `docs/settings.md`. Adding a setting here gives it a flag,
+ * an environment variable, a file key, validation and a row in the documentation.
+ */
+import { Schema } from "effect"
+import { defaultLimits as limit } from "../lock/Limits.ts"
+import { NodeId } from "../raft/Membership.ts"
+import { choice, count, list, millis, port, type Setting, text } from "./Setting.ts"
+
+const HostName = Schema.String.check(Schema.isPattern(/^[A-Za-z0-9:._%-]+$/))
+
+/** As browsers send it: lowercase, and without the scheme's default port. */
+const Origin = Schema.String.check(
+  Schema.makeFilter((text: string) => /^https?:/.test(text) && URL.canParse(text) && new URL(text).origin === text)
+)
+
+const node = {
+  nodeId: text(
+    "nodeId",
+    NodeId,
+    "1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit",
+    null,
+    "The name of this node, unique in its cluster"
+  ),
+  host: text("host", HostName, "a host name or an IP address", "127.0.0.1", "The address that all ports bind to"),
+  httpPort: port("httpPort", 8081, "The port for HTTP: the API, the dashboard and metrics"),
+  raftPort: port("raftPort", null, "The port for peer traffic; by default this node's port in peers"),
+  rpcPort: port("rpcPort", 7081, "The port for the client library and the command line"),
+  redisPort: port(
+    "redisPort",
+    null,
+    "The port for Redis lock clients; disabled by default"
+  ),
+  etcdPort: port(
+    "etcdPort",
+    null,
+    "The port for etcd lock clients; disabled by default"
+  ),
+  dataDir: text(
+    "dataDir",
+    Schema.NonEmptyString,
+    "a directory",
+    null,
+    "The directory for the log and snapshots; by default .holdfast/ followed by the node's name"
+  ),
+  peers: list(
+    "peers",
+    "a comma-separated list of node@host:port",
+    "The Raft addresses of all nodes in the cluster, including this one"
+  ),
+  clusterKeyFile: text(
+    "clusterKeyFile",
+    Schema.NonEmptyString,
+    "a file created by `holdfast cluster-key new`",
+    null,
+    "The cluster key, shared by all nodes, which authenticates and encrypts peer traffic; by default none"
+  )
+}
+
+const encryption = {
+  tlsCertFile: text(
+    "tlsCertFile",
+    Schema.NonEmptyString,
+    "a PEM file with a certificate and its chain",
+    null,
+    "Your own TLS certificate for HTTP, which browsers and other clients verify like a website's; by " +
+      "default none"
+  ),
+  tlsKeyFile: text(
+    "tlsKeyFile",
+    Schema.NonEmptyString,
+    "a PEM file with a private key",
+    null,
+    "The private key for tlsCertFile; by default none"
+  ),
+  tlsMinVersion: choice(
+    "tlsMinVersion",
+    ["1.3", "1.2"],
+    "1.3",
+    "The minimum TLS version for HTTP clients that are served tlsCertFile; some load balancers and " +
+      "older systems support only 1.2"
+  ),
+  tlsCaFile: text(
+    "tlsCaFile",
+    Schema.NonEmptyString,
+    "a PEM file with CA certificates",
+    null,
+    "Your own CA, which authenticates peers instead of a cluster key; by default none"
+  ),
+  peerNames: list(
+    "peerNames",
+    "a comma-separated list of DNS names and URIs; a leading *. matches one label",
+    "With tlsCaFile, a peer's certificate must contain one of these names; by default none"
+  ),
+  operatorNames: list(
+    "operatorNames",
+    "as for peerNames",
+    "With tlsCaFile, an operator's certificate must contain one of these names; by default none"
+  ),
+  plainHttp: choice(
+    "plainHttp",
+    ["loopback", "proxied", "strict"],
+    "loopback",
+    "Who may send access keys over plain HTTP: programs on this machine (loopback); anyone, because " +
+      "a proxy terminates TLS (proxied); or as loopback, but a local proxy must report that it used " +
+      "TLS (strict)"
+  )
+}
+
+const http = {
+  ownOrigins: list(
+    "ownOrigins",
+    "origins as browsers send them, such as https://locks.example.com",
+    "Origins from which the dashboard may make changes; IP addresses and localhost are always " +
+      "allowed; by default none",
+    Origin
+  ),
+  keepAliveMillis: millis(
+    "keepAliveMillis",
+    620_000,
+    "The idle timeout for HTTP connections; a load balancer with a longer timeout occasionally returns 502"
+  )
+}
+
+export const timings = {
+  heartbeatMillis: millis("heartbeatMillis", 60, "The interval between a leader's heartbeats"),
+  electionMillisMin: millis(
+    "electionMillisMin",
+    300,
+    "The minimum election timeout: how long a follower waits for a heartbeat before it starts an election"
+  ),
+  electionMillisMax: millis(
+    "electionMillisMax",
+    600,
+    "The maximum election timeout; each follower picks a random timeout in this range"
+  ),
+  lostLeaderMillisMin: millis(
+    "lostLeaderMillisMin",
+    5,
+    "The minimum delay before an election after the connection to the leader closes",
+    0
+  ),
+  lostLeaderMillisMax: millis(
+    "lostLeaderMillisMax",
+    40,
+    "The maximum delay before an election after the connection to the leader closes"
+  ),
+  clockStepMillisMax: millis(
+    "clockStepMillisMax",
+    null,
+    "The largest step of the cluster's clock; a longer leader pause extends leases; by default " +
+      "electionMillisMin"
+  ),
+  clockTickMillis: millis(
+    "clockTickMillis",
+    250,
+    "The longest interval between updates of the cluster's clock while sessions exist"
+  ),
+  leaderWaitMillis: millis("leaderWaitMillis", 2_000, "How long a request waits while there is no leader", 0)
+}
+
+const retention = {
+  snapshotEntries: count(
+    "snapshotEntries",
+    1_000_000_000,
+    "entries",
+    100_000,
+    "Take a snapshot when the log has grown by this many entries"
+  ),
+  snapshotBytesMin: count(
+    "snapshotBytesMin",
+    1_073_741_824,
+    "bytes",
+    67_108_864,
+    "Take a snapshot when the log has grown by this many bytes, or by the size of the latest " +
+      "snapshot if that is larger"
+  ),
+  snapshotRetainedEntries: count(
+    "snapshotRetainedEntries",
+    1_000_000_000,
+    "entries",
+    10_000,
+    "Entries kept in the log after a snapshot, for lagging followers"
+  ),
+  eventsKept: count(
+    "eventsKept",
+    1_000_000,
+    "events",
+    10_000,
+    "Events that this node retains for reconnecting watchers"
+  ),
+  historyKept: count(
+    "historyKept",
+    100_000,
+    "grants",
+    10_000,
+    "Ended grants kept in the cluster's history; the leader's value applies"
+  )
+}
+
+const limits = {
+  nameBytesMax: count("nameBytesMax", 4_096, "bytes", limit.nameBytesMax, "The maximum length of a lock name"),
+  labelBytesMax: count("labelBytesMax", 4_096, "bytes", limit.labelBytesMax, "The maximum length of a session label"),
+  ownerBytesMax: count("ownerBytesMax", 4_096, "bytes", limit.ownerBytesMax, "The maximum length of an owner name"),
+  valueBytesMax: count("valueBytesMax", 65_536, "bytes", limit.valueBytesMax, "The maximum size of a lock's value"),
+  bodyBytesMax: count(
+    "bodyBytesMax",
+    1_048_576,
+    "bytes",
+    limit.bodyBytesMax,
+    "The maximum size of an HTTP request body"
+  ),
+  permitsMax: count("permitsMax", 1_000_000, "permits", limit.permitsMax, "The maximum permits of a lock"),
+  ttlMillisMin: millis("ttlMillisMin", limit.ttlMillisMin, "The minimum session TTL"),
+  ttlMillisMax: millis("ttlMillisMax", limit.ttlMillisMax, "The maximum session TTL"),
+  waitMillisMax: millis("waitMillisMax", limit.waitMillisMax, "The maximum wait time of one acquire"),
+  lockDelayMillisMax: millis("lockDelayMillisMax", limit.lockDelayMillisMax, "The maximum lock-delay"),
+  maxHoldMillisMin: millis("maxHoldMillisMin", limit.maxHoldMillisMin, "The minimum maxHoldMs of an acquire"),
+  maxHoldMillisMax: millis("maxHoldMillisMax", limit.maxHoldMillisMax, "The maximum maxHoldMs of an acquire"),
+  pageLengthDefault: count(
+    "pageLengthDefault",
+    10_000,
+    "rows",
+    limit.pageLengthDefault,
+    "The default page size of a list"
+  ),
+  pageLengthMax: count("pageLengthMax", 10_000, "rows", limit.pageLengthMax, "The maximum page size of a list")
+}
+
+const logs = {
+  logLevel: choice(
+    "logLevel",
+    ["trace", "debug", "info", "warn", "error", "none"],
+    "info",
+    "The minimum log level"
+  ),
+  logFormat: choice(
+    "logFormat",
+    ["auto", "pretty", "json"],
+    "auto",
+    "Human-readable (pretty) or machine-readable (json) logs; auto uses pretty on a terminal"
+  )
+}
+
+export const settings = { ...node, ...encryption, ...http, ...timings, ...retention, ...limits, ...logs } satisfies {
+  readonly [Key in string]: Setting<unknown>
+}
+
+/** The sections of `docs/settings.md`. */
+export const sections: Readonly<Record<string, Readonly<Record<string, Setting<unknown>>>>> = {
+  "The node and its cluster": node,
+  "Encryption": encryption,
+  "HTTP": http,
+  "Timing": timings,
+  "Retention": retention,
+  "Request limits": limits,
+  "Logs": logs
+}
+
+type Settings = typeof settings
+
+/** A valid value for each setting; null if it is unset and has no fixed default. */
+export type Values = {
+  readonly [Key in keyof Settings]: Settings[Key] extends Setting<infer A, infer F> ? A | Extract<F, null> : never
+}
+
+export const keys: ReadonlyArray<string> = Object.keys(settings)

@@ -1,0 +1,98 @@
+/**
+ * Rewrites a command into the form that the leader appends to the log. Everything that depends on client and node
+ * versions is decided here, so that a logged command has the same effect on every node.
+ */
+import { asMeant, wishOf } from "./AcquireParams.ts"
+import type { Claim } from "./Claim.ts"
+import { grantsOf, mayTake } from "./ForceReleaseRules.ts"
+import { type FencingToken, type LockName, ownToken, type SessionHash } from "./Identifiers.ts"
+import type { Acquire, Free, LockCommand, Release, RenewSession } from "./LockCommand.ts"
+import { claim } from "./LockReader.ts"
+import type { LockState } from "./LockState.ts"
+import { isDisowned } from "./LossNotifications.ts"
+import { accountOf } from "./MemoryQuota.ts"
+
+/** With authentication enabled, no account may interfere with another's locks. Otherwise nothing is restricted. */
+export const addressed = (state: LockState, command: LockCommand, isClosed: boolean): LockCommand => {
+  switch (command._tag) {
+    case "RenewSession":
+      return renewalOf(state, command)
+    case "Acquire":
+      return acquireOf(state, isClosed ? keepingOwn(state, command) : command)
+    case "Free":
+      return freeOf(state, command)
+    case "Release":
+      return command.token === ownToken ? releaseOf(state, command) : command
+    default:
+      return command
+  }
+}
+
+/**
+ * If a client can learn of a lost lock only through session expiry, its renewal gets a hash that matches no session.
+ */
+const renewalOf = (state: LockState, command: RenewSession): RenewSession => {
+  const session = state.sessions.get(command.session)
+  return session !== undefined && isDisowned(session) ? { ...command, session: "" as SessionHash } : command
+}
+
+/** Normalizes `takeBackMs`, because nodes of other releases forward it as their clients sent it. */
+const acquireOf = (state: LockState, command: Acquire): Acquire => {
+  const { takeBackMs } = command.wish
+  if (takeBackMs === undefined) return command
+  return takeBackMs === 0
+    ? { ...command, wish: wishOf(asMeant(command.wish)) }
+    : { ...command, ...toldOf(holdersOf(state, command)) }
+}
+
+/**
+ * Restricts `holding` to grants of the caller's own account. Otherwise a caller could make other holders appear
+ * deadlocked, and acquires waiting for them would fail. All unauthenticated callers count as one account.
+ */
+const keepingOwn = (state: LockState, command: Acquire): Acquire => {
+  const { holding } = command.wish
+  if (holding === undefined) return command
+  const account = accountOf(state, command)
+  const isOwn = ({ name, token }: typeof holding[number]): boolean => {
+    const holder = state.locks.get(name as LockName)?.findHolder(token as FencingToken)
+    return holder !== undefined && holder.session.account === account
+  }
+  return holding.every(isOwn)
+    ? command
+    : { ...command, wish: wishOf({ ...command.wish, holding: holding.filter(isOwn) }) }
+}
+
+/** Adds the token if exactly one holder matches, so that a duplicate cannot force-release the next holder. */
+const freeOf = (state: LockState, command: Free): Free => {
+  const holders = holdersOf(state, command)
+  const told = toldOf(holders)
+  const meant = command.token === undefined ? holders : holders.filter(({ token }) => token === command.token)
+  const [holder, another] = meant
+  if (holder === undefined || another !== undefined) return { ...command, ...told }
+  const addressed = { ...command, ...told, token: holder.token! }
+  // If the holder's client can learn of the loss only through session expiry, the session's other locks end too. A
+  // caller that may not end those must be rejected even for an immediate force-release. Nodes of earlier releases
+  // reject it only if `withinMs` is positive.
+  const isRefused = command.withinMs === 0 && command.dryRun !== true && !mayTake(holder, { ...addressed, withinMs: 1 })
+  return isRefused ? { ...addressed, withinMs: 1 } : addressed
+}
+
+/** Resolves `ownToken`. If that grant ends before this entry applies, a later grant of the same owner is unaffected. */
+const releaseOf = (state: LockState, command: Release): Release => {
+  const token = claim(state, command.lock, command.session, command.owner ?? "")?.token ?? null
+  return token === null ? command : { ...command, token }
+}
+
+const holdersOf = (state: LockState, { lock }: Acquire | Free): ReadonlyArray<Claim> => {
+  const present = state.locks.get(lock)
+  return present === undefined ? [] : grantsOf(present)
+}
+
+/**
+ * Lists the holders that, to the leader's knowledge, support revocation notices. `tells` repeats each notice until the
+ * client acknowledges it.
+ */
+const toldOf = (holders: ReadonlyArray<Claim>): { readonly hearing: Array<FencingToken>; readonly tells: true } => ({
+  hearing: holders.filter(({ session }) => session.hears).map(({ token }) => token!),
+  tells: true
+})

@@ -1,0 +1,92 @@
+/**
+ * The memory quota: checks whether the nodes have capacity for what a command adds to the state.
+ *
+ * The leader checks before logging the command, so an entry has the same effect on all nodes regardless of their
+ * memory. Only commands that create a session or claim, or set a value, can be rejected; all others free memory or
+ * leave it unchanged. A duplicate request adds nothing, and gets its reply.
+ */
+import { plain } from "./AcquireParams.ts"
+import type { KeyOperation } from "./keys/KeySchema.ts"
+import type { LockChange, LockCommand } from "./LockCommand.ts"
+import type { LockReply } from "./LockReply.ts"
+import type { LockState } from "./LockState.ts"
+import { bytesOfClaim, bytesOfKey, bytesOfSession, bytesOfWish } from "./RecordList.ts"
+
+/** `full` if the whole quota is exhausted, or the reply to send if only this account's share is. */
+export type NoRoom = "full" | Extract<LockReply, { readonly _tag: "LimitReached" }>
+
+/** An upper bound on the bytes that the command adds. */
+export const bytesAskedBy = (command: LockCommand): number => {
+  if (command._tag === "OpenSession") return bytesOfSession(command.label)
+  if (command._tag === "SetValue") return bytesOfWish({ ...plain, value: command.value })
+  if (command._tag === "Transact") return command.changes.reduce((bytes, change) => bytes + bytesOfChange(change), 0)
+  if (command._tag === "KeyTxn") return Math.max(0, ...[...command.txn.success, ...command.txn.failure].map(bytesOfPut))
+  if (command._tag !== "Acquire") return 0
+  const { lock, mint } = command
+  return bytesOfClaim(lock, command) + (mint === undefined ? 0 : bytesOfSession(mint.label))
+}
+
+const bytesOfChange = (change: LockChange): number => {
+  if (change._tag === "Release" || change.value === undefined) return 0
+  const wish = { ...plain, value: change.value }
+  if (change._tag === "Update") return bytesOfWish(wish)
+  return bytesOfClaim(change.lock, { owner: "", wish }) + bytesOfSession(change.label)
+}
+
+const bytesOfPut = (operation: KeyOperation): number => {
+  if (operation._tag !== "Put") return 0
+  const { lease, range: { start }, value = "" } = operation
+  return bytesOfClaim(start, { owner: lease?.owner ?? "", wish: { ...plain, value } }) + bytesOfKey({ name: start })
+}
+
+/** `bytes` is the size of the state plus all in-flight commands, including this one. */
+export const noRoomFor = (
+  state: LockState,
+  command: LockCommand,
+  bytes: number,
+  bytesMax: number
+): NoRoom | undefined => {
+  const share = bytesMax * shareOfAccount
+  // If the total is within one share, no account can exceed its share.
+  if (bytes <= share || !isNew(state, command)) return undefined
+  return bytes > bytesMax ? "full" : beyondShare(state, accountOf(state, command), share)
+}
+
+/** Whether the command adds to the state. An acquire for an unknown session does not: it gets `SessionExpired`. */
+const isNew = (state: LockState, command: LockCommand): boolean => {
+  if (command._tag === "SetValue") return true
+  if (command._tag === "Transact" || command._tag === "KeyTxn") return bytesAskedBy(command) > 0
+  if (command._tag !== "OpenSession" && command._tag !== "Acquire") return false
+  const session = state.sessions.get(command.session)
+  if (session === undefined) return command._tag === "OpenSession" || command.mint !== undefined
+  if (command._tag === "OpenSession" || session.memory?.has(command.seq) === true) return false
+  return state.locks.get(command.lock)?.find(session, command.owner) === undefined
+}
+
+/** The account of the session that the command uses or creates; undefined for an unauthenticated client. */
+export const accountOf = (state: LockState, command: LockCommand): string | undefined => {
+  if (command._tag === "OpenSession") return command.account
+  if (command._tag === "SetValue") return state.sessions.get(command.session)?.account
+  if (command._tag === "KeyTxn") return command.txn.account
+  if (command._tag === "Transact") {
+    const change = command.changes.find((one) => bytesOfChange(one) > 0)
+    return change?._tag === "Take" ? change.account : change && state.sessions.get(change.session)?.account
+  }
+  if (command._tag !== "Acquire") return undefined
+  return command.mint === undefined ? state.sessions.get(command.session)?.account : command.mint.account
+}
+
+/** Resources with an explicit account limit do not count toward the share: that limit applies instead. */
+const beyondShare = (state: LockState, account: string | undefined, share: number): NoRoom | undefined => {
+  const use = account === undefined ? undefined : state.accounts.of(account)
+  const limits = use && state.accounts.limitsOf(use.name)
+  if (use === undefined || limits === undefined) return undefined
+  const sessionBytes = limits.sessions === undefined ? use.sessionBytes : 0
+  const claimBytes = limits.locks === undefined ? use.claimBytes : 0
+  if (sessionBytes + claimBytes <= share) return undefined
+  return claimBytes >= sessionBytes
+    ? { _tag: "LimitReached", account: use.name, limit: "locks", max: use.holds + use.waits }
+    : { _tag: "LimitReached", account: use.name, limit: "sessions", max: use.sessions }
+}
+
+const shareOfAccount = 0.5

@@ -1,0 +1,67 @@
+/**
+ * All records of the state in creation order, with an estimate of their memory use.
+ *
+ * The estimate is a running sum, so it never requires a scan. Each claim includes the cost of its lock, because most
+ * locks have one claim; long queues are overestimated. No rule depends on the estimate: the leader checks it before
+ * logging a command. `test/lock/RecordList.test.ts` compares it with V8's heap.
+ */
+import { CreationList } from "../data/CreationList.ts"
+import { bytesOf } from "../data/StringSize.ts"
+import { plain, type Wish } from "./AcquireParams.ts"
+import { Claim } from "./Claim.ts"
+import type { ClaimKey } from "./keys/KeyView.ts"
+import type { Lock } from "./Lock.ts"
+import { Session } from "./Session.ts"
+
+export class Records extends CreationList<Session | Lock | Claim> {
+  bytes = 0
+
+  override add(record: Session | Lock | Claim): void {
+    super.add(record)
+    if (record instanceof Claim) this.growClaim(record, bytesOfClaim(record.lock.name, record) + bytesOfKey(record.key))
+    else if (record instanceof Session) this.growSession(record, bytesOfSession(record.label))
+  }
+
+  override remove(record: Session | Lock | Claim): void {
+    super.remove(record)
+    if (record instanceof Claim) this.growClaim(record, -record.bytes)
+    else if (record instanceof Session) this.growSession(record, -record.bytes)
+  }
+
+  growSession(session: Session, by: number): void {
+    this.bytes += by
+    session.bytes += by
+    if (session.use !== undefined) session.use.sessionBytes += by
+  }
+
+  growClaim(claim: Claim, by: number): void {
+    this.bytes += by
+    claim.bytes += by
+    const { session } = claim
+    session.claimBytes += by
+    if (session.use !== undefined) session.use.claimBytes += by
+  }
+}
+
+export const bytesOfSession = (label: string): number => sessionBytes + bytesOf(label)
+
+export const bytesOfClaim = (lock: string, { owner, wish }: { readonly owner: string; readonly wish: Wish }): number =>
+  claimBytes + bytesOf(lock) + bytesOf(owner) + bytesOfWish(wish)
+
+export const bytesOfWish = (wish: Wish): number => {
+  if (wish === plain) return 0
+  const { holding = nothing, value = "" } = wish
+  return holding.reduce((bytes, { name }) => bytes + keptBytes + bytesOf(name), wishBytes + bytesOf(value))
+}
+
+export const bytesOfKey = (key: ClaimKey | undefined): number =>
+  key === undefined ? 0 : keyBytes + bytesOf(key.name ?? "")
+
+const nothing: NonNullable<Wish["holding"]> = []
+
+// These sizes include table entries and string headers.
+const sessionBytes = 400
+const claimBytes = 520
+const wishBytes = 120
+const keyBytes = 200
+const keptBytes = 230

@@ -1,0 +1,65 @@
+/**
+ * The grants that survive a restore from a backup. The rest of the old state is discarded.
+ *
+ * The holder of a grant without expiry never learns that the old cluster is gone, so it may rely on its lock forever. A
+ * lock in its minimum hold has no client relying on it: it stays taken for its remaining time, without delaying other
+ * locks.
+ */
+import { Claim } from "./Claim.ts"
+import { Lock } from "./Lock.ts"
+import type { LockState } from "./LockState.ts"
+import { addClaim, addLock, addSession } from "./RecordInsertion.ts"
+import { Session } from "./Session.ts"
+
+/** Copies the surviving records, preserving their creation order. */
+export const keepOutlasting = (from: LockState, to: LockState): void => {
+  for (let record = from.records.first; record !== undefined; record = record.newer) {
+    if (record instanceof Claim) keepClaim(to, record)
+    else if (record instanceof Lock) keepLock(to, record)
+    else if (outlasts(record) && record.holds > 0) keepSession(to, record)
+  }
+}
+
+/** Whether the session's grants survive, so that the new cluster need not wait for them to expire. */
+export const outlasts = ({ isEndless, isLeft }: Session): boolean => isEndless || isLeft
+
+const isKept = ({ phase, session }: Claim): boolean => phase === "held" && outlasts(session)
+
+const keepSession = (to: LockState, session: Session): void => {
+  const { account, boundTo, deadline, hash, hears, isLeft, label, mintedBy, order, takenBack, ttlMs } = session
+  const mint = boundTo === undefined || mintedBy === undefined ? undefined : { lock: boundTo, request: mintedBy }
+  const copy = new Session(hash, ttlMs, label, order, mint)
+  copy.hears = hears
+  copy.takenBack = takenBack
+  copy.isLeft = isLeft
+  addSession(to, copy, account)
+  if (deadline !== Infinity) to.deadlines.schedule(copy, deadline)
+}
+
+const keepLock = (to: LockState, lock: Lock): void => {
+  let claim = lock.first
+  while (claim !== undefined && !isKept(claim)) claim = claim.next
+  if (claim === undefined) return
+  const copy = new Lock(lock.name, lock.permits, lock.order)
+  copy.lastToken = lock.lastToken
+  if (lock.isResized) copy.resize(lock.permits)
+  addLock(to, copy)
+}
+
+const keepClaim = (to: LockState, claim: Claim): void => {
+  if (!isKept(claim)) return
+  const { attempt: request, deadline, grantedWall, lock, order, owner, session, since, token, wish } = claim
+  const copy = new Claim(
+    to.locks.get(lock.name)!,
+    to.sessions.get(session.hash)!,
+    { request, owner, wish },
+    order,
+    since
+  )
+  copy.phase = "held"
+  copy.token = token
+  copy.grantedWall = grantedWall
+  copy.notice = claim.notice
+  addClaim(to, copy)
+  if (deadline !== Infinity) to.deadlines.schedule(copy, deadline)
+}

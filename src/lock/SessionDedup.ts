@@ -1,0 +1,161 @@
+/**
+ * Per-session request deduplication: a duplicate gets the original outcome and is not applied again.
+ *
+ * The outcome of a request with a `seq` is stored in compact form until a `seqDone` covers it. Recent releases are
+ * stored even without a `seq`. Both are bounded: beyond `outcomesMax` requests are rejected, and beyond `releasesMax`
+ * the oldest release is evicted. Time-dependent fields, such as the time left, are recomputed rather than stored.
+ */
+import { BriefMap } from "../data/BriefMap.ts"
+import { bytesOf } from "../data/StringSize.ts"
+import type { Claim } from "./Claim.ts"
+import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
+import type { Deadlock } from "./LockReply.ts"
+
+export const outcomesMax = 4_096
+export const releasesMax = 128
+
+export type AcquireOutcome =
+  | {
+    readonly kind: "Granted"
+    readonly lock: LockName
+    readonly owner: Owner
+    readonly mode: LockMode
+    readonly token: FencingToken
+  }
+  | {
+    readonly kind: "ModeConflict"
+    readonly lock: LockName
+    readonly owner: Owner
+    readonly mode: LockMode
+    readonly permits: number
+  }
+  | {
+    readonly kind: "Deadlock"
+    readonly lock: LockName
+    readonly owner: Owner
+    readonly circle: Deadlock["circle"]
+  }
+  | { readonly kind: "LockHeld" | "WaitTimedOut"; readonly lock: LockName; readonly owner: Owner }
+
+type Goes<O> = O extends { readonly kind: "Granted" } ? never : Omit<O, "lock" | "owner">
+
+/** How a waiter leaves without a grant. */
+export type Departure = Goes<AcquireOutcome>
+
+export interface ReleaseOutcome {
+  readonly kind: "Released" | "NotHolder"
+  readonly lock: LockName
+  /** The owner of the grant; the request may omit it. */
+  readonly owner: Owner | undefined
+  readonly token: FencingToken
+}
+
+export type Outcome = AcquireOutcome | ReleaseOutcome
+
+/** The fields of an acquire or release that identify a duplicate. */
+export interface Numbered {
+  readonly seq?: number
+  readonly seqDone?: number
+}
+
+/** The result of looking up a `seq`: its waiting claim, its outcome, or the reason for rejecting the request. */
+export type Recalled = Claim | Outcome | "Stale" | "Full" | undefined
+
+export class RequestMemory {
+  /** The highest `seqDone` so far; initially below any valid `seq`. */
+  #seqDone = -1
+  readonly #outcomes = new BriefMap<number, Claim | Outcome>()
+  readonly #releases: Array<ReleaseOutcome> = []
+  #releaseCount = 0
+  #releasesBytes = 0
+  /** The size of the largest stored outcome. All are counted at this size; there are usually only one or two. */
+  #largestBytes = 0
+  #bytes = 0
+
+  /** The first step of each request. Applies its `seqDone`, unless the request itself is stale. */
+  recall({ seq, seqDone = -1 }: Numbered): Recalled {
+    if (seq !== undefined && seq <= Math.max(this.#seqDone, seqDone)) return "Stale"
+    if (seqDone > this.#seqDone) this.#forgetThrough(seqDone)
+    if (seq === undefined) return undefined
+    return this.#outcomes.get(seq) ?? (this.#outcomes.size < outcomesMax ? undefined : "Full")
+  }
+
+  has(seq: number | undefined): boolean {
+    return seq !== undefined && this.#outcomes.has(seq)
+  }
+
+  /** Associates the `seq` with a waiting claim, and later with its outcome. */
+  note(seq: number, what: Claim | Outcome): number {
+    if (seq > this.#seqDone) this.#outcomes.set(seq, what)
+    if ("kind" in what) this.#largestBytes = Math.max(this.#largestBytes, bytesOfOutcome(what))
+    return this.#growth()
+  }
+
+  /** Forgets the `seq`, as if no request had used it. */
+  forget(seq: number): void {
+    this.#outcomes.delete(seq)
+  }
+
+  /** The `seq` values waiting on this claim, except for the newest. */
+  seqsOf({ seq, olderSeqs = [] }: Claim, newest: number | undefined): Array<number> | undefined {
+    const waiting = seq === undefined ? olderSeqs : [...olderSeqs, seq]
+    const others = waiting.filter((other) => other !== newest && other > this.#seqDone)
+    return others.length === 0 ? undefined : others
+  }
+
+  noteRelease(release: ReleaseOutcome): number {
+    const at = this.#releaseCount++ % releasesMax
+    const forgotten = this.#releases[at]
+    this.#releases[at] = release
+    this.#releasesBytes += bytesOfOutcome(release) - (forgotten === undefined ? 0 : bytesOfOutcome(forgotten))
+    return this.#growth()
+  }
+
+  hasReleased(lock: LockName, owner: Owner | undefined, token: FencingToken): boolean {
+    return this.#releases.some((release) =>
+      release.token === token && release.lock === lock && (owner === undefined || release.owner === owner)
+    )
+  }
+
+  /** The growth in bytes since the last call. */
+  #growth(): number {
+    const before = this.#bytes
+    this.#bytes = this.#releasesBytes + this.#outcomes.size * this.#largestBytes
+    return this.#bytes - before
+  }
+
+  // Sequence numbers are usually consecutive, so step from the old `seqDone` to the new one. After a large jump, scan
+  // the stored outcomes instead, which bounds the cost by their number.
+  #forgetThrough(seqDone: number): void {
+    if (seqDone - this.#seqDone <= this.#outcomes.size) {
+      for (let seq = this.#seqDone + 1; seq <= seqDone; seq++) this.#outcomes.delete(seq)
+    } else {
+      for (const seq of this.#outcomes.keys()) if (seq <= seqDone) this.#outcomes.delete(seq)
+    }
+    this.#seqDone = seqDone
+    if (this.#outcomes.size === 0) this.#largestBytes = 0
+  }
+
+  /** The full contents, for serializing the state: outcomes in `seq` order, and releases oldest first. */
+  contents() {
+    const oldest = this.#releaseCount <= releasesMax ? 0 : this.#releaseCount % releasesMax
+    return {
+      seqDone: this.#seqDone,
+      outcomes: [...this.#outcomes].toSorted(([left], [right]) => left - right),
+      releases: [...this.#releases.slice(oldest), ...this.#releases.slice(0, oldest)]
+    }
+  }
+}
+
+const bytesOfOutcome = (outcome: Outcome): number => {
+  const circle = outcome.kind === "Deadlock" ? outcome.circle : nobody
+  return circle.reduce(
+    (bytes, { label, name }) => bytes + outcomeBytes + bytesOf(label) + bytesOf(name),
+    outcomeBytes + bytesOf(outcome.lock) + bytesOf(outcome.owner ?? "")
+  )
+}
+
+const nobody: Deadlock["circle"] = []
+
+/** Includes the table entry and string headers. */
+const outcomeBytes = 120

@@ -1,0 +1,116 @@
+/**
+ * Estimates wait times for the waiters of a lock.
+ *
+ * The estimate assumes that each holder keeps the lock for as long as earlier holders typically did. Without usable
+ * history there is no estimate. The upper bound on the wait is a separate value, known only if every holder has a
+ * `maxHold`.
+ */
+import { overAt } from "../data/DeadlineHeap.ts"
+import type { Claim } from "./Claim.ts"
+import type { LockMode } from "./Identifiers.ts"
+import { defaultLimits } from "./Limits.ts"
+import type { Lock } from "./Lock.ts"
+import type { PastHold } from "./LockHistory.ts"
+
+/** Past hold durations, shortest first. Withdrawn grants are excluded, because they were never actually used. */
+export const lengthsOf = (past: ReadonlyArray<PastHold>): ReadonlyArray<number> =>
+  past.filter(({ reason }) => reason !== "withdrawn").map(({ heldMs }) => heldMs).toSorted(byLess)
+
+/** Returns null for an empty list. */
+export const medianOf = (lengths: ReadonlyArray<number>): number | null => lengths[lengths.length >> 1] ?? null
+
+/** The remaining duration of a grant, or the full duration for a waiter; Infinity if unknown. */
+type HoldOf = (claim: Claim) => number
+
+/**
+ * A waiter is assumed to hold the lock for the median of past holds. For a current holder, only past holds longer than
+ * its hold so far count; if there are none, there is no estimate. The end of a minimum hold is known exactly.
+ */
+export const typically = (lengths: ReadonlyArray<number>, now: number): HoldOf => (claim) => {
+  if (claim.phase === "delayed") return left(claim.deadline, now)
+  if (claim.session.isLeft) return untilEnd(claim, now)
+  const held = claim.phase === "held" ? now - claim.since : 0
+  const usual = medianOf(claim.phase === "held" ? lengths.filter((length) => length > held) : lengths)
+  if (usual === null) return Infinity
+  const end = claim.phase === "held" ? left(claim.deadline, now) : claim.wish.maxHoldMs ?? Infinity
+  return Math.max(0, Math.min(usual - held, end))
+}
+
+/** The time until the first timestamp past the deadline. */
+const left = (deadline: number, now: number): number => Math.max(0, overAt(deadline) - now)
+
+const untilEnd = ({ deadline, session }: Claim, now: number): number => left(Math.min(deadline, session.deadline), now)
+
+/** The worst case: each claim takes its maximum hold plus its lock-delay. Infinity if it has no `maxHold`. */
+export const atMost = (now: number): HoldOf => (claim) => {
+  if (claim.phase === "delayed") return left(claim.deadline, now)
+  if (claim.session.isLeft) return untilEnd(claim, now)
+  const hold = claim.phase === "held" ? left(claim.deadline, now) : overAt(claim.wish.maxHoldMs ?? Infinity)
+  return claim.wish.lockDelayMs === 0 ? hold : hold + overAt(claim.wish.lockDelayMs)
+}
+
+/** The time from now until each waiter is granted the lock, and until a new acquire would be. */
+export interface Schedule {
+  readonly waiters: ReadonlyArray<number>
+  readonly newcomer: number
+}
+
+/**
+ * Simulates the queue: no claim overtakes another, and a waiter leaves when its wait times out. No lock is granted
+ * before `earliest`.
+ */
+export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: number, countMax: number): Schedule => {
+  const ends: Array<number> = []
+  for (let claim = lock.first; claim !== lock.firstWaiting; claim = claim!.next) ends.push(holdOf(claim!))
+  const play = new Play(lock, ends.toSorted(byLess), earliest)
+  const waiters: Array<number> = []
+  let claim = lock.firstWaiting
+  for (; claim !== undefined && waiters.length < countMax; claim = claim.next) {
+    const start = play.startOf(claim.mode)
+    const stays = isOpenEnded(claim) || start <= Math.max(0, claim.deadline - now)
+    waiters.push(start)
+    if (stays) play.grant(claim, start, holdOf(claim))
+  }
+  return { waiters, newcomer: claim === undefined ? play.startOf("exclusive") : Infinity }
+}
+
+/** A client that waits longer than one request allows requests the maximum and repeats it, so it never times out. */
+const isOpenEnded = ({ deadline, since }: Claim): boolean => deadline - since >= defaultLimits.waitMillisMax
+
+class Play {
+  readonly #permits: number
+  #time: number
+  #mode: LockMode | undefined
+  /** When each holder finishes, earliest first. */
+  #ends: Array<number>
+
+  constructor({ mode, permits }: Lock, ends: Array<number>, earliest: number) {
+    this.#ends = ends
+    this.#permits = permits
+    this.#mode = mode
+    this.#time = earliest
+  }
+
+  startOf(mode: LockMode): number {
+    if (this.#ends.length === 0) return this.#time
+    if (mode !== this.#mode) return Math.max(this.#time, this.#ends.at(-1)!)
+    const excess = mode === "shared" ? -1 : this.#ends.length - this.#permits
+    return excess < 0 ? this.#time : Math.max(this.#time, this.#ends[excess]!)
+  }
+
+  grant({ mode }: Claim, start: number, millis: number): void {
+    this.#time = start
+    this.#ends = this.#ends.filter((end) => end > start)
+    this.#mode = mode
+    insert(this.#ends, start + millis)
+  }
+}
+
+const insert = (sorted: Array<number>, value: number): void => {
+  const at = sorted.findIndex((other) => other > value)
+  if (at === -1) sorted.push(value)
+  else sorted.splice(at, 0, value)
+}
+
+// Avoids subtraction, because the difference of two infinities is `NaN`.
+const byLess = (left: number, right: number): number => left < right ? -1 : Number(left > right)

@@ -1,0 +1,39 @@
+/**
+ * Removes several waiters at once. Removing the attempt that created an implicit session ends that session, so a waiter
+ * may already have been answered and removed by the time the loop reaches it.
+ */
+import type { Claim } from "./Claim.ts"
+import type { LockReply } from "./LockReply.ts"
+import type { LockState } from "./LockState.ts"
+import type { Session } from "./Session.ts"
+import type { Departure } from "./SessionDedup.ts"
+
+interface Parting {
+  readonly reply: LockReply
+  readonly departure: Departure
+}
+
+/** `waiters` must not be mutated while the claims are removed. */
+export const leaveAll = (
+  state: LockState,
+  waiters: ReadonlyArray<Claim>,
+  partingOf: (claim: Claim) => Parting
+): void => {
+  for (const claim of waiters) {
+    if (state.sessions.get(claim.session.hash) === undefined) continue
+    const { departure, reply } = partingOf(claim)
+    state.reply(claim.attempt, reply)
+    state.leave(claim, departure)
+  }
+}
+
+/** Removes the session from all queues, because no client would use its grants. */
+export const leaveQueues = (state: LockState, { firstClaim }: Session): void => {
+  const waiters: Array<Claim> = []
+  for (let claim = firstClaim; claim !== undefined; claim = claim.nextOfSession) {
+    if (claim.phase === "waiting") waiters.push(claim)
+  }
+  leaveAll(state, waiters, () => unheard)
+}
+
+const unheard = { reply: { _tag: "SessionExpired" }, departure: { kind: "LockHeld" } } as const

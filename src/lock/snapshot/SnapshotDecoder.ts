@@ -1,0 +1,172 @@
+/**
+ * Rebuilds a lock state incrementally from the chunks of a snapshot. Each chunk takes only a short time.
+ *
+ * No other code sees the state before `finish`, which rejects an incomplete snapshot. After a malformed chunk, all
+ * further chunks are rejected.
+ */
+import { ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
+import { crc32 } from "../../data/Checksum.ts"
+import { holdBack } from "../AfterRestore.ts"
+import { LockState } from "../LockState.ts"
+import {
+  blockLengthBytes,
+  checksumBytes,
+  type FormatVersion,
+  formatVersions,
+  type Moment,
+  type Part,
+  preambleLength,
+  preambleOf,
+  readAdditions,
+  readMoment
+} from "./Format.ts"
+import { readPast } from "./HistoryRecord.ts"
+import { RecordReader } from "./RecordReader.ts"
+
+export class Restoring {
+  readonly #state = new LockState()
+  #phase: "preamble" | "moment" | "records" | "pasts" | "complete" | "broken" = "preamble"
+  /** The bytes of a block that is not complete yet. */
+  #unread: Uint8Array = new Uint8Array()
+  #records: RecordReader | undefined = undefined
+  /** The order of the latest record, and the number of records so far. */
+  #order = 0
+  #count = 0
+  #checksum = 0
+  #moment: Moment | undefined = undefined
+  #pastsLeft = 0
+  #version: FormatVersion = 2
+  /** The snapshot's data for other components. */
+  parts: ReadonlyArray<Part> = []
+
+  /** Accepts chunks in order, split at any offset. Throws if a chunk is malformed. */
+  add(piece: Uint8Array): void {
+    try {
+      this.#read(piece)
+    } catch (error) {
+      this.#phase = "broken"
+      throw error
+    }
+  }
+
+  /** Call after the last chunk. Returns the state. */
+  finish(): LockState {
+    if (this.#phase !== "complete" || this.#unread.length > 0) {
+      throw new MalformedSnapshot(this.#phase === "broken" ? "a chunk was unreadable" : "it is truncated")
+    }
+    return this.#state
+  }
+
+  #read(piece: Uint8Array): void {
+    if (this.#phase === "broken") throw new MalformedSnapshot("an earlier chunk was unreadable")
+    let bytes = this.#unread.length === 0 ? piece : joined(this.#unread, piece)
+    if (this.#phase === "preamble") {
+      if (bytes.length < preambleLength) return this.#wait(bytes)
+      this.#version = versionOf(bytes)
+      this.#checksum = crc32(bytes.subarray(0, preambleLength))
+      this.#phase = "moment"
+      bytes = bytes.subarray(preambleLength)
+    }
+    this.#wait(this.#readBlocks(bytes))
+  }
+
+  // The bytes are copied, because the caller may reuse the buffer.
+  #wait(bytes: Uint8Array): void {
+    this.#unread = bytes.slice()
+  }
+
+  /** Returns the bytes after the last complete block. */
+  #readBlocks(bytes: Uint8Array): Uint8Array {
+    let rest = bytes
+    for (let end = endOfBlock(rest); end <= rest.length - checksumBytes; end = endOfBlock(rest)) {
+      this.#verify(rest.subarray(0, end), uint32At(rest, end))
+      this.#readBlock(new ByteReader(rest.subarray(blockLengthBytes, end)))
+      rest = rest.subarray(end + checksumBytes)
+    }
+    return rest
+  }
+
+  #verify(block: Uint8Array, checksum: number): void {
+    this.#checksum = crc32(block, this.#checksum)
+    if (this.#checksum !== checksum) throw new MalformedSnapshot("checksum mismatch")
+  }
+
+  #readBlock(block: ByteReader): void {
+    if (this.#phase === "complete") throw new MalformedSnapshot("unexpected data after the end")
+    if (this.#phase === "moment") this.#begin(block)
+    while (!block.isAtEnd && this.#phase === "records") this.#readRecord(block, this.#records!)
+    while (!block.isAtEnd && this.#phase === "pasts") this.#readPast(block, this.#moment!)
+    if (!block.isAtEnd) throw new MalformedSnapshot("unexpected data after the end")
+  }
+
+  #begin(block: ByteReader): void {
+    const moment = readMoment(block)
+    const { created, grantsAfter, historyMax, lastToken, time, wallMillis } = moment
+    Object.assign(this.#state, { created, grantsAfter, lastToken, time })
+    this.#state.chronicle.heed({ historyMax, wallMillis })
+    if (this.#version > 2) {
+      const { hasRevisions, isNeeded, parts } = readAdditions(block)
+      if (hasRevisions) this.#state.revisions.resume()
+      if (isNeeded) this.#state.format = this.#version
+      this.parts = parts
+    }
+    this.#moment = moment
+    this.#records = new RecordReader(this.#state, moment)
+    this.#phase = "records"
+  }
+
+  #readRecord(block: ByteReader, records: RecordReader): void {
+    const distance = block.count()
+    if (distance === 0) return this.#end(block, records)
+    this.#order += distance
+    if (this.#order > this.#state.created) throw new MalformedSnapshot("a record is newer than the snapshot")
+    records.read(block, this.#order)
+    this.#count++
+  }
+
+  #end(block: ByteReader, records: RecordReader): void {
+    const count = block.count()
+    if (count !== this.#count) throw new MalformedSnapshot(`${this.#count} records of ${count}`)
+    holdBack(this.#state, records.finish())
+    this.#pastsLeft = block.count()
+    this.#phase = this.#pastsLeft === 0 ? "complete" : "pasts"
+  }
+
+  #readPast(block: ByteReader, moment: Moment): void {
+    const { holds, name } = readPast(block, moment)
+    if (!this.#state.chronicle.history.restore(name, holds)) throw new MalformedSnapshot("duplicate lock history")
+    if (--this.#pastsLeft === 0) this.#phase = "complete"
+  }
+}
+
+const versionOf = (bytes: Uint8Array): FormatVersion => {
+  const version = bytes[preambleLength - 1]!
+  const ours = preambleOf(2)
+  for (let at = 0; at < preambleLength - 1; at++) {
+    if (bytes[at] !== ours[at]) throw new MalformedSnapshot("the header is not that of a lock snapshot")
+  }
+  const format = formatVersions.find((known) => known === version)
+  if (format !== undefined) return format
+  const known = `${formatVersions.slice(0, -1).join(", ")} and ${formatVersions.at(-1)}`
+  throw new MalformedSnapshot(`snapshot format ${version} is not supported; this release supports ${known}`)
+}
+
+/** The offset of the first block's checksum, which may not have arrived yet. */
+const endOfBlock = (bytes: Uint8Array): number => {
+  if (bytes.length < blockLengthBytes) return Infinity
+  const length = uint32At(bytes, 0)
+  if (length > blockBytesMax) throw new MalformedSnapshot(`a block of ${length} bytes exceeds the limit`)
+  return blockLengthBytes + length
+}
+
+const uint32At = (bytes: Uint8Array, at: number): number => new DataView(bytes.buffer, bytes.byteOffset).getUint32(at)
+
+/** Far larger than any valid block: a session with the most outcomes and the longest names takes a few megabytes. */
+const blockBytesMax = 0x1000_0000
+
+const joined = (left: Uint8Array, right: Uint8Array): Uint8Array => {
+  const bytes = new Uint8Array(left.length + right.length)
+  bytes.set(left)
+  bytes.set(right, left.length)
+  return bytes
+}

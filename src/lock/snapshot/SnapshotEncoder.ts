@@ -1,0 +1,169 @@
+/**
+ * A lock state snapshot in progress. It is read chunk by chunk while later entries are applied.
+ *
+ * The snapshot reflects the state at its start. A record that changes before it has been read is copied first
+ * (copy-on-write), so an entry pays only for the records it changes, never for a whole lock or session. The output is
+ * identical whether or not the state changes in the meantime.
+ */
+import { ByteWriter } from "../../data/ByteWriter.ts"
+import { crc32 } from "../../data/Checksum.ts"
+import { OrderedIndex } from "../../data/OrderedIndex.ts"
+import type { Claim } from "../Claim.ts"
+import type { Lock } from "../Lock.ts"
+import type { Session } from "../Session.ts"
+import {
+  blockLengthBytes,
+  checksumBytes,
+  type FormatVersion,
+  type Moment,
+  type Part,
+  preambleLength,
+  preambleOf,
+  writeAdditions,
+  writeMoment
+} from "./Format.ts"
+import { type Past, writePast } from "./HistoryRecord.ts"
+import { writeRecord } from "./RecordWriter.ts"
+
+type Record = Session | Lock | Claim
+
+/** A record as it was before it changed. */
+interface Copy {
+  readonly order: number
+  readonly bytes: Uint8Array
+}
+
+/** The inputs of a snapshot, captured at its start. */
+export interface Begun {
+  readonly moment: Moment
+  /** The oldest format that can represent the lock state. */
+  readonly format: FormatVersion
+  readonly hasRevisions: boolean
+  readonly parts: ReadonlyArray<Part>
+  readonly first: Record | undefined
+  readonly pasts: ReadonlyArray<Past>
+  readonly blockBytes: number
+}
+
+export class Snapshotting {
+  readonly #moment: Moment
+  readonly #blockBytes: number
+  /** Reused for all blocks. A buffer per block would trigger V8's garbage collector between blocks. */
+  readonly #writer = new ByteWriter()
+  readonly #copies = new OrderedIndex<number, Copy>((copy) => copy.order, (left, right) => left - right)
+  readonly #copyWriter = new ByteWriter()
+  /** The arena in which copies are packed. It is freed once no copy refers to it. */
+  #shelf = new Uint8Array(0)
+  #shelved = 0
+  /** The oldest live record that has not been read yet. */
+  #next: Record | undefined
+  /** The order of the latest record that was read. */
+  #read = 0
+  #count = 0
+  #checksum = 0
+  #areRecordsWritten = false
+  readonly #pasts: ReadonlyArray<Past>
+  #pastCount = 0
+  /** The remainder of a block that was too long for one chunk. */
+  #rest: Uint8Array | undefined = undefined
+
+  constructor({ blockBytes, first, format, hasRevisions, moment, parts, pasts }: Begun) {
+    this.#moment = moment
+    this.#pasts = pasts
+    this.#blockBytes = blockBytes
+    this.#next = first
+    const written = format === 2 && parts.length > 0 ? 3 : format
+    this.#writer.append(preambleOf(written))
+    this.#writer.skip(blockLengthBytes)
+    writeMoment(this.#writer, moment)
+    if (written > 2) writeAdditions(this.#writer, { isNeeded: format > 2, hasRevisions, parts })
+  }
+
+  /** Call this before a record changes or is removed. */
+  keep(record: Record): void {
+    if (record.order > this.#moment.created || record.order <= this.#read) return
+    // The record may be removed, so advance `#next` past it.
+    if (record === this.#next) this.#next = record.newer
+    if (!this.#copies.has(record.order)) this.#copies.add({ order: record.order, bytes: this.#bytesOf(record) })
+  }
+
+  /** The next chunk, or null at the end. Its buffer is overwritten by the next call. */
+  next(): Uint8Array | null {
+    const rest = this.#rest ?? this.#block()
+    if (rest === undefined) return null
+    this.#rest = rest.length > pieceBytesMax ? rest.subarray(pieceBytesMax) : undefined
+    return rest.subarray(0, pieceBytesMax)
+  }
+
+  #block(): Uint8Array | undefined {
+    if (this.#isEnded) return undefined
+    const isFirst = this.#count === 0 && !this.#areRecordsWritten
+    const start = isFirst ? preambleLength : 0
+    if (!isFirst) {
+      this.#writer.length = 0
+      this.#writer.skip(blockLengthBytes)
+    }
+    do this.#writeNext()
+    while (this.#writer.length < this.#blockBytes && !this.#isEnded)
+    this.#writer.uint32At(start, this.#writer.length - start - blockLengthBytes)
+    this.#checksum = crc32(this.#writer.since(0), this.#checksum)
+    this.#writer.skip(checksumBytes)
+    this.#writer.uint32At(this.#writer.length - checksumBytes, this.#checksum)
+    return this.#writer.since(0)
+  }
+
+  get #isEnded(): boolean {
+    return this.#areRecordsWritten && this.#pastCount === this.#pasts.length
+  }
+
+  #writeNext(): void {
+    if (this.#areRecordsWritten) return writePast(this.#writer, this.#pasts[this.#pastCount++]!, this.#moment)
+    const copy = this.#copies.first
+    const living = this.#living()
+    if (copy !== undefined && (living === undefined || copy.order <= living.order)) {
+      if (copy.order === living?.order) this.#next = living.newer
+      this.#advance(copy.order)
+      this.#writer.append(copy.bytes)
+      this.#copies.remove(copy.order)
+    } else if (living !== undefined) {
+      this.#next = living.newer
+      this.#advance(living.order)
+      writeRecord(this.#writer, living, this.#moment)
+    } else this.#end()
+  }
+
+  /** The next live record, excluding those created after the snapshot began. */
+  #living(): Record | undefined {
+    return this.#next !== undefined && this.#next.order <= this.#moment.created ? this.#next : undefined
+  }
+
+  #advance(order: number): void {
+    this.#writer.number(order - this.#read)
+    this.#read = order
+    this.#count++
+  }
+
+  #end(): void {
+    this.#writer.number(0)
+    this.#writer.number(this.#count)
+    this.#writer.number(this.#pasts.length)
+    this.#areRecordsWritten = true
+  }
+
+  // Very many records may end at once, so their copies are packed tightly.
+  #bytesOf(record: Record): Uint8Array {
+    this.#copyWriter.length = 0
+    writeRecord(this.#copyWriter, record, this.#moment)
+    const bytes = this.#copyWriter.since(0)
+    if (this.#shelved + bytes.length > this.#shelf.length) {
+      this.#shelf = new Uint8Array(Math.max(shelfBytes, bytes.length))
+      this.#shelved = 0
+    }
+    this.#shelf.set(bytes, this.#shelved)
+    this.#shelved += bytes.length
+    return this.#shelf.subarray(this.#shelved - bytes.length, this.#shelved)
+  }
+}
+
+const shelfBytes = 65_536
+const pieceBytesMax = 262_144

@@ -1,0 +1,105 @@
+/**
+ * Serves TLS and plaintext on the same port, for nodes that have a cluster key or a certificate. The first byte of a
+ * connection selects the mode: no plaintext protocol starts with the TLS handshake byte.
+ *
+ * If a client sends nothing, or invalid TLS, its connection is closed and nothing else is affected.
+ */
+import { Effect, Semaphore } from "effect"
+import type { Socket } from "node:net"
+import { isHoldfastClient, keyForServerName } from "./ClientHello.ts"
+import type { ClusterKey } from "./ClusterKey.ts"
+import type { IdleConnections, Negotiate } from "./ConnectionLimiter.ts"
+import { contextOf, type SecureContext } from "./SecureContexts.ts"
+import { accept, type TLSSocket } from "./Tls.ts"
+import { plainHost, recordOperator } from "./TlsIdentity.ts"
+
+export interface Options {
+  readonly keys: Effect.Effect<ReadonlyArray<ClusterKey>>
+  /** Presented to clients whose server name selects none of the keys. */
+  readonly certificate?: (() => { readonly context: SecureContext }) | null
+  /**
+   * Whether to request a certificate from every client; a valid one identifies an operator. Browsers would prompt their
+   * users, so the HTTP port requests one only from clients whose ClientHello identifies them as Holdfast clients.
+   */
+  readonly asksForKey: boolean
+  /** The ALPN protocol, for clients that require the server to confirm it (RFC 7301). */
+  readonly protocol?: "h2" | undefined
+  /** The timeout for the first byte and the TLS handshake together. Default: 10,000. */
+  readonly entryMillisMax?: number | undefined
+  /** Called with the address of a client whose TLS version is too old. */
+  readonly tellOld?: (from: string) => Effect.Effect<void>
+}
+
+export const make = (options: Options): Negotiate => {
+  const { asksForKey, certificate = null, entryMillisMax = 10_000, keys, protocol, tellOld = ignore } = options
+  const throttle = Semaphore.makeUnsafe(handshakesMax)
+  const acceptTls = Effect.fnUntraced(function*(net: Socket, hello: Uint8Array): Effect.fn.Return<Socket | null> {
+    const from = plainHost(net.remoteAddress)
+    yield* throttle.withPermits(1)(Effect.yieldNow)
+    // The client may have disconnected during the wait.
+    if (!net.readable) return null
+    const current = yield* keys
+    const context = certificate?.().context ?? contextOf(oldestOf(current))
+    const contextFor = (name: string) => {
+      const key = keyForServerName(current, name)
+      return key === undefined ? context : contextOf(key)
+    }
+    net.allowHalfOpen = false
+    const requestsCertificate = asksForKey || isHoldfastClient(current, hello)
+    // Every client is accepted. A valid certificate only makes it an operator.
+    const verify = (tls: TLSSocket) => {
+      recordOperator(tls, current)
+      return null
+    }
+    return yield* accept(net, { context, contextFor, requestsCertificate, key: current[0], protocol }, verify).pipe(
+      Effect.catch(({ code }: NodeJS.ErrnoException) =>
+        Effect.as(code === "ERR_SSL_UNSUPPORTED_PROTOCOL" ? tellOld(from) : Effect.void, null)
+      )
+    )
+  })
+  const detect = Effect.fnUntraced(function*(net: Socket, idle: IdleConnections): Effect.fn.Return<Socket | null> {
+    const first = yield* idle.during(net, peek(net))
+    if (first === null) return null
+    return first[0] === handshakeByte ? yield* acceptTls(net, first) : net
+  })
+  return (net, idle) =>
+    Effect.timeoutOrElse(detect(net, idle), { duration: entryMillisMax, orElse: () => Effect.succeed(null) })
+}
+
+const ignore = () => Effect.void
+
+/** The record type of a TLS handshake (RFC 8446 §5.1). */
+const handshakeByte = 0x16
+
+/**
+ * How many handshakes may start in one iteration of the event loop. Without a limit, thousands of reconnecting clients
+ * would delay the messages between nodes.
+ */
+const handshakesMax = 16
+
+/** Returns the first chunk without consuming it, or null if the connection ends first. */
+const peek = (net: Socket): Effect.Effect<Uint8Array | null> =>
+  Effect.callback((resume) => {
+    if (!net.readable) return resume(Effect.succeed(null))
+    const finish = (bytes: Uint8Array | null) => {
+      net.off("data", onData).off("end", onEnd).off("close", onEnd)
+      resume(Effect.succeed(bytes))
+    }
+    const onData = (bytes: Uint8Array) => {
+      net.pause()
+      net.unshift(bytes)
+      finish(bytes)
+    }
+    const onEnd = () => finish(null)
+    net.on("data", onData).on("end", onEnd).on("close", onEnd).resume()
+  })
+
+/**
+ * The default key, for clients that trust a certificate file. During a key rotation, the oldest certificate is the one
+ * that all clients and all nodes have.
+ */
+const oldestOf = (keys: ReadonlyArray<ClusterKey>): ClusterKey => {
+  const oldest = keys.at(-1)
+  if (oldest === undefined) throw new Error("broken invariant: a node that accepts TLS has a key or a certificate")
+  return oldest
+}

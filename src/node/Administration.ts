@@ -1,0 +1,253 @@
+/**
+ * Administrative requests: membership changes and leadership transfers. Any node accepts them, and the leader executes
+ * them at most once. A request is never retried with a second leader unless the first has rejected it, because applying
+ * a change twice could do harm.
+ */
+import { Effect, Queue } from "effect"
+import * as Changes from "../raft/Changes.ts"
+import type { LogIndex, Term } from "../raft/Entry.ts"
+import { Event } from "../raft/Event.ts"
+import type { NodeId } from "../raft/Membership.ts"
+import * as RaftCore from "../raft/RaftCore.ts"
+import * as RaftLog from "../raft/RaftLog.ts"
+import { isLeading, leaderOf, memberOf, membersOf, type RaftState, wasMember } from "../raft/RaftState.ts"
+import { andThen, type Step } from "../raft/Step.ts"
+import * as Transfer from "../raft/Transfer.ts"
+import type { AdminAsk, AdminOutcome, AdminRefusal } from "../transport/AdminRequest.ts"
+import type { PeerMessageOf } from "../transport/PeerMessage.ts"
+import type { Environment } from "./Environment.ts"
+import { RequestFailed } from "./NodeErrors.ts"
+import type { Outbox } from "./peers/Outbox.ts"
+import type { Peers } from "./peers/Peers.ts"
+import type { Proposer } from "./Proposer.ts"
+
+/** An administrative request that originates on this node. */
+export interface AdminSubmitted {
+  readonly _tag: "AdminSubmitted"
+  readonly pending: PendingAdmin
+}
+
+type Stage =
+  /** No leader has the request. The leader of `rejectedIn` has stepped down and would only reject it again. */
+  | { readonly _tag: "Waiting"; readonly rejectedIn: Term | null }
+  /** Sent to the leader of `term`. */
+  | { readonly _tag: "Forwarded"; readonly to: NodeId; readonly term: Term }
+  /** This node is leader and has appended the change. */
+  | { readonly _tag: "Appended"; readonly index: LogIndex; readonly term: Term }
+  /** This node is leader and is transferring leadership. */
+  | { readonly _tag: "Transferring"; readonly term: Term }
+
+interface PendingAdmin {
+  readonly request: string
+  readonly ask: AdminAsk
+  /** The peer that forwarded the request; null if it originates here. */
+  readonly origin: NodeId | null
+  readonly settle: (outcome: AdminOutcome) => void
+  /** The deadline for finding a leader, and the overall deadline. */
+  readonly leaderDeadlineMillis: number
+  readonly deadlineMillis: number
+  stage: Stage
+}
+
+interface Dependencies {
+  readonly env: Environment
+  readonly inbox: Queue.Enqueue<AdminSubmitted>
+  readonly outbox: Pick<Outbox, "post">
+  readonly peers: Pick<Peers, "get">
+  readonly proposer: Pick<Proposer, "tick">
+}
+
+export class Administration {
+  readonly #deps: Dependencies
+  readonly #pending = new Map<string, PendingAdmin>()
+  /** When this node last asked the leader to add each joining node. */
+  readonly #sponsoredAt = new Map<NodeId, number>()
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  get hasPending(): boolean {
+    return this.#pending.size > 0
+  }
+
+  /** Enqueues a request and waits a bounded time for its outcome. Interruption ends the wait but not the request. */
+  submit(request: string, ask: AdminAsk): Effect.Effect<AdminOutcome, RequestFailed> {
+    return Effect.callback((resume) => {
+      const isEnqueued = this.#enqueue(request, ask, (outcome) => resume(Effect.succeed(outcome)))
+      if (!isEnqueued) resume(Effect.fail(new RequestFailed({ reason: "overloaded" })))
+    })
+  }
+
+  /** Registers a request when it leaves the inbox. */
+  add(pending: PendingAdmin): void {
+    this.#pending.set(pending.request, pending)
+  }
+
+  /** Registers a request that a peer has forwarded. The outcome is sent back to that peer. */
+  receiveRequest(origin: NodeId, { ask, request }: PeerMessageOf<"Admin">): void {
+    const respond = (outcome: AdminOutcome) => this.#deps.outbox.post(origin, { _tag: "AdminAnswer", request, outcome })
+    if (this.#pending.size >= pendingMax) respond({ _tag: "Refused", reason: "in-progress" })
+    else this.add(this.#makePending({ request, ask, origin, settle: respond }))
+  }
+
+  /** Handles the leader's response. After `NotLeader` nothing was executed, so the request may go to another node. */
+  receiveResponse(request: string, outcome: AdminOutcome): void {
+    const pending = this.#pending.get(request)
+    if (pending === undefined) return
+    if (outcome._tag !== "NotLeader") return this.#settle(request, outcome)
+    pending.stage = { _tag: "Waiting", rejectedIn: pending.stage._tag === "Forwarded" ? pending.stage.term : null }
+  }
+
+  /** The responses to the requests forwarded to this peer are lost. */
+  disconnected(peer: NodeId): void {
+    for (const { request, stage } of this.#pending.values()) {
+      if (stage._tag === "Forwarded" && stage.to === peer) this.#settle(request, unknown)
+    }
+  }
+
+  /** Moves each request to its next stage, if possible. Called once per turn. */
+  advance(before: Step): Step {
+    if (!this.hasPending) return before
+    let step = before
+    for (const pending of this.#pending.values()) {
+      const { stage } = pending
+      if (stage._tag === "Waiting" && stage.rejectedIn !== step[0].term) step = this.#route(step, pending)
+      const outcome = outcomeOf(step[0], pending, this.#deps.env.now())
+      if (outcome) this.#settle(pending.request, outcome)
+    }
+    return step
+  }
+
+  /**
+   * A joining node may know only a follower. That follower asks the leader to add the node, as an operator would, and
+   * repeats the request periodically until the node is a member. The leader then dials the new node itself.
+   */
+  sponsorJoiningNodes(state: RaftState): void {
+    const leader = leaderOf(state)
+    if (leader === null || leader === state.self) return
+    const now = this.#deps.env.now()
+    // The number of names is unbounded, so keep only those that are still within their retry interval.
+    for (const [nodeId, at] of this.#sponsoredAt) if (now >= at + sponsorRetryMillis) this.#sponsoredAt.delete(nodeId)
+    for (const [nodeId, { joins, storeId }] of state.links) {
+      if (joins === null || memberOf(state, nodeId) || wasMember(state, nodeId, storeId)) continue
+      if (this.#sponsoredAt.has(nodeId)) continue
+      this.#sponsoredAt.set(nodeId, now)
+      const request = `${state.self}/join/${nodeId}/${storeId}`
+      if (this.#pending.has(request)) continue
+      this.#enqueue(request, { _tag: "Change", change: { _tag: "AddLearner", nodeId, raft: joins } }, () => {})
+    }
+  }
+
+  #enqueue(request: string, ask: AdminAsk, settle: PendingAdmin["settle"]): boolean {
+    if (this.#pending.size >= pendingMax) return false
+    const pending = this.#makePending({ request, ask, origin: null, settle })
+    return Queue.offerUnsafe(this.#deps.inbox, { _tag: "AdminSubmitted", pending })
+  }
+
+  #makePending(fields: Pick<PendingAdmin, "ask" | "origin" | "request" | "settle">): PendingAdmin {
+    const { config, now } = this.#deps.env
+    const nowMillis = now()
+    return {
+      ...fields,
+      leaderDeadlineMillis: nowMillis + config.timings.leaderWaitMillis,
+      deadlineMillis: nowMillis + timeoutMillis,
+      stage: { _tag: "Waiting", rejectedIn: null }
+    }
+  }
+
+  #settle(request: string, outcome: AdminOutcome): void {
+    this.#pending.get(request)?.settle(outcome)
+    this.#pending.delete(request)
+  }
+
+  #route(step: Step, pending: PendingAdmin): Step {
+    const [state] = step
+    if (isLeading(state)) return this.#execute(step, pending)
+    const { ask, origin, request } = pending
+    const leader = leaderOf(state)
+    if (origin !== null) this.#settle(request, { _tag: "NotLeader" })
+    else if (leader !== null && this.#deps.peers.get(leader).isConnected) {
+      pending.stage = { _tag: "Forwarded", to: leader, term: state.term }
+      this.#deps.outbox.post(leader, { _tag: "Admin", request, ask })
+    }
+    return step
+  }
+
+  /** On the leader: rejects the request, or starts executing it. */
+  #execute(step: Step, pending: PendingAdmin): Step {
+    const [{ self, term }] = step
+    const { ask, request } = pending
+    const result = validate(step[0], ask)
+    if (result !== null) {
+      this.#settle(request, result === "done" ? done(self, term) : { _tag: "Refused", reason: result })
+      return step
+    }
+    if (ask._tag === "Transfer") {
+      pending.stage = { _tag: "Transferring", term }
+      // The target must write this tick first; otherwise a target with a hung disk would take over whenever the disk
+      // recovers. It also postpones the next tick, because a target that lacks another voter's entry is not elected.
+      const ticked = this.#deps.proposer.tick(step)
+      return andThen(ticked, (state) => RaftCore.step(state, Event.TransferRequested({ to: ask.to })))
+    }
+    const next = andThen(step, (state) => RaftCore.step(state, Event.ChangeRequested({ change: ask.change })))
+    pending.stage = { _tag: "Appended", index: next[0].log.lastIndex, term }
+    return next
+  }
+}
+
+/** Why the leader rejects the request, "done" if there is nothing to do, or null if it can start. */
+const validate = (state: RaftState, ask: AdminAsk): AdminRefusal | "done" | null => {
+  const result = ask._tag === "Change"
+    ? validateChange(state, ask.change)
+    : ask.to === state.self
+    ? "done"
+    : Transfer.refusal(state, ask.to)
+  if (result === "not-leader") throw new Error("only the leader validates administrative requests")
+  return result
+}
+
+const validateChange = (state: RaftState, change: Changes.Change): AdminRefusal | "done" | "not-leader" | null => {
+  if (change._tag === "Remove") return Changes.refusal(state, change)
+  const members = membersOf(state)
+  const existing = members.find(({ nodeId }) => nodeId === change.nodeId)
+  if (existing?.raft === change.raft) return "done"
+  if (!existing && members.some(({ raft }) => raft === change.raft)) return "address-in-use"
+  return Changes.refusal(state, change)
+}
+
+/** Null while the request is still in progress. */
+const outcomeOf = (state: RaftState, pending: PendingAdmin, now: number): AdminOutcome | null => {
+  const { stage } = pending
+  const timedOut = now < pending.deadlineMillis ? null : unknown
+  switch (stage._tag) {
+    case "Waiting":
+      return now < pending.leaderDeadlineMillis ? null : { _tag: "NoLeader" }
+    case "Forwarded":
+      return timedOut
+    case "Appended":
+      return changeOutcome(state, stage.index, stage.term) ?? timedOut
+    case "Transferring":
+      return transferOutcome(state, stage.term) ?? timedOut
+  }
+}
+
+/** A committed entry stays committed under every later leader (§5.4.3). */
+const changeOutcome = (state: RaftState, index: LogIndex, term: Term): AdminOutcome | null => {
+  const isInLog = RaftLog.termAt(state.log, index) === term || index <= state.log.start.index
+  if (isInLog && index <= state.commitIndex) return done(leaderOf(state) ?? state.self, state.term)
+  return isLeading(state) && state.term === term ? null : unknown
+}
+
+const transferOutcome = (state: RaftState, term: Term): AdminOutcome | null => {
+  const leader = leaderOf(state)
+  if (state.term > term) return leader === null ? null : done(leader, state.term)
+  return Transfer.isRunning(state) ? null : { _tag: "Refused", reason: "unreachable" }
+}
+
+const done = (leaderId: NodeId, term: Term): AdminOutcome => ({ _tag: "Done", leaderId, term })
+const unknown: AdminOutcome = { _tag: "Unknown" }
+
+const timeoutMillis = 10_000
+const pendingMax = 64
+const sponsorRetryMillis = 1_000

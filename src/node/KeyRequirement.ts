@@ -1,0 +1,50 @@
+/**
+ * Determines at startup whether the node's data requires a cluster key. A node that lacks a required key could not
+ * connect to any peer, and no client would trust it. It fails to start instead, because the likely cause is a forgotten
+ * setting.
+ */
+import { Effect } from "effect"
+import { foundedClosed } from "../access/AccessState.ts"
+import { AccessTable } from "../access/AccessTable.ts"
+import { type Entry, LogIndex } from "../raft/Entry.ts"
+import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
+import * as Codec from "./codec/Codec.ts"
+import { NodeRefused } from "./NodeErrors.ts"
+import { founds } from "./SecureBootstrap.ts"
+
+/** Fails if a required key is missing. `access` comes from the latest snapshot, and `entries` is the log after it. */
+export const check = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
+  if ((yield* ClusterKeys) !== null || !replayAccess(access, entries).needsKey) return
+  return yield* new NodeRefused({ by: [], message: advice })
+})
+
+const advice = "this cluster requires authentication, but the node has no cluster key. Set --cluster-key-file " +
+  "or HOLDFAST_CLUSTER_KEY_FILE. If the key is lost, create a new one with `holdfast cluster-key " +
+  "new`, copy that file to all nodes, and create new access keys"
+
+/** The access table as it will be once the whole log is applied. */
+const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): AccessTable => {
+  let table = new AccessTable(access.state)
+  for (const entry of entries) {
+    const { payload } = entry
+    if (founds(entry)) table = new AccessTable(foundedClosed)
+    else if (payload._tag === "Command" && Codec.hasAccess(payload.bytes)) {
+      table.applyAll(Codec.batch.decode(payload.bytes).access ?? [], 0)
+    }
+  }
+  return table
+}
+
+/**
+ * The index of the last entry that requires the key; 0 if there is none. A starting node does not know yet what is
+ * committed, so it requires the key until it has applied that entry.
+ */
+export const lastIndexRequiringKey = (entries: ReadonlyArray<Entry>): LogIndex =>
+  entries.findLast((entry) => founds(entry) || (entry.payload._tag === "Command" && requiresKey(entry.payload.bytes)))
+    ?.index ?? LogIndex.make(0)
+
+const requiresKey = (bytes: Uint8Array): boolean =>
+  Codec.hasAccess(bytes) &&
+  Codec.batch.decode(bytes).access?.some((command) =>
+      command._tag === "Close" || (command._tag === "RequireKey" && command.isRequired)
+    ) === true

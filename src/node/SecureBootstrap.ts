@@ -1,0 +1,15 @@
+/**
+ * A cluster that is bootstrapped with a cluster key requires authentication from its first entry. This is encoded in
+ * the cluster id, which every node learns before anything else.
+ */
+import type { Entry } from "../raft/Entry.ts"
+import { ClusterId } from "../raft/Membership.ts"
+
+const prefix = "closed-"
+
+/** The cluster id to use if this node bootstraps a cluster. */
+export const mint = (chance: string, hasKey: boolean): ClusterId => ClusterId.make(hasKey ? prefix + chance : chance)
+
+/** Whether this entry bootstraps a cluster that requires authentication. */
+export const founds = ({ index, payload }: Entry): boolean =>
+  index === 1 && payload._tag === "Config" && payload.membership.clusterId.startsWith(prefix)

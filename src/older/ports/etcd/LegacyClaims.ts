@@ -1,0 +1,135 @@
+/**
+ * The keys of release 5a4fc2e's etcd port, and how they map to claims. That release stores no keys and has no ordered
+ * revisions. A holder's create revision is its token, a waiter is given its lease in its place, and a mod revision is a
+ * hash of the token and the value.
+ *
+ * A node answers in this way while any member runs that release, because a client may send its next request there, and
+ * afterwards for the claims that were created then.
+ */
+import { Effect } from "effect"
+import { hash } from "node:crypto"
+import type { Holder } from "../../../api/Problems.ts"
+import type { SessionHash } from "../../../lock/Identifiers.ts"
+import type { OwnClaim } from "../../../lock/LockView.ts"
+import type { EventLog } from "../../../node/EventLog.ts"
+import { asClient, type Backend, type Client, leaseSession } from "../../../ports/etcd/Backend.ts"
+import { fromProblem, leaseNotFound } from "../../../ports/etcd/Errors.ts"
+import type { GrpcError } from "../../../ports/etcd/grpc/GrpcError.ts"
+import { splitKey } from "../../../ports/etcd/KeyRanges.ts"
+import { ownerOf, parseLease } from "../../../ports/etcd/Leases.ts"
+import type * as Messages from "../../../ports/etcd/Messages.ts"
+import { decodeValue } from "../../../server/locks/ValueBytes.ts"
+
+export type Key =
+  /** `NAME/LEASE` is the claim of a lease. `NAME/before-LEASE` exists while that claim waits. */
+  | { readonly _tag: "Claim" | "Before"; readonly lock: string; readonly lease: bigint }
+  /** `NAME/holder-TOKEN`. */
+  | { readonly _tag: "Grant"; readonly lock: string; readonly token: number }
+  | { readonly _tag: "Lock"; readonly lock: string }
+
+export const parseKey = (bytes: Buffer): Key => {
+  const text = bytes.toString()
+  const [lock = "", segment = ""] = splitKey(text) ?? []
+  const lease = parseLease(segment.replace(/^before-/, ""))
+  if (lease !== null) return { _tag: segment.startsWith("before-") ? "Before" : "Claim", lock, lease }
+  const token = /^holder-([1-9]\d{0,15})$/.exec(segment)?.[1]
+  return token === undefined ? { _tag: "Lock", lock: text } : { _tag: "Grant", lock, token: Number(token) }
+}
+
+export const holderKey = (lock: string, token: number): Buffer => Buffer.from(`${lock}/holder-${token}`)
+
+export const beforeKey = (lock: string, lease: bigint): Buffer => Buffer.from(`${lock}/before-${lease.toString(16)}`)
+
+/** Whether a holder acquired its lock through a plain key. */
+export const isPlainOwner = (owner: string): boolean => /^etcd [0-9a-f]{12}$/.test(owner)
+
+/** Mod revisions lie between tokens and leases. */
+export const modRevisionMin = 1n << 60n
+
+export type KeyValue = { readonly [Field in keyof Messages.KeyValue]-?: NonNullable<Messages.KeyValue[Field]> }
+
+export const keyValue = (key: Buffer, createRevision: bigint, value: Buffer, lease: bigint): KeyValue => {
+  const digest = hash("sha256", Buffer.concat([Buffer.from(`${createRevision} `), value]), "hex")
+  const modRevision = modRevisionMin + BigInt(`0x${digest.slice(0, 15)}`)
+  return { key, createRevision, modRevision, version: 1, value, lease }
+}
+
+export const ofHolder = (key: Buffer, { token, value = "" }: Pick<Holder, "token" | "value">): KeyValue =>
+  keyValue(key, BigInt(token), decodeValue(value), 0n)
+
+export interface Claim {
+  readonly lock: string
+  readonly session: SessionHash
+  readonly owner: string
+}
+
+export const claimOf = (backend: Backend, client: Client, lock: string, lease: bigint): Claim => {
+  const session = leaseSession(backend, client, lease)
+  return { lock, session, owner: ownerOf(session) }
+}
+
+export const readClaim = (
+  { locks }: Backend,
+  client: Client,
+  { lock, owner, session }: Claim,
+  consistency: "linearizable" | "stale" = "linearizable"
+): Effect.Effect<OwnClaim | null, GrpcError> =>
+  Effect.mapError(asClient(client, locks.claim(lock, session, owner, consistency)), fromProblem)
+
+export const readHolders = ({ locks }: Backend, client: Client, lock: string) =>
+  Effect.mapError(asClient(client, locks.holders(lock, "linearizable")), fromProblem)
+
+export const readKey = (backend: Backend, client: Client, bytes: Buffer): Effect.Effect<KeyValue | null, GrpcError> => {
+  const key = parseKey(bytes)
+  if (key._tag === "Lock" || key._tag === "Grant") {
+    return Effect.map(readHolders(backend, client, key.lock), (holders) => {
+      const holder = holders.find(({ token }) => key._tag === "Lock" || token === key.token)
+      return holder === undefined ? null : ofHolder(bytes, holder)
+    })
+  }
+  return Effect.map(readClaim(backend, client, claimOf(backend, client, key.lock, key.lease)), (own) => {
+    if (own === null || (key._tag === "Before" && own.token !== null)) return null
+    return keyValue(bytes, own.token === null ? key.lease : BigInt(own.token), decodeValue(own.value ?? ""), key.lease)
+  })
+}
+
+/** Returns the claim's token once it holds the lock. Fails when the claim is gone. */
+export const awaitGrant = (backend: Backend, client: Client, claim: Claim): Effect.Effect<number, GrpcError> =>
+  pollOnEvents(
+    backend,
+    claim,
+    Effect.flatMap(
+      readClaim(backend, client, claim),
+      (own) => own === null ? Effect.fail(leaseNotFound()) : Effect.succeed(own.token)
+    )
+  )
+
+/** One claim, or without an owner the whole lock. */
+interface Subject {
+  readonly lock: string
+  readonly owner?: string
+}
+
+/** Runs `poll` now and after each event of the subject on this node, until it returns a value. */
+export const pollOnEvents = <A, E>({ node }: Backend, subject: Subject, poll: Effect.Effect<A | null, E>) =>
+  Effect.gen(function*() {
+    let after = node.events.end
+    const nextEvent = Effect.callback<void>((resume) => {
+      let stop = (): void => {}
+      const check = (): void => {
+        const { events, missing, upTo } = node.events.read(after, Infinity)
+        after = upTo
+        if (missing !== null || events.some((event) => concerns(subject, event))) resume(Effect.void)
+        else stop = node.events.listen(check)
+      }
+      check()
+      return Effect.sync(() => stop())
+    })
+    for (;; yield* nextEvent) {
+      const found = yield* poll
+      if (found !== null) return found
+    }
+  })
+
+const concerns = ({ lock, owner }: Subject, { happening }: ReturnType<EventLog["read"]>["events"][number]): boolean =>
+  happening.kind !== "leader" && happening.lock === lock && (owner === undefined || happening.owner === owner)

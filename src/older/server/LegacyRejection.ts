@@ -1,0 +1,29 @@
+/**
+ * Denies a request from an RPC client that cannot decode a denial. The node closes the connection, which the client
+ * reports, and logs the reason.
+ */
+import { Effect } from "effect"
+import { isNotAllowed, type NotAllowed } from "../../api/VersionedProblems.ts"
+import { makeComplaints } from "../../transport/WarningDedup.ts"
+
+export const makeLegacyRejection = () => {
+  const complaints = makeComplaints()
+  return <A, E, R>(
+    handled: Effect.Effect<A, E | NotAllowed, R>,
+    { end, from, operation }: {
+      readonly end: Effect.Effect<void>
+      readonly from: string
+      readonly operation: string
+    }
+  ) =>
+    Effect.catchIf(handled, isNotAllowed, ({ detail: reason }) =>
+      // Such a client reconnects immediately, so the warning is deduplicated.
+      complaints.about(
+        operation,
+        reason,
+        Effect.logWarning(
+          "Closed the connection of an old client: it lacks the permission, and cannot decode the error"
+        )
+          .pipe(Effect.annotateLogs({ operation, from, reason }))
+      ).pipe(Effect.andThen(end), Effect.andThen(Effect.never)))
+}

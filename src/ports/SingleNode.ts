@@ -1,0 +1,119 @@
+/**
+ * Assembles a production node: SQLite for the log, TCP between nodes, the guarded services, and the client ports. It
+ * requires only a `NodeConfig`.
+ */
+import { Effect, Layer } from "effect"
+import { SecureRandom } from "effect/crypto"
+import { Limits } from "../api/Limits.ts"
+import { NodeConfig } from "../config/NodeConfig.ts"
+import { LockStore } from "../node/LockStore.ts"
+import { RaftNode } from "../node/RaftNode.ts"
+import { AccessAdmin } from "../server/access/AccessAdmin.ts"
+import { PlainHttp } from "../server/access/Caller.ts"
+import * as ExpiryWarnings from "../server/access/ExpiryWarnings.ts"
+import { Guard } from "../server/access/Guard.ts"
+import * as GuardedServices from "../server/access/GuardedServices.ts"
+import * as NoAuthWarning from "../server/access/NoAuthWarning.ts"
+import { ClusterAdmin } from "../server/cluster/ClusterAdmin.ts"
+import { ClusterStatus } from "../server/cluster/ClusterStatus.ts"
+import { ClusterView } from "../server/cluster/ClusterView.ts"
+import { PeerHttp } from "../server/cluster/PeerHttp.ts"
+import { Events } from "../server/events/Events.ts"
+import { LocalNode } from "../server/LocalNode.ts"
+import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
+import * as RestorePeriod from "../server/locks/RestorePeriod.ts"
+import { Metrics } from "../server/metrics/Metrics.ts"
+import { layerTraffic } from "../server/metrics/Traffic.ts"
+import * as LogStoreSqlite from "../storage/log/LogStoreSqlite.ts"
+import * as SnapshotStoreFile from "../storage/snapshots/SnapshotStoreFile.ts"
+import * as Certificate from "../transport/keys/Certificate.ts"
+import * as ClusterKeys from "../transport/keys/ClusterKeys.ts"
+import { FileStates } from "../transport/keys/WatchedKeyFiles.ts"
+import * as LinkCuts from "../transport/LinkCuts.ts"
+import * as TransportTcp from "../transport/TransportTcp.ts"
+import * as EtcdPort from "./etcd/EtcdPort.ts"
+import * as HttpRoutes from "./http/HttpRoutes.ts"
+import * as HttpServerNode from "./http/HttpServerNode.ts"
+import { OwnOrigins } from "./http/Origin.ts"
+import * as RedisPort from "./redis/RedisPort.ts"
+import * as RpcServerNode from "./rpc/RpcServerNode.ts"
+
+const fromConfig = <A, E, R>(layer: (config: NodeConfig["Service"]) => Layer.Layer<A, E, R>) =>
+  Layer.unwrap(Effect.map(NodeConfig, layer))
+
+const logStore = fromConfig(({ dataDir, nodeId }) => LogStoreSqlite.layer({ dataDir, nodeId }))
+
+const snapshotStore = fromConfig(({ dataDir }) => SnapshotStoreFile.layer({ dataDir }))
+
+const transport = LinkCuts.layerTransport.pipe(
+  Layer.provide(
+    fromConfig(({ host, raftPort }) => TransportTcp.layerWithKeys({ listen: { host, port: raftPort } }))
+  )
+)
+
+const http = fromConfig(({ host, httpPort, keepAliveMillis, ownOrigins }) =>
+  HttpRoutes.layer.pipe(
+    Layer.provide([
+      HttpServerNode.layer({ host, port: httpPort, keepAliveMillis }),
+      Layer.succeed(OwnOrigins, new Set(ownOrigins))
+    ])
+  )
+)
+
+const rpc = fromConfig(({ host, rpcPort }) => RpcServerNode.layer({ host, port: rpcPort }))
+
+const redis = fromConfig(({ host, redisPort }) =>
+  redisPort === null
+    ? Layer.empty
+    : RedisPort.layer({ host, port: redisPort })
+)
+
+const etcd = fromConfig(({ etcdPort, host }) =>
+  etcdPort === null
+    ? Layer.empty
+    : EtcdPort.layer({ host, port: etcdPort })
+)
+
+const node = RaftNode.layer.pipe(
+  Layer.provide([LockStore.layer, Layer.provideMerge(snapshotStore, logStore), transport])
+)
+
+/** Finalized first, so that the node still serves requests while it transfers leadership. */
+const leadershipTransfer = Layer.effectDiscard(
+  Effect.flatMap(RaftNode, ({ handOver }) => Effect.addFinalizer(() => handOver))
+)
+
+const services = Layer.mergeAll(
+  ClusterLocks.layer,
+  Events.layer,
+  ClusterAdmin.layer,
+  AccessAdmin.layer,
+  Metrics.layer,
+  Layer.provide(ClusterView.layer, PeerHttp.layer)
+).pipe(Layer.provideMerge(ClusterStatus.layer))
+
+/** The services that the ports use. */
+const guarded = GuardedServices.layer.pipe(Layer.provide(services), Layer.provideMerge(Guard.layer))
+
+const layer = leadershipTransfer.pipe(
+  Layer.provideMerge(
+    Layer.mergeAll(http, rpc, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, RestorePeriod.layer)
+  ),
+  Layer.provide([guarded, LocalNode.layer]),
+  Layer.provideMerge(node),
+  Layer.provide(layerTraffic),
+  Layer.provide(
+    fromConfig(({ clusterKeyFile, limits, tls: { authority, certificate, plainHttp } }) =>
+      Layer.mergeAll(
+        ClusterKeys.layer(clusterKeyFile, authority),
+        Certificate.layer(certificate),
+        Layer.succeed(Limits, limits),
+        Layer.succeed(PlainHttp, plainHttp)
+      )
+    )
+  ),
+  Layer.provide(Layer.sync(FileStates, () => new Map())),
+  Layer.provide(SecureRandom.layerWebCrypto)
+)
+
+export const SingleNode = { layer }

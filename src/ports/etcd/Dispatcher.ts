@@ -1,0 +1,227 @@
+/**
+ * Runs each call of a connection: admission within the budgets, authentication before the body is read, the call's
+ * deadline and require-leader flag, and the report of its rejection.
+ */
+import { Cause, Effect, FiberSet } from "effect"
+import { SecureRandom } from "effect/crypto"
+import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
+import { Limits } from "../../api/Limits.ts"
+import type { TakeTurn } from "../../net/FairScheduler.ts"
+import type { Proven } from "../../net/TlsIdentity.ts"
+import type { NodeStatus } from "../../node/NodeStatus.ts"
+import { makeCallerOf } from "../../server/access/Caller.ts"
+import { noUser } from "../../server/access/DenialMessages.ts"
+import { Guard } from "../../server/access/Guard.ts"
+import { LocalNode } from "../../server/LocalNode.ts"
+import { Locks } from "../../server/locks/Locks.ts"
+import { Traffic } from "../../server/metrics/Traffic.ts"
+import { makeRejectionLog } from "../../server/RejectionLog.ts"
+import { authenticate, authenticateCall, keyIn, notEnabledMessage } from "./Authentication.ts"
+import { type Client, makeBackend } from "./Backend.ts"
+import { lockCalls } from "./Calls.ts"
+import { clusterCalls } from "./ClusterCalls.ts"
+import { invalid, noLeader, unsupportedCall } from "./Errors.ts"
+import { Budget } from "./grpc/Budget.ts"
+import { buffersFull, Call, unreadBytesMax } from "./grpc/Call.ts"
+import { GrpcError } from "./grpc/GrpcError.ts"
+import { MalformedMessage } from "./grpc/Message.ts"
+import type { Method } from "./grpc/Method.ts"
+import { WatchHub } from "./WatchHub.ts"
+
+/** Concurrent calls of one connection. Further calls wait in the client. */
+export const callsPerConnectionMax = 2_000
+
+const mebibyte = 1024 * 1024
+
+/** Calls that wait cannot use up a connection or a node, so a release or a renewal always finds room. */
+const budgets = {
+  calls: { connection: callsPerConnectionMax, node: 20_000 },
+  waitingCalls: { connection: 1_900, node: 15_000 },
+  publicCalls: { connection: 100, node: 2_000 },
+  watches: { connection: 10_000, node: 20_000 },
+  buffers: { connection: 16 * mebibyte, node: 64 * mebibyte }
+} as const
+
+type Budgets = Readonly<Record<keyof typeof budgets, Budget>>
+
+const makeBudgets = (node?: Budgets): Budgets =>
+  Object.fromEntries(
+    Object.entries(budgets).map(([name, max]) => [
+      name,
+      node === undefined ? new Budget(max.node) : new Budget(max.connection, node[name as keyof Budgets])
+    ])
+  ) as Budgets
+
+/** The request of a call that needs no authentication. */
+const publicMessageBytesMax = 4_096
+
+interface Connection {
+  readonly proven: Proven
+  /** Reports whether the cluster rejects every request of the connection's latest caller. */
+  readonly setUnauthenticated: (isUnauthenticated: boolean) => void
+}
+
+type Dispatch = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void
+
+export const make = Effect.fnUntraced(function*(takeTurn: TakeTurn) {
+  const [node, guard, limits, traffic] = [yield* LocalNode, yield* Guard, yield* Limits, yield* Traffic]
+  const callerOf = yield* makeCallerOf
+  const logRejection = yield* makeRejectionLog("etcd", traffic.etcdRefusals)
+  const run = yield* FiberSet.makeRuntime<never, void, never>()
+  const status = yield* Effect.cachedWithTTL(node.status, statusMillis)
+  const methods = yield* makeMethods(takeTurn, status, (effect) => void run(effect))
+  const nodeBudgets = makeBudgets()
+  const dispatcherFor = (connection: Connection): Dispatch => {
+    const own = makeBudgets(nodeBudgets)
+    const { proven } = connection
+    return (stream, headers) => {
+      const path = headers[":path"] ?? ""
+      const name = path.slice(path.lastIndexOf(".") + 1).slice(0, 100)
+      const method = methods.get(path)
+      const messageBytesMax = method?.isPublic ? publicMessageBytesMax : limits.bodyBytesMax
+      const call = new Call(stream, { buffers: own.buffers, messageBytesMax, takeTurn })
+      const client: Client = {
+        caller: { ...callerOf(proven, keyIn(headers)), needsKey: noUser },
+        label: labelOf(headers["user-agent"], proven.from, limits.labelBytesMax),
+        timeoutMillis: timeoutIn(headers["grpc-timeout"]),
+        isEncrypted: proven.isEncrypted,
+        reserveWatch: () => reserve(own.watches),
+        onRejected: ({ hint, message, status }) =>
+          logRejection({
+            request: name,
+            reason: status,
+            message: hint ? `${message}. ${hint}` : message,
+            from: proven.from
+          })
+      }
+      if (method === undefined) return finish(call, client, unsupportedCall(name))
+      traffic.etcdCalls += 1
+      if (!admit(stream, method, own)) return finish(call, client, tooManyCalls())
+      const served = Effect.andThen(
+        method.isPublic ? Effect.void : authenticated(guard, client, connection, own.buffers),
+        Effect.suspend(() => method.serve(call, client))
+      )
+      const led = headers["hasleader"] === "true" ? whileLeaderExists(node.status, status, served) : served
+      const fiber = run(Effect.matchCauseEffect(withDeadline(led, client.timeoutMillis), {
+        onSuccess: () => Effect.sync(() => call.end()),
+        onFailure: (cause) => fail(call, client, cause)
+      }))
+      stream.once("close", () => fiber.interruptUnsafe())
+    }
+  }
+  return { dispatcherFor, logRejection }
+})
+
+const makeMethods = Effect.fnUntraced(function*(
+  takeTurn: TakeTurn,
+  status: Effect.Effect<NodeStatus>,
+  fork: (effect: Effect.Effect<void>) => void
+) {
+  const guard = yield* Guard
+  const services = { locks: yield* Locks, node: yield* LocalNode, limits: yield* Limits }
+  const backend = makeBackend({ ...services, guard, random: yield* SecureRandom.SecureRandom })
+  return new Map(Object.entries({
+    ...lockCalls({ ...backend, hub: new WatchHub(backend, takeTurn) }, fork),
+    ...clusterCalls(backend, status),
+    "/etcdserverpb.Auth/Authenticate": authenticateCall(guard)
+  }))
+})
+
+/** The returned function may be called more than once. */
+const reserve = (budget: Budget): (() => void) | null => {
+  const one = new Budget(1, budget)
+  return one.take(1) ? () => one.release() : null
+}
+
+const admit = (stream: ServerHttp2Stream, { isPublic, waits }: Method<Client>, own: Budgets): boolean => {
+  const kind = isPublic ? [own.publicCalls] : waits ? [own.waitingCalls] : []
+  return [own.calls, ...kind].every((budget) => {
+    const release = reserve(budget)
+    if (release !== null) stream.once("close", release)
+    return release !== null
+  })
+}
+
+const tooManyCalls = (): GrpcError =>
+  new GrpcError("resourceExhausted", "This connection or node has too many open calls of this kind. Nothing was done.")
+
+/** While the node looks a key up, the client can fill the stream's unread buffer. */
+const authenticated = (guard: Guard["Service"], { caller }: Client, connection: Connection, buffers: Budget) => {
+  if (guard.isExempt(caller)) return Effect.sync(() => connection.setUnauthenticated(false))
+  return Effect.suspend(() => {
+    if (!buffers.take(unreadBytesMax)) return Effect.fail(buffersFull())
+    return authenticate(guard, caller).pipe(
+      Effect.tap(() => Effect.sync(() => connection.setUnauthenticated(false))),
+      Effect.tapError(({ status }) => Effect.sync(() => connection.setUnauthenticated(status !== "unavailable"))),
+      Effect.ensuring(Effect.sync(() => buffers.release(unreadBytesMax)))
+    )
+  })
+}
+
+const withDeadline = (effect: Effect.Effect<void, GrpcError>, millis: number): Effect.Effect<void, GrpcError> =>
+  millis === Infinity ? effect : Effect.timeoutOrElse(effect, {
+    duration: millis,
+    orElse: () => Effect.fail(new GrpcError("deadlineExceeded", "context deadline exceeded"))
+  })
+
+const statusMillis = 250
+
+/** An open call outlasts an ordinary election. */
+const leaderlessMillisMax = 2_000
+
+const whileLeaderExists = (
+  status: Effect.Effect<NodeStatus>,
+  recentStatus: Effect.Effect<NodeStatus>,
+  effect: Effect.Effect<void, GrpcError>
+): Effect.Effect<void, GrpcError> => {
+  const lost = Effect.delay(recentStatus, 4 * statusMillis).pipe(
+    Effect.repeat({ until: ({ ageMillis }) => ageMillis >= leaderlessMillisMax }),
+    Effect.flatMap(() => Effect.fail(noLeader()))
+  )
+  return Effect.flatMap(
+    status,
+    ({ leaderId }) => leaderId === null ? Effect.fail(noLeader()) : Effect.raceFirst(effect, lost)
+  )
+}
+
+/** Ordinary results of etcd's protocol, and denials that the guard has logged already. */
+const unreported: ReadonlySet<GrpcError["status"]> = new Set([
+  "notFound",
+  "unknown",
+  "deadlineExceeded",
+  "unauthenticated"
+])
+
+const finish = (call: Call, client: Client, error: GrpcError): void => {
+  if (!unreported.has(error.status) && error.message !== notEnabledMessage) client.onRejected(error)
+  call.end(error)
+}
+
+const fail = (call: Call, client: Client, cause: Cause.Cause<GrpcError>): Effect.Effect<void> => {
+  if (Cause.hasInterruptsOnly(cause)) return Effect.void
+  const error = Cause.squash(cause)
+  if (error instanceof GrpcError) return Effect.sync(() => finish(call, client, error))
+  if (error instanceof MalformedMessage) {
+    return Effect.sync(() => finish(call, client, invalid(`The message is malformed: ${error.message}.`)))
+  }
+  call.end(new GrpcError("internal", "Internal error. See the node's log."))
+  return Effect.logError("A call of an etcd client has failed", cause)
+}
+
+const millisPerUnit: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 }
+
+/** A timer cannot be longer. */
+const timeoutMillisMax = 2 ** 31 - 1
+
+const timeoutIn = (header: string | ReadonlyArray<string> | undefined): number => {
+  const [, count, unit = ""] = /^(\d{1,8})([HMSmun])$/.exec(String(header)) ?? []
+  const millis = count === undefined ? Infinity : Math.ceil(Number(count) * millisPerUnit[unit]!)
+  return millis > timeoutMillisMax ? Infinity : millis
+}
+
+/** The first word of the user agent names the library. The label is ASCII, so its length is its size. */
+const labelOf = (agent = "", from: string, bytesMax: number): string => {
+  const [library = ""] = agent.split(" ")
+  const program = /^[!-~]+$/.test(library) ? `etcd client, ${library}` : "etcd client"
+  return `${program} at ${from}`.slice(0, bytesMax)
+}

@@ -1,0 +1,114 @@
+/**
+ * The port for etcd's lock clients: gRPC over HTTP/2, with or without TLS. Other HTTP requests get a response that
+ * names the cause.
+ */
+import { Effect, FiberSet, Layer } from "effect"
+import { createServer, type Http2Server, type Http2Session, type ServerHttp2Stream } from "node:http2"
+import type { Socket } from "node:net"
+import { end, type Places } from "../../net/ConnectionLimiter.ts"
+import * as Turns from "../../net/FairScheduler.ts"
+import { provenBy } from "../../net/TlsIdentity.ts"
+import { Traffic } from "../../server/metrics/Traffic.ts"
+import * as Port from "../Port.ts"
+import * as Dispatcher from "./Dispatcher.ts"
+
+export interface Options {
+  readonly host: string
+  readonly port: number
+  /** Further connections are closed at once. Default: 10,000. */
+  readonly connectionsMax?: number | undefined
+}
+
+export const layer = (options: Options) =>
+  Layer.effectDiscard(Effect.gen(function*() {
+    const settings = { maxConcurrentStreams: Dispatcher.callsPerConnectionMax, enablePush: false }
+    const server = createServer({ settings })
+    const places = yield* Port.makePlaces({ protocol: "h2", connectionsMax: options.connectionsMax })
+    yield* accept(server, places)
+    yield* Port.listen(server, "etcd", options)
+  }))
+
+/** How many calls of one connection start before other connections get a turn. */
+const callsPerTurn = 32
+
+const accept = Effect.fnUntraced(function*(server: Http2Server, places: Places) {
+  const traffic = yield* Traffic
+  const run = yield* FiberSet.makeRuntime()
+  const takeTurn = yield* Turns.make
+  const { dispatcherFor, logRejection } = yield* Dispatcher.make(takeTurn)
+  const [startSession] = server.listeners("connection")
+  const rejectHttp = (socket: Socket) =>
+    logRejection({ request: "HTTP", reason: "not gRPC", message: notGrpc, from: provenBy(socket).from })
+  const serveHttp2 = (socket: Socket): void => {
+    const onSession = (session: Http2Session): void => {
+      const setUnauthenticated = (isSo: boolean) => places.setStranger(socket, isSo)
+      // Until a call is authenticated, the connection may be evicted near the connection limit.
+      setUnauthenticated(true)
+      const dispatch = dispatcherFor({ proven: provenBy(socket), setUnauthenticated })
+      const inTurn = Turns.inTurns(takeTurn, callsPerTurn)
+      session.on("stream", (stream: ServerHttp2Stream, headers) => {
+        stream.on("error", () => {})
+        inTurn(() => {
+          // The client may have canceled the call while it waited for its turn.
+          if (stream.destroyed || stream.closed) return
+          if (headers["content-type"]?.startsWith("application/grpc")) return dispatch(stream, headers)
+          rejectHttp(socket)
+          stream.respond({ ":status": 415, "content-type": "application/json" })
+          if (!stream.writableEnded) stream.end(notGrpcBody)
+        })
+      })
+      run(places.silent.during(socket, firstCall(session)))
+    }
+    server.once("session", onSession)
+    startSession!.call(server, socket)
+    server.off("session", onSession)
+    // The handshake is over, but only a TLS server emits this event itself, and the session waits for it.
+    if (provenBy(socket).isEncrypted) socket.emit("secureConnect")
+  }
+  server.removeAllListeners("connection")
+  yield* places.serve(server, (socket) =>
+    Effect.map(places.silent.during(socket, peek(socket)), (first) => {
+      if (first === null) return void socket.destroy()
+      if (!isHttp1(first)) return serveHttp2(socket)
+      rejectHttp(socket)
+      socket.resume().write(http1Response)
+      end(socket)
+    }))
+  server.on("connection", (net: Socket) => {
+    traffic.etcdConnections = places.taken
+    net.once("close", () => traffic.etcdConnections = places.taken)
+  })
+})
+
+const firstCall = (session: Http2Session): Effect.Effect<void> =>
+  Effect.callback((resume) => {
+    for (const event of ["stream", "close"]) session.once(event, () => resume(Effect.void))
+  })
+
+/** Reads the first bytes without consuming them. Null if the connection ends first. */
+const peek = (socket: Socket): Effect.Effect<Buffer | null> =>
+  Effect.callback((resume) => {
+    const settle = (bytes: Buffer | null): void => {
+      socket.off("data", onData).off("end", onEnd).off("close", onEnd)
+      resume(Effect.succeed(bytes))
+    }
+    const onData = (bytes: Buffer): void => {
+      socket.pause().unshift(bytes)
+      settle(bytes)
+    }
+    const onEnd = (): void => settle(null)
+    if (socket.readable) socket.on("data", onData).on("end", onEnd).on("close", onEnd).resume()
+    else onEnd()
+  })
+
+/** HTTP/2 starts with the pseudo-method `PRI`. */
+const isHttp1 = (first: Buffer): boolean => /^(?!PRI )[A-Z]{3,7} /.test(first.toString("latin1", 0, 8))
+
+const notGrpc = "This port of Holdfast serves only etcd's gRPC API. It has no JSON gateway, /health or /version. " +
+  "For health checks, use /readyz at the HTTP port or the gRPC health service."
+
+/** The shape of an error from etcd's JSON gateway, with the gRPC code for "unimplemented". */
+const notGrpcBody = `${JSON.stringify({ error: notGrpc, message: notGrpc, code: 12 })}\n`
+
+const http1Response = "HTTP/1.1 505 HTTP Version Not Supported\r\ncontent-type: application/json\r\n" +
+  `content-length: ${notGrpcBody.length}\r\nconnection: close\r\n\r\n${notGrpcBody}`

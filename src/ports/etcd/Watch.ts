@@ -1,0 +1,218 @@
+/**
+ * etcd's Watch service. One call carries any number of watches, each with its own ID and fiber. A watch delivers every
+ * event since its start revision, or is canceled.
+ */
+import { Deferred, Effect, Fiber, Schedule, type Scope, Stream } from "effect"
+import type { KeyEvent, KeyRange } from "../../lock/keys/KeySchema.ts"
+import * as LegacyWatch from "../../older/ports/etcd/LegacyWatch.ts"
+import { type Backend, type Client, localHeader, queryLocal } from "./Backend.ts"
+import { compacted, invalid, validate } from "./Errors.ts"
+import { GrpcError } from "./grpc/GrpcError.ts"
+import type { Decoded } from "./grpc/Message.ts"
+import type { Send } from "./grpc/Method.ts"
+import { toKeyValue, toRange } from "./KeyRequests.ts"
+import { currentRevision } from "./Kv.ts"
+import * as Messages from "./Messages.ts"
+import { Compacted, Follower, type WatchHub } from "./WatchHub.ts"
+
+export interface WatchContext extends Backend {
+  readonly hub: WatchHub
+}
+
+type Deliver<E> = (events: ReadonlyArray<Messages.Event>, revision: bigint) => Effect.Effect<void, E>
+
+export interface Watch {
+  /** The revision at which it was created. */
+  readonly revision: bigint
+  readonly run: <E>(deliver: Deliver<E>) => Effect.Effect<never, E | Compacted | GrpcError>
+  /** Every event up to this revision has been delivered. Null if the watch has no ordered revisions. */
+  readonly deliveredThrough: () => number | null
+}
+
+const zeroByte = Buffer.from([0])
+
+/** Fixes the start revision. No event is lost between this and `run`. */
+export const openWatch = Effect.fnUntraced(function*(
+  context: WatchContext,
+  client: Client,
+  request: Messages.WatchCreateRequest
+): Effect.fn.Return<Watch, GrpcError> {
+  const { filters, prevKv, rangeEnd, startRevision } = request
+  const key = request.key.length === 0 ? zeroByte : request.key
+  const range = yield* validate(() => toRange(context, client, key, rangeEnd))
+  if (rangeEnd.length > 0 && !rangeEnd.equals(zeroByte) && key.compare(rangeEnd) >= 0) {
+    return yield* Effect.fail(invalid("mvcc: watcher range is empty"))
+  }
+  if (startRevision < 0n) return yield* Effect.fail(invalid("The start revision is negative."))
+  const revision = LegacyWatch.isLegacyRevision(startRevision)
+    ? null
+    : yield* revisionFor(context, client, range, request)
+  const filtered = <E>(deliver: Deliver<E>): Deliver<E> => (all, revision) => {
+    const events = all.filter(({ type = 0 }) => !filters.includes(type))
+    return events.length === 0 ? Effect.void : deliver(events, revision)
+  }
+  if (revision === null) {
+    const run = yield* LegacyWatch.open(context, client, { ...request, key })
+    return { revision: 1n, run: (deliver) => run(filtered(deliver)), deliveredThrough: () => null }
+  }
+  const follower = new Follower(startRevision === 0n ? revision + 1 : Number(startRevision))
+  return {
+    revision: BigInt(revision),
+    run: (deliver) =>
+      context.hub.follow(
+        client,
+        range,
+        follower,
+        (events, through) => filtered(deliver)(events.map((event) => toEvent(event, prevKv)), BigInt(through))
+      ),
+    deliveredThrough: () => context.hub.deliveredThrough(follower)
+  }
+})
+
+/**
+ * A watch without a start revision begins at the leader's revision, so that it reports nothing from before its
+ * creation. Without a leader it begins at this node's, as on etcd. Null if it has to be a legacy watch.
+ */
+const revisionFor = Effect.fnUntraced(function*(
+  backend: Backend,
+  client: Client,
+  range: KeyRange,
+  { startRevision }: Messages.WatchCreateRequest
+): Effect.fn.Return<number | null, GrpcError> {
+  const success = range.session === undefined ? [] : [{ _tag: "Get", range } as const]
+  const { outcome } = yield* queryLocal(backend, { _tag: "KeyRead", txn: { compare: [], success, failure: [] } })
+  if (outcome._tag === "Rejected" && outcome.reason === "legacy-claim") return null
+  const local = outcome._tag === "Done" ? outcome.revision : undefined
+  if (local !== undefined && startRevision > 0n) return local
+  return yield* Effect.catchIf(
+    currentRevision(backend, client),
+    ({ status }) => status === "unavailable",
+    () => Effect.succeed(local ?? null)
+  )
+})
+
+const toEvent = ({ key, kv, previous, revision }: KeyEvent, withPrevious: boolean): Messages.Event => ({
+  type: kv === undefined ? Messages.eventTypes.delete : Messages.eventTypes.put,
+  // Clients resume after the `modRevision` of the last event.
+  kv: { ...(kv === undefined ? { key: Buffer.from(key) } : toKeyValue(kv)), modRevision: BigInt(revision) },
+  prevKv: withPrevious && previous !== undefined ? toKeyValue(previous) : undefined
+})
+
+/** The ID in a response that concerns no single watch. */
+const noWatchId = -1n
+
+const progressNotifyMillis = 30_000
+
+interface Running {
+  readonly watch: Watch
+  fiber?: Fiber.Fiber<void>
+}
+
+/** The watches go on after the client has closed its side of the call. */
+export const serveWatches = (
+  context: WatchContext,
+  client: Client,
+  requests: Stream.Stream<Decoded<typeof Messages.WatchRequest>, GrpcError>,
+  send: Send<Messages.WatchResponse>
+): Effect.Effect<never, GrpcError, Scope.Scope> => {
+  const watches = new WatchStream(context, client, send)
+  return Stream.runForEach(requests, ({ cancel, create, progress }) => {
+    if (create !== undefined) return watches.create(create)
+    if (cancel !== undefined) return watches.cancel(cancel.watchId)
+    return progress === undefined ? Effect.void : watches.reportProgress()
+  }).pipe(Effect.andThen(Effect.never), Effect.raceFirst(Deferred.await(watches.failure)))
+}
+
+class WatchStream {
+  /** Fails if a watch can send neither its events nor its cancellation. */
+  readonly failure = Deferred.makeUnsafe<never, GrpcError>()
+  readonly #context: WatchContext
+  readonly #client: Client
+  readonly #send: Send<Messages.WatchResponse>
+  readonly #running = new Map<bigint, Running>()
+  #nextId = 0n
+
+  constructor(context: WatchContext, client: Client, send: Send<Messages.WatchResponse>) {
+    this.#context = context
+    this.#client = client
+    this.#send = send
+  }
+
+  create(request: Messages.WatchCreateRequest): Effect.Effect<void, GrpcError, Scope.Scope> {
+    if (request.watchId !== 0n && this.#running.has(request.watchId)) {
+      return this.#reject(invalid("mvcc: duplicate watch ID provided on the WatchStream"))
+    }
+    const release = this.#client.reserveWatch()
+    if (release === null) {
+      return this.#reject(new GrpcError("resourceExhausted", "This connection or node has too many watches."))
+    }
+    const started = Effect.matchEffect(openWatch(this.#context, this.#client, request), {
+      onFailure: (error) => Effect.andThen(Effect.sync(release), this.#reject(error)),
+      onSuccess: (watch) => this.#start(request, watch, release)
+    })
+    return Effect.onError(started, () => Effect.sync(release))
+  }
+
+  cancel(watchId: bigint): Effect.Effect<void, GrpcError> {
+    const fiber = this.#running.get(watchId)?.fiber
+    if (fiber === undefined) return Effect.void
+    this.#running.delete(watchId)
+    return Effect.andThen(Fiber.interrupt(fiber), this.#sendControl({ watchId, canceled: true }))
+  }
+
+  /** Responds when every watch has delivered all events up to the cluster's current revision. */
+  reportProgress(): Effect.Effect<void, GrpcError> {
+    return Effect.gen({ self: this }, function*() {
+      const revision = yield* currentRevision(this.#context, this.#client)
+      const positions = Effect.sync(() => Array.from(this.#running.values(), ({ watch }) => watch.deliveredThrough()))
+      // A legacy watch cannot resume from a revision, so its client must not be given one.
+      if (revision === null || (yield* positions).includes(null)) return
+      const isDelivered = (all: ReadonlyArray<number | null>) => all.every((through) => through! >= revision)
+      yield* Effect.repeat(positions, { until: isDelivered, schedule: Schedule.spaced("10 millis") })
+      yield* this.#send({ header: { revision: BigInt(revision) }, watchId: noWatchId })
+    })
+  }
+
+  #start(request: Messages.WatchCreateRequest, watch: Watch, release: () => void) {
+    while (this.#running.has(this.#nextId)) this.#nextId += 1n
+    const watchId = request.watchId === 0n ? this.#nextId++ : request.watchId
+    const running: Running = { watch }
+    this.#running.set(watchId, running)
+    const events = watch.run((events, revision) => this.#send({ header: { revision }, watchId, events }))
+    const run = (request.progressNotify ? Effect.raceFirst(events, this.#notifyProgress(watchId, watch)) : events).pipe(
+      Effect.catch((error) => this.#abort(watchId, error)),
+      Effect.catchCause((cause) => Effect.asVoid(Deferred.failCause(this.failure, cause)))
+    )
+    return this.#send({ header: { revision: watch.revision }, watchId, created: true }).pipe(
+      Effect.andThen(Effect.forkScoped(run, { startImmediately: true })),
+      Effect.map((fiber) => {
+        running.fiber = fiber
+        fiber.addObserver(release)
+      })
+    )
+  }
+
+  #notifyProgress(watchId: bigint, watch: Watch): Effect.Effect<never, GrpcError> {
+    const notify = Effect.suspend(() => {
+      const through = watch.deliveredThrough()
+      return through === null ? Effect.void : this.#send({ header: { revision: BigInt(through) }, watchId })
+    })
+    return Effect.forever(Effect.delay(notify, progressNotifyMillis))
+  }
+
+  #abort(watchId: bigint, error: Compacted | GrpcError): Effect.Effect<void, GrpcError> {
+    this.#running.delete(watchId)
+    this.#client.onRejected(error instanceof Compacted ? compacted() : error)
+    const why = error instanceof Compacted ? { compactRevision: BigInt(error.oldest) } : { cancelReason: error.message }
+    return this.#sendControl({ watchId, canceled: true, ...why })
+  }
+
+  #reject(error: GrpcError): Effect.Effect<void, GrpcError> {
+    this.#client.onRejected(error)
+    return this.#sendControl({ watchId: noWatchId, created: true, canceled: true, cancelReason: error.message })
+  }
+
+  #sendControl(response: Messages.WatchResponse): Effect.Effect<void, GrpcError> {
+    return Effect.flatMap(localHeader(this.#context), (header) => this.#send({ header, ...response }))
+  }
+}

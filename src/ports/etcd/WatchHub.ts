@@ -1,0 +1,154 @@
+/**
+ * Follows key ranges through this node's log of revisions.
+ *
+ * A follower has a position in the log and no queue of its own, so a slow client costs no memory: it falls behind until
+ * its position is compacted. After each applied batch, the hub wakes only the followers whose keys have changed.
+ */
+import { Data, Effect } from "effect"
+import type { KeyEvent, KeyRange } from "../../lock/keys/KeySchema.ts"
+import * as Turns from "../../net/FairScheduler.ts"
+import { type Backend, type Client, queryLocal } from "./Backend.ts"
+import { hiddenLock, validate } from "./Errors.ts"
+import type { GrpcError } from "./grpc/GrpcError.ts"
+import { authorizeRange } from "./KeyPermissions.ts"
+import { prefixOf } from "./KeyRanges.ts"
+
+/** `oldest` is the first revision that can still be watched. */
+export class Compacted extends Data.TaggedError("Compacted")<{ readonly oldest: number }> {}
+
+export class Follower {
+  /** Every event before this revision has been delivered. */
+  next: number
+  /** The first revision since the follower's last read that may concern it. */
+  changedAt = Infinity
+  /** Set while it waits for a change. */
+  wake: (() => void) | undefined = undefined
+
+  constructor(from: number) {
+    this.next = from
+  }
+}
+
+const wakeupsPerTurn = 64
+
+export class WatchHub {
+  readonly #backend: Backend
+  readonly #takeTurn: Turns.TakeTurn
+  readonly #inTurn: Turns.TakeTurn
+  readonly #byKey = new Map<string, Set<Follower>>()
+  /** Followers of ranges, by the length of the range's prefix and then by the prefix. */
+  readonly #byPrefix = new Map<number, Map<string, Set<Follower>>>()
+  /** The followers know of every change up to this revision. */
+  #revision = 0
+  #stopListening: (() => void) | undefined = undefined
+
+  constructor(backend: Backend, takeTurn: Turns.TakeTurn) {
+    this.#backend = backend
+    this.#takeTurn = takeTurn
+    this.#inTurn = Turns.inTurns(takeTurn, wakeupsPerTurn)
+  }
+
+  /** The revision up to which a follower has delivered everything. */
+  deliveredThrough({ changedAt, next, wake }: Follower): number {
+    return wake !== undefined && changedAt === Infinity ? this.#revision : Math.min(next - 1, this.#revision)
+  }
+
+  /** Delivers every event of the range from the follower's position on, in order. */
+  follow<E>(
+    client: Client,
+    range: KeyRange,
+    follower: Follower,
+    deliver: (events: ReadonlyArray<KeyEvent>, revision: number) => Effect.Effect<void, E>
+  ): Effect.Effect<never, E | Compacted | GrpcError> {
+    const backend = this.#backend
+    const { acquirable: _, visible: __, ...bare } = range
+    const step = Effect.gen({ self: this }, function*() {
+      const account = backend.node.sessionAccount(client.caller)
+      const allowed = yield* validate(() => authorizeRange(backend, client, bare))
+      follower.changedAt = Infinity
+      const page = yield* queryLocal(backend, { _tag: "KeyEvents", range: allowed, from: follower.next, ...account })
+      if (page.failure === "compacted") return yield* new Compacted({ oldest: page.through + 1 })
+      if (page.failure === "hidden") return yield* Effect.fail(hiddenLock())
+      if (page.events.length > 0) yield* deliver(page.events, page.through)
+      follower.next = Math.max(follower.next, page.through + 1)
+      return yield* page.more ? Turns.turn(this.#takeTurn) : awaitChange(follower)
+    })
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.#add(range, follower)),
+      () => Effect.forever(step, { disableYield: true }),
+      (remove) => Effect.sync(remove)
+    )
+  }
+
+  /** Returns the function that removes the follower. */
+  #add(range: KeyRange, follower: Follower): () => void {
+    if (this.#stopListening === undefined) {
+      this.#revision = this.#touched(null).revision
+      this.#listen()
+    }
+    const prefix = prefixOf(range)
+    const index = range.end === undefined ? this.#byKey : this.#byPrefix.get(prefix.length) ?? new Map()
+    if (index !== this.#byKey) this.#byPrefix.set(prefix.length, index)
+    const followers: Set<Follower> = index.get(prefix) ?? new Set()
+    index.set(prefix, followers.add(follower))
+    return () => {
+      followers.delete(follower)
+      if (followers.size === 0) index.delete(prefix)
+      if (index.size === 0 && index !== this.#byKey) this.#byPrefix.delete(prefix.length)
+      if (this.#byKey.size + this.#byPrefix.size > 0) return
+      this.#stopListening?.()
+      this.#stopListening = undefined
+    }
+  }
+
+  // The query is synchronous, so no entry can be applied between it and the next registration of the listener.
+  #touched(after: number | null) {
+    return Effect.runSync(queryLocal(this.#backend, { _tag: "TouchedKeys", after }))
+  }
+
+  #listen(): void {
+    this.#stopListening = this.#backend.node.events.listen(() => {
+      const changed = this.#markChanged()
+      this.#listen()
+      for (const follower of changed) this.#inTurn(() => follower.wake?.())
+    })
+  }
+
+  #markChanged(): ReadonlyArray<Follower> {
+    const { revision, touched } = this.#touched(this.#revision)
+    const first = new Map<Set<Follower>, number>()
+    const mark = (followers: Set<Follower> | undefined, at: number): void => {
+      if (followers !== undefined && !first.has(followers)) first.set(followers, at)
+    }
+    for (const index of touched === null ? [this.#byKey, ...this.#byPrefix.values()] : []) {
+      for (const followers of index.values()) mark(followers, this.#revision + 1)
+    }
+    for (const { keys, revision } of touched ?? []) {
+      for (const key of keys) {
+        mark(this.#byKey.get(key), revision)
+        for (const [length, index] of this.#byPrefix) mark(index.get(key.slice(0, length)), revision)
+      }
+    }
+    this.#revision = revision
+    const changed: Array<Follower> = []
+    for (const [followers, at] of first) {
+      for (const follower of followers) {
+        if (follower.changedAt === Infinity) changed.push(follower)
+        follower.changedAt = Math.min(follower.changedAt, at)
+      }
+    }
+    return changed
+  }
+}
+
+/** Skips the revisions that do not concern the follower, so that an idle one is never compacted. */
+const awaitChange = (follower: Follower): Effect.Effect<void> =>
+  Effect.callback((resume) => {
+    follower.wake = () => {
+      if (follower.changedAt === Infinity) return
+      follower.wake = undefined
+      follower.next = Math.max(follower.next, follower.changedAt)
+      resume(Effect.void)
+    }
+    follower.wake()
+  })

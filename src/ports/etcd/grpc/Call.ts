@@ -1,0 +1,224 @@
+/**
+ * One gRPC call on an HTTP/2 stream: its messages in both directions, and its final status.
+ *
+ * What the node buffers for the call counts against a budget, apart from the stream's own small write buffer.
+ */
+import { Array as Arr, Cause, Effect, Pull, Result, Semaphore, Stream } from "effect"
+import type { ServerHttp2Stream } from "node:http2"
+import * as Turns from "../../../net/FairScheduler.ts"
+import { type BytePull, type FrameFormat, FrameReader, FramingError, uint32At } from "../../../net/Framing.ts"
+import { Budget } from "./Budget.ts"
+import { GrpcError, statuses } from "./GrpcError.ts"
+
+/** One byte that says whether the message is compressed, then its length. */
+export const headerBytes = 5
+
+export const framed = (message: Buffer): Buffer => {
+  const frame = Buffer.allocUnsafe(headerBytes + message.length)
+  frame[0] = 0
+  frame.writeUInt32BE(message.length, 1)
+  message.copy(frame, headerBytes)
+  return frame
+}
+
+const frameFormat = (bytesMax: number): FrameFormat<GrpcError> => (buffered) => {
+  if (buffered.length < headerBytes) return Result.succeed(headerBytes)
+  if (buffered[0] !== 0) {
+    return Result.fail(new GrpcError("unimplemented", "Compression is not supported: turn it off in the client."))
+  }
+  const length = uint32At(buffered, 1)
+  return length > bytesMax
+    ? Result.fail(new GrpcError("resourceExhausted", `A message is longer than the limit of ${bytesMax} bytes.`))
+    : Result.succeed(headerBytes + length)
+}
+
+/** What Node buffers for a stream that is not being read: the flow-control window and the stream's own buffer. */
+export const unreadBytesMax = 128 * 1024
+
+/** Above this many unprocessed bytes, flow control slows the client down. */
+const queuedBytesMax = 16 * 1024
+
+/** A stream's messages are processed in batches of this size, with other clients in between. */
+const messagesPerTurn = 64
+
+/** A response up to this size is sent even if the budget is exhausted, because it may report a grant. */
+const shortResponseBytes = 16 * 1024
+
+export const buffersFull = (): GrpcError =>
+  new GrpcError("resourceExhausted", "Too many bytes are buffered for this connection or node. Retry later.")
+
+export interface CallOptions {
+  /** The bytes of the call's connection. */
+  readonly buffers: Budget
+  readonly messageBytesMax: number
+  readonly takeTurn: Turns.TakeTurn
+}
+
+export class Call {
+  readonly #stream: ServerHttp2Stream
+  readonly #options: CallOptions
+  readonly #budget: Budget
+  readonly #reader: FrameReader<GrpcError>
+  #writer: Semaphore.Semaphore | undefined = undefined
+  #chunks: Array<Uint8Array> = []
+  #queuedBytes = 0
+  #input: "unread" | "flowing" | "paused" | "discarded" = "unread"
+  #inputEnd: "end" | GrpcError | undefined = undefined
+  #onInput = (): void => {}
+  #trailers: Readonly<Record<string, string>> = { "grpc-status": "0" }
+
+  constructor(stream: ServerHttp2Stream, options: CallOptions) {
+    this.#stream = stream
+    this.#options = options
+    this.#budget = new Budget(Infinity, options.buffers)
+    this.#reader = new FrameReader(Effect.suspend(() => this.#pull()))
+    stream.once("close", () => this.#budget.release())
+  }
+
+  /** The request of a method that takes one message. Its bytes count against the budget until the call ends. */
+  get firstMessage(): Effect.Effect<Buffer, GrpcError> {
+    return this.#read(1).pipe(
+      Pull.catchDone(() => Effect.fail(new GrpcError("invalidArgument", "The call has no message."))),
+      Effect.map(([message]) => {
+        this.#discardInput()
+        return message
+      })
+    )
+  }
+
+  /** Ends when the client closes its side. */
+  get messages(): Stream.Stream<Buffer, GrpcError> {
+    let processedBytes = 0
+    const next = Effect.suspend(() => {
+      this.#budget.release(2 * processedBytes)
+      const read = Effect.map(this.#read(messagesPerTurn), (messages) => {
+        processedBytes = messages.reduce((sum, { length }) => sum + headerBytes + length, 0)
+        return messages
+      })
+      return processedBytes === 0 ? read : Effect.andThen(Turns.turn(this.#options.takeTurn), read)
+    })
+    return Stream.fromPull(Effect.succeed(next))
+  }
+
+  /** Sends one of many responses, after the client has read the earlier ones. */
+  send(message: Buffer): Effect.Effect<void, GrpcError> {
+    const stream = this.#stream
+    const write = Effect.callback<void>((resume) => {
+      const onDrain = (): void => resume(Effect.void)
+      if (this.#write(message)) return onDrain()
+      stream.once("drain", onDrain)
+      return Effect.sync(() => stream.off("drain", onDrain))
+    })
+    return Effect.suspend(() => {
+      if (stream.destroyed || stream.writableEnded) return Effect.void
+      if (!this.#budget.take(message.length)) return Effect.fail(buffersFull())
+      return Effect.ensuring(
+        (this.#writer ??= Semaphore.makeUnsafe(1)).withPermits(1)(write),
+        Effect.sync(() => this.#budget.release(message.length))
+      )
+    })
+  }
+
+  /** Sends the only response. */
+  sendLast(message: Buffer): Effect.Effect<void, GrpcError> {
+    if (this.#stream.destroyed) return Effect.void
+    if (!this.#budget.take(message.length) && message.length > shortResponseBytes) return Effect.fail(buffersFull())
+    this.#write(message)
+    return Effect.void
+  }
+
+  /** Sends the status, after all responses. */
+  end(error?: GrpcError): void {
+    const stream = this.#stream
+    if (this.#input !== "unread") this.#discardInput()
+    if (stream.destroyed || stream.writableEnded) return
+    if (error !== undefined) {
+      const message = error.message.toWellFormed().replace(unprintable, encodeURIComponent)
+      this.#trailers = { "grpc-status": String(statuses[error.status]), "grpc-message": message }
+    }
+    if (stream.headersSent) stream.end()
+    else stream.respond({ ...responseHeaders, ...this.#trailers }, { endStream: true })
+  }
+
+  #write(message: Buffer): boolean {
+    const stream = this.#stream
+    if (stream.destroyed || stream.writableEnded) return true
+    if (!stream.headersSent) {
+      stream.once("wantTrailers", () => stream.sendTrailers(this.#trailers))
+      stream.respond(responseHeaders, { waitForTrailers: true })
+    }
+    return stream.write(framed(message))
+  }
+
+  #read(countMax: number): Pull.Pull<Arr.NonEmptyReadonlyArray<Buffer>, GrpcError> {
+    return Effect.mapBoth(this.#reader.read(frameFormat(this.#options.messageBytesMax), countMax), {
+      onSuccess: (frames) =>
+        Arr.map(
+          frames,
+          ({ buffer, byteOffset, length }) => Buffer.from(buffer, byteOffset, length).subarray(headerBytes)
+        ),
+      onFailure: (error) =>
+        error instanceof FramingError ? new GrpcError("invalidArgument", "The last message is incomplete.") : error
+    })
+  }
+
+  #pull(): BytePull<GrpcError> {
+    if (this.#input === "unread") this.#stream.on("data", this.#onData).once("end", () => this.#endInput("end"))
+    this.#resume("flowing")
+    const chunks = this.#chunks
+    if (Arr.isArrayNonEmpty(chunks)) {
+      this.#chunks = []
+      this.#queuedBytes = 0
+      return Effect.succeed(chunks)
+    }
+    if (this.#inputEnd !== undefined) return this.#inputEnd === "end" ? Cause.done() : Effect.fail(this.#inputEnd)
+    return Effect.callback((resume) => {
+      this.#onInput = () => {
+        this.#onInput = () => {}
+        resume(this.#pull())
+      }
+      if (this.#chunks.length > 0 || this.#inputEnd !== undefined) this.#onInput()
+    })
+  }
+
+  // The frame reader may need twice the bytes. The copy lets go of the socket's much larger read buffer.
+  readonly #onData = (chunk: Buffer): void => {
+    this.#queuedBytes += chunk.length
+    const pauses = this.#queuedBytes > queuedBytesMax && this.#input === "flowing"
+    if (!this.#budget.take(2 * chunk.length + (pauses ? unreadBytesMax : 0))) {
+      this.#discardInput()
+      return this.#endInput(buffersFull())
+    }
+    this.#chunks.push(Buffer.from(chunk))
+    if (pauses) {
+      this.#input = "paused"
+      this.#stream.pause()
+    }
+    this.#onInput()
+  }
+
+  #endInput(end: "end" | GrpcError): void {
+    this.#inputEnd ??= end
+    this.#onInput()
+  }
+
+  #resume(input: "flowing" | "discarded"): void {
+    if (this.#input === "discarded") return
+    if (this.#input === "paused") {
+      this.#budget.release(unreadBytesMax)
+      this.#stream.resume()
+    }
+    this.#input = input
+  }
+
+  #discardInput(): void {
+    this.#stream.off("data", this.#onData)
+    this.#chunks = []
+    this.#resume("discarded")
+  }
+}
+
+const responseHeaders = { ":status": 200, "content-type": "application/grpc" }
+
+/** `grpc-message` is percent-encoded. */
+const unprintable = /[^ -$&-~]+/gu

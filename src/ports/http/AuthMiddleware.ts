@@ -1,0 +1,94 @@
+/**
+ * Identifies the caller of an HTTP request by its access key, or else by its login cookie. A request with neither is
+ * unauthenticated, and so is one with another kind of bearer token, which a proxy may have added.
+ */
+import { Context, Effect, Layer, Result } from "effect"
+import { HttpServerRequest } from "effect/http"
+import type { IncomingMessage } from "node:http"
+import { hashOf, parse } from "../../access/AccessKey.ts"
+import { Authentication, cookieName, keyHeader } from "../../api/Authentication.ts"
+import { provenBy } from "../../net/TlsIdentity.ts"
+import { CurrentCaller, makeCallerOf, PlainHttp } from "../../server/access/Caller.ts"
+import * as DenialMessages from "../../server/access/DenialMessages.ts"
+import { Guard } from "../../server/access/Guard.ts"
+import { Logins } from "../../server/access/Logins.ts"
+
+const makeAuthenticate = Effect.gen(function*() {
+  const plainHttp = yield* PlainHttp
+  const warnOfProxy = yield* Effect.cached(Effect.logWarning(
+    "A proxy on this machine forwards access keys without reporting whether it received them over TLS. Make it " +
+      "send X-Forwarded-Proto, or set --plain-http to proxied (accept such keys) or strict (reject them)"
+  ))
+  const guard = yield* Guard
+  const logins = yield* Logins
+  const callerOf = yield* makeCallerOf
+  const keyOf = (cookie: string) =>
+    Effect.flatMap(logins.keyOf(cookie), (key) =>
+      // The key may be so new that this node does not know it yet.
+      key === null
+        ? Effect.andThen(guard.catchUpFor({ ...unknown, key: cookie }), logins.keyOf(cookie))
+        : Effect.succeed(key))
+  return <A, E, R>(handle: Effect.Effect<A, E, R>) =>
+    Effect.gen(function*() {
+      const { cookies, headers, source } = yield* HttpServerRequest.HttpServerRequest
+      const { authorization, [keyHeader]: alternative } = headers
+      const sent = (authorization && keyIn(authorization)) || (alternative ? hashIn(alternative) : null)
+      const cookie = cookies[cookieName]
+      const key = sent ?? (cookie === undefined ? null : yield* keyOf(cookie))
+      const identity = provenBy((source as IncomingMessage).socket)
+      const protocol = key === null || identity.isEncrypted ? "direct" : forwardedProtocol(headers)
+      const base = callerOf(identity, key, protocol === "plain" || (protocol === "unknown" && plainHttp === "strict"))
+      if (protocol === "unknown" && plainHttp === "loopback" && base.isPrivate) yield* warnOfProxy
+      const caller = key === null ? { ...base, ...(authorization ? messagesFor(authorization) : noKeyMessages) } : base
+      yield* guard.catchUpFor(caller)
+      return yield* Effect.provideService(handle, CurrentCaller, caller)
+    })
+})
+
+const unknown = { isOperator: false, isPrivate: true, from: "" }
+
+const keyIn = (authorization: string): string | null => hashIn(/^Bearer +(\S+)$/i.exec(authorization)?.[1] ?? "")
+
+const hashIn = (text: string): string | null => Result.match(parse(text), { onSuccess: hashOf, onFailure: () => null })
+
+const noKeyMessages = { needsKey: DenialMessages.noHeader, needsAdminKey: DenialMessages.noAdminHeader }
+
+/** Explains a header that resembles a key. Users often drop a character or add quotes. */
+const messagesFor = (authorization: string) => {
+  const [text] = /hfk_[^\s"']*/.exec(authorization) ?? []
+  if (text === undefined) return noKeyMessages
+  const message = Result.match(parse(text), {
+    onSuccess: () => DenialMessages.misplacedKey,
+    onFailure: DenialMessages.malformedKey
+  })
+  return { needsKey: message, needsAdminKey: message }
+}
+
+/** Runs a handler as the caller that sent the request. */
+export class Authenticate
+  extends Context.Service<Authenticate, Effect.Success<typeof makeAuthenticate>>()("server/http/Authenticate")
+{
+  static readonly layer = Layer.effect(Authenticate, makeAuthenticate)
+}
+
+export const layer = Layer.provide(Layer.effect(Authentication, Authenticate), Authenticate.layer)
+
+type Headers = Readonly<Record<string, string | undefined>>
+
+const proxyHeaders = ["forwarded", "x-forwarded-for", "x-forwarded-proto", "via"]
+
+/**
+ * How the request reached a proxy in front of the node, which the connection does not reveal for a local proxy such as
+ * a sidecar. `unknown` if a proxy reports no protocol, `plain` if any proxy reports one without TLS, and `direct` if
+ * there is no sign of a proxy.
+ */
+const forwardedProtocol = (headers: Headers): "direct" | "tls" | "plain" | "unknown" => {
+  if (proxyHeaders.every((name) => headers[name] === undefined)) return "direct"
+  const { forwarded = "", "x-forwarded-proto": listed = "" } = headers
+  const protocols = [
+    ...listed.split(","),
+    ...[...forwarded.matchAll(/proto="?(\w+)/gi)].map(([, protocol = ""]) => protocol)
+  ].map((protocol) => protocol.trim().toLowerCase()).filter((protocol) => protocol !== "")
+  if (protocols.length === 0) return "unknown"
+  return protocols.every((protocol) => protocol === "https" || protocol === "wss") ? "tls" : "plain"
+}

@@ -1,0 +1,66 @@
+/**
+ * Preprocesses a request body: removes unset fields, and diagnoses invalid encodings and JSON syntax errors.
+ *
+ * UTF-16 is rejected explicitly. JSON must be UTF-8 (RFC 8259 §8.1), and a decoder that replaced invalid bytes could
+ * make two different owners equal.
+ */
+import { isUtf8 } from "node:buffer"
+import { withoutUnset, type Zeros } from "./UnsetFields.ts"
+
+/** Completes a sentence that starts with "`body`". Null if the bytes are valid UTF-8. */
+export const encodingFault = (bytes: Uint8Array): string | null => {
+  const [first, second] = bytes
+  const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff) ||
+    (bytes.length > 1 && (first === 0) !== (second === 0))
+  if (isUtf16) return "is UTF-16"
+  return isUtf8(bytes) ? null : "is not valid UTF-8"
+}
+
+/** Removes the unset fields. Invalid JSON is returned unchanged. */
+export const withoutUnsetIn = (text: string, zeros: Zeros): string => {
+  if (!/null|""|\b0\b/.test(text)) return text
+  const value = parse(text)
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return text
+  const set = withoutUnset(value as Readonly<Record<string, unknown>>, zeros)
+  return set === value ? text : JSON.stringify(set)
+}
+
+const parse = (text: string): unknown => {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+/** A suffix for "is not JSON" that names a common mistake, or an empty string. It never echoes the input. */
+export const syntaxFault = (text: string): string => {
+  const message = parseErrorOf(text)
+  const position = / at position (\d+)/.exec(message)?.[1]
+  // For a character that cannot start a value, V8 reports the character but not its position.
+  if (position === undefined) return inBrackets(causeOf(undefined, /^Unexpected token '(.)'/.exec(message)?.[1] ?? ""))
+  const before = text.slice(0, Number(position))
+  const cause = causeOf(before.trimEnd().at(-1), text.charAt(before.length))
+  const lines = before.split("\n")
+  return inBrackets(cause === "" ? "" : `${cause} in line ${lines.length}, column ${lines.at(-1)!.length + 1}`)
+}
+
+const inBrackets = (cause: string): string => cause === "" ? "" : ` (${cause})`
+
+const parseErrorOf = (text: string): string => {
+  try {
+    JSON.parse(text)
+    return ""
+  } catch (error) {
+    return error instanceof Error ? error.message : ""
+  }
+}
+
+const causeOf = (before: string | undefined, here: string): string => {
+  if (before === "," && (here === "}" || here === "]")) return `a comma before \`${here}\``
+  if (/['‘’“”]/.test(here)) return "quotes other than `\"`"
+  if (here === "/" || here === "#") return "a comment"
+  if (/[A-Za-z_]/.test(here) && (before === "{" || before === ",")) return "a name without quotes"
+  if (here === "N" || here === "I") return "`NaN` or `Infinity`, which JSON does not have"
+  return here === "\n" || here === "\r" ? "a line break within quotes" : ""
+}

@@ -1,0 +1,188 @@
+/**
+ * The handlers of the HTTP API. Each endpoint maps to one call of a guarded service, after the API's schemas have
+ * validated the input.
+ *
+ * When a client disconnects, the server interrupts its handler, which withdraws an acquire or ends an event stream. A
+ * grant is written to the socket without any asynchronous step, so a disconnect in between cannot be missed.
+ */
+import { Effect, Layer, Stream } from "effect"
+import { HttpEffect, HttpServerResponse } from "effect/http"
+import { HttpApiBuilder } from "effect/http-api"
+import type { Api } from "../../api/Api.ts"
+import { cookieName } from "../../api/Authentication.ts"
+import type { History } from "../../api/LockInsight.ts"
+import type { SearchOptions } from "../../api/LockSearch.ts"
+import { NoLeader } from "../../api/Problems.ts"
+import { Unauthenticated } from "../../api/VersionedProblems.ts"
+import { toLegacyHistory } from "../../older/server/LegacyEvents.ts"
+import { AccessAdmin } from "../../server/access/AccessAdmin.ts"
+import { CurrentCaller } from "../../server/access/Caller.ts"
+import { loginMillis, Logins } from "../../server/access/Logins.ts"
+import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
+import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
+import { ClusterView } from "../../server/cluster/ClusterView.ts"
+import { Events } from "../../server/events/Events.ts"
+import { Locks } from "../../server/locks/Locks.ts"
+import * as SessionApi from "../../server/locks/SessionApi.ts"
+import { Metrics } from "../../server/metrics/Metrics.ts"
+
+export const layer = (api: Api) =>
+  Layer.mergeAll(
+    sessionHandlers(api),
+    lockHandlers(api),
+    eventHandlers(api),
+    clusterHandlers(api),
+    accessHandlers(api),
+    healthHandlers(api)
+  )
+
+const lockHandlers = (api: Api) =>
+  HttpApiBuilder.group(api, "locks", (handlers) =>
+    Effect.map(Locks, (locks) =>
+      handlers.handleAll({
+        acquire: ({ params, payload }) => locks.acquire(params.name, payload),
+        release: ({ params, payload }) => SessionApi.release(locks, params.name, payload),
+        free: ({ params, payload }) => locks.free(params.name, payload),
+        check: ({ params, payload }) => Effect.map(locks.check(params.name, payload.token), (valid) => ({ valid })),
+        get: ({ params, query }) => locks.get(params.name, query.consistency),
+        explain: ({ params, query }) => locks.explain(params.name, query.consistency),
+        history: ({ params, query }) => forClient(query, locks.history(params.name, query.consistency)),
+        list: ({ query }) => isSearch(query) ? locks.search(query) : locks.list(query),
+        acquireNamed: ({ payload: { name, ...acquire } }) => locks.acquire(name, acquire),
+        releaseNamed: ({ payload: { name, ...release } }) => SessionApi.release(locks, name, release),
+        freeNamed: ({ payload: { name, ...free } }) => locks.free(name, free),
+        checkNamed: ({ payload: { name, token } }) => Effect.map(locks.check(name, token), (valid) => ({ valid })),
+        getNamed: ({ query: { consistency, name } }) => locks.get(name, consistency),
+        explainNamed: ({ query: { consistency, name } }) => locks.explain(name, consistency),
+        historyNamed: ({ query }) => forClient(query, locks.history(query.name, query.consistency))
+      })))
+
+const isSearch = ({ contains, holder, order }: SearchOptions): boolean => (contains ?? holder ?? order) !== undefined
+
+const forClient = <E>({ words }: { readonly words?: "2" }, history: Effect.Effect<History, E>) =>
+  words === undefined ? Effect.map(history, toLegacyHistory) : history
+
+const sessionHandlers = (api: Api) =>
+  HttpApiBuilder.group(api, "sessions", (handlers) =>
+    Effect.map(Locks, (locks) =>
+      handlers.handleAll({
+        open: ({ payload }) => locks.openSession(payload),
+        renewGiven: ({ payload }) => SessionApi.renewAs(locks, payload),
+        endGiven: ({ payload }) => SessionApi.end(locks, payload.session),
+        renew: ({ params }) => SessionApi.renew(locks, params.session),
+        end: ({ params }) => SessionApi.end(locks, params.session),
+        list: ({ query }) => locks.sessions(query)
+      })))
+
+const eventHandlers = (api: Api) =>
+  HttpApiBuilder.group(api, "events", (handlers) =>
+    Effect.map(Events, (events) =>
+      // A raw handler, because the response schema would encode every event once per watcher.
+      handlers.handleRaw("watch", ({ headers, query }) =>
+        Effect.gen(function*() {
+          yield* unbuffered
+          const batches = yield* events.watch({
+            prefix: query.prefix ?? "",
+            // The header is newer than the query: a browser adds it when it reconnects to the same URL.
+            after: headers["last-event-id"] ?? query.lastEventId,
+            words: query.words && 2
+          })
+          const bytes = Stream.map(batches, ({ serverSent }) => serverSent)
+          return HttpServerResponse.stream(bytes, { contentType: "text/event-stream" })
+        }))))
+
+/**
+ * Proxies may buffer a response or compress it in blocks, which would delay events indefinitely. One header disables
+ * that in nginx, and `no-transform` in other proxies.
+ */
+const unbuffered = HttpEffect.appendPreResponseHandler((_, response) =>
+  Effect.succeed(
+    HttpServerResponse.setHeaders(response, { "cache-control": "no-store, no-transform", "x-accel-buffering": "no" })
+  )
+)
+
+const clusterHandlers = (api: Api) =>
+  HttpApiBuilder.group(
+    api,
+    "cluster",
+    Effect.fnUntraced(function*(handlers) {
+      const admin = yield* ClusterAdmin
+      const { status } = yield* ClusterStatus
+      const { overview, overviewPast, view, viewPast } = yield* ClusterView
+      return handlers.handleAll({
+        status: () => status,
+        view: () => view,
+        overview: () => overview,
+        viewPast: () => viewPast,
+        overviewPast: () => overviewPast,
+        members: () => admin.members,
+        addMember: ({ payload }) => Effect.as(admin.addMember(payload), payload),
+        removeMember: ({ params }) => Effect.as(admin.removeMember(params.id), { removed: true as const }),
+        transferLeadership: ({ payload }) => admin.transferLeadership(payload ?? {}),
+        takeSnapshot: () => admin.takeSnapshot,
+        downloadSnapshot: () => admin.downloadSnapshot
+      })
+    })
+  )
+
+const revoked = { revoked: true as const }
+
+/** The `__Host-` prefix of the name requires these options. They hide the cookie from scripts and other sites. */
+const cookieOptions = { path: "/", httpOnly: true, secure: true, sameSite: "strict" } as const
+
+const setCookie = (value: string, maxAge: number) =>
+  HttpEffect.appendPreResponseHandler((_, response) =>
+    Effect.succeed(HttpServerResponse.setCookieUnsafe(response, cookieName, value, { ...cookieOptions, maxAge }))
+  )
+
+/** The guard has already checked the key. While authentication is disabled, it also admits callers without one. */
+const logIn = ({ begin }: Logins["Service"]) =>
+  Effect.gen(function*() {
+    const { key } = yield* CurrentCaller
+    const cookie = key === null ? null : yield* begin(key)
+    if (cookie === null) {
+      return yield* new Unauthenticated({ detail: "This is not an access key: copy the whole key again." })
+    }
+    yield* setCookie(cookie, loginMillis)
+  })
+
+const accessHandlers = (api: Api) =>
+  HttpApiBuilder.group(
+    api,
+    "access",
+    (handlers) =>
+      Effect.zipWith(AccessAdmin, Logins, (access, logins) =>
+        handlers.handleAll({
+          logIn: () => Effect.tap(access.whoAmI, () => logIn(logins)),
+          logOut: () => Effect.as(setCookie("", 0), { loggedOut: true as const }),
+          whoAmI: () => access.whoAmI,
+          accounts: () => access.accounts,
+          makeKey: ({ payload }) => access.makeKey(payload),
+          setRights: ({ params: { account }, payload }) => access.setRights({ account, ...payload }),
+          revoke: ({ params: { account }, query }) =>
+            Effect.as(access.revoke(account, null, query.now === "true"), revoked),
+          revokeKey: ({ params: { account, key }, query }) =>
+            Effect.as(access.revoke(account, key, query.now === "true"), revoked),
+          strangers: () => access.strangers,
+          acts: () => access.acts,
+          close: () => Effect.as(access.closeAccess, { closed: true }),
+          open: () => Effect.as(access.openAccess, { closed: false })
+        }))
+  )
+
+const healthHandlers = (api: Api) =>
+  HttpApiBuilder.group(
+    api,
+    "health",
+    (handlers) =>
+      Effect.zipWith(ClusterStatus, Metrics, ({ unready }, { scrape }) =>
+        handlers.handleAll({
+          alive: () => Effect.succeed({ alive: true as const }),
+          ready: () =>
+            Effect.flatMap(
+              unready,
+              (detail) => detail === null ? Effect.succeed({ ready: true as const }) : new NoLeader({ detail })
+            ),
+          metrics: () => scrape
+        }))
+  )

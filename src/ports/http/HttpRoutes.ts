@@ -1,0 +1,73 @@
+/**
+ * Assembles the routes of the HTTP port: the API, its OpenAPI description, the dashboard and the problem pages.
+ *
+ * At shutdown, pending requests get their responses before the connections close. Nothing logs or traces a URL, because
+ * URLs contain session IDs.
+ */
+import { Effect, Layer } from "effect"
+import { HttpMiddleware, HttpRouter } from "effect/http"
+import { HttpApiBuilder, OpenApi } from "effect/http-api"
+import { type Api, makeApi } from "../../api/Api.ts"
+import { Limits } from "../../api/Limits.ts"
+import { Logins } from "../../server/access/Logins.ts"
+import { DevControl } from "../../server/DevControl.ts"
+import { Events } from "../../server/events/Events.ts"
+import { Locks } from "../../server/locks/Locks.ts"
+import * as AuthMiddleware from "./AuthMiddleware.ts"
+import * as BrowserFile from "./BrowserFile.ts"
+import * as Dashboard from "./Dashboard.ts"
+import * as DevRoutes from "./DevRoutes.ts"
+import * as Handlers from "./Handlers.ts"
+import { HttpConnections } from "./HttpServerNode.ts"
+import * as Learn from "./Learn.ts"
+import { makePaths, type Route, routerConfig } from "./Paths.ts"
+import * as ProblemPages from "./ProblemPages.ts"
+import * as RequestCheck from "./RequestCheck.ts"
+import * as RootMiddleware from "./RootMiddleware.ts"
+
+const openApi = { method: "GET", path: "/openapi.json" } as const
+
+const routes = Layer.unwrap(Effect.gen(function*() {
+  const api = makeApi(yield* Limits)
+  const endpoints = HttpApiBuilder.layer(api).pipe(
+    Layer.provide(Handlers.layer(api)),
+    Layer.provide([RequestCheck.layer, AuthMiddleware.layer])
+  )
+  // Generating this blocks the event loop long enough to trigger an election, so it is done at startup.
+  const description = BrowserFile.make("json", JSON.stringify(OpenApi.fromApi(api)))
+  const devRoutes = (yield* DevControl) === null ? [] : DevRoutes.routes
+  const paths = makePaths([
+    ...endpointsOf(api),
+    openApi,
+    ...devRoutes,
+    Learn.route,
+    ...Dashboard.routes,
+    ProblemPages.route
+  ])
+  return Layer.mergeAll(
+    endpoints,
+    HttpRouter.add(openApi.method, openApi.path, BrowserFile.answer(description)),
+    DevRoutes.layer,
+    Dashboard.layer,
+    Learn.layer,
+    ProblemPages.layer,
+    RootMiddleware.layer(paths)
+  )
+}))
+
+const endpointsOf = (api: Api): ReadonlyArray<Route> =>
+  Object.values(api.groups).flatMap((group) => Object.values<Route>(group.endpoints))
+
+const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
+  const locks = yield* Locks
+  const events = yield* Events
+  const connections = yield* HttpConnections
+  const drain = Effect.andThen(locks.drain, events.drain)
+  yield* Effect.addFinalizer(() => Effect.andThen(drain, connections.letGo))
+}))
+
+export const layer = gracefulShutdown.pipe(
+  Layer.provideMerge(HttpRouter.serve(routes, { routerConfig, disableLogger: true, disableListenLog: true })),
+  Layer.provide(Layer.succeed(HttpMiddleware.TracerDisabledWhen, () => true)),
+  Layer.provide(Logins.layer)
+)

@@ -1,0 +1,170 @@
+/**
+ * Node's HTTP server, with limits against misbehaving clients: slow headers and bodies, dead connections, connection
+ * floods and malformed input. It does not limit how long a response takes.
+ */
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import { Clock, Context, Effect, Layer, Schema } from "effect"
+import { HttpServer } from "effect/http"
+import { createServer, type Server } from "node:http"
+import type { Socket } from "node:net"
+import type { Duplex } from "node:stream"
+import { InvalidRequest } from "../../api/Problems.ts"
+import type { Places } from "../../net/ConnectionLimiter.ts"
+import * as Turns from "../../net/FairScheduler.ts"
+import { type Certificate, OwnCertificate } from "../../transport/keys/Certificate.ts"
+import { cannotListen } from "../CannotListen.ts"
+import * as Port from "../Port.ts"
+import { apiVersion } from "./ApiVersion.ts"
+import { Pipelining } from "./Pipelining.ts"
+
+export interface Options {
+  readonly host: string
+  /** 0 chooses a free port; `HttpServer` has its number. */
+  readonly port: number
+  /** Further connections are closed at once. Default: 10,000. */
+  readonly connectionsMax?: number | undefined
+  /** How long a connection may be idle. Default: 620,000. */
+  readonly keepAliveMillis?: number | undefined
+  /** How long a shutdown waits for requests before it interrupts them. Default: 2,000. */
+  readonly letGoMillisMax?: number | undefined
+}
+
+export const layer = (options: Options) =>
+  Layer.effectContext(Effect.gen(function*() {
+    const server = makeServer(options.keepAliveMillis ?? 620_000)
+    const served = new Set<Socket>()
+    const places = yield* Port.makePlaces({
+      tellOld: makeOldTlsWarning(yield* OwnCertificate),
+      connectionsMax: options.connectionsMax,
+      // Idle connections and slow readers are tolerated only while the connection limit is not reached.
+      makeRoom: () => {
+        server.closeIdleConnections()
+        for (const socket of served) if (socket.writableNeedDrain) socket.destroy()
+      }
+    })
+    yield* acceptConnections(server, places, served)
+    // By the end of a shutdown, the remaining clients either have their response or will not get one.
+    yield* Effect.addFinalizer(() => Effect.sync(() => server.closeAllConnections()))
+    const http = yield* NodeHttpServer.make(() => server, { host: options.host, port: options.port }).pipe(
+      Effect.mapError(({ cause }) => cannotListen("HTTP", options, cause))
+    )
+    const isDone = () => {
+      // A keep-alive connection becomes idle only after its last response.
+      server.closeIdleConnections()
+      return places.taken === 0
+    }
+    const letGo = Effect.andThen(
+      Effect.sync(() => server.close()),
+      places.letGo(isDone, options.letGoMillisMax ?? 2000)
+    )
+    return Context.make(HttpServer.HttpServer, withoutUpgrades(http, server)).pipe(
+      Context.add(HttpConnections, { letGo })
+    )
+  })).pipe(Layer.merge(NodeHttpServer.layerHttpServices))
+
+// A server may ignore an upgrade request (RFC 9110 §7.8), and Node does so if there is no listener. With a listener,
+// the connection would become a raw socket, on which a disconnect goes unnoticed until the response.
+const withoutUpgrades = ({ address, serve }: HttpServer.HttpServer["Service"], server: Server) =>
+  HttpServer.make({
+    address,
+    serve: (app, middleware) =>
+      Effect.tap(
+        middleware === undefined ? serve(app) : serve(app, middleware),
+        () => Effect.sync(() => server.removeAllListeners("upgrade"))
+      )
+  })
+
+const makeServer = (keepAliveMillis: number): Server => {
+  const server = createServer({
+    headersTimeout: 10_000,
+    requestTimeout: 30_000,
+    connectionsCheckingInterval: 1000,
+    // Longer than a load balancer's timeout, or the balancer could reuse a closing connection and return 502. Google
+    // Cloud keeps its connections for 600 s.
+    keepAliveTimeout: keepAliveMillis
+  })
+  server.on("clientError", rejectMalformed)
+  // Without this listener, a failed accept would crash the process.
+  server.on("error", () => {})
+  return server
+}
+
+/** Hands a connection to Node's parser only after TLS detection. */
+const acceptConnections = Effect.fnUntraced(function*(server: Server, places: Places, served: Set<Socket>) {
+  const pipelining = new Pipelining(server, yield* Turns.make)
+  const [parse, ...others] = server.listeners("connection")
+  if (parse === undefined) throw new Error("broken invariant: a node:http server has a connection listener")
+  const serve = (socket: Socket) => {
+    served.add(socket)
+    socket.once("close", () => served.delete(socket))
+    parse.call(server, socket)
+    pipelining.serve(socket)
+    socket.resume()
+  }
+  server.removeAllListeners("connection")
+  yield* places.serve(server, (socket) => Effect.sync(() => serve(socket)))
+  for (const other of others) server.on("connection", other as (net: Socket) => void)
+})
+
+/** Node's internal field for the response in progress, which its default error handler reads too. */
+interface HttpSocket extends Duplex {
+  readonly _httpMessage?: { readonly _headerSent: boolean } | null
+}
+
+/**
+ * Responds to input that Node's parser rejects as malformed or too slow, and closes the connection. The most common
+ * cause is a raw byte above 0x7e in the path. Nothing is written into a response that is already in progress.
+ */
+const rejectMalformed = ({ code = "" }: NodeJS.ErrnoException, socket: HttpSocket): void => {
+  const isResponding = socket._httpMessage?._headerSent ?? false
+  if (socket.writable && !isResponding) socket.write(responsesByCode[code] ?? badRequest)
+  socket.destroy()
+}
+
+const rawResponse = (status: string, head: ReadonlyArray<string>, body: string) =>
+  [`HTTP/1.1 ${status}`, "Connection: close", ...version, ...head, `Content-Length: ${body.length}`, "", body].join(
+    "\r\n"
+  )
+
+const version = Object.entries(apiVersion).map(([name, value]) => `${name}: ${value}`)
+
+const notHttp = new InvalidRequest({
+  field: "request",
+  detail: "The request is not valid HTTP/1.1. In a path, bytes other than printable ASCII must be percent-encoded."
+})
+
+const badRequest = rawResponse(
+  "400 Bad Request",
+  ["Content-Type: application/problem+json"],
+  JSON.stringify(Schema.encodeSync(InvalidRequest)(notHttp))
+)
+
+const responsesByCode: Readonly<Record<string, string>> = {
+  HPE_HEADER_OVERFLOW: rawResponse("431 Request Header Fields Too Large", [], ""),
+  ERR_HTTP_REQUEST_TIMEOUT: rawResponse("408 Request Timeout", [], "")
+}
+
+const warningIntervalMillis = 3_600_000
+
+/**
+ * Warns about clients whose TLS version is too old, at most once an hour and only if a setting would admit them.
+ * Otherwise the only symptom is on the client, such as a load balancer that returns 502.
+ */
+const makeOldTlsWarning = (certificate: (() => Certificate) | null): (from: string) => Effect.Effect<void> => {
+  let nextMillis = 0
+  return (from) =>
+    Effect.flatMap(Clock.currentTimeMillis, (now) => {
+      if (now < nextMillis || certificate?.().minVersion === "1.2") return Effect.void
+      nextMillis = now + warningIntervalMillis
+      const setting = certificate === null ? "tlsMinVersion 1.2, with a tlsCertFile" : "tlsMinVersion 1.2"
+      return Effect.logWarning("Rejected an HTTP client that does not support TLS 1.3").pipe(
+        Effect.annotateLogs({ from, "allowed by": setting })
+      )
+    })
+}
+
+/** Lets the routes close the server's connections at shutdown, after the last pending request has its response. */
+export class HttpConnections extends Context.Service<HttpConnections, {
+  /** Stops accepting connections, and closes each one once it is idle. Gives up after a short timeout. */
+  readonly letGo: Effect.Effect<void>
+}>()("server/http/HttpConnections") {}

@@ -1,0 +1,108 @@
+/**
+ * Throttles HTTP pipelining. Node parses all pipelined requests in its buffer at once, which can be thousands, and
+ * fails each one separately when the connection breaks. One client could thus delay heartbeats and cause an election.
+ *
+ * Node's parser therefore gets one request at a time, and the next one after other clients have had a turn. Clients
+ * that do not pipeline are unaffected.
+ */
+import { Buffer } from "node:buffer"
+import type { IncomingMessage, Server, ServerResponse } from "node:http"
+import type { Socket } from "node:net"
+import type { TakeTurn } from "../../net/FairScheduler.ts"
+
+/** The limit on requests queued behind the current response. Further requests stay unread. */
+const queuedMax = 32
+
+export class Pipelining {
+  readonly #pipelines = new WeakMap<Socket, Pipeline>()
+  readonly #takeTurn: TakeTurn
+
+  constructor(server: Server, takeTurn: TakeTurn) {
+    this.#takeTurn = takeTurn
+    for (const event of ["request", "checkContinue"]) {
+      server.on(event, ({ socket }: IncomingMessage, response: ServerResponse) => {
+        // Node assigns the socket only to the response at the head of the queue.
+        if (response.socket === null) this.#pipelines.get(socket)?.enqueue(response)
+      })
+    }
+  }
+
+  /** Call this right after handing the connection to Node's parser. */
+  serve(socket: Socket): void {
+    const [parse] = socket.listeners("data")
+    if (parse === undefined) throw new Error("broken invariant: a node:http server has a data listener")
+    this.#pipelines.set(socket, new Pipeline(socket, parse as (bytes: Buffer) => void, this.#takeTurn))
+  }
+}
+
+/** One connection and its queued responses. */
+class Pipeline {
+  readonly #socket: Socket
+  readonly #parse: (bytes: Buffer) => void
+  readonly #takeTurn: TakeTurn
+  readonly #responses = new Set<ServerResponse>()
+  /** Whether the unread input is waiting for a turn, or for the queue to shrink. */
+  #isHeld = false
+
+  constructor(socket: Socket, parse: (bytes: Buffer) => void, takeTurn: TakeTurn) {
+    this.#socket = socket
+    this.#parse = parse
+    this.#takeTurn = takeTurn
+    socket.removeListener("data", parse)
+    socket.on("data", (bytes: Buffer) => this.#onData(bytes))
+    // Node 22 reports a lost connection only to the response that has the socket; Node 24 reports it to all. Without
+    // this, a pipelined acquire would keep waiting after its client is gone.
+    socket.once("close", () => this.#responses.forEach(abort))
+  }
+
+  enqueue(response: ServerResponse): void {
+    this.#responses.add(response)
+    response.once("socket", () => {
+      this.#responses.delete(response)
+      if (this.#isHeld && this.#responses.size === queuedMax - 1) this.#resumeInTurn()
+    })
+  }
+
+  #onData(bytes: Buffer): void {
+    // Reading a request body also resumes the socket.
+    if (this.#isHeld) return this.#putBack(bytes)
+    const length = firstRequestLength(bytes)
+    this.#parse(bytes.subarray(0, length))
+    if (this.#socket.destroyed) return
+    const isFull = this.#responses.size >= queuedMax
+    if (length === bytes.length && !isFull) return
+    // If Node has paused the socket, Node resumes it once the client has read its responses.
+    if (!this.#socket.isPaused()) {
+      this.#isHeld = true
+      if (!isFull) this.#resumeInTurn()
+    }
+    this.#putBack(bytes.subarray(length))
+  }
+
+  #putBack(bytes: Buffer): void {
+    this.#socket.pause()
+    if (bytes.length > 0) this.#socket.unshift(bytes)
+  }
+
+  #resumeInTurn(): void {
+    this.#takeTurn(() => {
+      this.#isHeld = false
+      this.#socket.resume()
+    })
+  }
+}
+
+const headEnd = Buffer.from("\r\n\r\n")
+
+/** The length up to the end of the first header block, or the whole length if there is no second one. */
+const firstRequestLength = (bytes: Buffer): number => {
+  const first = bytes.indexOf(headEnd)
+  const isAlone = first < 0 || bytes.indexOf(headEnd, first + headEnd.length) < 0
+  return isAlone ? bytes.length : first + headEnd.length
+}
+
+const abort = (response: ServerResponse) => {
+  if (response.writableEnded) return
+  response.destroy()
+  response.emit("close")
+}

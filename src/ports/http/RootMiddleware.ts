@@ -1,0 +1,171 @@
+/**
+ * The middleware around all routes. It normalizes the request target, rejects cross-origin writes, records metrics and
+ * spans, and returns a problem for a request that matches no route.
+ *
+ * A request that is interrupted by a shutdown gets `OutcomeUnknown`. A client that has disconnected gets no response.
+ */
+import { Cause, Clock, Effect, Option, type Types } from "effect"
+import { HttpRouter, HttpServerError, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
+import { ForbiddenOrigin, InternalError, MethodNotAllowed, NotFound, OutcomeUnknown } from "../../api/Problems.ts"
+import { Tracing } from "../../node/tracing/Tracing.ts"
+import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
+import { countResponse, Traffic } from "../../server/metrics/Traffic.ts"
+import { aroundHttp } from "../../server/ServerSpans.ts"
+import { OwnCertificate } from "../../transport/keys/Certificate.ts"
+import { apiVersion } from "./ApiVersion.ts"
+import { isForeign, OwnOrigins } from "./Origin.ts"
+import type { Paths } from "./Paths.ts"
+
+export const layer = (paths: Paths) =>
+  HttpRouter.middleware(
+    Effect.gen(function*() {
+      const ownOrigins = yield* OwnOrigins
+      const certificate = yield* OwnCertificate
+      const traffic = yield* Traffic
+      const clock = yield* Clock.Clock
+      const tracing = yield* Tracing
+      const { age } = yield* ClusterStatus
+      const withAge = (response: HttpServerResponse.HttpServerResponse) =>
+        Effect.map(age, (millis) => HttpServerResponse.setHeader(response, ageHeader, String(millis)))
+      return (route) =>
+        Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
+          const url = normalizeTarget(request.url)
+          const path = paths.pathOf(request.method, url)
+          const { authorization, origin } = request.headers
+          const routed = url === request.url
+            ? route
+            : Effect.provideService(route, HttpServerRequest.HttpServerRequest, request.modify({ url }))
+          const handled = Effect.catchCause(routed, (cause) => respondToFailure(cause, paths, request.method, url))
+          const aged = isStale.test(url) ? Effect.flatMap(handled, withAge) : handled
+          const traced = tracing === null ? aged : aroundHttp(tracing, request, path, aged)
+          const isRejected = origin !== undefined && isForeign(origin, request, ownOrigins, certificate)
+          const served = isRejected ? HttpServerRespondable.toResponse(new ForbiddenOrigin()) : traced
+          return Effect.map(
+            measure(served, traffic, request.method, path, clock),
+            (response) =>
+              HttpServerResponse.setHeaders(response, response.status === 401 ? challenge(authorization) : headers)
+          )
+        })
+    }),
+    { global: true }
+  )
+
+// Responses may contain session IDs, and become outdated quickly.
+const headers = { ...apiVersion, "cache-control": "no-store", "x-content-type-options": "nosniff" }
+
+/** The response to a stale read reports how far out of date the node may be. */
+const isStale = /[?&]consistency=stale(&|$)/
+const ageHeader = "holdfast-age-ms"
+
+/** The authentication challenge (RFC 6750 §3). It omits `Basic`, for which browsers would prompt for a password. */
+const challenge = (authorization = "") => ({
+  ...headers,
+  "www-authenticate": `Bearer realm="holdfast"${/^Bearer /i.test(authorization) ? `, error="invalid_token"` : ""}`
+})
+
+const respondToFailure = (
+  cause: Cause.Cause<Types.unhandled>,
+  paths: Paths,
+  method: string,
+  url: string
+): Effect.Effect<HttpServerResponse.HttpServerResponse, Types.unhandled> => {
+  if (Option.exists(Cause.findErrorOption(cause), isNotRouted)) return unrouted(paths.methodsOf(url), method, url)
+  if (!Cause.hasInterruptsOnly(cause)) return failInternally(cause)
+  return isDisconnect(cause) ? Effect.failCause(cause) : HttpServerRespondable.toResponse(stopped)
+}
+
+const isNotRouted = (error: unknown): boolean =>
+  HttpServerError.isHttpServerError(error) && error.reason._tag === "RouteNotFound"
+
+const isDisconnect = (cause: Cause.Cause<unknown>): boolean =>
+  cause.reasons.some(({ annotations }) => annotations.has(HttpServerError.ClientAbort.key))
+
+const stopped = new OutcomeUnknown({
+  detail: "This node is stopping. The request may or may not take effect; retry it on another node with the same `seq`."
+})
+
+const unrouted = (methods: ReadonlyArray<string>, method: string, url: string) => {
+  if (methods.length === 0) {
+    return HttpServerRespondable.toResponse(new NotFound(hasSplitName.test(url) ? { detail: splitNameDetail } : {}))
+  }
+  const allow = methods.join(", ")
+  const response = method === "OPTIONS"
+    ? Effect.succeed(HttpServerResponse.empty())
+    : HttpServerRespondable.toResponse(new MethodNotAllowed({ detail: `This path accepts ${allow}. ${hint(url)}` }))
+  return Effect.map(response, HttpServerResponse.setHeader("allow", allow))
+}
+
+const hasSplitName = /^\/v1\/locks?\/[^?]*\/[^?]/
+
+/** The node does not rejoin a name from several segments, because a proxy may also have merged consecutive slashes. */
+const splitNameDetail =
+  "This node serves nothing at this path. A slash in a lock name must arrive as `%2F`, and a proxy in front of the " +
+  "node may have decoded it. Send the name outside the path: `POST /v1/locks/acquire` (or `release`, `check`) with " +
+  "`name` in the body, or `GET /v1/lock?name=`."
+
+// Many users first try to release a lock with DELETE.
+const hint = (url: string): string =>
+  /^\/v1\/locks\/[^/?]+(\?|$)/.test(url)
+    ? "Acquire a lock with a POST to its `/acquire`, and release it with a POST to its `/release`."
+    : "`/openapi.json` lists all paths."
+
+const failInternally = (cause: Cause.Cause<unknown>) =>
+  Effect.andThen(
+    Effect.logError("Internal error in the HTTP server", cause),
+    HttpServerRespondable.toResponse(new InternalError())
+  )
+
+type Handler<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
+
+/**
+ * Counts and times a request, starting now, so the result must be run immediately. Unknown paths and unusual methods
+ * count as `other`, which bounds the number of series.
+ */
+const measure = <E, R>(
+  handler: Handler<E, R>,
+  traffic: Traffic,
+  method: string,
+  route: string | undefined,
+  clock: Clock.Clock
+): Handler<E, R> => {
+  const since = clock.currentTimeNanosUnsafe()
+  traffic.httpRequestsOpen += 1
+  return Effect.onExit(handler, (exit) => {
+    traffic.httpRequestsOpen -= 1
+    const status = exit._tag === "Success" ? exit.value.status : clientClosedRequest
+    const seconds = Number(clock.currentTimeNanosUnsafe() - since) / 1e9
+    countResponse(traffic, commonMethods.has(method) ? method : "other", route ?? "other", status, seconds)
+    return Effect.void
+  })
+}
+
+const commonMethods = new Set(["GET", "HEAD", "POST", "DELETE", "OPTIONS"])
+
+/** The status that nginx logs when a client disconnects before the response. */
+const clientClosedRequest = 499
+
+/**
+ * The router treats `;` and `#` as the start of a query, and matches no route if the percent-encoding is malformed.
+ * This escapes both characters, and replaces malformed parts with `%00`. No name, session, cursor or page accepts a
+ * NUL, so each field rejects it with its own message. Node has already rejected bytes above 0x7e.
+ */
+const normalizeTarget = (target: string): string => {
+  if (!hasSpecialCharacter.test(target)) return target
+  const queryAt = target.indexOf("?")
+  const path = queryAt === -1 ? target : target.slice(0, queryAt)
+  const query = queryAt === -1 ? "" : target.slice(queryAt)
+  return path.replace(/;/g, "%3B").replace(/#/g, "%23").replace(/[^/]+/g, normalizePart) +
+    query.replace(/[^?&=]+/g, normalizePart)
+}
+
+const hasSpecialCharacter = /[%;#]/
+
+const normalizePart = (encoded: string): string => {
+  if (!encoded.includes("%")) return encoded
+  try {
+    decodeURIComponent(encoded)
+    return encoded
+  } catch {
+    return "%00"
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * The port for Redis lock clients, with or without TLS. It assembles what all connections share, and serves each one.
+ */
+import { Clock, Effect, Layer, Result } from "effect"
+import { createServer, type Socket } from "node:net"
+import * as AccessKey from "../../access/AccessKey.ts"
+import { Limits } from "../../api/Limits.ts"
+import { end, type Places } from "../../net/ConnectionLimiter.ts"
+import * as Turns from "../../net/FairScheduler.ts"
+import { readSocket } from "../../net/SocketReader.ts"
+import { plainHost, provenBy } from "../../net/TlsIdentity.ts"
+import { callerOf, makeCallerOf } from "../../server/access/Caller.ts"
+import { Guard } from "../../server/access/Guard.ts"
+import { DevControl } from "../../server/DevControl.ts"
+import { LocalNode } from "../../server/LocalNode.ts"
+import { Traffic } from "../../server/metrics/Traffic.ts"
+import { makeRejectionLog } from "../../server/RejectionLog.ts"
+import * as Port from "../Port.ts"
+import { type Client, makeClient } from "./Client.ts"
+import { ClientMemory } from "./ClientMemory.ts"
+import * as ClusterBackend from "./ClusterBackend.ts"
+import { CommandDispatcher } from "./CommandDispatcher.ts"
+import { Connection } from "./Connection.ts"
+import { Pacer } from "./CpuBudget.ts"
+import { Rejection, UnknownCommand } from "./Errors.ts"
+import { Failover } from "./Failover.ts"
+import { makeFlush } from "./Flush.ts"
+import { scriptBytesMax, ScriptCache } from "./Scripts.ts"
+
+export interface Options {
+  readonly host: string
+  readonly port: number
+  /** Further connections are closed at once. Default: 10,000. */
+  readonly connectionsMax?: number | undefined
+}
+
+const clientBytesMax = 32 * 1024 * 1024
+
+export const layer = (options: Options) =>
+  Layer.effectDiscard(Effect.gen(function*() {
+    const places = yield* Port.makePlaces({ connectionsMax: options.connectionsMax })
+    const shared = yield* makeShared
+    // A client that closes its sending side still gets its replies.
+    const server = createServer({ allowHalfOpen: true })
+    let count = 0
+    yield* Effect.forkScoped(shared.failover.monitor, { startImmediately: true })
+    yield* places.serve(server, (socket) => serve(shared, places, socket, count += 1))
+    yield* Port.listen(server, "Redis", options)
+  }))
+
+const makeShared = Effect.gen(function*() {
+  const clock = yield* Clock.Clock
+  const traffic = yield* Traffic
+  const guard = yield* Guard
+  return {
+    traffic,
+    guard,
+    nowMillis: () => clock.currentTimeMillisUnsafe(),
+    commandBytesMax: scriptBytesMax + (yield* Limits).valueBytesMax,
+    scripts: new ScriptCache(),
+    failover: new Failover(yield* LocalNode),
+    pacer: new Pacer(yield* Turns.make),
+    memory: new ClientMemory(clientBytesMax),
+    flush: (yield* DevControl) === null ? null : yield* makeFlush,
+    authenticateClient: yield* makeAuthenticate,
+    logRejection: yield* makeRejectionLog("Redis", traffic.redisRefusals),
+    makeBackend: yield* ClusterBackend.make(
+      ({ caller }, name) => guard.permissionsOf(caller)?.allows("acquire", name) ?? true,
+      ({ caller }, { grant: { label, token }, name }) =>
+        guard.audit(caller, { does: "Release", to: { lock: name, token, holder: label }, outcome: "done" })
+    )
+  }
+})
+
+type Shared = Effect.Success<typeof makeShared>
+
+const serve = Effect.fnUntraced(
+  function*(shared: Shared, places: Places, socket: Socket, id: number) {
+    const { failover, guard, traffic } = shared
+    const pull = yield* readSocket(socket)
+    const local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 }
+    const client = makeClient(id, local, callerOf(provenBy(socket), null))
+    yield* guard.catchUpFor(client.caller)
+    const first = yield* places.silent.during(socket, pull)
+    const { connection, dispatcher: { subscriptions } } = makeConnection(shared, places, socket, client)
+    const unlisten = failover.listen({
+      local,
+      publish: (channel, message) => connection.push(subscriptions.messagesFor(channel, message)),
+      onQuorumLost: () => subscriptions.count === 0 ? connection.stop() : undefined
+    })
+    traffic.redisConnections += 1
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        traffic.redisConnections -= 1
+        unlisten()
+      })
+    )
+    yield* connection.serve(first, pull)
+  },
+  Effect.scoped,
+  (served, _, __, socket) => Effect.ensuring(Effect.ignore(served), Effect.sync(() => end(socket)))
+)
+
+const makeConnection = (shared: Shared, places: Places, socket: Socket, client: Client) => {
+  const onRejection = (command: string, rejection: Rejection) =>
+    shared.logRejection({
+      request: rejection instanceof UnknownCommand ? rejection.command : command,
+      reason: rejection.reason,
+      message: rejection.text,
+      from: client.caller.from
+    })
+  const dispatcher = new CommandDispatcher({
+    ...shared,
+    client,
+    onRejection,
+    backend: shared.makeBackend(client),
+    authenticate: (key) => shared.authenticateClient(client, socket, key),
+    needsAuthentication: () => {
+      const isDenied = shared.guard.authorize(client.caller, "whoAmI") !== null
+      places.setStranger(socket, isDenied)
+      return isDenied
+    }
+  })
+  const connection = new Connection({
+    ...shared,
+    socket,
+    dispatcher,
+    protocol: () => client.protocol,
+    onCommand: () => shared.traffic.redisCommands += 1,
+    onRejection: (rejection) => onRejection("other", rejection)
+  })
+  return { connection, dispatcher }
+}
+
+/** As over HTTP, a key is accepted only over TLS or from the same machine. */
+const makeAuthenticate = Effect.gen(function*() {
+  const guard = yield* Guard
+  const callerOf = yield* makeCallerOf
+  return Effect.fnUntraced(function*(client: Client, socket: Socket, password: string) {
+    const key = Result.getOrUndefined(AccessKey.parse(password))
+    const caller = callerOf(provenBy(socket), key === undefined ? null : AccessKey.hashOf(key))
+    if (key !== undefined) {
+      yield* Effect.mapError(guard.catchUpFor(caller), ({ _tag, detail }) => new Rejection("CLUSTERDOWN", _tag, detail))
+    }
+    // While authentication is optional, any other password is accepted, so that programs can keep their old one.
+    const denied = guard.authorize(caller, "whoAmI")
+    if (denied === null) return void (client.caller = caller)
+    return yield* Effect.fail(new Rejection("WRONGPASS", denied._tag, key === undefined ? notAKey : denied.detail))
+  })
+})
+
+const notAKey = "The password must be a Holdfast access key. To create one: holdfast key new NAME --allow 'acquire:*'"

@@ -1,0 +1,178 @@
+/**
+ * The service that runs the stream protocol for all clients of a node, over TCP or in memory. When the leader changes,
+ * it sends the new leader's address to every client.
+ *
+ * Outcomes are batched: a client gets the outcomes of one batch of operations, or of one turn of the node, in one
+ * frame as soon as they are all known.
+ */
+import { Context, Effect, FiberSet, Layer, Schema, type Scope } from "effect"
+import { Limits } from "../../api/Limits.ts"
+import * as Packed from "../../api/rpc/BatchCodec.ts"
+import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
+import type { ConversationVersion } from "../../api/rpc/Wire.ts"
+import type { SessionHash } from "../../lock/Identifiers.ts"
+import { Tracing } from "../../node/tracing/Tracing.ts"
+import { type Caller, CurrentCaller, internalCaller, noCredentials } from "../../server/access/Caller.ts"
+import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
+import { Locks } from "../../server/locks/Locks.ts"
+import { aroundPerform } from "../../server/ServerSpans.ts"
+import * as Beat from "../../time/CoalescedTimers.ts"
+import { ClientStream } from "./ClientStream.ts"
+import { batchSchema, type CheckedGroup } from "./OperationLimits.ts"
+
+/** The connection that carries a stream. */
+export interface StreamConnection {
+  /** Default: a caller without an access key. */
+  readonly caller?: Caller
+  /** Called with an encoded batch of outcomes. The bytes are valid only during the call. */
+  readonly tell: (outcomes: Uint8Array) => void
+  /** Called when the node shuts down. No outcome follows. */
+  readonly ended: () => void
+}
+
+/** Starts the operations of a batch. Bytes are decoded with `Batch` first; the call throws if they are malformed. */
+export type StartBatch = (batch: Uint8Array | ReadonlyArray<CheckedGroup>) => void
+
+export class Conversations extends Context.Service<Conversations, {
+  /** The Schema for incoming batches, with this node's request limits. */
+  readonly Batch: Schema.Codec<ReadonlyArray<CheckedGroup>, Uint8Array>
+  /** Opens a stream, which lasts until the scope closes or the node shuts down. */
+  readonly open: (
+    connection: StreamConnection,
+    version?: ConversationVersion
+  ) => Effect.Effect<StartBatch, never, Scope.Scope>
+  /** Flushes the buffered outcomes and ends all streams. */
+  readonly end: Effect.Effect<void>
+}>()("server/rpc/Conversations") {
+  static readonly layer = Layer.effect(Conversations, Effect.suspend(() => make))
+}
+
+const make = Effect.gen(function*() {
+  const locks = traced(yield* Locks, yield* Tracing)
+  const limits = yield* Limits
+  const Batch = batchSchema(limits)
+  const decode = Schema.decodeSync(Batch)
+  const streams = new Map<ClientStream, StreamConnection>()
+  const fork = yield* FiberSet.makeRuntime()
+  const { flush, scheduleFlush } = makeFlusher(streams, locks)
+  const onNotice = (session: SessionHash) => streams.forEach((_, stream) => stream.requestRenewal(session))
+  yield* Effect.acquireRelease(Effect.sync(() => locks.onNotice(onNotice)), (unsubscribe) => Effect.sync(unsubscribe))
+  const { status } = yield* ClusterStatus
+  const leaderSubscribers = new Set<ClientStream>()
+  const leaderAddress = yield* watchLeader(status, leaderSubscribers)
+
+  const open = Effect.fnUntraced(function*(connection: StreamConnection, version: ConversationVersion = 2) {
+    const { caller = noCredentials } = connection
+    const { waitMillisMax } = limits
+    const onOutcomes = () => scheduleFlush(stream)
+    const stream: ClientStream = new ClientStream({ version, caller, locks, waitMillisMax, fork, onOutcomes })
+    streams.set(stream, connection)
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        streams.delete(stream)
+        leaderSubscribers.delete(stream)
+        stream.close()
+      })
+    )
+    // A caller that may not read the cluster status does not get the leader's address either.
+    if (yield* Effect.isSuccess(Effect.provideService(status, CurrentCaller, caller))) leaderSubscribers.add(stream)
+    stream.send({ _tag: "Leader", address: leaderSubscribers.has(stream) ? leaderAddress() : null })
+    flush()
+    const start: StartBatch = (batch) => {
+      stream.start(batch instanceof Uint8Array ? decode(batch) : batch)
+      // Operations that need no consensus have completed already.
+      flush()
+    }
+    return start
+  })
+
+  const end = Effect.sync(() => {
+    flush()
+    for (const { ended } of streams.values()) ended()
+    streams.clear()
+  })
+  return Conversations.of({ Batch, open, end })
+})
+
+const traced = (locks: Locks["Service"], tracing: Tracing | null): Locks["Service"] =>
+  tracing === null ? locks : { ...locks, perform: aroundPerform(tracing, locks.perform) }
+
+/** A scheduled flush runs at the end of the node's turn or in the next microtask, whichever comes first. */
+const makeFlusher = (
+  streams: ReadonlyMap<ClientStream, StreamConnection>,
+  locks: Pick<Locks["Service"], "onSettled">
+) => {
+  const pending = new Set<ClientStream>()
+  let unsubscribe = () => {}
+  const flush = () => {
+    unsubscribe()
+    for (const stream of pending) {
+      const connection = streams.get(stream)
+      for (const batch of splitOutcomes(stream.takeOutcomes())) connection?.tell(Packed.outcomes.encode(batch))
+    }
+    pending.clear()
+  }
+  const scheduleFlush = (stream: ClientStream) => {
+    if (pending.size === 0) {
+      unsubscribe = locks.onSettled(flush)
+      // An application's tests may have replaced `queueMicrotask` with a fake.
+      void Promise.resolve().then(flush)
+    }
+    pending.add(stream)
+  }
+  return { flush, scheduleFlush }
+}
+
+/**
+ * The size limit of a batch, in units of a typical outcome of a few dozen bytes. A batch has at most half a megabyte,
+ * plus one outcome that lists holders.
+ */
+const weightMax = 4_096
+
+/** A holder's label, owner and value together are far smaller than this many typical outcomes. */
+const holderWeight = 64
+
+/** Splits outcomes into batches that fit into a frame. An empty list yields no batch. */
+const splitOutcomes = (outcomes: ReadonlyArray<Outcome>): ReadonlyArray<ReadonlyArray<Outcome>> => {
+  const batches: Array<ReadonlyArray<Outcome>> = []
+  let from = 0
+  let weight = 0
+  outcomes.forEach((outcome, at) => {
+    weight += weightOf(outcome)
+    if (weight <= weightMax || at === from) return
+    batches.push(outcomes.slice(from, at))
+    from = at
+    weight = weightOf(outcome)
+  })
+  if (from === 0) return outcomes.length === 0 ? [] : [outcomes]
+  batches.push(outcomes.slice(from))
+  return batches
+}
+
+/** Only outcomes that list holders can be large. */
+const weightOf = (outcome: Outcome): number => {
+  if (outcome._tag === "Seen") return 1 + outcome.lock.holders.length * holderWeight
+  const isLockHeld = outcome._tag === "Failed" && outcome.problem._tag === "LockHeld"
+  return isLockHeld ? 1 + outcome.problem.holders.length * holderWeight : 1
+}
+
+const pollMillis = 250
+
+/** One fiber polls the leader's address for all streams. Returns a getter for the latest address. */
+const watchLeader = Effect.fnUntraced(function*(
+  status: ClusterStatus["Service"]["status"],
+  subscribers: ReadonlySet<ClientStream>
+) {
+  const readAddress = Effect.map(
+    Effect.provideService(status, CurrentCaller, internalCaller),
+    ({ leaderId, members }) => members.find(({ nodeId }) => nodeId === leaderId)?.rpc ?? null
+  )
+  let address = yield* readAddress
+  const poll = Effect.map(readAddress, (current) => {
+    if (current === address) return
+    address = current
+    for (const stream of subscribers) stream.send({ _tag: "Leader", address })
+  })
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Beat.pause(pollMillis), poll)))
+  return () => address
+})

@@ -1,0 +1,213 @@
+/**
+ * One client connection on the RPC port. Its bytes flow through a Stream that decodes them with a Schema and passes the
+ * operations to the lock service, or the requests to the `effect/rpc` server.
+ *
+ * A client that violates the protocol, or exceeds the limit on unread responses, open requests or idle time, is
+ * disconnected. Nothing else is affected, and nothing here waits for a client to read.
+ */
+import { Data, Effect, Schema, type Scope, Stream } from "effect"
+import type { RpcMessage, RpcSerialization } from "effect/rpc"
+import type { Socket } from "node:net"
+import { type ConversationVersion, frameBodies, framed, keepAliveFrame } from "../../api/rpc/Wire.ts"
+import { end } from "../../net/ConnectionLimiter.ts"
+import type { FramingError } from "../../net/Framing.ts"
+import { type Proven, provenBy } from "../../net/TlsIdentity.ts"
+import { type Caller, callerOf, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
+import type { Traffic } from "../../server/metrics/Traffic.ts"
+import type { Conversations, StartBatch } from "./ClientStreams.ts"
+import type { CheckedGroup } from "./OperationLimits.ts"
+
+export interface ConnectionLimits {
+  /** The timeout for a client's first message. */
+  readonly handshakeMillisMax: number
+  /** The timeout between later messages. An idle client sends pings. */
+  readonly silenceMillisMax: number
+  /** The limit on `effect/rpc` requests in flight. */
+  readonly requestsMax: number
+  /** The limit on response bytes that the client has not read. */
+  readonly unreadBytesMax: number
+}
+
+export interface RpcConnectionOptions {
+  readonly limits: ConnectionLimits
+  readonly serialization: RpcSerialization.RpcSerialization["Service"]
+  readonly traffic: Traffic
+  /** Waits until the other busy clients have had their turn. */
+  readonly turn: Effect.Effect<void>
+}
+
+/** Far more than any batch or request needs, but small enough that many clients together cannot exhaust memory. */
+export const frameBytesMax = 1024 * 1024
+
+class ProtocolViolation extends Data.TaggedError("ProtocolViolation") {}
+
+type Request = RpcMessage.FromClientEncoded
+
+export class RpcConnection {
+  readonly #net: Socket
+  readonly #options: RpcConnectionOptions
+  readonly #parser: RpcSerialization.Parser
+  readonly #identity: Proven
+  #keyHash: string | null = null
+  #isUnauthorized = false
+  #requestsInFlight = 0
+  /** Bytes received since the last complete `effect/rpc` message. */
+  #partialBytes = 0
+  /** Requests or operations started since this client last yielded. */
+  #startedInTurn = 0
+  /** Whether a message has arrived since the last idle check. */
+  #isActive = false
+
+  constructor(net: Socket, options: RpcConnectionOptions) {
+    this.#net = net
+    this.#options = options
+    this.#parser = options.serialization.makeUnsafe()
+    this.#identity = provenBy(net)
+  }
+
+  /** Serves the stream protocol: Socket → Stream → Schema → lock service. Operations start as their bytes arrive. */
+  serveStream<E>(
+    bytes: Stream.Stream<Uint8Array, E>,
+    version: ConversationVersion,
+    { Batch, open }: Conversations["Service"]
+  ): Effect.Effect<void, E | FramingError | Schema.SchemaError, Scope.Scope> {
+    const tell = (outcomes: Uint8Array) => this.#write(framed(outcomes))
+    const decode = Schema.decodeEffect(Batch)
+    return Effect.flatMap(
+      open({ caller: this.caller, tell, ended: () => this.close() }, version),
+      (start) =>
+        bytes.pipe(
+          frameBodies(this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax),
+          Stream.mapEffect((body) => this.#isKeepAlive(body) ? noOperations : decode(body)),
+          Stream.runForEach((batch) => this.#startFairly(batch, start))
+        )
+    )
+  }
+
+  /** Serves `effect/rpc`. Its parser splits the frames, and its server decodes each payload with the RPC's Schema. */
+  serveRequests<E>(
+    bytes: Stream.Stream<Uint8Array, E>,
+    handle: (message: Request) => Effect.Effect<void>
+  ): Effect.Effect<void, E | ProtocolViolation> {
+    return bytes.pipe(
+      Stream.mapEffect((chunk) => this.#parse(chunk)),
+      Stream.flattenIterable,
+      Stream.runForEach((message) =>
+        message._tag === "Request" && !this.#countRequest()
+          ? Effect.fail(new ProtocolViolation())
+          : Effect.flatMap(handle(message), () => this.#yieldAfter(1))
+      )
+    )
+  }
+
+  respond(message: RpcMessage.FromServerEncoded): void {
+    if (message._tag === "Exit") this.#requestsInFlight -= 1
+    if (!this.#net.writable) return
+    const bytes = this.#parser.encode(message)
+    if (bytes !== undefined) this.#write(bytes)
+  }
+
+  /** Destroys the connection when no message arrives within the timeout. */
+  closeWhenIdle(): Effect.Effect<void> {
+    const { handshakeMillisMax, silenceMillisMax } = this.#options.limits
+    return Effect.gen({ self: this }, function*() {
+      yield* Effect.sleep(handshakeMillisMax)
+      while (this.#isActive) {
+        this.#isActive = false
+        yield* Effect.sleep(silenceMillisMax)
+      }
+      this.#net.destroy()
+    })
+  }
+
+  /** Closes the connection after its pending writes. */
+  close(): void {
+    end(this.#net)
+  }
+
+  get caller(): Caller {
+    return callerOf(this.#identity, this.#keyHash)
+  }
+
+  get hasRequestsInFlight(): boolean {
+    return this.#requestsInFlight !== 0
+  }
+
+  /** Records the hash of the access key that the client sent. */
+  setKeyHash(keyHash: string): void {
+    this.#keyHash = keyHash
+  }
+
+  /** Applies the lower limits for a caller without any permission. */
+  markUnauthorized(): void {
+    this.#isUnauthorized = true
+  }
+
+  /** Records a stream frame as activity, and echoes it if it is a keep-alive. */
+  #isKeepAlive(body: Uint8Array): boolean {
+    this.#isActive = true
+    if (body.length === 0) this.#write(keepAliveFrame)
+    else this.#options.traffic.rpcRequests += 1
+    return body.length === 0
+  }
+
+  #startFairly(batch: ReadonlyArray<CheckedGroup>, start: StartBatch): Effect.Effect<void> {
+    const startPart = (part: ReadonlyArray<CheckedGroup>) => {
+      start(part)
+      return this.#yieldAfter(operationCount(part))
+    }
+    return operationCount(batch) <= this.#perTurn
+      ? startPart(batch)
+      : Effect.forEach(splitBatch(batch, this.#perTurn), startPart, { discard: true })
+  }
+
+  /** How many requests or operations may start before the other clients get a turn. */
+  get #perTurn(): number {
+    return this.#isUnauthorized ? 16 : 256
+  }
+
+  #yieldAfter(started: number): Effect.Effect<void> {
+    this.#startedInTurn += Math.max(1, started)
+    if (this.#startedInTurn < this.#perTurn) return Effect.void
+    this.#startedInTurn = 0
+    return this.#options.turn
+  }
+
+  #parse(chunk: Uint8Array): Effect.Effect<ReadonlyArray<Request>, ProtocolViolation> {
+    try {
+      const messages = this.#parser.decode(chunk) as ReadonlyArray<Request>
+      this.#isActive ||= messages.length > 0
+      this.#partialBytes = messages.length === 0 ? this.#partialBytes + chunk.length : 0
+      const isOversized = this.#isUnauthorized && this.#partialBytes > unauthenticatedBytesMax
+      return isOversized ? Effect.fail(new ProtocolViolation()) : Effect.succeed(messages)
+    } catch {
+      return Effect.fail(new ProtocolViolation())
+    }
+  }
+
+  /** Returns false if the request exceeds the limit on requests in flight. */
+  #countRequest(): boolean {
+    this.#requestsInFlight += 1
+    this.#options.traffic.rpcRequests += 1
+    return this.#requestsInFlight <= this.#options.limits.requestsMax
+  }
+
+  #write(bytes: Uint8Array | string): void {
+    if (!this.#net.writable) return
+    this.#net.write(bytes)
+    if (this.#net.writableLength > this.#options.limits.unreadBytesMax) this.#net.destroy()
+  }
+}
+
+const noOperations: Effect.Effect<ReadonlyArray<CheckedGroup>> = Effect.succeed([])
+
+const operationCount = (groups: ReadonlyArray<CheckedGroup>): number =>
+  groups.reduce((count, { operations }) => count + operations.length, 0)
+
+/** Splits a batch into parts that each have one group with at most `max` operations. */
+const splitBatch = (groups: ReadonlyArray<CheckedGroup>, max: number): ReadonlyArray<ReadonlyArray<CheckedGroup>> =>
+  groups.flatMap((group) =>
+    Array.from({ length: Math.ceil(group.operations.length / max) }, (_, at) => [
+      { ...group, operations: group.operations.slice(at * max, (at + 1) * max) }
+    ])
+  )

@@ -1,0 +1,171 @@
+/**
+ * The TCP listener for client RPC. It accepts a bounded number of connections, authenticates each from its preambles,
+ * and serves the protocol that the client selects. It shuts down in bounded time, even if clients do not respond.
+ */
+import { Context, Effect, Layer, Queue, Schema, SchemaGetter, type Scope } from "effect"
+import { RpcSerialization, RpcServer } from "effect/rpc"
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
+import * as AccessKey from "../../access/AccessKey.ts"
+import { WatchEvent } from "../../api/Events.ts"
+import * as Wire from "../../api/rpc/Wire.ts"
+import type { Places } from "../../net/ConnectionLimiter.ts"
+import * as Turns from "../../net/FairScheduler.ts"
+import { FrameReader } from "../../net/Framing.ts"
+import { readSocket } from "../../net/SocketReader.ts"
+import { type Caller, noCredentials } from "../../server/access/Caller.ts"
+import { failWhenDenied, Guard } from "../../server/access/Guard.ts"
+import { Traffic } from "../../server/metrics/Traffic.ts"
+import * as Port from "../Port.ts"
+import { Conversations } from "./ClientStreams.ts"
+import { type ConnectionLimits, RpcConnection, type RpcConnectionOptions } from "./RpcConnection.ts"
+
+export interface Options extends Partial<ConnectionLimits> {
+  readonly host: string
+  /** 0 selects a free port, which `RpcPort` reports. */
+  readonly port: number
+  /** Connections beyond this number are closed immediately. Default: 10,000. */
+  readonly connectionsMax?: number | undefined
+  /** How long a shutdown waits for requests in flight before it closes their connections. Default: 2,000. */
+  readonly drainMillisMax?: number | undefined
+}
+
+export class RpcPort extends Context.Service<RpcPort, {
+  readonly port: number
+  /** Stops accepting connections, waits a bounded time for requests in flight, and then closes all connections. */
+  readonly drain: Effect.Effect<void>
+  readonly callerOf: (connectionId: number) => Caller
+  readonly disconnect: (connectionId: number) => Effect.Effect<void>
+}>()("server/rpc/RpcPort") {}
+
+const defaultLimits: ConnectionLimits = {
+  handshakeMillisMax: 10_000,
+  // A client pings every five seconds.
+  silenceMillisMax: 30_000,
+  requestsMax: 16_384,
+  unreadBytesMax: 64 * 1024 * 1024
+}
+
+export const layer = (options: Options) =>
+  Layer.effectContext(Effect.gen(function*() {
+    const listener = yield* makeListener(options)
+    const { connections, places } = listener
+    const server = createServer()
+    const protocol = yield* makeProtocol(listener, server)
+    yield* Port.listen(server, "RPC", options)
+    const isIdle = () => [...connections.values()].every(({ hasRequestsInFlight }) => !hasRequestsInFlight)
+    return Context.make(RpcServer.Protocol, protocol).pipe(Context.add(RpcPort, {
+      port: (server.address() as AddressInfo).port,
+      drain: Effect.andThen(
+        places.letGo(isIdle, options.drainMillisMax ?? 2000),
+        Effect.sync(() => connections.forEach((connection) => connection.close()))
+      ),
+      callerOf: (id) => connections.get(id)?.caller ?? noCredentials,
+      disconnect: (id) => Effect.sync(() => connections.get(id)?.close())
+    }))
+  }))
+
+interface Listener extends RpcConnectionOptions {
+  readonly streams: Conversations["Service"]
+  readonly guard: Guard["Service"]
+  /** The connections that are being served, or are still writing their last responses. */
+  readonly connections: Map<number, RpcConnection>
+  /** Also counts the connections that are still in the TLS handshake. */
+  readonly places: Places
+  readonly disconnects: Queue.Queue<number>
+  nextId: number
+}
+
+const makeListener = Effect.fnUntraced(function*(options: Options) {
+  const { connectionsMax, handshakeMillisMax } = options
+  const listener: Listener = {
+    limits: { ...defaultLimits, ...options },
+    traffic: yield* Traffic,
+    serialization: yield* RpcSerialization.RpcSerialization,
+    streams: yield* Conversations,
+    guard: yield* Guard,
+    connections: new Map(),
+    places: yield* Port.makePlaces({ asksForKey: true, connectionsMax, entryMillisMax: handshakeMillisMax }),
+    turn: Turns.turn(yield* Turns.make),
+    disconnects: yield* Queue.make<number>(),
+    nextId: 0
+  }
+  return listener
+})
+
+const makeProtocol = (listener: Listener, server: Server) =>
+  RpcServer.Protocol.make(Effect.fnUntraced(function*(handle) {
+    const { connections, disconnects, places, serialization } = listener
+    // Every failure is the client's, and only closes its connection.
+    yield* places.serve(server, (socket) => Effect.ignore(Effect.scoped(serve(listener, socket, handle))))
+    return {
+      disconnects,
+      send: (id, message) => Effect.sync(() => connections.get(id)?.respond(message)),
+      end: () => Effect.void,
+      clientIds: Effect.sync(() => new Set(connections.keys())),
+      initialMessage: Effect.succeedNone,
+      supportsAck: true,
+      supportsTransferables: false,
+      supportsSpanPropagation: false,
+      supportsNotifications: false,
+      codecFor: shareEventEncoding(serialization.codecFor)
+    }
+  }))
+
+type Handle = Parameters<Parameters<typeof RpcServer.Protocol.make>[0]>[0]
+
+const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handle: Handle) {
+  const { guard, places } = listener
+  const reader = new FrameReader(yield* readSocket(net))
+  net.write(Wire.preamble)
+  const { connection, id } = yield* register(listener, net)
+  yield* Effect.forkScoped(connection.closeWhenIdle())
+  const key = Wire.decodeKey(yield* places.silent.during(net, reader.next(Wire.keyPreambleFormat)))
+  if (key !== null) connection.setKeyHash(AccessKey.hashOf(yield* Effect.fromResult(AccessKey.parse(key))))
+  const { caller } = connection
+  yield* guard.catchUpFor(caller)
+  const isUnauthorized = guard.authorize(caller, "whoAmI") !== null
+  if (isUnauthorized) connection.markUnauthorized()
+  places.setStranger(net, isUnauthorized)
+  const streamVersion = Wire.decodeStreamVersion(yield* reader.next(Wire.streamPreambleFormat))
+  if (streamVersion === null) yield* Effect.addFinalizer(() => Queue.offer(listener.disconnects, id))
+  const served: Effect.Effect<void, unknown, Scope.Scope> = streamVersion === null
+    ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
+    : connection.serveStream(reader.remaining, streamVersion, listener.streams)
+  // A caller without any permission stays connected and gets an error for each call. It would reconnect immediately.
+  yield* Effect.raceFirst(served, isUnauthorized ? Effect.never : failWhenDenied(guard, caller, "whoAmI"))
+})
+
+/** The connection is closed with the scope, and stays registered until its socket has closed. */
+const register = Effect.fnUntraced(function*(listener: Listener, net: Socket) {
+  const { connections, traffic } = listener
+  const id = listener.nextId++
+  const connection = new RpcConnection(net, listener)
+  connections.set(id, connection)
+  traffic.rpcConnections += 1
+  net.once("close", () => {
+    connections.delete(id)
+    traffic.rpcConnections -= 1
+  })
+  yield* Effect.addFinalizer(() => Effect.sync(() => connection.close()))
+  return { id, connection }
+})
+
+/** Encodes a list of watch events once for all its recipients. `effect/rpc` would encode it for each client. */
+export const shareEventEncoding = (codecFor: RpcSerialization.CodecFor): RpcSerialization.CodecFor => (schema) =>
+  "value" in schema && schema.value === WatchEvent ? memoized(codecFor(schema)) : codecFor(schema)
+
+/** Caches each list's encoding for as long as the list is referenced. Clients never send events, so it only encodes. */
+const memoized = <Codec extends Schema.Top>(codec: Codec): Codec => {
+  const encode = Schema.encodeSync(codec as unknown as Schema.Codec<object, unknown>)
+  const cache = new WeakMap<object, unknown>()
+  const encodeOnce = (list: object) => {
+    const encoded = cache.get(list) ?? encode(list)
+    cache.set(list, encoded)
+    return encoded
+  }
+  const getters = {
+    decode: SchemaGetter.forbidden(() => "clients do not send events"),
+    encode: SchemaGetter.transform(encodeOnce)
+  }
+  return Schema.decodeTo(Schema.Any, getters)(Schema.Unknown) as unknown as Codec
+}

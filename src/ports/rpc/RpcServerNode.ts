@@ -1,0 +1,97 @@
+/**
+ * The node's client RPC server: the `effect/rpc` handlers, and the layer that assembles the port. The handlers call the
+ * same services as the HTTP API.
+ *
+ * On shutdown, requests in flight get a bounded time to finish before their connections are closed.
+ */
+import { Effect, Layer, Stream } from "effect"
+import { RpcServer } from "effect/rpc"
+import { Limits } from "../../api/Limits.ts"
+import { AdminRpcs, NodeRpcs, ReadRpcs, RpcAuthentication, WatchRpcs } from "../../api/rpc/NodeRpcs.ts"
+import { layerSerialization } from "../../api/rpc/Wire.ts"
+import { wordsOf } from "../../older/api/EnumOptIn.ts"
+import { toLegacyHistory } from "../../older/server/LegacyEvents.ts"
+import { makeLegacyRejection } from "../../older/server/LegacyRejection.ts"
+import { CurrentCaller } from "../../server/access/Caller.ts"
+import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
+import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
+import { Events, eventsIn } from "../../server/events/Events.ts"
+import { Locks } from "../../server/locks/Locks.ts"
+import { Conversations } from "./ClientStreams.ts"
+import { frameBytesMax } from "./RpcConnection.ts"
+import * as RpcTcp from "./RpcListener.ts"
+
+export const layer = (options: RpcTcp.Options) =>
+  gracefulShutdown.pipe(
+    Layer.provide(
+      RpcServer.layer(NodeRpcs, { disableTracing: true, disableFatalDefects: true }).pipe(
+        Layer.provide([adminHandlers, readHandlers, watchHandlers, authentication])
+      )
+    ),
+    Layer.provideMerge(RpcTcp.layer(options)),
+    Layer.provide(Conversations.layer),
+    Layer.provide(layerSerialization(frameBytesMax))
+  )
+
+/** Ends the streams that would never finish on their own, and lets all other requests complete. */
+const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
+  const port = yield* RpcTcp.RpcPort
+  const streams = yield* Conversations
+  const events = yield* Events
+  const locks = yield* Locks
+  yield* Effect.addFinalizer(() => Effect.all([locks.drain, streams.end, events.drain, port.drain]))
+}))
+
+/** Provides each handler with the caller that its connection authenticated. */
+const authentication = Layer.effect(
+  RpcAuthentication,
+  Effect.gen(function*() {
+    const { callerOf, disconnect } = yield* RpcTcp.RpcPort
+    const forLegacyClient = makeLegacyRejection()
+    return (handler, { client: { id }, headers, rpc: { _tag: operation } }) => {
+      const caller = callerOf(id)
+      const handled = Effect.provideService(handler, CurrentCaller, caller)
+      return wordsOf({ headers }) === undefined
+        ? forLegacyClient(handled, { operation, from: caller.from, end: disconnect(id) })
+        : handled
+    }
+  })
+)
+
+const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
+  const admin = yield* ClusterAdmin
+  const { goesBackTo, status } = yield* ClusterStatus
+  return AdminRpcs.of({
+    status: () => status,
+    goesBackTo: () => goesBackTo,
+    members: () => admin.members,
+    addMember: (member) => admin.addMember(member),
+    removeMember: ({ nodeId }) => admin.removeMember(nodeId),
+    transferLeadership: (transfer) => admin.transferLeadership(transfer),
+    takeSnapshot: () => admin.takeSnapshot,
+    downloadSnapshot: () => Stream.unwrap(admin.downloadSnapshot)
+  })
+}))
+
+const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
+  const locks = yield* Locks
+  const { pageLengthMax } = yield* Limits
+  return ReadRpcs.of({
+    explainLock: ({ consistency, name }) => locks.explain(name, consistency),
+    lockHistory: ({ consistency, name }, request) => {
+      const history = locks.history(name, consistency)
+      return wordsOf(request) === 2 ? history : Effect.map(history, toLegacyHistory)
+    },
+    listLocks: ({ limit, ...options }) => locks.list({ ...options, limit: Math.min(limit, pageLengthMax) }),
+    listSessions: ({ limit, ...options }) => locks.sessions({ ...options, limit: Math.min(limit, pageLengthMax) })
+  })
+}))
+
+/** A client's watches end when it disconnects. */
+const watchHandlers = WatchRpcs.toLayer(
+  Effect.map(Events, (events) =>
+    WatchRpcs.of({
+      watch: (options, request) =>
+        Stream.unwrap(Effect.map(events.watch({ ...options, words: wordsOf(request) }), eventsIn))
+    }))
+)

@@ -1,0 +1,75 @@
+/**
+ * Waits until this node's access table is as recent as the leader's was when a request arrived. All waiting requests
+ * share one query to the leader, at most ten times per second, so invalid keys cannot be used to flood it.
+ */
+import { Clock, Deferred, Effect, FiberSet } from "effect"
+import { NoLeader, type Overloaded } from "../../api/Problems.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import { orUnreadable } from "../locks/ErrorMapping.ts"
+import type { Caller } from "./Caller.ts"
+
+const queryIntervalMillis = 100
+const pollMillis = 10
+const pollsMax = 200
+
+/** Waits until this node has applied this many access changes, for at most two seconds. */
+export const awaitAccessChanges = (
+  node: Pick<RaftNode["Service"], "access">,
+  changes: number,
+  pollsLeft = pollsMax
+): Effect.Effect<void> =>
+  node.access().changes >= changes || pollsLeft === 0
+    ? Effect.void
+    : Effect.flatMap(Effect.sleep(pollMillis), () => awaitAccessChanges(node, changes, pollsLeft - 1))
+
+/** Returns an effect that reports whether the node has caught up in time. */
+const makeCatchUp = Effect.gen(function*() {
+  const node = yield* RaftNode
+  const fork = yield* FiberSet.makeRuntime()
+  let next: Deferred.Deferred<boolean, NoLeader | Overloaded> | null = null
+  let queriedAt = -queryIntervalMillis
+
+  const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
+
+  const query = Effect.fnUntraced(function*(waiting: Deferred.Deferred<boolean, NoLeader | Overloaded>) {
+    yield* Effect.sleep(Math.max(0, queriedAt + queryIntervalMillis - (yield* now)))
+    queriedAt = yield* now
+    // Later callers may have a key that is newer than this query.
+    next = null
+    const hasCaughtUp = Effect.gen(function*() {
+      const changes = yield* orUnreadable(node.accessChanges)
+      yield* awaitAccessChanges(node, changes)
+      return node.access().changes >= changes
+    })
+    yield* Deferred.into(hasCaughtUp, waiting)
+  })
+
+  return Effect.suspend(() => {
+    if (next !== null) return Deferred.await(next)
+    const waiting = next = Deferred.makeUnsafe<boolean, NoLeader | Overloaded>()
+    // The fiber may reset `next` before `fork` returns.
+    fork(query(waiting))
+    return Deferred.await(waiting)
+  })
+})
+
+/**
+ * A lagging node may not know that authentication is enabled, so it admits no caller without a key until it has caught
+ * up with the leader once. A node without a cluster key relies on its stored state instead.
+ */
+export const makeAccessSync = Effect.fnUntraced(function*(hasKey: boolean) {
+  const { access, status } = yield* RaftNode
+  const catchUp = yield* makeCatchUp
+  let isCurrent = !hasKey
+  // The first log entry records whether the cluster was bootstrapped with authentication.
+  const catchUpOnce = Effect.zipWith(catchUp, status, (hasCaughtUp, { lastApplied }) => {
+    isCurrent ||= hasCaughtUp && lastApplied > 0
+    return isCurrent
+  })
+  const isBehind = Effect.fail(new NoLeader({ detail: "This node is still behind its cluster." }))
+  const syncFor = ({ isOperator, key }: Caller): Effect.Effect<void, NoLeader | Overloaded> => {
+    if (isOperator || (key === null ? isCurrent : access().holderOf(key) !== undefined)) return Effect.void
+    return Effect.flatMap(key === null ? catchUpOnce : catchUp, (hasCaughtUp) => hasCaughtUp ? Effect.void : isBehind)
+  }
+  return { isCurrent: () => isCurrent, syncFor }
+})

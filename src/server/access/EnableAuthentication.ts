@@ -1,0 +1,63 @@
+/**
+ * Enables authentication on a running cluster in two phases. First, every member durably records that it accepts only
+ * peers with the cluster key. Only then do clients need a key. A member that was offline is thus never a back door.
+ */
+import { Effect } from "effect"
+import { AccessRefused } from "../../api/VersionedProblems.ts"
+import type { KeyHolder } from "../../node/peers/KeyHolders.ts"
+import type { RaftNode } from "../../node/RaftNode.ts"
+
+type Step = { readonly _tag: "RequireKey"; readonly isRequired: boolean } | { readonly _tag: "Close" }
+
+/** `change` runs one command, and completes when this node has applied it. */
+export const enableAuthentication = Effect.fnUntraced(function*<E>(
+  node: Pick<RaftNode["Service"], "access" | "keyHolders" | "status">,
+  hasKey: boolean,
+  change: (step: Step) => Effect.Effect<void, E>
+) {
+  if (node.access().isClosed) return
+  if (!hasKey) {
+    const { nodeId } = yield* node.status
+    return yield* notReady([`${nodeId} ${noKey}`])
+  }
+  const obstacles = node.keyHolders().flatMap((member) => obstacleOf(member) ?? [])
+  if (obstacles.length > 0) return yield* notReady(obstacles)
+  // A member that has stored the second entry knows that the first is committed, and has applied it.
+  yield* change({ _tag: "RequireKey", isRequired: true })
+  yield* change({ _tag: "RequireKey", isRequired: true })
+  const { lastApplied } = yield* node.status
+  const late = yield* awaitReplication(node, lastApplied)
+  if (late.length > 0) {
+    yield* change({ _tag: "RequireKey", isRequired: false })
+    return yield* notReady(late)
+  }
+  yield* change({ _tag: "Close" })
+}, Effect.uninterruptible)
+
+const notReady = (obstacles: ReadonlyArray<string>) =>
+  new AccessRefused({
+    reason: "not-ready",
+    detail: `Authentication cannot be enabled yet, and nothing has changed. ${obstacles.join(". ")}.`
+  })
+
+const noKey = "has no cluster key: start it with --cluster-key-file"
+
+const obstacleOf = ({ hasKey, isLinked, isOld, nodeId }: KeyHolder): string | null => {
+  if (!isLinked) return `${nodeId} is down: start it, or remove it from the cluster`
+  if (isOld) return `${nodeId} runs a release that does not support cluster keys: upgrade it`
+  return hasKey ? null : `${nodeId} ${noKey}`
+}
+
+/** Waits until all members have stored the log up to this index. Returns a message for each one that is late. */
+const awaitReplication = Effect.fnUntraced(function*(node: Pick<RaftNode["Service"], "keyHolders">, index: number) {
+  for (let left = pollsMax;; left--) {
+    const late = node.keyHolders().flatMap((member) =>
+      obstacleOf(member) ?? (member.matchIndex < index ? `${member.nodeId} has not confirmed in time: retry` : [])
+    )
+    if (late.length === 0 || left === 0) return late
+    yield* Effect.sleep(pollMillis)
+  }
+})
+
+const pollMillis = 50
+const pollsMax = 200

@@ -1,0 +1,159 @@
+/**
+ * Wraps the node's services with the guard and the audit log. The ports get their services only from this layer,
+ * so no request bypasses either.
+ */
+import { Context, Effect, Layer } from "effect"
+import type { AccessTable } from "../../access/AccessTable.ts"
+import type { Permissions } from "../../access/Permissions.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import { ClusterAdmin } from "../cluster/ClusterAdmin.ts"
+import { ClusterStatus } from "../cluster/ClusterStatus.ts"
+import { ClusterView } from "../cluster/ClusterView.ts"
+import { type Audience, Events } from "../events/Events.ts"
+import type { WatcherQuota } from "../events/WatcherLimits.ts"
+import type { AcquirePrimitives } from "../locks/Acquire.ts"
+import { Locks } from "../locks/Locks.ts"
+import type { SessionOperation } from "../locks/SessionOperations.ts"
+import { Metrics } from "../metrics/Metrics.ts"
+import { AccessAdmin } from "./AccessAdmin.ts"
+import { audited } from "./Audit.ts"
+import { accountOf, type Caller, CurrentCaller, isOnThisMachine } from "./Caller.ts"
+import { allowed, allowedStream, failWhenDenied, Guard } from "./Guard.ts"
+import * as GuardedLocks from "./GuardedLocks.ts"
+import { type Operation, required } from "./RequiredPermissions.ts"
+
+/** The methods of a service that callers can request. The others are internal, or go through `perform`. */
+type OperationsOf<Service> = Service extends unknown ? Exclude<keyof Service, Unguarded> : never
+
+type Unguarded =
+  | keyof AcquirePrimitives
+  | "acquire"
+  | "age"
+  | "checkLimits"
+  | "drain"
+  | "execute"
+  | "onNotice"
+  | "onSettled"
+  | "openSession"
+  | "unready"
+
+type Services = (Locks | Events | ClusterAdmin | ClusterStatus | ClusterView | Metrics | AccessAdmin)["Service"]
+
+// A new operation does not compile until it has a required permission.
+required satisfies Record<OperationsOf<Services> | SessionOperation["_tag"], unknown>
+
+export const layer = Layer.effectContext(Effect.gen(function*() {
+  const guard = yield* Guard
+  /** For operations that involve no lock. */
+  const protect: Protect = (operation, effect, targetOf) =>
+    allowed(guard, operation, undefined, audited(guard, operation, effect, targetOf))
+  return Context.make(Locks, yield* GuardedLocks.make).pipe(
+    Context.add(Events, guardEvents(guard, (yield* RaftNode).access, yield* Events)),
+    Context.add(ClusterAdmin, guardAdmin(guard, protect, yield* ClusterAdmin)),
+    Context.add(ClusterStatus, guardStatus(protect, yield* ClusterStatus)),
+    Context.add(ClusterView, guardView(protect, yield* ClusterView)),
+    Context.add(AccessAdmin, guardAccess(protect, yield* AccessAdmin)),
+    Context.add(Metrics, { scrape: protect("scrape", (yield* Metrics).scrape) })
+  )
+}))
+
+type Protect = <A, E, R>(
+  operation: Operation,
+  effect: Effect.Effect<A, E, R>,
+  targetOf?: (result: A | undefined) => Readonly<Record<string, unknown>>
+) => Effect.Effect<A, E, R>
+
+const guardAdmin = (
+  guard: Guard["Service"],
+  protect: Protect,
+  admin: ClusterAdmin["Service"]
+): ClusterAdmin["Service"] => ({
+  members: protect("members", admin.members),
+  addMember: (member) => protect("addMember", admin.addMember(member), () => ({ ...member })),
+  removeMember: (id) => protect("removeMember", admin.removeMember(id), () => ({ nodeId: id })),
+  transferLeadership: (transfer) =>
+    protect(
+      "transferLeadership",
+      admin.transferLeadership(transfer),
+      (now) => ({ nodeId: now?.leaderId ?? transfer.to })
+    ),
+  takeSnapshot: protect("takeSnapshot", admin.takeSnapshot),
+  downloadSnapshot: allowedStream(
+    guard,
+    "downloadSnapshot",
+    undefined,
+    audited(guard, "downloadSnapshot", admin.downloadSnapshot, undefined, "begun")
+  )
+})
+
+/** `unready` is public, because supervisors have no key. So is `age`, which is only part of other responses. */
+const guardStatus = (protect: Protect, status: ClusterStatus["Service"]): ClusterStatus["Service"] => ({
+  ...status,
+  status: protect("status", status.status),
+  goesBackTo: protect("goesBackTo", status.goesBackTo)
+})
+
+const guardView = (protect: Protect, view: ClusterView["Service"]): ClusterView["Service"] => ({
+  view: protect("view", view.view),
+  overview: protect("overview", view.overview),
+  viewPast: protect("viewPast", view.viewPast),
+  overviewPast: protect("overviewPast", view.overviewPast)
+})
+
+const guardAccess = (protect: Protect, access: AccessAdmin["Service"]): AccessAdmin["Service"] => ({
+  whoAmI: protect("whoAmI", access.whoAmI),
+  accounts: protect("accounts", access.accounts),
+  // The response contains the key itself, which must not be logged.
+  makeKey: (key) =>
+    protect("makeKey", access.makeKey(key), (made) => ({ ...key, ...(made && { id: made.id, endsAt: made.endsAt }) })),
+  setRights: (permissions) => protect("setRights", access.setRights(permissions), () => ({ ...permissions })),
+  revoke: (account, key, now) => protect("revoke", access.revoke(account, key, now), () => ({ account, id: key, now })),
+  strangers: protect("strangers", access.strangers),
+  acts: protect("acts", access.acts),
+  closeAccess: protect("closeAccess", access.closeAccess),
+  openAccess: protect("openAccess", access.openAccess)
+})
+
+/** Each watcher receives only the events of locks that it may read. */
+export const guardEvents = (
+  guard: Guard["Service"],
+  access: () => AccessTable,
+  events: Events["Service"]
+): Events["Service"] => ({
+  ...events,
+  watch: (options) =>
+    Effect.flatMap(CurrentCaller, (caller) => {
+      const scopes = scopesOf(guard, caller, options.prefix)
+      const [first = `${options.prefix}*`] = scopes()
+      // Every endpoint declares these errors.
+      const untilDenied = failWhenDenied(guard, caller, "watch", first) as Effect.Effect<never>
+      const audience: Audience = { scopes, untilDenied, quota: quotaOf(access(), caller) }
+      return allowed(guard, "watch", first, events.watch(options, audience))
+    })
+})
+
+/** Permissions may change while a stream is open. */
+const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): Audience["scopes"] => {
+  const scopesBy = (permissions: Permissions | null) => permissions?.within("look", prefix) ?? [`${prefix}*`]
+  let permissions = guard.permissionsOf(caller)
+  let scopes = scopesBy(permissions)
+  return () => {
+    const current = guard.permissionsOf(caller)
+    if (current !== permissions) scopes = scopesBy(permissions = current)
+    return scopes
+  }
+}
+
+/**
+ * While authentication is disabled, callers without a key cannot be distinguished. Their addresses do not help, because
+ * many programs share the address of a proxy or container host. Among them, only local callers may use the reserve.
+ */
+const quotaOf = (access: AccessTable, caller: Caller): WatcherQuota => {
+  const name = accountOf(access, caller)
+  if (name === null && !access.isClosed) return { account: null, mayUseReserve: isOnThisMachine(caller.from) }
+  const account = access.account(name ?? "anonymous")
+  return {
+    account: name ?? "anonymous",
+    mayUseReserve: caller.isOperator || (account !== undefined && access.permissionsOf(account).has("see"))
+  }
+}

@@ -1,0 +1,34 @@
+/**
+ * Warns when authentication is disabled and this node listens on a non-loopback address. A cluster key alone does not
+ * enable authentication, so this checks the replicated state. The settings warn about a node without a cluster key.
+ */
+import { Effect, Layer } from "effect"
+import { NodeConfig } from "../../config/NodeConfig.ts"
+import { isLoopback } from "../../config/Warnings.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
+import { ClusterStatus } from "../cluster/ClusterStatus.ts"
+
+/** Warns once, and again each time authentication is disabled. */
+export const layer = Layer.effectDiscard(Effect.gen(function*() {
+  const { host } = yield* NodeConfig
+  if (isLoopback(host) || (yield* ClusterKeys) === null) return
+  const { access } = yield* RaftNode
+  const { unready } = yield* ClusterStatus
+  let hasWarned = false
+  const shouldWarn = Effect.map(unready, (reason) => {
+    // A lagging node may not know yet that authentication is enabled.
+    if (reason !== null) return false
+    const hadWarned = hasWarned
+    hasWarned = !access().isClosed
+    return hasWarned && !hadWarned
+  })
+  const warning = Effect.logWarning(
+    "Authentication is disabled: anyone who can reach these ports can use the locks without a key. Run holdfast " +
+      "auth enable to require one"
+  )
+  const check = Effect.flatMap(shouldWarn, (should) => should ? warning : Effect.void)
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(check, Effect.sleep(intervalMillis))))
+}))
+
+const intervalMillis = 2_000

@@ -1,0 +1,66 @@
+/**
+ * Resolves a caller's credentials to a principal, which determines its permissions.
+ *
+ * | credentials | principal | permissions |
+ * | --- | --- | --- |
+ * | the cluster key | `Operator` | all |
+ * | a valid access key | `Account` | those of its account |
+ * | an expired, revoked or unknown key, or one sent in plaintext | `InvalidKey` | none |
+ * | none, and authentication is disabled | `Guest` | all except access administration |
+ * | none, and authentication is enabled | `Anonymous` | those of the account `anonymous`, if it exists |
+ */
+import { type Account, anonymous } from "../../access/AccessState.ts"
+import type { AccessTable } from "../../access/AccessTable.ts"
+import { Permissions } from "../../access/Permissions.ts"
+import type { Caller } from "./Caller.ts"
+import * as DenialMessages from "./DenialMessages.ts"
+
+export type Principal =
+  | { readonly _tag: "Operator" }
+  | { readonly _tag: "Guest" }
+  | { readonly _tag: "Account"; readonly account: Account }
+  | { readonly _tag: "Anonymous"; readonly account: Account | undefined }
+  | { readonly _tag: "InvalidKey"; readonly detail: string }
+
+interface AccessContext {
+  readonly table: AccessTable
+  /** Whether callers without a key are admitted. */
+  readonly isOpen: boolean
+  /** This node's clock, which decides whether a key has expired. */
+  readonly now: () => number
+}
+
+export const principalOf = (
+  { isOperator, isPrivate, key }: Caller,
+  { isOpen, now, table }: AccessContext
+): Principal => {
+  if (isOperator) return operator
+  if (key === null) {
+    const account = table.account(anonymous)
+    return isOpen && account === undefined ? guest : { _tag: "Anonymous", account }
+  }
+  if (!isPrivate) return invalidKey(DenialMessages.sentInPlaintext)
+  const holder = table.holderOf(key)
+  if (holder === undefined) {
+    const revocation = table.revocationOf(key)
+    return invalidKey(revocation === undefined ? DenialMessages.unknownKey : DenialMessages.revoked(revocation))
+  }
+  const { account, key: { endsAt } } = holder
+  return endsAt !== null && endsAt <= now()
+    ? invalidKey(DenialMessages.expired(account.name, endsAt))
+    : { _tag: "Account", account }
+}
+
+const operator: Principal = { _tag: "Operator" }
+const guest: Principal = { _tag: "Guest" }
+const invalidKey = (detail: string): Principal => ({ _tag: "InvalidKey", detail })
+
+/** The principal's lock permissions; null if they are unrestricted. */
+export const permissionsOf = (principal: Principal, table: AccessTable): Permissions | null => {
+  if (principal._tag === "Operator" || principal._tag === "Guest") return null
+  const account = principal._tag === "InvalidKey" ? undefined : principal.account
+  const permissions = account === undefined ? none : table.permissionsOf(account)
+  return permissions.allowsAll("free", "") ? null : permissions
+}
+
+const none = new Permissions([])

@@ -1,0 +1,104 @@
+/**
+ * The permission that each operation requires, and the check against a caller's permissions. `GuardedServices.ts`
+ * verifies at compile time that the table lists every operation.
+ */
+import type { ClusterPermission, LockPermission, Permissions } from "../../access/Permissions.ts"
+import type { MissingPermission } from "./DenialMessages.ts"
+
+export type Operation = keyof typeof required
+
+/**
+ * - A `LockPermission` is required for the named lock, and a `ClusterPermission` for the whole cluster.
+ * - `some acquire` requires permission to acquire at least one lock.
+ * - `known` requires any valid access key, and `cluster key` requires the cluster key.
+ * - `own` applies to the caller's own sessions. A caller with a key needs no further permission, and a caller without
+ *   one needs `some acquire`.
+ */
+export type Requirement = LockPermission | "some acquire" | ClusterPermission | "known" | "own" | "cluster key"
+
+export const required = {
+  OpenSession: "some acquire",
+  // An account keeps what it holds until it releases it, even after losing permission for the lock.
+  RenewSession: "own",
+  EndSession: "own",
+  Acquire: "acquire",
+  Release: "own",
+  SetValue: "own",
+  // Each `Take` also needs what an acquire needs.
+  Transact: "own",
+  // The locks of a key range are known only to the state machine: see `etcd/KeyPermissions.ts`.
+  KeyTxn: "own",
+  readKeys: "known",
+  // An acquire that force-releases the lock also needs this permission.
+  free: "free",
+  check: "look",
+  get: "look",
+  holders: "look",
+  keys: "look",
+  claim: "own",
+  session: "own",
+  explain: "look",
+  history: "look",
+  list: "look",
+  search: "look",
+  watch: "look",
+  sessions: "see",
+  status: "known",
+  goesBackTo: "known",
+  members: "see",
+  view: "see",
+  overview: "see",
+  viewPast: "see",
+  overviewPast: "see",
+  scrape: "see",
+  addMember: "operate",
+  removeMember: "operate",
+  transferLeadership: "operate",
+  takeSnapshot: "operate",
+  // A snapshot contains all lock names and values, so it has a permission of its own.
+  downloadSnapshot: "backup",
+  whoAmI: "known",
+  accounts: "admin",
+  makeKey: "admin",
+  setRights: "admin",
+  revoke: "admin",
+  strangers: "admin",
+  acts: "admin",
+  closeAccess: "admin",
+  // Disabling authentication must not be possible with a stolen access key.
+  openAccess: "cluster key"
+} as const satisfies Record<string, Requirement>
+
+/** Whether the operation administers access. It then needs a key even while authentication is optional. */
+export const isForAdministrators = (operation: Operation): boolean => {
+  const right = required[operation]
+  return right === "admin" || right === "cluster key"
+}
+
+/** The permission that `permissions` lacks for this requirement; null if it is satisfied. */
+export const missingPermission = (
+  permissions: Permissions,
+  right: Requirement,
+  name = ""
+): MissingPermission | null => {
+  switch (right) {
+    case "known":
+    case "own":
+      return null
+    case "cluster key":
+      return right
+    case "see":
+    case "backup":
+    case "operate":
+    case "admin":
+      return permissions.has(right) ? null : right
+    case "some acquire":
+      return permissions.allowsSome("acquire") ? null : right
+    default: {
+      const isAllowed = name.endsWith("*")
+        ? permissions.allowsAll(right, name.slice(0, -1))
+        : permissions.allows(right, name)
+      return isAllowed ? null : { kind: right, name }
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * Rechecks long-running operations: streams, waits and connections. When a key is revoked or expires, permissions
+ * change, or authentication is enabled, each operation that is no longer allowed ends within half a second.
+ */
+import { Clock, Effect, FiberSet } from "effect"
+import type { AccessTable } from "../../access/AccessTable.ts"
+import type { NotAllowed } from "../../api/VersionedProblems.ts"
+import { BriefMap } from "../../data/BriefMap.ts"
+import type { Caller } from "./Caller.ts"
+import type { Operation } from "./RequiredPermissions.ts"
+
+interface Watch {
+  readonly check: () => NotAllowed | null
+  readonly onDenied: (denial: NotAllowed) => void
+  readonly endsAt: number
+  /** The access table's change count at the last check. */
+  checkedAt: number
+}
+
+const intervalMillis = 400
+
+/** One fiber checks all operations, and runs only while there are any. */
+export const makeRevocationWatcher = Effect.fnUntraced(function*(
+  access: () => AccessTable,
+  check: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null
+) {
+  const run = yield* FiberSet.makeRuntime()
+  const clock = yield* Clock.Clock
+  const watches = new BriefMap<Watch, true>()
+  let isRunning = false
+  const checkAll = (): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      const { changes } = access()
+      const now = clock.currentTimeMillisUnsafe()
+      // A cluster without keys denies nothing. There may be very many waiters, and permissions rarely change.
+      for (const watch of changes === 0 ? [] : watches.keys()) {
+        if (watch.checkedAt === changes && now < watch.endsAt) continue
+        watch.checkedAt = changes
+        const denial = watch.check()
+        if (denial !== null) watch.onDenied(denial)
+      }
+      isRunning = watches.size > 0
+      return isRunning ? Effect.delay(checkAll(), intervalMillis) : Effect.void
+    })
+  return (
+    caller: Caller,
+    operation: Operation,
+    name: string | undefined,
+    onDenied: (denial: NotAllowed) => void
+  ): () => void => {
+    const watch: Watch = {
+      check: () => check(caller, operation, name),
+      onDenied: (denial) => {
+        if (watches.delete(watch)) onDenied(denial)
+      },
+      endsAt: (caller.key === null ? null : access().holderOf(caller.key)?.key.endsAt) ?? Infinity,
+      checkedAt: -1
+    }
+    watches.set(watch, true)
+    if (!isRunning) run(Effect.delay(checkAll(), intervalMillis))
+    isRunning = true
+    return () => void watches.delete(watch)
+  }
+})

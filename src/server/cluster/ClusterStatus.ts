@@ -1,0 +1,65 @@
+/**
+ * This node's view of its cluster. It contacts no other node, so it is cheap, works without a leader, and may be stale.
+ */
+import { Context, Effect, Layer } from "effect"
+import { oldestReleaseFor, type Status } from "../../api/Cluster.ts"
+import { version } from "../../config/Version.ts"
+import type { NodeStatus } from "../../node/NodeStatus.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+
+export class ClusterStatus extends Context.Service<ClusterStatus, {
+  readonly status: Effect.Effect<Status>
+  /** Null if there is a leader and this node has applied its committed entries; otherwise the reason. */
+  readonly unready: Effect.Effect<string | null>
+  /** How stale this node's state may be, in milliseconds; 0 while it has a leader. */
+  readonly age: Effect.Effect<number>
+  /** The oldest release to which this node can be downgraded; null if there is none. */
+  readonly goesBackTo: Effect.Effect<string | null>
+}>()("server/ClusterStatus") {
+  static readonly layer = Layer.effect(ClusterStatus, Effect.suspend(() => make))
+}
+
+const make = Effect.gen(function*() {
+  const node = yield* RaftNode
+  return ClusterStatus.of({
+    status: Effect.map(node.status, statusOf),
+    unready: Effect.map(
+      node.status,
+      ({ isCaughtUp, leaderId, stalled, waitsFor }) =>
+        leaderId !== null && isCaughtUp && stalled === null ? null : waitsFor ?? notReady
+    ),
+    age: Effect.map(node.status, ({ ageMillis }) => ageMillis),
+    goesBackTo: Effect.map(node.status, ({ stateFormat }) => oldestReleaseFor(stateFormat))
+  })
+})
+
+const notReady = "This node has no leader, or has not caught up with it."
+
+const states = {
+  Leader: "LEADER",
+  Follower: "FOLLOWER",
+  Candidate: "CANDIDATE",
+  PreCandidate: "PRE_CANDIDATE",
+  Learner: "LEARNER"
+} as const
+
+export const stateOf = ({ role }: NodeStatus): Status["state"] => states[role]
+
+const statusOf = ({ heldBackMillis, members, role, upMillis, waitsFor, ...status }: NodeStatus): Status => ({
+  nodeId: status.nodeId,
+  state: states[role],
+  term: status.term,
+  leaderId: status.leaderId,
+  commitIndex: status.commitIndex,
+  lastApplied: status.lastApplied,
+  lastLogIndex: status.lastLogIndex,
+  members: members.map((member) => ({ ...member, self: member.nodeId === status.nodeId })),
+  uptimeMs: upMillis,
+  version,
+  ...(waitsFor === null ? undefined : { waitsFor }),
+  ...(heldBackMillis === 0 ? undefined : { grantsInMs: heldBackMillis }),
+  ...memoryOf(status.memory)
+})
+
+const memoryOf = ({ maxBytes, usedBytes }: NodeStatus["memory"]) =>
+  maxBytes === null ? undefined : { memory: { usedBytes, maxBytes } }

@@ -1,0 +1,60 @@
+/**
+ * An HTTP client for requests to other nodes. With a cluster key, both sides authenticate over TLS first. A cluster
+ * that requires authentication thus serves its own nodes, and no outsider can impersonate one.
+ */
+import { Context, Effect, Layer } from "effect"
+import type { HttpClient, HttpClientError, HttpClientRequest, HttpClientResponse } from "effect/http"
+import * as Request from "effect/http/HttpClientRequest"
+import { nameOf } from "../../net/ClientHello.ts"
+import type { ClusterKey } from "../../net/ClusterKey.ts"
+import { dialNode } from "../../net/Tls.ts"
+import { proves } from "../../net/TlsIdentity.ts"
+import * as ProvenHttp from "../../net/VerifiedHttpClient.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
+
+type Response = Effect.Effect<HttpClientResponse.HttpClientResponse, HttpClientError.HttpClientError>
+
+export class PeerHttp extends Context.Service<PeerHttp, {
+  /** Sends a request, whose URL is a path, to the node at `host:port`. */
+  readonly send: (http: string, request: HttpClientRequest.HttpClientRequest) => Response
+}>()("server/PeerHttp") {
+  static readonly layer = Layer.effect(PeerHttp, Effect.suspend(() => make))
+}
+
+const make = Effect.gen(function*() {
+  const keys = (yield* ClusterKeys) ?? Effect.succeed([])
+  const { access } = yield* RaftNode
+  const plain = yield* ProvenHttp.make()
+  const proven = new WeakMap<ClusterKey, HttpClient.HttpClient>()
+
+  const clientOf = Effect.fnUntraced(function*(key: ClusterKey) {
+    const client = proven.get(key) ?? (yield* ProvenHttp.make(dialerWith(key)))
+    proven.set(key, client)
+    return client
+  })
+
+  return PeerHttp.of({
+    send: (http, request) =>
+      Effect.flatMap(keys, (all) => {
+        const at = (scheme: string) => Request.prependUrl(request, `${scheme}://${http}`)
+        // During a key rotation, a peer may have only the old key. Before authentication is enabled, it may have none.
+        const attempts = [
+          ...all.map((key): Response => Effect.flatMap(clientOf(key), (client) => client.execute(at("https")))),
+          ...(all.length === 0 || !access().isClosed ? [plain.execute(at("http"))] : [])
+        ]
+        return attempts.reduce((before, next) => before.pipe(Effect.catch(() => next)))
+      })
+  })
+})
+
+/** The server name signals that the client has the key too, so the node requests a client certificate. */
+const dialerWith = (key: ClusterKey): ProvenHttp.Dial => (to) =>
+  dialNode(
+    key,
+    { ...to, servername: nameOf(key.pin) },
+    (tls) =>
+      proves(key, tls.getPeerX509Certificate(), tls.authorized, "peer")
+        ? null
+        : new Error("the node does not have this cluster key")
+  )

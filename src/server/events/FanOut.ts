@@ -1,0 +1,123 @@
+/**
+ * Delivers events to all watchers of a node in rounds, between the turns that serve requests.
+ *
+ * Watchers at the same position are served in the same round, so they share one batch. A round starts with the first
+ * event after an idle period, but no sooner than `paceMillis` after the previous one, which coalesces bursts. It yields
+ * after every few watchers.
+ *
+ * A watcher that has not requested a batch takes part in no round and costs nothing.
+ */
+import { Clock, Context, Effect } from "effect"
+import { compare, type Position } from "../../node/EventLog.ts"
+import * as Alarm from "../../time/Timer.ts"
+import { makeBatchReader } from "./BatchReader.ts"
+import type { Batch } from "./EventBatch.ts"
+import { cutOff, deadlineOf, firstBatch, type Log, nextBatch, type Watcher } from "./Watcher.ts"
+
+/** The minimum interval between rounds. With 0, every event is delivered immediately. */
+export const PaceMillis = Context.Reference<number>("server/events/PaceMillis", { defaultValue: () => 50 })
+
+/** How many watchers get a batch before the round yields. */
+const groupSize = 8
+
+type OnBatch = (batch: Batch) => void
+
+export class FanOut {
+  readonly #log: Log
+  readonly #now: () => number
+  readonly #paceMillis: number
+  /** Sets the time of the next round. */
+  readonly #set: (atMillis: number) => void
+  readonly #waiting = new Map<Watcher, OnBatch>()
+  #dueAt = Infinity
+  /** Events up to this position may be delivered. Later ones wait for the next round. */
+  #released: Position
+  #releasedAt = -Infinity
+  #isListening = false
+  #isStopping = false
+
+  constructor(log: Log, now: () => number, paceMillis: number, set: (atMillis: number) => void) {
+    this.#log = log
+    this.#now = now
+    this.#paceMillis = paceMillis
+    this.#set = set
+    this.#released = log.end
+  }
+
+  /** Calls `onBatch` once, with the watcher's next batch. Returns a function that cancels the request. */
+  request(watcher: Watcher, onBatch: OnBatch): () => void {
+    watcher.requestedAt = this.#now()
+    this.#waiting.set(watcher, onBatch)
+    if (this.#isStopping) this.#deliver(watcher, cutOff(watcher, "stopping"))
+    else if (watcher.phase === "new") this.#deliver(watcher, firstBatch(watcher))
+    else this.#await(watcher)
+    return () => void this.#waiting.delete(watcher)
+  }
+
+  /** Notifies all watchers that the node is stopping. */
+  end(): void {
+    this.#isStopping = true
+    for (const watcher of this.#waiting.keys()) this.#deliver(watcher, cutOff(watcher, "stopping"))
+  }
+
+  readonly round: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
+    // Let the turn that applied the events finish first.
+    yield* Effect.yieldNow
+    this.#dueAt = Infinity
+    this.#release()
+    const read = makeBatchReader(this.#log)
+    let delivered = 0
+    for (const watcher of [...this.#waiting.keys()].filter((watcher) => this.#isDue(watcher))) {
+      if (!this.#waiting.has(watcher)) continue
+      if (!this.#deliver(watcher, nextBatch(watcher, this.#log, read, this.#now()))) continue
+      if ((delivered += 1) % groupSize === 0) yield* Effect.yieldNow
+    }
+    for (const watcher of this.#waiting.keys()) this.#await(watcher)
+  })
+
+  #release(): void {
+    const now = this.#now()
+    if (now < this.#releasedAt + this.#paceMillis) return
+    this.#released = this.#log.end
+    this.#releasedAt = now
+  }
+
+  #isDue(watcher: Watcher): boolean {
+    return this.#isBehind(watcher) || this.#now() >= deadlineOf(watcher, this.#log)
+  }
+
+  #isBehind({ position }: Watcher): boolean {
+    return compare(position, this.#released) < 0
+  }
+
+  #deliver(watcher: Watcher, batch: Batch | null): boolean {
+    const onBatch = this.#waiting.get(watcher)
+    if (batch === null || onBatch === undefined) return false
+    this.#waiting.delete(watcher)
+    onBatch(batch)
+    return true
+  }
+
+  #await(watcher: Watcher): void {
+    this.#beginBy(this.#isBehind(watcher) ? this.#now() : deadlineOf(watcher, this.#log))
+    if (compare(this.#log.end, this.#released) > 0) this.#beginBy(this.#releasedAt + this.#paceMillis)
+    if (this.#isListening) return
+    this.#isListening = true
+    this.#log.listen(() => {
+      this.#isListening = false
+      this.#beginBy(this.#releasedAt + this.#paceMillis)
+    })
+  }
+
+  #beginBy(millis: number): void {
+    if (millis < this.#dueAt) this.#set(this.#dueAt = millis)
+  }
+}
+
+export const makeFanOut = Effect.fnUntraced(function*(log: Log) {
+  const clock = yield* Clock.Clock
+  const now = () => Alarm.monotonicMillis(clock)
+  const fanOut: FanOut = new FanOut(log, now, yield* PaceMillis, (atMillis) => timer.set(atMillis))
+  const timer = yield* Alarm.make(fanOut.round)
+  return fanOut
+})

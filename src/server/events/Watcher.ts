@@ -1,0 +1,87 @@
+/**
+ * One watcher's cursor in the node's event log. It advances until the watcher falls behind or the node stops.
+ *
+ * No event is dropped silently: missing events are reported as a gap. A watcher that is ahead of this node waits. An
+ * idle watcher periodically receives its current position.
+ */
+import type { WatchEvent } from "../../api/Events.ts"
+import { compare, type EventLog, type Position } from "../../node/EventLog.ts"
+import type { BatchReader, View } from "./BatchReader.ts"
+import { type Batch, batchOf, idOf } from "./EventBatch.ts"
+
+export type Log = Pick<EventLog, "read" | "end" | "listen">
+
+export interface Watcher {
+  /** The current view, which follows the watcher's permissions. */
+  readonly view: () => View
+  /** In `new` and `resuming`, nothing has been read yet. `resuming` means that the client sent an event ID. */
+  phase: "new" | "resuming" | "following" | "ended"
+  position: Position
+  readonly isResumed: boolean
+  /** When the watcher requested its next batch, in milliseconds of the monotonic clock. */
+  requestedAt: number
+}
+
+/** Well within the idle timeouts of proxies. */
+const idleMillisMax = 15_000
+
+/** Far longer than a follower normally lags. */
+const aheadMillisMax = 5_000
+
+export const makeWatcher = (log: Log, view: () => View, after: Position | undefined): Watcher => ({
+  view,
+  phase: "new",
+  position: after ?? log.end,
+  isResumed: after !== undefined,
+  requestedAt: 0
+})
+
+/** When the watcher gets a batch even if there is no event. */
+export const deadlineOf = ({ position, requestedAt }: Watcher, log: Log): number =>
+  requestedAt + (compare(position, log.end) > 0 ? aheadMillisMax : idleMillisMax)
+
+/** Reports the starting position. */
+export const firstBatch = (watcher: Watcher): Batch => {
+  watcher.phase = watcher.isResumed ? "resuming" : "following"
+  return batchOf(at(watcher.position))
+}
+
+/** Returns the next batch, if there is one, and advances the watcher past it. */
+export const nextBatch = (watcher: Watcher, log: Log, read: BatchReader, now: number): Batch | null => {
+  const isDue = now >= deadlineOf(watcher, log)
+  if (compare(watcher.position, log.end) > 0) return isDue ? resetToEnd(watcher, log) : null
+  const { phase, position } = watcher
+  const { batch, gapEnd, missing, upTo } = read(watcher.view(), position)
+  if (missing === "forgotten" && phase === "following") return cutOff(watcher, "too-slow")
+  watcher.phase = "following"
+  watcher.position = upTo
+  if (missing !== null) return batch.prepend(gap(gapEnd, position, missing))
+  if (batch.length > 0) return batch
+  return isDue ? batchOf(at(upTo)) : null
+}
+
+/** Ends the watcher, and returns its last batch. */
+export const cutOff = (watcher: Watcher, reason: "too-slow" | "stopping"): Batch => {
+  watcher.phase = "ended"
+  return batchOf({ id: idOf(watcher.position), event: "cut-off", data: { reason } })
+}
+
+/**
+ * The watcher is still ahead of this node, which would have caught up with another member by now. Its position must
+ * come from another cluster, or from before a restore, so what it missed is unknown.
+ */
+const resetToEnd = (watcher: Watcher, { end }: Log): Batch => {
+  const { position } = watcher
+  watcher.phase = "following"
+  watcher.position = end
+  return batchOf(gap(end, position, "unknown"))
+}
+
+const at = (position: Position): WatchEvent => ({ id: idOf(position), event: "at", data: {} })
+
+/** The stream continues with the first event after `end`. */
+const gap = (end: Position, after: Position, reason: "forgotten" | "snapshot" | "unknown"): WatchEvent => ({
+  id: idOf(end),
+  event: "gap",
+  data: { after: idOf(after), reason }
+})

@@ -1,0 +1,147 @@
+/**
+ * An acquire that is tied to one request, as over HTTP: if the client disconnects, the attempt is withdrawn. It adds
+ * two features to the `Acquire` operation.
+ *
+ * Implicit sessions: the node opens a session for a client that has none, and renews it while the client waits.
+ *
+ * Long polling (`pollMs`): the client repeats the same request, so that no connection is idle for long. Each request
+ * is one attempt, and `waitMs` counts from the first. Only the last request lets the cluster time out the wait. Earlier
+ * ones keep the queue position beyond the deadline, because a timeout between two requests would reach nobody.
+ */
+import { Effect } from "effect"
+import type { SessionId } from "../../api/Fields.ts"
+import { type Acquire, Waiting } from "../../api/Locks.ts"
+import type {
+  Deadlock,
+  LockHeld,
+  ModeConflict,
+  NodeTooOld,
+  RequestStale,
+  SessionExpired,
+  WaitTimeout
+} from "../../api/Problems.ts"
+import type { SessionHash } from "../../lock/Identifiers.ts"
+import type { Place } from "../../lock/LockView.ts"
+import { CurrentCaller } from "../access/Caller.ts"
+import { awaitReply } from "./Propose.ts"
+import type { NewSession, SessionOf } from "./SessionIds.ts"
+import type { Perform, SessionContext, SessionOperation, Unsubscribe } from "./SessionOperations.ts"
+
+export interface AcquirePrimitives {
+  /**
+   * Starts a session operation and reports its reply to a callback. Client RPC calls it directly, to avoid a fiber per
+   * operation. All other ports use `execute`.
+   */
+  readonly perform: Perform
+  /** Generates a session ID for this caller. It does not open the session. */
+  readonly newSession: NewSession
+  /** The hashes under which the cluster may store a session of this caller. */
+  readonly sessionOf: SessionOf
+  /** An owner's position in a lock's queue according to this node's state, or null if it is not waiting. */
+  readonly queuePosition: (name: string, session: SessionHash, owner: string) => Effect.Effect<Place | null>
+}
+
+export type AcquireError = Deadlock | LockHeld | ModeConflict | NodeTooOld | RequestStale | SessionExpired | WaitTimeout
+
+export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: AcquirePrimitives) =>
+  Effect.fnUntraced(function*(name: string, request: Acquire) {
+    const { owner, pollMs, seqDone, waitMs } = request
+    const caller = yield* CurrentCaller
+    const isImplicit = request.session === undefined
+    const { hashes, id: session } = isImplicit
+      ? yield* newSession(caller)
+      : { id: request.session, hashes: sessionOf(request.session, caller) }
+    const context: SessionContext = { ...hashes, seqDone, caller }
+    const position = Effect.suspend(() => findPosition((hash) => queuePosition(name, hash, owner), context))
+    const poll = pollMs === undefined || waitMs === 0
+      ? { waitMs, respondInMillis: null }
+      : planPoll(waitMs, pollMs, isImplicit ? null : yield* position)
+    const operation = toOperation(name, request, poll.waitMs)
+    let unsubscribe: Unsubscribe = () => {}
+    const reply = awaitReply<"Granted", AcquireError>((settle, parent) => {
+      unsubscribe = perform(operation, { ...context, parent }, settle)
+      return () => unsubscribe("ask again")
+    })
+    const needsRenewals = waitMs > 0 && (isImplicit || pollMs !== undefined)
+    const renewed = needsRenewals
+      ? Effect.raceFirst(reply, keepAlive(perform, context, isImplicit ? request.ttlMs : null, position))
+      : reply
+    const { _tag, ...grant } = yield* Effect.onInterrupt(
+      poll.respondInMillis === null
+        ? renewed
+        : Effect.raceFirst(renewed, endPoll(poll.respondInMillis, session, owner, position)),
+      () => Effect.sync(() => unsubscribe("withdraw"))
+    )
+    return { name, session, ...grant }
+  })
+
+const toOperation = (lock: string, request: Acquire, waitMs: number): SessionOperation => {
+  const { session: _, ...options } = request
+  const operation = { ...options, _tag: "Acquire", lock, waitMs } as const
+  return request.session === undefined
+    ? { ...operation, mint: { ttlMs: request.ttlMs, label: request.label } }
+    : operation
+}
+
+type Position = Effect.Effect<Place | null>
+
+/** A node that has not yet applied the session's creation does not know which of the two hashes it has. */
+const findPosition = (positionOf: (session: SessionHash) => Position, { former, session }: SessionContext): Position =>
+  former === undefined
+    ? positionOf(session)
+    : Effect.flatMap(positionOf(session), (found) => found === null ? positionOf(former) : Effect.succeed(found))
+
+const positionPollMillis = 100
+
+/** Waits until the waiter appears in this node's state. It may be new, or the node may be behind. */
+const awaitPosition = (position: Position): Effect.Effect<Place> =>
+  Effect.flatMap(position, (found) =>
+    found === null
+      ? Effect.andThen(Effect.sleep(positionPollMillis), awaitPosition(position))
+      : Effect.succeed(found))
+
+/**
+ * Renews an implicit session while its client waits. `ttlMillis` is null if an earlier request opened the session.
+ * Nothing renews it between two requests, so such a request starts with a renewal.
+ */
+const keepAlive = (
+  perform: Perform,
+  context: SessionContext,
+  ttlMillis: number | null,
+  position: Position
+): Effect.Effect<never> => {
+  const renew = Effect.ignore(awaitReply((settle) => perform({ _tag: "RenewSession" }, context, settle)))
+  const renewEvery = (ttlMs: number) => Effect.forever(Effect.andThen(Effect.sleep(Math.floor(ttlMs / 3)), renew))
+  return ttlMillis === null
+    ? Effect.flatMap(
+      awaitPosition(position),
+      ({ isMinted, ttlMs }) => isMinted ? Effect.andThen(renew, renewEvery(ttlMs)) : Effect.never
+    )
+    : renewEvery(ttlMillis)
+}
+
+interface Poll {
+  /** How long the cluster keeps the queue position, from now. */
+  readonly waitMs: number
+  /** When to respond that the client is still waiting. Null for the last request, which ends with the wait. */
+  readonly respondInMillis: number | null
+}
+
+/** A client that sends no request for longer than this loses its queue position, even if its session is alive. */
+const absenceMillisMax = 3_600_000
+
+/** How long after the deadline the next request can still learn that the wait has timed out. */
+const graceMillis = 60_000
+
+const planPoll = (waitMs: number, pollMs: number, position: Place | null): Poll => {
+  const remaining = Math.max(1, waitMs - (position?.waitedMs ?? 0))
+  if (remaining <= pollMs) return { waitMs: remaining, respondInMillis: null }
+  return { waitMs: Math.min(remaining, absenceMillisMax) + pollMs + graceMillis, respondInMillis: pollMs }
+}
+
+/** Fails with `Waiting` after the delay, as soon as this node knows the queue position. */
+const endPoll = (millis: number, session: SessionId, owner: string, queued: Position): Effect.Effect<never, Waiting> =>
+  Effect.sleep(millis).pipe(
+    Effect.andThen(awaitPosition(queued)),
+    Effect.flatMap(({ expiresInMs, position }) => Effect.fail(new Waiting({ session, owner, position, expiresInMs })))
+  )

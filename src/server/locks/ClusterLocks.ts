@@ -1,0 +1,84 @@
+/**
+ * `Locks` on the Raft node in this process, without a guard. Requests become commands and queries, and their results
+ * become API responses.
+ */
+import { Effect, Layer, Schema } from "effect"
+import { SecureRandom } from "effect/crypto"
+import { type Field, makeFields, makeSentences } from "../../api/Fields.ts"
+import { Limits } from "../../api/Limits.ts"
+import type { Free, Freed } from "../../api/Locks.ts"
+import { InvalidRequest, type NodeTooOld, NotHolder } from "../../api/Problems.ts"
+import { FencingToken, LockName, Owner, type RequestId } from "../../lock/Identifiers.ts"
+import type * as LockCommand from "../../lock/LockCommand.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import { accountOf, CurrentCaller } from "../access/Caller.ts"
+import { Draining } from "./Drain.ts"
+import { type LockPrimitives, Locks, makeLocks } from "./Locks.ts"
+import { awaitReply, propose } from "./Propose.ts"
+import { makeReads } from "./Reads.ts"
+import { explainRestore } from "./RestorePeriod.ts"
+import { makeNewSession, makeSessionOf } from "./SessionIds.ts"
+import { makePerform, makeWithdraw, type MayEnd } from "./SessionOperations.ts"
+
+export const layer = Layer.effect(
+  Locks,
+  Effect.gen(function*() {
+    const node = yield* RaftNode
+    const draining = new Draining()
+    return makeLocks({
+      perform: explainRestore(node, makePerform(node, draining, yield* makeWithdraw(node))),
+      newSession: makeNewSession(node, yield* SecureRandom.SecureRandom),
+      sessionOf: makeSessionOf(node),
+      queuePosition: (name, session, owner) => node.place(LockName.make(name), session, Owner.make(owner)),
+      checkLimits: makeCheckLimits(yield* Limits),
+      free: makeFree(node, draining),
+      onSettled: node.onSettled,
+      onNotice: node.onNotice,
+      ...makeReads(node, draining),
+      drain: draining.drain
+    })
+  })
+)
+
+/** Uses the same field schemas and error messages as the HTTP API. */
+const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
+  const [fields, sentences] = [makeFields(limits), makeSentences(limits)]
+  const [isName, isValue, isTtl] = [Schema.is(fields.name), Schema.is(fields.value), Schema.is(fields.ttlMs)]
+  const invalid = (field: Field) => new InvalidRequest({ field, detail: `\`${field}\` must be ${sentences[field]}.` })
+  return ({ lock, ttlMs, value }) => {
+    if (!isName(lock)) return invalid("name")
+    if (value !== undefined && !isValue(value)) return invalid("value")
+    return ttlMs !== undefined && !isTtl(ttlMs) ? invalid("ttlMs") : null
+  }
+}
+
+const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives["free"] => (name, request) =>
+  Effect.flatMap(CurrentCaller, (caller) => {
+    const command = freeCommand(name, request, accountOf(node.access(), caller) ?? request.label)
+    const reply = awaitReply<"Freed", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
+      propose(node, draining, command, 0, settle, parent)
+    )
+    return Effect.mapBoth(reply, {
+      onSuccess: ({ alsoEnds, endsInMs }): Freed => ({ freed: true, endsInMs, alsoEnds }),
+      onFailure: (error) => error instanceof NotHolder ? notHeld() : error
+    })
+  })
+
+const freeCommand =
+  (name: string, { dryRun, mayEnd, reason, scope, token, withinMs }: Free & MayEnd, by: string) =>
+  (request: RequestId): LockCommand.Free => ({
+    _tag: "Free",
+    request,
+    lock: LockName.make(name),
+    withinMs,
+    by,
+    ...(token === undefined ? undefined : { token: FencingToken.make(token) }),
+    ...(reason === undefined ? undefined : { reason }),
+    ...(dryRun === undefined ? undefined : { dryRun }),
+    ...(mayEnd === undefined ? undefined : { mayEnd }),
+    ...(scope === "session" ? { wholeSession: true } : undefined)
+  })
+
+/** The default detail of `NotHolder` describes a release in the caller's session, which does not apply here. */
+const notHeld = (): NotHolder =>
+  new NotHolder({ detail: "The lock has no holder, or none with this token. Nothing was released." })

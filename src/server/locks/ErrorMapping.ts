@@ -1,0 +1,120 @@
+/**
+ * Maps the node's failures and the state machine's rejections to API errors.
+ */
+import { Effect } from "effect"
+import * as Problems from "../../api/Problems.ts"
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
+import { Forbidden, type NotAllowed } from "../../api/VersionedProblems.ts"
+import type { LockReply } from "../../lock/LockReply.ts"
+import type { RequestFailed } from "../../node/NodeErrors.ts"
+import type { RaftNode } from "../../node/RaftNode.ts"
+
+export const orUnavailable = <A, E, R>(
+  effect: Effect.Effect<A, E | RequestFailed, R>
+): Effect.Effect<A, Exclude<E, RequestFailed> | Problems.Unavailable, R> =>
+  Effect.catchTag(
+    effect as Effect.Effect<A, RequestFailed, R>,
+    "RequestFailed",
+    ({ reason }) => Effect.fail(unavailable[reason]())
+  ) as never
+
+/** The errors for requests that got no reply from the cluster. */
+export const unavailable = {
+  "no-leader": () => new Problems.NoLeader({}),
+  overloaded: () => new Problems.Overloaded({}),
+  "outcome-unknown": () => new Problems.OutcomeUnknown({})
+} as const
+
+/** A read changes nothing, so its outcome is never unknown and its errors omit "Nothing was done". */
+export const orUnreadable = <A, R>(
+  effect: Effect.Effect<A, RequestFailed, R>
+): Effect.Effect<A, Problems.Unreadable, R> =>
+  Effect.mapError(
+    effect,
+    ({ reason }) =>
+      reason === "overloaded"
+        ? new Problems.Overloaded({ detail: "The load exceeds the configured limits." })
+        : new Problems.NoLeader({ detail: "The cluster has had no leader for too long, and this read requires one." })
+  )
+
+/**
+ * Appends this node's diagnosis and advice to a `NoLeader` error. Use it only for reads and administration: released
+ * CLIs recognize a failed lock operation by the default detail.
+ */
+export const withDiagnosis = <A, E, R>(
+  { status }: Pick<RaftNode["Service"], "status">,
+  effect: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  effect.pipe(Effect.catch((error) =>
+    error instanceof Problems.NoLeader
+      ? Effect.flatMap(status, ({ waitsFor }) => {
+        const why = waitsFor === null ? "" : ` ${waitsFor}`
+        return Effect.fail(new Problems.NoLeader({ detail: error.detail + why }) as typeof error)
+      })
+      : Effect.fail(error)
+  ))
+
+export const nodeTooOld = ({ node, unheard = false }: { readonly node: string; readonly unheard?: boolean }) =>
+  new Problems.NodeTooOld({
+    node,
+    detail: unheard
+      ? `${node} has not connected since the leader started, and may run a release that does not support this. ` +
+        `Start it, or if it is permanently gone, run: holdfast members remove ${node}. Nothing was done.`
+      : `${node} runs a release that does not support this: upgrade it first. Nothing was done.`
+  })
+
+const liveSessionDetails = {
+  "for-another-lock": "This session was opened implicitly by an acquire, and is valid only for that lock. It is " +
+    "still alive and keeps that lock. Nothing was done.",
+  "taken-back": "This session has been revoked and can no longer be renewed. Its remaining locks expire with its TTL."
+} as const
+
+/** Null if the command took effect. */
+export const problemOf = (reply: LockReply): Problem | NotAllowed | null => {
+  switch (reply._tag) {
+    case "LockHeld": {
+      const { holders, lockDelayLeftMs, queueLength } = reply
+      return new Problems.LockHeld({ holders, queueLength, lockDelayLeftMs })
+    }
+    case "ModeConflict":
+      return new Problems.ModeConflict({ mode: reply.mode, permits: reply.permits })
+    case "Deadlock":
+      return new Problems.Deadlock({ circle: reply.circle })
+    case "NodeTooOld":
+      return nodeTooOld(reply)
+    case "TokenNeeded":
+      return new Problems.InvalidRequest({
+        field: "token",
+        detail: `The lock has ${reply.holders} holders: \`token\` must identify one of them.`
+      })
+    case "EndsOthers":
+      return new Forbidden({
+        detail: "This would also end another lock of the same session, because its client does not support " +
+          "revocation notices. This key may not force-release that lock. Nothing was done."
+      })
+    case "NotHolder":
+      return new Problems.NotHolder({})
+    case "RequestStale":
+      return new Problems.RequestStale({})
+    case "SessionExpired":
+      return new Problems.SessionExpired(reply.lives === undefined ? {} : { detail: liveSessionDetails[reply.lives] })
+    case "TooManyOutcomes":
+      return new Problems.Overloaded({
+        detail: "The session has too many unacknowledged outcomes: send `seqDone`. Nothing was done."
+      })
+    case "LimitReached": {
+      const { account, limit, max } = reply
+      const more = `To raise it: holdfast key set-permissions ${account} PERMISSION… --${limit} N`
+      return new Problems.Overloaded({ detail: `${account} has reached its limit of ${limit}: ${max}. ${more}` })
+    }
+    case "WaitTimedOut":
+      return new Problems.WaitTimeout({})
+    case "Superseded":
+    case "Abandoned":
+      return new Problems.OutcomeUnknown({
+        detail: "A later attempt by the same session and owner has superseded this one, and receives the outcome."
+      })
+    default:
+      return null
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * The lock service: all operations on locks and sessions, for every port.
+ *
+ * An implementation supplies `LockPrimitives`, in which every session operation goes through `perform`. `makeLocks`
+ * builds the remaining operations on that function, so a wrapper such as the guard has only one function to intercept.
+ *
+ * An operation takes effect, fails with a reason, or fails with `OutcomeUnknown`. Its input is already within the
+ * limits: HTTP and RPC check them while decoding, and the other ports call `checkLimits`. Session IDs stay `Redacted`
+ * and appear in no error. An unknown session and a malformed ID get the same error.
+ */
+import { Context, Effect } from "effect"
+import type { Consistency } from "../../api/Fields.ts"
+import type { Explanation, History } from "../../api/LockInsight.ts"
+import type { Acquire, Free, Freed, Grant, LockPage, LockView, Waiting } from "../../api/Locks.ts"
+import type { LockPageOptions, SearchOptions } from "../../api/LockSearch.ts"
+import type { InvalidRequest, NodeTooOld, NotHolder, Unavailable, Unreadable } from "../../api/Problems.ts"
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
+import type { OpenSession, SessionOpened, SessionPage, SessionPageOptions } from "../../api/Sessions.ts"
+import type { SessionHash } from "../../lock/Identifiers.ts"
+import type { KeyOutcome, KeyTxn } from "../../lock/keys/KeySchema.ts"
+import type { LockReply } from "../../lock/LockReply.ts"
+import type { HolderInside, LockKeys, OwnClaim, SessionInside } from "../../lock/LockView.ts"
+import { CurrentCaller } from "../access/Caller.ts"
+import { type AcquireError, type AcquirePrimitives, makeAcquire } from "./Acquire.ts"
+import { awaitReply, type ReplyOf } from "./Propose.ts"
+import type { SessionHashes } from "./SessionIds.ts"
+import type { MayEnd, SessionOperation } from "./SessionOperations.ts"
+
+/** The values that a Redis or etcd client supplies for a lock. */
+export interface LockInput {
+  readonly lock: string
+  readonly value?: string | undefined
+  readonly ttlMs?: number | undefined
+}
+
+export interface LockPrimitives extends AcquirePrimitives {
+  /** Returns the error for the first value that exceeds this node's limits, or null. */
+  readonly checkLimits: (input: LockInput) => InvalidRequest | null
+  /**
+   * Calls the listener after each round of replies, so that a port can send them in one batch. Returns a function that
+   * removes the listener.
+   */
+  readonly onSettled: (listener: () => void) => () => void
+  /**
+   * Calls the listener for each session, of any client, that should renew immediately. The reply to that renewal has
+   * the revocation notices. Returns a function that removes the listener.
+   */
+  readonly onNotice: (listener: (session: SessionHash) => void) => () => void
+  /** Force-releases a lock. */
+  readonly free: (
+    name: string,
+    request: Free & MayEnd
+  ) => Effect.Effect<Freed, NotHolder | InvalidRequest | NodeTooOld | Unavailable>
+  /**
+   * The holders with their session hashes, for ports whose clients have no session IDs. A hash is enough to renew and
+   * release, so it must never reach a client.
+   */
+  readonly holders: (
+    name: string,
+    consistency: Consistency
+  ) => Effect.Effect<ReadonlyArray<HolderInside>, NodeTooOld | Unreadable>
+  /** The grant or queue position of one owner in a session, or null. For the same ports. */
+  readonly claim: (
+    name: string,
+    session: SessionHash,
+    owner: string,
+    consistency: Consistency
+  ) => Effect.Effect<OwnClaim | null, NodeTooOld | Unreadable>
+  /** The session with this hash, or null. For the same ports. */
+  readonly session: (session: SessionHash) => Effect.Effect<SessionInside | null, NodeTooOld | Unreadable>
+  /** The first holders of several locks, read atomically, as the basis for a `Transact`. */
+  readonly keys: (
+    names: ReadonlyArray<string>,
+    consistency: Consistency
+  ) => Effect.Effect<LockKeys, NodeTooOld | Unreadable>
+  /** A read-only etcd transaction. Each of its ranges specifies which locks the caller may read. */
+  readonly readKeys: (txn: KeyTxn) => Effect.Effect<KeyOutcome, NodeTooOld | Unreadable>
+  /** Whether a current holder has this token. Always linearizable. */
+  readonly check: (name: string, token: number) => Effect.Effect<boolean, Unreadable>
+  readonly get: (name: string, consistency: Consistency) => Effect.Effect<LockView, Unreadable>
+  readonly explain: (name: string, consistency: Consistency) => Effect.Effect<Explanation, Unreadable>
+  readonly history: (name: string, consistency: Consistency) => Effect.Effect<History, Unreadable>
+  readonly list: (options: LockPageOptions) => Effect.Effect<LockPage, Unreadable>
+  /**
+   * Scans all locks in chunks, yielding to other requests in between. `within` restricts the scan to these names and
+   * prefixes (which end in `*`).
+   */
+  readonly search: (
+    options: SearchOptions & { readonly within?: ReadonlyArray<string> }
+  ) => Effect.Effect<LockPage, NodeTooOld | Unreadable>
+  readonly sessions: (options: SessionPageOptions) => Effect.Effect<SessionPage, Unreadable>
+  /**
+   * Stops serving: pending requests fail immediately with `NoLeader` or `OutcomeUnknown`, and later ones with
+   * `NoLeader`. A waiter in its client's own session keeps its queue position, where a retry on another node finds it.
+   */
+  readonly drain: Effect.Effect<void>
+}
+
+export interface ExecuteOptions extends SessionHashes {
+  readonly seqDone?: number | undefined
+  /** The client can learn of a grant by a read or a retry, so an unknown outcome must not withdraw the acquire. */
+  readonly keepsGrant?: true
+}
+
+export class Locks extends Context.Service<
+  Locks,
+  LockPrimitives & {
+    /**
+     * Runs a session operation for the current caller. The type arguments name its possible replies and errors.
+     * Interruption stops the wait for the reply, but does not withdraw the operation.
+     */
+    readonly execute: <Tag extends LockReply["_tag"] = LockReply["_tag"], E extends Problem = Problem>(
+      operation: SessionOperation,
+      options: ExecuteOptions
+    ) => Effect.Effect<ReplyOf<Tag>, E | Unavailable>
+    readonly openSession: (request: OpenSession) => Effect.Effect<SessionOpened, Unavailable>
+    /**
+     * Acquires a lock. Opens an implicit session if the request has none, and supports long polling.
+     *
+     * Interruption means that the client has disconnected, and withdraws the attempt, whether it is waiting or was
+     * just granted. After a success, the caller is responsible for the grant.
+     */
+    readonly acquire: (name: string, request: Acquire) => Effect.Effect<Grant, AcquireError | Waiting | Unavailable>
+  }
+>()("server/Locks") {}
+
+export const makeLocks = (primitives: LockPrimitives): Locks["Service"] => {
+  const execute: Locks["Service"]["execute"] = (operation, { seqDone, ...session }) =>
+    awaitReply((settle, parent, caller) => {
+      const unsubscribe = primitives.perform(operation, { ...session, seqDone, parent, caller }, settle)
+      return () => unsubscribe()
+    })
+  const openSession = Effect.fnUntraced(function*(request: OpenSession) {
+    const { hashes, id } = yield* primitives.newSession(yield* CurrentCaller)
+    const { expiresInMs, ttlMs } = yield* execute<"SessionOpened", never>({ ...request, _tag: "OpenSession" }, hashes)
+    return { session: id, ttlMs, expiresInMs }
+  })
+  return { ...primitives, execute, openSession, acquire: makeAcquire(primitives) }
+}

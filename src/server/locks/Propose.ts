@@ -1,0 +1,73 @@
+/**
+ * Proposes one command, and reports its reply or the reason for its failure.
+ *
+ * The command proceeds even if the caller stops waiting. If the node shuts down first, the outcome is unknown.
+ */
+import { Effect, type Tracer } from "effect"
+import type { Unavailable } from "../../api/Problems.ts"
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
+import type { NotAllowed } from "../../api/VersionedProblems.ts"
+import type { RequestId } from "../../lock/Identifiers.ts"
+import type { LockReply } from "../../lock/LockReply.ts"
+import type { RaftNode, Request } from "../../node/RaftNode.ts"
+import { type Caller, CurrentCaller } from "../access/Caller.ts"
+import { type Draining, stopped, stopping } from "./Drain.ts"
+import { problemOf, unavailable } from "./ErrorMapping.ts"
+
+type CommandOf = (request: RequestId) => Request
+
+export type Proposer = Pick<RaftNode["Service"], "propose">
+
+export type ReplyOf<Tag extends LockReply["_tag"]> = Extract<LockReply, { readonly _tag: Tag }>
+
+/** Called once, with the reply or the error. */
+export type Settle = (result: LockReply | Problem | NotAllowed) => void
+
+/**
+ * Waits for the request timeout plus `waitMs`. It allocates no fiber and no promise, because it is on the hot path.
+ * Returns a function that stops the wait.
+ */
+export const propose = (
+  node: Proposer,
+  draining: Draining,
+  commandOf: CommandOf,
+  waitMs: number,
+  settle: Settle,
+  parent: Tracer.AnySpan | undefined
+): () => void => {
+  if (draining.isDone) {
+    settle(stopping())
+    return () => {}
+  }
+  const onDrain = () => {
+    unsubscribe()
+    settle(stopped())
+  }
+  draining.watch(onDrain)
+  const unsubscribe = node.propose(commandOf, waitMs, (outcome) => {
+    draining.unwatch(onDrain)
+    if ("failure" in outcome) return settle(unavailable[outcome.failure]())
+    const reply = outcome.reply as LockReply
+    return settle(problemOf(reply) ?? reply)
+  }, parent)
+  return () => {
+    draining.unwatch(onDrain)
+    unsubscribe()
+  }
+}
+
+export const isProblem = <P extends Problem | NotAllowed>(result: LockReply | P): result is P => result instanceof Error
+
+/**
+ * Turns a callback-style operation into an effect. `start` receives the fiber's span and caller, and returns the
+ * function to call on interruption. The type arguments name the command's possible replies and errors.
+ */
+export const awaitReply = <Tag extends LockReply["_tag"], E extends Problem = never>(
+  start: (settle: Settle, parent: Tracer.AnySpan | undefined, caller: Caller) => () => void
+) =>
+  Effect.withFiber((fiber) =>
+    Effect.callback<LockReply, unknown>((resume) => {
+      const settle: Settle = (result) => resume(isProblem(result) ? Effect.fail(result) : Effect.succeed(result))
+      return Effect.sync(start(settle, fiber.cache.span, fiber.getRef(CurrentCaller)))
+    })
+  ) as Effect.Effect<ReplyOf<Tag>, E | Unavailable>

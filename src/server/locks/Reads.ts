@@ -1,0 +1,139 @@
+/**
+ * Reads of locks and sessions, as API responses. A linearizable read goes through the leader. A stale read uses this
+ * node's own state.
+ */
+import { Effect } from "effect"
+import type { Consistency } from "../../api/Fields.ts"
+import type { Explanation, History, Hold } from "../../api/LockInsight.ts"
+import type { NodeTooOld, Unreadable } from "../../api/Problems.ts"
+import { FencingToken, LockName } from "../../lock/Identifiers.ts"
+import type { LockExplained, LockPastAndPresent } from "../../lock/LockDetails.ts"
+import type { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
+import { first, isSorted, type Ranked, type SearchAnswer, type SearchQuery } from "../../lock/LockSearch.ts"
+import type { RaftNode } from "../../node/RaftNode.ts"
+import { wallTime } from "../WallTime.ts"
+import type { Draining } from "./Drain.ts"
+import { nodeTooOld, orUnreadable, withDiagnosis } from "./ErrorMapping.ts"
+import type { LockPrimitives } from "./Locks.ts"
+import type { ReplyOf } from "./Propose.ts"
+
+/** Runs a query. Its result has the same tag. */
+type Run<E> = <Query extends LockQuery>(
+  query: Query,
+  consistency: Consistency
+) => Effect.Effect<Extract<LockAnswer, Pick<Query, "_tag">>, E>
+
+export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
+  const send = (query: LockQuery, consistency: Consistency): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
+    draining.read(
+      consistency === "stale" ? node.queryStale(query) : withDiagnosis(node, orUnreadable(node.query(query)))
+    )
+  const sendNewer = (query: LockQuery, consistency: Consistency) =>
+    Effect.flatMap(
+      send(query, consistency),
+      (result) => result._tag === "NodeTooOld" ? nodeTooOld(result as ReplyOf<"NodeTooOld">) : Effect.succeed(result)
+    )
+  return { ...basicReads(send as Run<Unreadable>), ...newerReads(sendNewer as Run<NodeTooOld | Unreadable>) }
+}
+
+/** The reads that every release supports. */
+const basicReads = (run: Run<Unreadable>) =>
+  ({
+    check: (name, token) =>
+      Effect.map(
+        run({ _tag: "Check", lock: LockName.make(name), token: FencingToken.make(token) }, "linearizable"),
+        ({ valid }) => valid
+      ),
+    get: (name, consistency) =>
+      Effect.map(run({ _tag: "Lock", lock: LockName.make(name) }, consistency), ({ view }) => view),
+    explain: (name, consistency) =>
+      Effect.map(
+        run({ _tag: "Explain", lock: LockName.make(name) }, consistency),
+        ({ explained }) => toExplanation(explained)
+      ),
+    history: (name, consistency) =>
+      Effect.map(
+        run({ _tag: "History", lock: LockName.make(name) }, consistency),
+        ({ history }) => toHistory(name, history)
+      ),
+    list: ({ consistency, cursor, limit, prefix = "" }) =>
+      Effect.map(
+        run({ _tag: "Locks", prefix, limit, cursor: cursor === undefined ? null : LockName.make(cursor) }, consistency),
+        ({ cursor, locks }) => ({ locks, cursor })
+      ),
+    sessions: ({ consistency, cursor, limit }) =>
+      Effect.map(
+        run({ _tag: "Sessions", limit, cursor: cursor ?? null }, consistency),
+        ({ cursor, sessions }) => ({ sessions, cursor })
+      )
+  }) satisfies Partial<LockPrimitives>
+
+/** The reads that a leader of an earlier release may not support. */
+const newerReads = (run: Run<NodeTooOld | Unreadable>) =>
+  ({
+    holders: (name, consistency) =>
+      Effect.map(run({ _tag: "Holders", lock: LockName.make(name) }, consistency), ({ holders }) => holders),
+    claim: (name, session, owner, consistency) =>
+      Effect.map(run({ _tag: "Claim", lock: LockName.make(name), session, owner }, consistency), ({ claim }) => claim),
+    session: (session) => Effect.map(run({ _tag: "Session", session }, "linearizable"), ({ found }) => found),
+    keys: (names, consistency) =>
+      Effect.map(
+        run({ _tag: "Keys", locks: names.map((name) => LockName.make(name)) }, consistency),
+        ({ heldBackMs, keys }) => ({ heldBackMs, keys })
+      ),
+    readKeys: (txn) => Effect.map(run({ _tag: "KeyRead", txn }, "linearizable"), ({ outcome }) => outcome),
+    search: makeSearch(run)
+  }) satisfies Partial<LockPrimitives>
+
+/** Scans the locks with one query per chunk, and keeps only the best matches so far. */
+const makeSearch = (run: Run<NodeTooOld | Unreadable>): LockPrimitives["search"] =>
+  Effect.fnUntraced(function*(options) {
+    const { consistency, contains = "", cursor, holder = "", limit, order = "name", prefix = "" } = options
+    const query = {
+      within: options.within ?? [`${prefix}*`],
+      contains: contains.toLowerCase(),
+      holder: holder.toLowerCase(),
+      order
+    }
+    let best: ReadonlyArray<Ranked> = []
+    let after: SearchQuery["after"] = cursor === undefined ? null : LockName.make(cursor)
+    do {
+      const remaining = isSorted(order) ? limit - best.length : limit
+      const chunk: SearchAnswer = yield* run({ _tag: "Search", ...query, limit: remaining, after }, consistency)
+      best = first([...best, ...chunk.found], limit)
+      after = chunk.after
+      yield* Effect.yieldNow
+    } while (after !== null && !(isSorted(order) && best.length === limit))
+    return {
+      locks: best.map(({ lock }) => lock),
+      cursor: order === "name" && after !== null ? best.at(-1)?.lock.name ?? null : null
+    }
+  })
+
+const toExplanation = ({ circle, notices, queue, view, waitingOn, ...estimate }: LockExplained): Explanation => ({
+  ...view,
+  queue: queue.map((waiter, index) => ({ position: index + 1, ...waiter })),
+  estimate,
+  ...(notices === undefined ? undefined : { notices }),
+  ...(circle === undefined ? undefined : { circle }),
+  ...(waitingOn === undefined ? undefined : { waitingOn })
+})
+
+const toHistory = (name: string, { past, present }: LockPastAndPresent): History => ({
+  name,
+  history: [
+    ...present.map(({ grantedWall, ...hold }): Hold => ({
+      ...hold,
+      grantedAt: wallTime(grantedWall),
+      endedAt: null,
+      ended: null
+    })),
+    ...past.map(({ endedWall, grantedWall, reason, ...hold }): Hold => ({
+      ...hold,
+      grantedAt: wallTime(grantedWall),
+      endedAt: wallTime(endedWall),
+      // Only a wait can time out, not a grant.
+      ended: reason === "timeout" ? null : reason
+    }))
+  ]
+})

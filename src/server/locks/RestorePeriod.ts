@@ -1,0 +1,52 @@
+/**
+ * Reports the period after a restore from a backup, in which the cluster grants no lock. Without an explanation, every
+ * lock would appear to be held by another client.
+ */
+import { Duration, Effect, Layer, Schedule } from "effect"
+import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import type { Settle } from "./Propose.ts"
+import type { Perform } from "./SessionOperations.ts"
+
+const rounded = (millis: number): string => Duration.format(Duration.seconds(Math.ceil(millis / 1000)))
+
+export const restoreMessage = (heldBackMillis: number): string =>
+  `The cluster was restored from a backup and grants no lock for another ${rounded(heldBackMillis)}, until the ` +
+  "leases of the old cluster have expired."
+
+/** Names the restore in the `detail` of a failed acquire. The error type stays, because programs depend on it. */
+export const explainRestore =
+  (node: Pick<RaftNode["Service"], "heldBackMillis">, perform: Perform): Perform => (operation, inSession, settle) => {
+    if (operation._tag !== "Acquire" || node.heldBackMillis() === 0) return perform(operation, inSession, settle)
+    return perform(operation, inSession, (answer) => settle(explained(answer, node.heldBackMillis())))
+  }
+
+type Answer = Parameters<Settle>[0]
+
+const explained = (answer: Answer, heldBackMillis: number): Answer => {
+  if (heldBackMillis === 0) return answer
+  const detail = restoreMessage(heldBackMillis)
+  if (answer instanceof WaitTimeout) return new WaitTimeout({ detail })
+  if (!(answer instanceof LockHeld) || answer.holders.length > 0) return answer
+  const { holders, lockDelayLeftMs, queueLength } = answer
+  return new LockHeld({ detail, holders, lockDelayLeftMs, queueLength })
+}
+
+const reminderMillis = 600_000
+
+/** A node that joins later learns of the restore from a snapshot, so one check at startup is not enough. */
+const checkMillis = 5_000
+
+/** Logs a warning every ten minutes during the period. */
+export const layer = Layer.effectDiscard(Effect.gen(function*() {
+  const node = yield* RaftNode
+  const check = Effect.suspend(() => {
+    const left = node.heldBackMillis()
+    if (left === 0) return Effect.void
+    const warning = Effect.logWarning(
+      "No lock is granted yet after the restore from a backup: wait, or restore again with --grant-now"
+    )
+    return Effect.andThen(Effect.annotateLogs(warning, { grantsIn: rounded(left) }), Effect.sleep(reminderMillis))
+  })
+  yield* Effect.forkScoped(Effect.repeat(check, Schedule.spaced(checkMillis)))
+}))

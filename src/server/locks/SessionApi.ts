@@ -1,0 +1,53 @@
+/**
+ * Renew, end and release by session ID, with the requests and responses of the HTTP API.
+ */
+import { Effect } from "effect"
+import type { SessionId } from "../../api/Fields.ts"
+import type { Release } from "../../api/Locks.ts"
+import type { NodeTooOld, NotHolder, RequestStale, SessionExpired } from "../../api/Problems.ts"
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
+import type { Renewal } from "../../api/Sessions.ts"
+import type { LockReply } from "../../lock/LockReply.ts"
+import { CurrentCaller } from "../access/Caller.ts"
+import type { Locks } from "./Locks.ts"
+import type { SessionOperation } from "./SessionOperations.ts"
+
+type Service = Pick<Locks["Service"], "execute" | "sessionOf">
+
+export const renew = (locks: Service, session: SessionId) => renewWith(locks, session, { _tag: "RenewSession" })
+
+/** A renewal that may also change the TTL or leave the session. The response has the effective TTL. */
+export const renewAs = (locks: Service, { seqDone, session, ...changes }: Renewal) =>
+  renewWith<SessionExpired | NodeTooOld>(locks, session, { _tag: "RenewSession", ...changes }, seqDone)
+
+/** Also succeeds if the session has already ended. */
+export const end = (locks: Service, session: SessionId) =>
+  Effect.asVoid(run<"SessionEnded">(locks, { _tag: "EndSession" }, session))
+
+export const release = (locks: Service, lock: string, { seqDone, session, ...release }: Release) =>
+  Effect.as(
+    run<"Released", NotHolder | RequestStale>(locks, { _tag: "Release", lock, ...release }, session, seqDone),
+    { released: true as const }
+  )
+
+const renewWith = <E extends Problem = SessionExpired>(
+  locks: Service,
+  session: SessionId,
+  operation: SessionOperation,
+  seqDone?: number
+) =>
+  Effect.map(
+    run<"SessionRenewed", E>(locks, operation, session, seqDone),
+    ({ expiresInMs, notices, ttlMs }) => ({ ttlMs, expiresInMs, ...(notices === undefined ? undefined : { notices }) })
+  )
+
+const run = <Tag extends LockReply["_tag"], E extends Problem = never>(
+  locks: Service,
+  operation: SessionOperation,
+  session: SessionId,
+  seqDone?: number
+) =>
+  Effect.flatMap(
+    CurrentCaller,
+    (caller) => locks.execute<Tag, E>(operation, { ...locks.sessionOf(session, caller), seqDone })
+  )

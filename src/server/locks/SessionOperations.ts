@@ -1,0 +1,257 @@
+/**
+ * Turns session operations from every port into commands, and withdraws acquires that no client waits for. Permissions
+ * have been checked before: see `GuardedLocks.ts`.
+ *
+ * An operation proceeds after its client disconnects, and a waiter keeps its queue position as long as its session is
+ * alive. Optional fields are assigned rather than spread, because this is the hot path.
+ */
+import { Effect, FiberSet, Schedule, type Tracer } from "effect"
+import type { Mutable } from "../../data/BySchema.ts"
+import { type Said, wishOf } from "../../lock/AcquireParams.ts"
+import type { FencingToken, LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
+import type { KeyTxn } from "../../lock/keys/KeySchema.ts"
+import {
+  type Acquire,
+  type Expectation,
+  isPlainRenewal,
+  type LockChange,
+  type Release,
+  type RenewSession
+} from "../../lock/LockCommand.ts"
+import type { RaftNode, Request } from "../../node/RaftNode.ts"
+import { type Caller, noCredentials } from "../access/Caller.ts"
+import type { Draining } from "./Drain.ts"
+import { isProblem, propose, type Proposer, type Settle } from "./Propose.ts"
+import { sessionAccountOf, type SessionHashes } from "./SessionIds.ts"
+
+interface SessionSettings {
+  readonly ttlMs: number
+  readonly label: string
+}
+
+export interface MayEnd {
+  /** The other locks that a force-release by this caller may end: see `LockCommand.Free`. Default: all. */
+  readonly mayEnd?: ReadonlyArray<string>
+}
+
+export interface AcquireOperation extends Said, MayEnd {
+  readonly _tag: "Acquire"
+  readonly lock: string
+  readonly owner: string
+  readonly waitMs: number
+  readonly seq?: number
+  /** Opens an implicit session in the same log entry. That session is valid for this lock only. */
+  readonly mint?: SessionSettings
+  /** The client's W3C Trace Context. */
+  readonly traceparent?: string
+}
+
+/** The reply has the effective TTL: see `renewSession` in the lock table. `seq` applies to `ttlMs` and `leaves`. */
+interface RenewOperation {
+  readonly _tag: "RenewSession"
+  readonly ttlMs?: number
+  readonly leaves?: boolean
+  readonly seq?: number
+}
+
+interface ReleaseOperation {
+  readonly _tag: "Release"
+  readonly lock: string
+  readonly owner?: string
+  readonly token: number
+  readonly seq?: number
+}
+
+export type SessionOperation =
+  /** The session belongs to the caller's account. The port chooses its hash, which must be unguessable. */
+  | SessionSettings & { readonly _tag: "OpenSession"; readonly notices?: boolean }
+  | { readonly _tag: "EndSession" }
+  | RenewOperation
+  | AcquireOperation
+  | ReleaseOperation
+  /** Changes the value of one of the session's grants. The reply is `ValueSet`. */
+  | { readonly _tag: "SetValue"; readonly lock: string; readonly token: number; readonly value: string }
+  /** The two transactions name their own sessions, and are never withdrawn. The node adds the account. */
+  | {
+    readonly _tag: "Transact"
+    readonly expect: ReadonlyArray<Expectation>
+    readonly changes: ReadonlyArray<LockChange>
+  }
+  | { readonly _tag: "KeyTxn"; readonly txn: KeyTxn }
+
+export interface SessionContext extends SessionHashes {
+  readonly seqDone: number | undefined
+  /** Default: a caller without a key. */
+  readonly caller?: Caller
+  /** The client can learn of a grant by a read or a retry, so an unknown outcome must not withdraw the acquire. */
+  readonly keepsGrant?: true
+  /** The parent of the spans that the node records. */
+  readonly parent?: Tracer.AnySpan | undefined
+}
+
+/**
+ * Unsubscribes from the reply.
+ *
+ * - Without an argument, a waiter stays queued as long as its session is alive, and the guard keeps checking it.
+ * - `withdraw` gives up the queue position, or a grant made in the meantime. A node that is shutting down leaves
+ *   waiters queued, where a retry on another node finds them.
+ * - `ask again` drops the request from this node, because the client's next request takes over its queue position.
+ */
+export type Unsubscribe = (then?: "withdraw" | "ask again") => void
+
+/** Starts an operation, and calls `settle` once with its result. */
+export type Perform = (operation: SessionOperation, inSession: SessionContext, settle: Settle) => Unsubscribe
+
+type Node = Proposer & Pick<RaftNode["Service"], "access">
+
+type Withdraw = (attempt: Acquire) => void
+
+/**
+ * Withdraws one attempt, but no later one, in the node's scope. Without a leader it retries 30 times, and then leaves
+ * the attempt to the session's TTL. For a session without a TTL, it retries until there is a leader.
+ */
+export const makeWithdraw = (node: Pick<RaftNode["Service"], "nextRequest" | "submit">) =>
+  Effect.map(FiberSet.makeRuntime(), (run): Withdraw => ({ lock, mint, owner, request: attempt, session }) => {
+    const abandon = Effect.flatMap(
+      node.nextRequest,
+      (request) => node.submit({ _tag: "Abandon", request, lock, session, owner, attempt })
+    )
+    const times = mint?.ttlMs === Infinity ? Infinity : 30
+    run(Effect.ignore(Effect.retry(abandon, { schedule: Schedule.spaced("1 second"), times })))
+  })
+
+export const makePerform =
+  (node: Node, draining: Draining, withdraw: Withdraw): Perform => (operation, inSession, settle) => {
+    const waitMs = operation._tag === "Acquire" ? operation.waitMs : 0
+    const { former, parent, session } = inSession
+    const start = (hash: SessionHash, settle: Settle): Unsubscribe => {
+      let sent: Request | undefined
+      const commandFor = (request: RequestId) => sent = commandOf(node, request, hash, operation, inSession)
+      const unsubscribe = propose(node, draining, commandFor, waitMs, settle, parent)
+      return (then) => {
+        unsubscribe()
+        if (then === "withdraw" && sent?._tag === "Acquire" && (sent.mint || !draining.isDone)) withdraw(sent)
+      }
+    }
+    if (operation._tag === "Acquire" && operation.mint !== undefined && inSession.keepsGrant !== true) {
+      return startInImplicitSession(start, session, settle)
+    }
+    if (former === undefined) return start(session, settle)
+    let unsubscribe: Unsubscribe = () => {}
+    const first = start(session, (result) => {
+      if (unknownSessionReplies.has(result._tag)) unsubscribe = start(former, settle)
+      else settle(result)
+    })
+    return (then) => {
+      first(then)
+      unsubscribe(then)
+    }
+  }
+
+/** A client that never learns the ID of its implicit session cannot retry in it, so no claim may remain there. */
+const startInImplicitSession = (
+  start: (session: SessionHash, settle: Settle) => Unsubscribe,
+  session: SessionHash,
+  settle: Settle
+): Unsubscribe => {
+  let unsubscribe: Unsubscribe = () => {}
+  unsubscribe = start(session, (result) => {
+    if (result._tag === "OutcomeUnknown") unsubscribe("withdraw")
+    // Any other error leaves nothing to withdraw.
+    if (isProblem(result)) unsubscribe = () => {}
+    settle(result)
+  })
+  return (then) => unsubscribe(then)
+}
+
+/** The replies that may mean that the session has the other hash. Ending an unknown session succeeds without effect. */
+const unknownSessionReplies: ReadonlySet<string> = new Set(["SessionExpired", "NotHolder", "SessionEnded"])
+
+const commandOf = (
+  node: Node,
+  request: RequestId,
+  session: SessionHash,
+  operation: SessionOperation,
+  inSession: SessionContext
+): Request => {
+  const { caller = noCredentials, seqDone } = inSession
+  switch (operation._tag) {
+    case "OpenSession": {
+      const { label, notices = false, ttlMs } = operation
+      const opened = { _tag: "OpenSession", request, session, ttlMs, label, ...sessionAccountOf(node, caller) } as const
+      return notices ? { ...opened, notices } : opened
+    }
+    case "RenewSession":
+      return renewalOf(request, session, operation, inSession)
+    case "EndSession":
+      return { _tag: "EndSession", request, session }
+    case "Acquire": {
+      const acquire = acquireOf(request, session, operation, seqDone)
+      const { mint } = operation
+      return mint === undefined ? acquire : { ...acquire, mint: { ...mint, ...sessionAccountOf(node, caller) } }
+    }
+    case "SetValue": {
+      const { lock, token, value } = operation
+      return { _tag: "SetValue", request, lock: lock as LockName, session, token: token as FencingToken, value }
+    }
+    case "Transact": {
+      const account = sessionAccountOf(node, caller)
+      const changes = operation.changes.map((change) => change._tag === "Take" ? { ...change, ...account } : change)
+      return { _tag: "Transact", request, expect: operation.expect, changes }
+    }
+    case "KeyTxn":
+      return { _tag: "KeyTxn", request, txn: { ...operation.txn, ...sessionAccountOf(node, caller) } }
+    case "Release":
+      return releaseOf(request, session, operation, seqDone)
+  }
+}
+
+const renewalOf = (
+  request: RequestId,
+  session: SessionHash,
+  { leaves, seq, ttlMs }: RenewOperation,
+  { heir, seqDone }: SessionContext
+): RenewSession => {
+  const renewal: Mutable<RenewSession> = { _tag: "RenewSession", request, session }
+  if (heir !== undefined) renewal.account = heir
+  if (ttlMs !== undefined) renewal.ttlMs = ttlMs
+  if (leaves === true) renewal.leaves = true
+  if (isPlainRenewal(renewal)) return renewal
+  if (seq !== undefined) renewal.seq = seq
+  if (seqDone !== undefined) renewal.seqDone = seqDone
+  return renewal
+}
+
+const acquireOf = (
+  request: RequestId,
+  session: SessionHash,
+  operation: AcquireOperation,
+  seqDone: number | undefined
+): Acquire => {
+  const { lock, mayEnd, owner, seq, waitMs } = operation
+  const wish = wishOf(operation)
+  const acquire: Mutable<Acquire> = { _tag: "Acquire", request, lock: lock as LockName, session, owner, wish, waitMs }
+  if (seq !== undefined) acquire.seq = seq
+  if (seqDone !== undefined) acquire.seqDone = seqDone
+  if (mayEnd !== undefined) acquire.mayEnd = mayEnd
+  return acquire
+}
+
+const releaseOf = (
+  request: RequestId,
+  session: SessionHash,
+  { lock, owner, seq, token }: ReleaseOperation,
+  seqDone: number | undefined
+): Release => {
+  const release: Mutable<Release> = {
+    _tag: "Release",
+    request,
+    lock: lock as LockName,
+    session,
+    token: token as FencingToken
+  }
+  if (owner !== undefined) release.owner = owner
+  if (seq !== undefined) release.seq = seq
+  if (seqDone !== undefined) release.seqDone = seqDone
+  return release
+}

@@ -1,0 +1,56 @@
+/**
+ * Deadlock detection: whether a waiter can ever be granted its lock without a timeout.
+ *
+ * The rules simulate the future until nothing changes. Each holder releases its lock, unless its caller keeps the lock
+ * while waiting for another acquire that has not been granted. A claim still waiting at the end is deadlocked.
+ */
+import type { InCircle } from "./Commands.ts"
+import { fits } from "./Grants.ts"
+import { type Claim, type State, takenOf } from "./State.ts"
+
+/** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
+export const circleOf = (state: State, waiter: Claim): ReadonlyArray<InCircle> | undefined => {
+  const waiting = [...state.locks.values()].flatMap(({ claims }) => claims).filter(({ phase }) => phase === "waiting")
+  let stuck: ReadonlyArray<Claim> = waiting
+  for (let before = -1; before !== stuck.length;) {
+    before = stuck.length
+    const still = stuck
+    stuck = still.filter((claim) => obstacleOf(claim, still) !== undefined)
+  }
+  return stuck.includes(waiter) ? walk(waiter, stuck) : undefined
+}
+
+/**
+ * The first waiter, up to and including this one, that conflicts with the remaining grants, and the oldest of those
+ * grants.
+ */
+const obstacleOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
+  const { lock } = claim
+  const left = takenOf(lock).filter((holder) => isForEver(holder) && keepersOf(holder, stuck).length > 0)
+  const queue = lock.claims.filter(({ phase }) => phase === "waiting")
+  const blocked = queue.slice(0, queue.indexOf(claim) + 1).find((one) => !fits(lock, left, one))
+  return blocked && { blocked, holder: left[0]! }
+}
+
+/** A grant that is being force-released ends on its own. */
+const isForEver = ({ notice, phase, session: { takenBack } }: Claim): boolean =>
+  phase === "held" && notice === undefined && takenBack === undefined
+
+const keepersOf = ({ lock, token }: Claim, stuck: ReadonlyArray<Claim>): ReadonlyArray<Claim> =>
+  stuck.filter(({ keeps }) => keeps.some((kept) => kept.name === lock.name && kept.token === token))
+    .toSorted((one, other) => one.born - other.born)
+
+const walk = (waiter: Claim, stuck: ReadonlyArray<Claim>): ReadonlyArray<InCircle> => {
+  const steps: Array<InCircle> = []
+  const begins = new Map<Claim, number>()
+  let at = waiter
+  while (!begins.has(at)) {
+    begins.set(at, steps.length)
+    const { blocked, holder } = obstacleOf(at, stuck)!
+    const { name } = at.lock
+    if (blocked !== at) steps.push({ name, label: blocked.session.label, token: null })
+    steps.push({ name, label: holder.session.label, token: holder.token })
+    at = keepersOf(holder, stuck)[0]!
+  }
+  return steps.slice(begins.get(at))
+}

@@ -1,0 +1,106 @@
+/**
+ * Derives replies and views from the current sessions and locks.
+ *
+ * A read changes nothing. A claim past its deadline shows 0 ms left until an entry ends it.
+ */
+import type { Granted, Holder, LockHeld, LockView, SessionView } from "./Commands.ts"
+import { type Claim, type Lock, type Session, type State, takenOf, takeOf } from "./State.ts"
+
+const left = (deadline: number, now: number): number => Math.max(0, deadline - now)
+
+/** Represents "no expiry" where a number is required. */
+const endlessMs = 2_147_483_647
+
+const endOf = (deadline: number, now: number) => ({
+  expiresInMs: Math.min(left(deadline, now), endlessMs),
+  ...(deadline === Infinity && { expires: "never" as const })
+})
+
+const ttlOf = ({ ttlMs }: Session): number => ttlMs === Infinity ? endlessMs : ttlMs
+
+export const leaseOf = (session: Session, now: number) => ({ ttlMs: ttlOf(session), ...endOf(session.deadline, now) })
+
+const provenBy = ({ account }: Session) => account === undefined ? {} : { account }
+
+const keptBy = ({ isLeft }: Session) => isLeft ? { kept: true as const } : {}
+
+/** A grant ends with its session or at its `maxHoldMs`, whichever is sooner. */
+const holdOf = (claim: Claim, now: number) => ({
+  ...endOf(Math.min(claim.session.deadline, claim.deadline), now),
+  ...(claim.deadline !== Infinity && { holdEndsInMs: left(claim.deadline, now) })
+})
+
+export const grantedFact = (claim: Claim, now: number): Granted => ({
+  _tag: "Granted",
+  mode: claim.asked.wish.mode,
+  owner: claim.asked.owner,
+  token: claim.token,
+  ttlMs: ttlOf(claim.session),
+  ...holdOf(claim, now)
+})
+
+/** The reply to a repeated `seq` whose grant has ended: the same fields, with no time left. */
+export const grantedBeforeFact = ({ asked: { owner, wish: { mode } }, session, token }: Claim): Granted => ({
+  _tag: "Granted",
+  mode,
+  owner,
+  token,
+  ttlMs: ttlOf(session),
+  expiresInMs: 0
+})
+
+const holdersListedMax = 100
+
+export const lockHeldFact = (state: State, name: string): LockHeld => {
+  const { holders, lockDelayLeftMs, queueLength } = viewLock(state, name, state.time)
+  return { _tag: "LockHeld", holders: holders.slice(0, holdersListedMax), queueLength, lockDelayLeftMs }
+}
+
+export const viewLock = (state: State, name: string, now: number): LockView => {
+  const lock = state.locks.get(name)
+  const taken = lock === undefined ? [] : takenOf(lock)
+  return {
+    name,
+    mode: taken[0]?.asked.wish.mode ?? null,
+    permits: lock?.permits ?? 1,
+    holders: taken.filter(({ phase }) => phase === "held").map((claim) => holderOf(claim, now)),
+    queueLength: (lock?.claims.length ?? 0) - taken.length,
+    lockDelayLeftMs: delayLeft(state, lock, now),
+    lastToken: lock?.lastToken ?? null
+  }
+}
+
+const holderOf = (claim: Claim, now: number): Holder => ({
+  label: claim.session.label,
+  ...provenBy(claim.session),
+  owner: claim.asked.owner,
+  mode: claim.asked.wish.mode,
+  token: claim.token,
+  heldMs: Math.max(0, now - claim.since),
+  ...holdOf(claim, now),
+  ...(claim.value !== undefined && { value: claim.value }),
+  ...(takeOf(claim) > 1 && { take: takeOf(claim) }),
+  ...keptBy(claim.session)
+})
+
+/** The time until the lock's last lock-delay ends, or until the delay that applies to all locks after a restore. */
+const delayLeft = (state: State, lock: Lock | undefined, now: number): number => {
+  const delays = lock?.claims.filter(({ phase }) => phase === "delayed") ?? []
+  return left(Math.max(state.grantsAfter, ...delays.map(({ deadline }) => deadline)), now)
+}
+
+export const viewSessions = (state: State, now: number): ReadonlyArray<SessionView> =>
+  [...state.sessions.values()].map((session) => ({
+    label: session.label,
+    ...provenBy(session),
+    ...leaseOf(session, now),
+    holds: session.claims.filter(({ phase }) => phase === "held").length,
+    waits: session.claims.filter(({ phase }) => phase === "waiting").length,
+    ...keptBy(session)
+  }))
+
+/** Whether the token belongs to a current holder. */
+export const checkToken = (state: State, name: string, token: number): boolean =>
+  takenOf(state.locks.get(name) ?? noLock).some((claim) => claim.token === token && claim.phase === "held")
+
+const noLock: Lock = { name: "", permits: 1, isResized: false, claims: [], lastToken: undefined }

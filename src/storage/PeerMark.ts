@@ -1,0 +1,14 @@
+/**
+ * The high-water mark of a store: the furthest point at which it was observed. Marks are persisted with the log and
+ * exchanged between nodes. `StaleStoreDetector.ts` uses them to detect a store that was replaced by an older copy.
+ */
+import { Schema } from "effect"
+import { LogIndex } from "../raft/Entry.ts"
+
+export const PeerMark = Schema.Struct({
+  /** How many times the store had been opened. */
+  boots: Schema.Natural,
+  /** The last committed entry that the store has acknowledged. No leader ever removes that entry. */
+  matchIndex: LogIndex
+})
+export type PeerMark = typeof PeerMark.Type

@@ -1,0 +1,184 @@
+/**
+ * Translates the exceptions of Node's file system and SQLite into `LogStoreError`. Any other exception is a bug and
+ * remains a defect.
+ *
+ * Every message names the data directory and the remedy. After `full` the node resumes as soon as there is space, and
+ * `in-use` concerns another process. Every other reason needs an operator.
+ */
+import { Effect, Predicate } from "effect"
+import { closeSync, openSync, rmSync, writeSync } from "node:fs"
+import { join } from "node:path"
+import { describeError, isQuotaExceeded } from "../../config/FileErrors.ts"
+import { LogStoreError } from "../LogStore.ts"
+
+type Reason = LogStoreError["reason"]
+
+// An older copy of a data directory would start without an error and break the promises made since (§5.2).
+const corruptionAdvice =
+  "Restore the directory from a copy made after this node last stopped, or start the node with " +
+  "--rejoin, which moves this data aside and joins as a new member"
+
+const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
+  "in-use": (dataDir) =>
+    `The data directory ${dataDir} is in use by another process. Stop that process, or choose another directory.`,
+  "not-writable": (dataDir, detail) =>
+    `The data directory ${dataDir} cannot be written (${detail}). Give this user write permission, ` +
+    "or choose another directory.",
+  full: (dataDir, detail) =>
+    `The disk that holds ${dataDir} is full (${detail}). The write was discarded; make space ` +
+    "available to continue.",
+  corrupt: (dataDir, detail) => `The log in ${dataDir} is corrupt: ${detail}. ${corruptionAdvice}.`,
+  "wrong-node": (dataDir, detail) =>
+    `The data directory ${dataDir} ${detail}. Start the node that it belongs to, or choose another directory.`,
+  "unsupported-version": (dataDir, detail) =>
+    `The log in ${dataDir} was written by a newer release: ${detail}. Start that release, or a later one.`,
+  unfinished: (dataDir) =>
+    `The data directory ${dataDir} contains an interrupted restore, so no node can start on it. Run ` +
+    "`holdfast snapshot restore` on it again, or choose another directory.",
+  io: (dataDir, detail) =>
+    `The disk that holds ${dataDir} has failed (${detail}). Nothing more is written to it; check the ` +
+    "disk before restarting this node."
+}
+
+/** `detail` describes what was found, and is inserted into the message. */
+export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
+  const message = sentences[reason](dataDir, detail)
+  return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
+}
+
+/** Runs code that calls Node or SQLite, or that throws a `LogStoreError`. */
+export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
+  Effect.suspend(() => {
+    try {
+      return Effect.succeed(run())
+    } catch (thrown) {
+      if (thrown instanceof LogStoreError) return Effect.fail(thrown)
+      const classified = classify(thrown)
+      if (classified === undefined) return Effect.die(thrown)
+      const diskFull = isFailedWrite(thrown) ? probeDiskFull(dataDir) : null
+      return Effect.fail(
+        diskFull === null
+          ? failure(classified.reason, dataDir, classified.detail, thrown)
+          : failure("full", dataDir, diskFull, thrown)
+      )
+    }
+  })
+
+/**
+ * Runs a SQLite transaction. If a write fails but the disk is not full, space may just have been freed, so the
+ * transaction is retried once. A failed sync is never retried.
+ */
+export const attemptWithRetry = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
+  Effect.catchIf(
+    attempt(dataDir, run),
+    ({ cause, reason }) => reason === "io" && isFailedWrite(cause),
+    () => attempt(dataDir, run)
+  )
+
+/** Classifies an exception from Node or SQLite; undefined for any other. */
+export const classify = (thrown: unknown): { readonly reason: Reason; readonly detail: string } | undefined => {
+  const reason = reasonOf(thrown)
+  return reason === undefined ? undefined : { reason, detail: detailOf(thrown) }
+}
+
+/** SQLite's primary result codes (https://sqlite.org/rescode.html). Any other code indicates misuse. */
+const sqliteReasons = new Map<number, Reason>([
+  [1, "corrupt"], // SQLITE_ERROR: the statements are valid, so the schema must be wrong
+  [3, "not-writable"], // SQLITE_PERM
+  [5, "in-use"], // SQLITE_BUSY
+  [6, "in-use"], // SQLITE_LOCKED
+  [7, "io"], // SQLITE_NOMEM
+  [8, "not-writable"], // SQLITE_READONLY
+  [10, "io"], // SQLITE_IOERR
+  [11, "corrupt"], // SQLITE_CORRUPT
+  [13, "full"], // SQLITE_FULL
+  [14, "not-writable"], // SQLITE_CANTOPEN
+  [15, "in-use"], // SQLITE_PROTOCOL
+  [26, "corrupt"] // SQLITE_NOTADB
+])
+
+/** Extended codes whose meaning differs from that of their primary code. */
+const sqliteExtendedReasons = new Map<number, Reason>([
+  [522, "corrupt"], // SQLITE_IOERR_SHORT_READ: the file is too short
+  [3850, "not-writable"], // SQLITE_IOERR_LOCK: the file system does not allow this process to lock files
+  [8458, "corrupt"] // SQLITE_IOERR_CORRUPTFS: the file has changed
+])
+
+const nodeReasons = new Map<string, Reason>([
+  ["EACCES", "not-writable"],
+  ["EEXIST", "not-writable"],
+  ["EISDIR", "not-writable"],
+  ["ELOOP", "not-writable"],
+  // Too many open files. The disk and its content are fine.
+  ["EMFILE", "not-writable"],
+  ["ENFILE", "not-writable"],
+  ["ENAMETOOLONG", "not-writable"],
+  ["ENOENT", "not-writable"],
+  ["ENOTDIR", "not-writable"],
+  ["EPERM", "not-writable"],
+  ["EROFS", "not-writable"],
+  ["ENOSPC", "full"],
+  // The log contains a number above 2^53, which no node writes.
+  ["ERR_OUT_OF_RANGE", "corrupt"]
+])
+
+const reasonOf = (thrown: unknown): Reason | undefined => {
+  if (!Predicate.isObject(thrown)) return undefined
+  if (isQuotaExceeded(thrown)) return "full"
+  const { code, errcode, syscall } = thrown as { code?: unknown; errcode?: unknown; syscall?: unknown }
+  if (typeof errcode === "number") return sqliteExtendedReasons.get(errcode) ?? sqliteReasons.get(errcode & 0xff)
+  if (typeof code !== "string") return undefined
+  return nodeReasons.get(code) ?? (typeof syscall === "string" ? "io" : undefined)
+}
+
+const isFailedWrite = (thrown: unknown): boolean =>
+  Predicate.hasProperty(thrown, "errcode") && thrown.errcode === sqliteWriteFailed
+
+const detailOf = (thrown: unknown): string => {
+  if (!(thrown instanceof Error)) return String(thrown)
+  const { errcode } = thrown as { errcode?: number }
+  return errcode === undefined ? describeError(thrown) : `${thrown.message}, SQLite code ${errcode}`
+}
+
+/** SQLITE_IOERR_WRITE. */
+const sqliteWriteFailed = 778
+
+/** The probe is as large as the largest write to the log. */
+const probeChunkBytes = 1_048_576
+const probeChunks = 16
+
+/**
+ * Writes a temporary file next to the log to find out whether a write failed for lack of space. SQLite reports a full
+ * disk as such, but an exceeded quota (EDQUOT) as an I/O error. Returns the system's message, or null if the probe
+ * succeeds or fails for another reason.
+ */
+const probeDiskFull = (dataDir: string): string | null => {
+  try {
+    fill(join(dataDir, "log.sqlite.room"))
+    return null
+  } catch (thrown) {
+    const error = thrown as NodeJS.ErrnoException
+    return isQuotaExceeded(error) || error.code === "ENOSPC" ? describeError(error) : null
+  }
+}
+
+const fill = (path: string): void => {
+  const file = openSync(path, "w", 0o600)
+  try {
+    // An unlinked file is deleted when it is closed, even if this process is killed.
+    rmSync(path)
+    const chunk = noise()
+    for (let at = 0; at < probeChunks * probeChunkBytes;) at += writeSync(file, chunk, 0, probeChunkBytes, at)
+  } finally {
+    closeSync(file)
+  }
+}
+
+/** Zeros would always fit on a compressing file system. */
+const noise = (): Uint8Array => {
+  let state = 1
+  return new Uint8Array(probeChunkBytes).map(() => {
+    state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0
+    return state >>> 24
+  })
+}

@@ -1,0 +1,76 @@
+/**
+ * Implements `--rejoin`: moves a node's data aside once, so that the node joins as a new member and fetches the
+ * cluster's data. Nothing is deleted; the old data stays in a subdirectory until an operator removes it.
+ *
+ * The flag may be left in a service definition, and must not act on every start: if all nodes did that, all data would
+ * be lost. A marker file therefore disables it after the first use.
+ */
+import { Effect, FileSystem, Path, type PlatformError } from "effect"
+import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs"
+import { basename, join } from "node:path"
+import { fileFault } from "../../config/FileErrors.ts"
+import * as DataDirectory from "./DataDirectory.ts"
+import { attempt, failure } from "./LogErrors.ts"
+import * as LogFile from "./LogFile.ts"
+import * as Watermark from "./Watermark.ts"
+
+const markerText = "This node has rejoined with --rejoin. While this file exists, --rejoin has no effect.\n"
+
+/** Call this before anything else opens the data directory. */
+export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
+  const fs = yield* FileSystem.FileSystem
+  const marker = (yield* Path.Path).join(dataDir, "rejoined")
+  if (yield* orNotWritable(dataDir, fs.exists(marker))) {
+    return yield* Effect.logWarning(
+      "--rejoin has no effect because this node has already rejoined: start it without the flag. If " +
+        `its data is corrupt again, delete ${marker} first`
+    )
+  }
+  const aside = yield* setAside(dataDir)
+  yield* orNotWritable(dataDir, fs.writeFileString(marker, markerText))
+  const found = aside === null
+    ? `${dataDir} had no data to move aside; joining as a new member`
+    : `moved this node's data to ${aside}; joining as a new member. Keep that directory until the ` +
+      "cluster is healthy, then delete it"
+  yield* Effect.logWarning(`--rejoin: ${found}`)
+})
+
+const orNotWritable = <A, R>(dataDir: string, done: Effect.Effect<A, PlatformError.PlatformError, R>) =>
+  Effect.mapError(done, (error) => failure("not-writable", dataDir, fileFault(error), error))
+
+/** Returns the directory that holds the old data; null if there was none. The data directory must not be in use. */
+export const setAside = Effect.fnUntraced(function*(dataDir: string) {
+  yield* DataDirectory.acquire(dataDir)
+  return yield* attempt(dataDir, () => move(dataDir))
+}, Effect.scoped)
+
+/**
+ * The files to move, with the log first and its watermark last. If a crash interrupts the move, the log is missing
+ * while its watermark remains, and no node starts in that state.
+ */
+export const inOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const [log, watermark] = [LogFile.pathIn, Watermark.pathIn].map((pathIn) => basename(pathIn("")))
+  const rank = (name: string) => (name === log ? 0 : name === watermark ? 2 : 1)
+  // The data directory may be a mount point, which contains `lost+found`.
+  const isOurs = (name: string) => name !== "LOCK" && name !== "lost+found" && !name.startsWith("set-aside-")
+  return names.filter(isOurs).toSorted((a, b) => rank(a) - rank(b))
+}
+
+const move = (dataDir: string): string | null => {
+  const names = inOrder(readdirSync(dataDir))
+  if (names.length === 0) return null
+  const aside = unusedDirectory(dataDir)
+  mkdirSync(aside, { mode: 0o700 })
+  DataDirectory.sync(dataDir)
+  for (const name of names) {
+    renameSync(join(dataDir, name), join(aside, name))
+    DataDirectory.sync(aside)
+    DataDirectory.sync(dataDir)
+  }
+  return aside
+}
+
+const unusedDirectory = (dataDir: string, n = 1): string => {
+  const path = join(dataDir, `set-aside-${n}`)
+  return existsSync(path) ? unusedDirectory(dataDir, n + 1) : path
+}

@@ -1,0 +1,154 @@
+/**
+ * The write path that both log stores share, and the invariants that it enforces.
+ *
+ * A log has no gaps, its terms and timestamps never decrease, the node's term never decreases, and a vote does not
+ * change within its term (§5.2). A write that violates an invariant is a bug; stored data that violates one is corrupt.
+ */
+import { Effect } from "effect"
+import type { HardState } from "../../raft/Action.ts"
+import type { Entry, LogIndex, Position, Term } from "../../raft/Entry.ts"
+import type { StoreId } from "../../raft/Membership.ts"
+import type { LogStore, LogStoreError, LogWrite } from "../LogStore.ts"
+import type { PeerMark } from "../PeerMark.ts"
+
+/** The position before the first entry of a new log. */
+export const logStart: Position = { index: 0 as LogIndex, term: 0 as Term, time: 0 }
+
+/** The state of a store that is kept in memory. */
+export interface Tail {
+  readonly hardState: HardState
+  /** The position before the first entry, and that of the last entry. They are equal if the log is empty. */
+  readonly start: Position
+  readonly last: Position
+}
+
+/** A validated write, in the form that a disk executes. */
+export interface Change {
+  readonly hardState: HardState | null
+  /** The entries after this index are deleted first; null if there are none. */
+  readonly cutAfter: number | null
+  readonly entries: ReadonlyArray<Entry>
+  /** The new start of the log; null if it is unchanged. */
+  readonly start: Position | null
+  readonly peers: ReadonlyMap<StoreId, PeerMark>
+  /** The tail of the store after this change. */
+  readonly tail: Tail
+}
+
+/** Why `entry` cannot follow `before`; undefined if it can. */
+export const checkSuccessor = (before: Position, entry: Position): string | undefined => {
+  if (entry.index !== before.index + 1) return `entry ${before.index} is followed by entry ${entry.index}`
+  if (entry.term < before.term) {
+    return `entry ${entry.index} has term ${entry.term}, less than the ${before.term} of the entry before it`
+  }
+  return entry.time < before.time
+    ? `entry ${entry.index} has time ${entry.time}, less than the ${before.time} of the entry before it`
+    : undefined
+}
+
+/** Why a log that ends with `last` contradicts this hard state; undefined if it does not. */
+export const checkLastTerm = ({ term }: HardState, last: Position): string | undefined =>
+  last.term > term ? `entry ${last.index} has term ${last.term}, but the node's own term is ${term}` : undefined
+
+const checkHardState = (before: HardState, next: HardState): string | undefined => {
+  if (next.term < before.term) return `the term falls from ${before.term} to ${next.term}`
+  const isChanged = before.votedFor !== null && next.votedFor !== before.votedFor
+  return next.term === before.term && isChanged
+    ? `the vote of term ${next.term} changes from ${before.votedFor} to ${next.votedFor}`
+    : undefined
+}
+
+/** The first invariant that the write violates, if any. `before` is the position just before its first entry. */
+const findViolation = (tail: Tail, before: Position, write: LogWrite): string | undefined => {
+  const violation = write.hardState && checkHardState(tail.hardState, write.hardState)
+  if (violation) return violation
+  const { compactTo, reset } = write
+  if (reset && reset.index < tail.start.index) {
+    return `the log starts after entry ${reset.index}, and has started after entry ${tail.start.index}`
+  }
+  let last = before
+  for (const entry of write.entries) {
+    const violation = checkSuccessor(last, entry)
+    if (violation !== undefined) return violation
+    last = entry
+  }
+  if (compactTo && compactTo > last.index) return `entry ${compactTo} is compacted, and the last one is ${last.index}`
+  return checkLastTerm(write.hardState ?? tail.hardState, last)
+}
+
+/** The operations that a store implementation provides. */
+export interface Disk {
+  readonly tail: () => Tail
+  /** The position of a stored entry. */
+  readonly positionAt: (index: number) => Effect.Effect<Position, LogStoreError>
+  /** Stores the change atomically and updates the tail. A crash can still lose it. */
+  readonly store: (change: Change) => Effect.Effect<void, LogStoreError>
+  /** Makes all stored changes durable. */
+  readonly sync: Effect.Effect<void, LogStoreError>
+  /** Like `sync`, but without blocking the thread. Null if the change is too small to benefit. */
+  readonly syncInBackground: (change: Change) => Effect.Effect<void, LogStoreError> | null
+}
+
+/** Validates writes and applies them to the disk. After any failure except `full`, all later writes fail. */
+export const makeWritePath = (
+  disk: Disk,
+  toFatal: (first: LogStoreError) => LogStoreError
+): Pick<LogStore["Service"], "begin" | "write"> => {
+  let fatal: LogStoreError | undefined
+  // After a failed sync the contents of the disk are unknown.
+  const latch = (error: LogStoreError) => {
+    if (error.reason !== "full") fatal ??= toFatal(error)
+  }
+  const latched = <A>(effect: Effect.Effect<A, LogStoreError>) =>
+    Effect.tapError(effect, (error) => Effect.sync(() => latch(error)))
+  const store = (write: LogWrite) =>
+    Effect.suspend(() => fatal === undefined ? changeOf(disk, write) : Effect.fail(fatal)).pipe(
+      Effect.tap((change) => change === null ? Effect.void : disk.store(change))
+    )
+  return {
+    write: (write) => latched(Effect.flatMap(store(write), (change) => change === null ? Effect.void : disk.sync)),
+    begin: (write) =>
+      latched(Effect.flatMap(store(write), (change) => {
+        const sync = change === null ? Effect.void : disk.syncInBackground(change)
+        return sync === null ? Effect.as(disk.sync, null) : Effect.succeed(latched(sync))
+      }))
+  }
+}
+
+const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
+
+/** The change that a write makes on this disk; null if it makes none. */
+const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
+  const { compactTo = null, entries, hardState, peers = noMarks, reset = null } = write
+  const tail = disk.tail()
+  const isCompacted = compactTo !== null && compactTo > (reset ?? tail.start).index
+  if (hardState === null && reset === null && entries.length === 0 && !isCompacted && peers.size === 0) return null
+
+  const { last, start } = reset === null ? tail : { start: reset, last: reset }
+  const positionAt = (index: number) => {
+    if (index <= start.index) return Effect.succeed(start)
+    return index >= last.index ? Effect.succeed(last) : disk.positionAt(index)
+  }
+  const [first] = entries
+  const before = first === undefined ? last : yield* positionAt(first.index - 1)
+  const violation = findViolation(tail, before, write)
+  if (violation !== undefined) return yield* Effect.die(new Error(`Impossible write to the log: ${violation}`))
+  const compacted = isCompacted
+    ? positionOf(entries[compactTo - before.index - 1] ?? (yield* positionAt(compactTo)))
+    : reset
+  return {
+    hardState,
+    cutAfter: reset === null && (first === undefined || before.index === last.index) ? null : before.index,
+    entries,
+    start: compacted,
+    peers,
+    tail: {
+      hardState: hardState ?? tail.hardState,
+      start: compacted ?? start,
+      last: positionOf(entries.at(-1) ?? last)
+    }
+  } satisfies Change
+})
+
+/** Drops the payload, which would otherwise stay in memory. */
+const positionOf = ({ index, term, time }: Position): Position => ({ index, term, time })

@@ -1,0 +1,77 @@
+/**
+ * Implements `SnapshotStore` on any `SnapshotDisk`, on files or in memory.
+ *
+ * A snapshot is written to a temporary file, synced, and then renamed. A failure before the rename leaves nothing
+ * behind.
+ */
+import { Effect, Semaphore, Stream } from "effect"
+import { version as release } from "../../config/Version.ts"
+import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
+import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
+import * as SnapshotCatalog from "./SnapshotCatalog.ts"
+import { makeEncoder, readBlocks } from "./SnapshotFile.ts"
+import { receive } from "./SnapshotReceiver.ts"
+
+/** Opens the store until the scope closes. */
+export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
+  yield* disk.remove(partName)
+  const catalog = yield* Effect.acquireRelease(SnapshotCatalog.open(disk), ({ close }) => close)
+  const [writing, receiving] = [yield* Semaphore.make(1), yield* Semaphore.make(1)]
+  let closeReceiving: Effect.Effect<void> = Effect.void
+  yield* Effect.addFinalizer(() => closeReceiving)
+  const store: SnapshotStore["Service"] = {
+    latest: () => catalog.latest()?.stored ?? null,
+    write: (snapshot, blocks) => writing.withPermit(write(disk, catalog, snapshot, blocks)),
+    blocks: Stream.suspend(() => {
+      const latest = catalog.latest()
+      if (latest === null) return Stream.empty
+      const { file, stored } = latest
+      const read = (offset: number, length: number) => catalog.read(stored, offset, length)
+      return readBlocks({ ...SnapshotCatalog.sourceOf(file), read }, stored)
+    }),
+    read: catalog.read,
+    setAside: catalog.setAside,
+    receive: (stored) =>
+      receiving.withPermit(Effect.gen(function*() {
+        yield* closeReceiving
+        const begun = yield* receive(disk, catalog, stored)
+        closeReceiving = begun.close
+        return begun.receiving
+      }))
+  }
+  return store
+})
+
+/** The name of the file being written. After a crash its contents are discarded. */
+export const partName = "writing.part"
+
+const write = Effect.fnUntraced(function*<E>(
+  disk: SnapshotDisk,
+  catalog: SnapshotCatalog.SnapshotCatalog,
+  snapshot: Snapshot,
+  blocks: Stream.Stream<Uint8Array, E>
+): Effect.fn.Return<StoredSnapshot, SnapshotStoreError | E> {
+  yield* disk.remove(partName)
+  const file = yield* disk.open(partName)
+  const discard = Effect.andThen(file.close, Effect.ignore(disk.remove(partName)))
+  return yield* Effect.onExit(
+    Effect.flatMap(encode(file, snapshot, blocks), (stored) => catalog.put(stored, file, partName)),
+    (exit) => exit._tag === "Success" ? Effect.void : discard
+  )
+})
+
+/** Writes and syncs the whole file, and returns its metadata. */
+const encode = Effect.fnUntraced(function*<E>(
+  file: DiskFile,
+  snapshot: Snapshot,
+  blocks: Stream.Stream<Uint8Array, E>
+) {
+  const encoder = makeEncoder()
+  const append = makeAppend(file)
+  yield* append(encoder.header({ snapshot, release }))
+  yield* Stream.runForEach(blocks, (block) => append(encoder.block(block)))
+  yield* append(encoder.end())
+  yield* file.sync
+  return { snapshot, bytes: file.bytes(), checksum: encoder.checksum() }
+})

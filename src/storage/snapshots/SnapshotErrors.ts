@@ -1,0 +1,47 @@
+/**
+ * Builds `SnapshotStoreError` values. Every message names the file or its directory, and the remedy.
+ */
+import { Effect } from "effect"
+import { classify } from "../log/LogErrors.ts"
+import { SnapshotStoreError } from "../SnapshotStore.ts"
+
+type Reason = SnapshotStoreError["reason"]
+
+const sentences: Record<Reason, (path: string, detail: string) => string> = {
+  "not-writable": (path, detail) => `${path} cannot be read or written (${detail}). Check its permissions.`,
+  full: (path, detail) =>
+    `The disk that holds ${path} is full (${detail}). No snapshot was written; make space available.`,
+  corrupt: (path, detail) => `The snapshot ${path} is corrupt: ${detail}`,
+  "unsupported-version": (path, detail) =>
+    `The snapshot ${path} was written by a newer release: ${detail}. Use that release, or a later one.`,
+  io: (path, detail) => `The disk that holds ${path} has failed (${detail}). Check the disk.`,
+  gone: (path, detail) => `The snapshot ${detail} in ${path} has been replaced by a newer one. Use that one.`
+}
+
+const isSnapshotReason = (reason: string): reason is Reason => reason in sentences
+
+/** `detail` describes what was found, and is inserted into the message. */
+export const failure = (reason: Reason, path: string, detail: string, cause?: unknown): SnapshotStoreError => {
+  const message = sentences[reason](path, detail)
+  return new SnapshotStoreError(cause === undefined ? { reason, message } : { reason, message, cause })
+}
+
+/** Runs a call to Node's file system. Any other exception is a bug and remains a defect. */
+export const attempt = <A>(path: string, run: () => Promise<A>): Effect.Effect<A, SnapshotStoreError> =>
+  Effect.tryPromise({ try: run, catch: (thrown) => thrown }).pipe(
+    Effect.catch((thrown) => {
+      const classified = classify(thrown)
+      if (classified === undefined || !isSnapshotReason(classified.reason)) return Effect.die(thrown)
+      return Effect.fail(failure(classified.reason, path, classified.detail, thrown))
+    })
+  )
+
+/** Reports every failure of a sync as `io`, because the contents of the disk are unknown afterward. */
+export const ofSync = <A>(
+  path: string,
+  sync: Effect.Effect<A, SnapshotStoreError>
+): Effect.Effect<A, SnapshotStoreError> =>
+  Effect.mapError(sync, (error) => {
+    const { cause, message, reason } = error
+    return reason === "io" ? error : failure("io", path, cause instanceof Error ? cause.message : message, cause)
+  })

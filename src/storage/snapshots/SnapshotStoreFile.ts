@@ -1,0 +1,86 @@
+/**
+ * A snapshot store in the `snapshots` subdirectory of the data directory. All I/O runs on Node's thread pool, so it
+ * never blocks the node.
+ */
+import { Effect, Layer } from "effect"
+import { constants } from "node:fs"
+import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises"
+import { dirname, join } from "node:path"
+import { isUnsyncable } from "../../config/FileErrors.ts"
+import { LogStore } from "../LogStore.ts"
+import { SnapshotStore, type SnapshotStoreError } from "../SnapshotStore.ts"
+import type { DiskFile, SnapshotDisk } from "./Disk.ts"
+import * as Store from "./DiskSnapshotStore.ts"
+import { attempt, ofSync } from "./SnapshotErrors.ts"
+
+export interface Options {
+  readonly dataDir: string
+}
+
+/** Depends on the log store, which locks the data directory for this node and process. */
+export const layer = ({ dataDir }: Options): Layer.Layer<SnapshotStore, SnapshotStoreError, LogStore> =>
+  Layer.effect(
+    SnapshotStore,
+    Effect.gen(function*() {
+      yield* LogStore
+      return yield* Store.open(yield* makeDisk(join(dataDir, "snapshots")))
+    })
+  )
+
+/** Durably creates the directory if it is missing. Its parent must exist. */
+export const makeDisk = Effect.fnUntraced(function*(path: string) {
+  const made = yield* attempt(path, () => mkdir(path, { recursive: true, mode: 0o700 }))
+  if (made !== undefined) yield* attempt(path, () => syncDirectory(dirname(path)))
+  return {
+    path,
+    names: attempt(path, () => readdir(path)),
+    open: (name) => openFile(join(path, name), constants.O_RDWR | constants.O_CREAT),
+    rename: (from, to) => attempt(path, () => rename(join(path, from), join(path, to))),
+    remove: (name) => attempt(path, () => rm(join(path, name), { force: true })),
+    sync: ofSync(path, attempt(path, () => syncDirectory(path)))
+  } satisfies SnapshotDisk
+})
+
+// If the file system cannot sync directories, the node has already logged a warning at startup.
+const syncDirectory = (path: string): Promise<void> =>
+  open(path, "r").then((handle) =>
+    handle.sync()
+      .catch((thrown: unknown) => isUnsyncable(thrown) ? undefined : Promise.reject(thrown))
+      .finally(() => handle.close())
+  )
+
+/** Opens a file read-only, such as a backup on a read-only disk. */
+export const openToRead = (path: string) => openFile(path, constants.O_RDONLY)
+
+const openFile = Effect.fnUntraced(function*(path: string, flags: number) {
+  const handle = yield* attempt(path, () => open(path, flags, 0o600))
+  let { size } = yield* attempt(path, () => handle.stat())
+  const append = (bytes: Uint8Array) =>
+    Effect.tap(attempt(path, () => writeAll(handle, bytes, size)), () =>
+      Effect.sync(() => {
+        size += bytes.length
+      }))
+  return {
+    path,
+    bytes: () => size,
+    read: (offset, length) => attempt(path, () => readAll(handle, offset, length)),
+    append,
+    sync: ofSync(path, attempt(path, () => handle.sync())),
+    close: Effect.ignore(attempt(path, () => handle.close()))
+  } satisfies DiskFile
+})
+
+/** A nearly full disk accepts a partial write. The next write then fails with the actual error. */
+const writeAll = (handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> =>
+  handle.write(bytes, 0, bytes.length, at).then(({ bytesWritten }) =>
+    bytesWritten < bytes.length ? writeAll(handle, bytes.subarray(bytesWritten), at + bytesWritten) : undefined
+  )
+
+const readAll = (handle: FileHandle, offset: number, length: number): Promise<Uint8Array> => {
+  const bytes = new Uint8Array(length)
+  const readOn = (done: number): Promise<Uint8Array> =>
+    handle.read(bytes, done, length - done, offset + done).then(({ bytesRead }) =>
+      bytesRead === 0 || done + bytesRead === length ? bytes.subarray(0, done + bytesRead) : readOn(done + bytesRead)
+    )
+  return length === 0 ? Promise.resolve(bytes) : readOn(0)
+}

@@ -1,0 +1,40 @@
+/**
+ * The schemas of administrative requests to the leader, and of their outcomes.
+ */
+import { Schema } from "effect"
+import { Change } from "../raft/Changes.ts"
+import { Term } from "../raft/Entry.ts"
+import { NodeId } from "../raft/Membership.ts"
+
+export const AdminAsk = Schema.TaggedUnion({
+  /** A membership change. */
+  Change: { change: Change },
+  /** A leadership transfer to `to` or, if that is null, to the most up-to-date voter. */
+  Transfer: { to: Schema.NullOr(NodeId) }
+})
+export type AdminAsk = typeof AdminAsk.Type
+
+export const AdminRefusal = Schema.Literals([
+  "in-progress",
+  "no-such-member",
+  "already-member",
+  "address-in-use",
+  "last-voter",
+  "not-a-voter",
+  "unreachable"
+])
+export type AdminRefusal = typeof AdminRefusal.Type
+
+export const AdminOutcome = Schema.TaggedUnion({
+  /** The change is committed. Includes the current leader and its term. */
+  Done: { leaderId: NodeId, term: Term },
+  /** The leader rejected the request. Nothing was changed. */
+  Refused: { reason: AdminRefusal },
+  /** The receiving node is not the leader. Nothing was changed. */
+  NotLeader: {},
+  /** There was no leader. Nothing was changed. */
+  NoLeader: {},
+  /** The connection to the leader was lost, so the change may or may not take effect. */
+  Unknown: {}
+})
+export type AdminOutcome = typeof AdminOutcome.Type

@@ -1,0 +1,163 @@
+/**
+ * One connection between two nodes. Incoming bytes flow through a Stream that splits them into frames and decodes each
+ * frame with the Schema of the agreed protocol version.
+ *
+ * The connection reads only on demand. It ends once, with one reason, and emits no frame afterward.
+ */
+import { Cause, Effect, type Pull, type Scope, Stream } from "effect"
+import type { ClusterKey } from "../net/ClusterKey.ts"
+import * as Framing from "../net/Framing.ts"
+import * as Beat from "../time/CoalescedTimers.ts"
+import { decodeFrame, encodeFrame, Frame, frameFormat } from "./Frame.ts"
+import { ConnectionEnded, type EndReason, type OpenWire, type Side, type Wire } from "./Medium.ts"
+import { decodePreamble, preambleFormat, type Versions } from "./Preamble.ts"
+import { type Version, versionOf } from "./Protocol.ts"
+
+const keepAliveMillis = 250
+
+/** Idle time is counted in ticks of the local timer, so a pause of this process is not blamed on the peer. */
+const idleTicksMax = 4
+
+type ReadError = ConnectionEnded | Framing.FramingError
+
+export class Connection {
+  readonly #wire: Wire
+  readonly #reader: Framing.FrameReader<ConnectionEnded>
+  #version: Version | null = null
+  /** Set when this side closes the connection. */
+  #closed: ConnectionEnded | null = null
+  #isEncrypted = false
+  /** Whether a fiber is waiting for bytes. The peer counts as idle only during that time. */
+  #isReading = false
+  #readCount = 0
+  /** Whether anything was written since the last keep-alive tick. */
+  #hasWritten = false
+
+  static open(openWire: OpenWire): Effect.Effect<Connection, ConnectionEnded, Scope.Scope> {
+    return Effect.map(openWire, (wire) => new Connection(wire))
+  }
+
+  private constructor(wire: Wire) {
+    this.#wire = wire
+    const pull = Effect.map(wire.pull, (chunks) => {
+      this.#isReading = false
+      this.#readCount += 1
+      return chunks
+    })
+    this.#reader = new Framing.FrameReader<ConnectionEnded>(Effect.suspend(() => {
+      this.#isReading = true
+      return pull
+    }))
+  }
+
+  /** All frames after the handshake. The stream fails at the first frame that is oversized or invalid. */
+  frames(bodyBytesMax: number): Stream.Stream<Frame, ConnectionEnded> {
+    return this.#reader.remaining.pipe(
+      Framing.frames(frameFormat(bodyBytesMax)),
+      Stream.mapError((error) => this.#endedBy(error)),
+      Stream.mapEffect((bytes) => this.#decode(bytes))
+    )
+  }
+
+  /** Runs a consumer of `frames` and returns why the connection ended. */
+  untilEnded(consumer: Effect.Effect<void, ConnectionEnded>): Effect.Effect<ConnectionEnded> {
+    return Effect.match(consumer, { onFailure: (ended) => ended, onSuccess: () => this.#endedBy(Cause.Done()) })
+  }
+
+  readPreamble(): Effect.Effect<Versions, ConnectionEnded> {
+    return Effect.flatMap(this.#read(preambleFormat), (bytes) => Effect.fromResult(decodePreamble(bytes)))
+  }
+
+  /** Reads one frame of the handshake. */
+  readFrame(bodyBytesMax: number): Effect.Effect<Frame, ConnectionEnded> {
+    return Effect.flatMap(this.#read(frameFormat(bodyBytesMax)), (bytes) => this.#decode(bytes))
+  }
+
+  #read(format: Framing.FrameFormat<ReadError>): Effect.Effect<Uint8Array, ConnectionEnded> {
+    const next: Pull.Pull<Uint8Array, ReadError> = Effect.suspend(() => this.#closed ?? this.#reader.next(format))
+    return Effect.mapError(next, (error) => this.#endedBy(error))
+  }
+
+  #decode(bytes: Uint8Array): Effect.Effect<Frame, ConnectionEnded> {
+    return this.#closed ?? Effect.fromResult(decodeFrame(bytes, this.version))
+  }
+
+  #endedBy(error: ReadError | Cause.Done): ConnectionEnded {
+    if (this.#closed !== null) return this.#closed
+    if (error._tag === "ConnectionEnded") return error
+    return new ConnectionEnded({ reason: error._tag === "FramingError" ? error.reason : "closed" })
+  }
+
+  send(frame: Frame): void {
+    this.write(encodeFrame(frame, this.version))
+  }
+
+  write(bytes: Uint8Array): void {
+    this.#hasWritten = true
+    this.#wire.write(bytes)
+  }
+
+  /** Must be called before the first frame is read or sent. */
+  setVersion(number: number): void {
+    this.#version = versionOf(number)
+  }
+
+  get version(): Version {
+    if (this.#version === null) throw new Error("broken invariant: a frame precedes version negotiation")
+    return this.#version
+  }
+
+  /** Upgrades to TLS. Both sides must have agreed on `key`. */
+  startTls(side: Side, key: ClusterKey): Effect.Effect<void, ConnectionEnded> {
+    return Effect.gen({ self: this }, function*() {
+      if (this.#wire.startTls !== null) yield* this.#wire.startTls(side, key, this.#reader.takeBuffered())
+      this.#isEncrypted = true
+    })
+  }
+
+  /** Sends keep-alives while nothing else is sent, and closes the connection when nothing arrives. */
+  keepAlive(): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      let idleTicks = 0
+      let readCount = 0
+      while (idleTicks < idleTicksMax) {
+        yield* Beat.pause(keepAliveMillis)
+        idleTicks = this.#isReading && this.#readCount === readCount ? idleTicks + 1 : 0
+        readCount = this.#readCount
+        if (!this.#hasWritten && this.backlogBytes === 0) this.send(Frame.KeepAlive())
+        this.#hasWritten = false
+      }
+      this.close("idle-timeout")
+    })
+  }
+
+  close(reason: EndReason): void {
+    this.#closed ??= new ConnectionEnded({ reason })
+    this.#wire.destroy()
+  }
+
+  get remote(): string {
+    return this.#wire.remote
+  }
+
+  get isEncrypted(): boolean {
+    return this.#isEncrypted
+  }
+
+  /** The number of successful reads. It keeps growing while the remote process is alive. */
+  get readCount(): number {
+    return this.#readCount
+  }
+
+  get backlogBytes(): number {
+    return this.#wire.backlogBytes()
+  }
+
+  get isCongested(): boolean {
+    return this.#wire.isCongested()
+  }
+
+  get drained(): Effect.Effect<void> {
+    return this.#wire.drained
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * Maintains the outbound connection to one peer, and reconnects when it ends or fails. Retries use exponential backoff
+ * with jitter, so that nodes rarely dial at the same moment. A repeated failure is logged only when its reason changes.
+ */
+import { Effect, Random, Stream } from "effect"
+import { formatAddress } from "../config/PeerList.ts"
+import { Connection } from "./Connection.ts"
+import { Frame, smallBodyBytesMax } from "./Frame.ts"
+import { asDialer, type HandshakeResult, type LinkOptions, unexpectedFrame, withHandshakeTimeout } from "./Handshake.ts"
+import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./Medium.ts"
+import type { Peer, PeerAddress } from "./Peer.ts"
+
+const backoffMillisMin = 20
+const backoffMillisMax = 500
+/** Does not include the DNS lookup. */
+const connectMillisMax = 500
+/** A peer that has admitted this node dials back within this time, if it can. */
+const dialBackMillisMax = 5_000
+
+export const keepDialing = Effect.fnUntraced(function*(
+  medium: Medium,
+  peer: Peer,
+  options: LinkOptions
+): Effect.fn.Return<never> {
+  let backoffMillis = backoffMillisMin
+  while (true) {
+    peer.hasDialedIn.closeUnsafe()
+    if (yield* connectToAny(medium, peer, options)) {
+      // An inbound connection from the link that just ended does not show that the peer is reachable now.
+      peer.hasDialedIn.closeUnsafe()
+      backoffMillis = backoffMillisMin
+    }
+    yield* Effect.raceFirst(peer.hasDialedIn.await, Effect.sleep(backoffMillis * (yield* Random.nextBetween(0.5, 1))))
+    backoffMillis = Math.min(2 * backoffMillis, backoffMillisMax)
+  }
+})
+
+/** Tries each address. Returns true after an established connection has ended, and false if none was established. */
+const connectToAny = Effect.fnUntraced(function*(medium: Medium, peer: Peer, options: LinkOptions) {
+  for (const target of peer.addresses.candidates) if (yield* connect(medium, peer, target, options)) return true
+  return false
+})
+
+const connect = Effect.fnUntraced(
+  function*(medium: Medium, peer: Peer, target: PeerAddress, options: LinkOptions) {
+    const connection = yield* Connection.open(withConnectTimeout(yield* medium.dial(peer.id, target.address)))
+    const handshake = yield* withHandshakeTimeout(asDialer(connection, options, peer.id))
+    peer.addresses.markReached(target)
+    yield* Effect.forkScoped(Effect.delay(warnUnlessLinked(peer, options), dialBackMillisMax))
+    yield* serve(peer, connection, handshake)
+    return true
+  },
+  Effect.scoped,
+  (effect, _, peer, target) =>
+    Effect.catchTags(effect, {
+      ConnectionEnded: (ended) => Effect.as(logUnreachable(peer, target, ended), false),
+      HandshakeRejected: (rejected) => Effect.as(peer.reportRejection(rejected, annotationsOf(target)), false)
+    }),
+  // A bug that one connection triggers must not stop the dialer.
+  Effect.catchDefect((defect) => Effect.as(Effect.logError("Internal error while dialing a peer", defect), false))
+)
+
+const withConnectTimeout = (openWire: OpenWire): OpenWire =>
+  Effect.timeoutOrElse(openWire, {
+    duration: connectMillisMax,
+    orElse: () => Effect.fail(new ConnectionEnded({ reason: "unreachable", code: "timed out" }))
+  })
+
+/** The peer sends only keep-alives on this connection. Reading them detects its failure immediately. */
+const serve = Effect.fnUntraced(function*(peer: Peer, connection: Connection, handshake: HandshakeResult) {
+  yield* Effect.forkScoped(connection.keepAlive())
+  peer.attach("outbound", connection, handshake, () => connection.send(Frame.Ready()))
+  const ended = yield* connection.untilEnded(
+    Stream.runForEach(
+      connection.frames(smallBodyBytesMax),
+      (frame) => frame._tag === "KeepAlive" ? Effect.void : Effect.fail(unexpectedFrame)
+    )
+  )
+  peer.detach("outbound", connection, ended)
+  yield* logEnded(ended, { peer: peer.id, remote: connection.remote })
+})
+
+const logUnreachable = (peer: Peer, target: PeerAddress, ended: ConnectionEnded): Effect.Effect<void> => {
+  const log = ended.isViolation
+    ? Effect.logWarning("Cannot connect to a peer: protocol violation")
+    : Effect.logInfo("Cannot reach a peer")
+  const annotations = { peer: peer.id, ...annotationsOf(target), reason: ended.message }
+  return peer.warnings.about(`dial ${annotations.address}`, ended.message, Effect.annotateLogs(log, annotations))
+}
+
+/** A peer that has admitted this node but does not dial back is probably using a wrong address. */
+const warnUnlessLinked = (peer: Peer, { hello }: LinkOptions): Effect.Effect<void> =>
+  Effect.flatMap(hello, ({ raft: address }) => {
+    if (peer.link !== null) return Effect.void
+    const log = Effect.logWarning("A peer cannot reach this node at its announced address")
+    const annotations = { peer: peer.id, address, source: sources.announced }
+    return peer.warnings.about("no dial-back", address, Effect.annotateLogs(log, annotations))
+  })
+
+/** The source shows the operator where to correct the address. */
+const annotationsOf = ({ address, source }: PeerAddress) => ({
+  address: formatAddress(address),
+  source: sources[source]
+})
+
+const sources: Record<PeerAddress["source"], string> = {
+  announced: "announced by that node: its own entry in `peers`, or else its `host` and `raftPort`",
+  configured: "this node's `peers`, or else the member list"
+}

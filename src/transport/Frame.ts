@@ -1,0 +1,156 @@
+/**
+ * The frames that follow the preamble on a peer connection, and the Schema that decodes and validates them.
+ *
+ *     4 bytes  length of the body, big-endian
+ *     4 bytes  CRC-32 of kind and body
+ *     1 byte   kind
+ *     n bytes  body, as the protocol version defines it
+ *
+ * Frames have their own checksum because TCP's 16-bit checksum misses some corruption, and a corrupt entry would be
+ * synced to disk and kept.
+ */
+import { Data, Result, Schema } from "effect"
+import { Buffer } from "node:buffer"
+import { crc32 } from "node:zlib"
+import * as Framing from "../net/Framing.ts"
+import { fromBytes, type Layout } from "../net/WireSchema.ts"
+import { ConnectionEnded } from "./Medium.ts"
+import { PeerMessage } from "./PeerMessage.ts"
+import { Hello, Refusal } from "./Transport.ts"
+
+const KeyOffer = Schema.Struct({
+  /** The pins of the sender's cluster keys, the current key first. Empty if the sender has no key. */
+  pins: Schema.Array(Schema.String),
+  /** Whether the sender requires encryption. */
+  isStrict: Schema.Boolean
+})
+export type KeyOffer = typeof KeyOffer.Type
+
+const FrameSchema = Schema.TaggedUnion({
+  /** The first frame from each side, since version 3. */
+  Keys: KeyOffer.fields,
+  /** The sender's identity. Each side sends it once, the dialer first. */
+  Hello: { hello: Hello },
+  /** Why the sender rejects the receiver. It is the last frame. */
+  Refusal: { refusal: Refusal },
+  /** The dialer has admitted the acceptor. Messages may follow. */
+  Ready: {},
+  /** Sent on an otherwise idle connection. */
+  KeepAlive: {},
+  Messages: { messages: Schema.Array(PeerMessage) }
+})
+
+export type Frame = typeof FrameSchema.Type
+export const Frame = Data.taggedEnum<Frame>()
+
+export const frameHeaderBytes = 9
+const checksumOffset = 4
+const kindOffset = 8
+
+/** The size limit for the body of a `Messages` frame. */
+export const bodyBytesMax = 16 * 1024 * 1024
+
+/** The size limit during the handshake, and on a connection that only receives keep-alives. */
+export const smallBodyBytesMax = 4096
+
+export const frameFormat = (bodyBytesMax: number): Framing.FrameFormat<Framing.FramingError> =>
+  Framing.lengthPrefixed({ headerBytes: frameHeaderBytes, bodyBytesMax })
+
+const kinds = { Hello: 1, Refusal: 2, Ready: 3, KeepAlive: 4, Messages: 5, Keys: 6 } as const
+
+/** The parts of a frame that depend on the protocol version. `encode` may reuse its buffer on the next call. */
+export interface BodyLayouts {
+  readonly hello: Layout<Hello>
+  readonly refusal: Layout<Refusal>
+  readonly messages: Layout<ReadonlyArray<PeerMessage>>
+  /** Whether the version has the `Keys` frame. */
+  readonly exchangesKeys: boolean
+}
+
+export interface FrameCodec extends BodyLayouts {
+  readonly decode: (bytes: Uint8Array) => Result.Result<Frame, Schema.SchemaError>
+}
+
+export const frameCodec = (bodies: BodyLayouts): FrameCodec => {
+  const FrameFromBytes = fromBytes(Schema.toType(FrameSchema), {
+    encode: (frame) => encodeFrame(frame, bodies),
+    decode: (bytes) => parseBody(bytes[kindOffset], bytes.subarray(frameHeaderBytes), bodies)
+  })
+  return { ...bodies, decode: Schema.decodeResult(FrameFromBytes) }
+}
+
+/** Verifies the checksum and the kind of one complete frame, and then decodes it with the Schema. */
+export const decodeFrame = (bytes: Uint8Array, codec: FrameCodec): Result.Result<Frame, ConnectionEnded> => {
+  if (crc32(bytes.subarray(kindOffset)) !== Framing.uint32At(bytes, checksumOffset)) return Result.fail(malformed())
+  const kind = bytes[kindOffset]!
+  if (kind < kinds.Hello || kind > (codec.exchangesKeys ? kinds.Keys : kinds.Messages)) {
+    return Result.fail(new ConnectionEnded({ reason: "unknown-kind" }))
+  }
+  return Result.mapError(codec.decode(bytes), malformed)
+}
+
+const malformed = () => new ConnectionEnded({ reason: "malformed" })
+
+const parseBody = (kind: number | undefined, body: Uint8Array, bodies: BodyLayouts): Frame => {
+  switch (kind) {
+    case kinds.Messages:
+      return { _tag: "Messages", messages: bodies.messages.decode(body) }
+    case kinds.Hello:
+      return { _tag: "Hello", hello: bodies.hello.decode(body) }
+    case kinds.Refusal:
+      return { _tag: "Refusal", refusal: bodies.refusal.decode(body) }
+    case kinds.Keys:
+      return { _tag: "Keys", ...keyOfferLayout.decode(body) }
+    default:
+      if (body.length > 0) throw new Error("unexpected frame body")
+      return { _tag: kind === kinds.Ready ? "Ready" : "KeepAlive" }
+  }
+}
+
+/** Outgoing frames are well typed, so they skip validation. */
+export const encodeFrame = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
+  const body = encodeBody(frame, bodies)
+  // One buffer makes the frame one write. The copy costs less than a second system call.
+  const bytes = Buffer.allocUnsafe(frameHeaderBytes + body.length)
+  bytes.set(body, frameHeaderBytes)
+  bytes[kindOffset] = kinds[frame._tag]
+  bytes.writeUInt32BE(body.length, 0)
+  bytes.writeUInt32BE(crc32(bytes.subarray(kindOffset)), checksumOffset)
+  return bytes
+}
+
+const encodeBody = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
+  switch (frame._tag) {
+    case "Messages":
+      return bodies.messages.encode(frame.messages)
+    case "Hello":
+      return bodies.hello.encode(frame.hello)
+    case "Refusal":
+      return bodies.refusal.encode(frame.refusal)
+    case "Keys":
+      return keyOfferLayout.encode(frame)
+    case "Ready":
+    case "KeepAlive":
+      return emptyBody
+  }
+}
+
+const emptyBody = new Uint8Array(0)
+
+const pinBytes = 32
+const strictFlag = 1
+
+/** One byte of flags, then the pins. Unknown flags are ignored, so that later releases can add some. */
+const keyOfferLayout: Layout<KeyOffer> = {
+  encode: ({ isStrict, pins }) =>
+    Buffer.concat([Buffer.of(isStrict ? strictFlag : 0), ...pins.map((pin) => Buffer.from(pin, "hex"))]),
+  decode: (body) => {
+    const count = (body.length - 1) / pinBytes
+    if (!Number.isInteger(count)) throw new Error("truncated pin")
+    const pins = Buffer.from(body.subarray(1))
+    return {
+      isStrict: (body[0]! & strictFlag) !== 0,
+      pins: Array.from({ length: count }, (_, at) => pins.toString("hex", at * pinBytes, (at + 1) * pinBytes))
+    }
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * The handshake on a new peer connection. It negotiates the protocol version and encryption, and each side admits or
+ * rejects the other.
+ *
+ *     dialer     preamble   Keys  Hello              Ready | Refusal
+ *     acceptor            preamble  Keys   Hello | Refusal
+ *
+ * `Keys` exists since version 3. If both sides have a common cluster key, TLS starts right after it. Both sides
+ * negotiate from the same two offers, so they reach the same result. The dialer sends the last frame, so a node that
+ * receives a message knows that the sender considers this direction established.
+ */
+import { Data, Effect } from "effect"
+import type { ClusterKey } from "../net/ClusterKey.ts"
+import type { NodeId } from "../raft/Membership.ts"
+import type { Connection } from "./Connection.ts"
+import { Frame, type KeyOffer, smallBodyBytesMax } from "./Frame.ts"
+import { ConnectionEnded, type Side } from "./Medium.ts"
+import { agree, encodePreamble, formatVersions, type Versions } from "./Preamble.ts"
+import { oldestWithKeys } from "./Protocol.ts"
+import type { Hello, OpenOptions, Refusal } from "./Transport.ts"
+
+export interface LinkOptions extends OpenOptions {
+  /** The protocol versions that this node supports. */
+  readonly versions: Versions
+  /** The current cluster keys, the newest first. Without a key, connections are not encrypted. */
+  readonly keys?: Effect.Effect<ReadonlyArray<ClusterKey>>
+}
+
+type LocalNode = Pick<LinkOptions, "admit" | "hello" | "keys" | "needsKey" | "versions">
+
+export interface HandshakeResult {
+  /** The remote node's hello. */
+  readonly hello: Hello
+  /** The agreed protocol version. */
+  readonly version: number
+}
+
+export class HandshakeRejected extends Data.TaggedError("HandshakeRejected")<{
+  readonly by: "peer" | "us"
+  /** The remote node's ID, or null if it is not known yet. */
+  readonly peer: NodeId | null
+  readonly refusal: Refusal
+}> {}
+
+type Handshake = Effect.fn.Return<HandshakeResult, ConnectionEnded | HandshakeRejected>
+
+/** The caller completes the handshake by sending `Ready`. */
+export const asDialer = Effect.fnUntraced(function*(connection: Connection, local: LocalNode, peer: NodeId): Handshake {
+  const offer = yield* offerOf(local)
+  connection.write(encodePreamble(offer.versions))
+  const theirs = yield* connection.readPreamble()
+  const version = agree(offer.versions, theirs)
+  if (version === null) {
+    return yield* new HandshakeRejected({ by: "peer", peer, refusal: versionMismatch(offer, theirs) })
+  }
+  connection.setVersion(version)
+  yield* negotiateTls(connection, local, offer, "dialer", peer)
+  connection.send(Frame.Hello({ hello: yield* local.hello }))
+  const hello = yield* readHello(connection, peer)
+  const refusal = hello.nodeId === peer ? yield* local.admit(hello) : wrongNode(peer, hello)
+  if (refusal !== null) return yield* reject(connection, peer, refusal)
+  return { hello, version }
+})
+
+/** Returns when the dialer has sent `Ready`. */
+export const asAcceptor = Effect.fnUntraced(function*(connection: Connection, local: LocalNode): Handshake {
+  const theirs = yield* connection.readPreamble()
+  const offer = yield* offerOf(local)
+  connection.write(encodePreamble(offer.versions))
+  const version = agree(offer.versions, theirs)
+  if (version === null) {
+    return yield* new HandshakeRejected({ by: "us", peer: null, refusal: versionMismatch(offer, theirs) })
+  }
+  connection.setVersion(version)
+  yield* negotiateTls(connection, local, offer, "acceptor", null)
+  const hello = yield* readHello(connection, null)
+  const refusal = yield* local.admit(hello)
+  if (refusal !== null) return yield* reject(connection, hello.nodeId, refusal)
+  connection.send(Frame.Hello({ hello: yield* local.hello }))
+  const last = yield* connection.readFrame(smallBodyBytesMax)
+  if (last._tag === "Refusal") {
+    return yield* new HandshakeRejected({ by: "peer", peer: hello.nodeId, refusal: last.refusal })
+  }
+  if (last._tag !== "Ready") return yield* unexpectedFrame
+  return { hello, version }
+})
+
+const handshakeMillisMax = 1000
+
+/** Keeps an idle connection from occupying a handshake slot for long. */
+export const withHandshakeTimeout = <A, E>(handshake: Effect.Effect<A, E>): Effect.Effect<A, E | ConnectionEnded> =>
+  Effect.timeoutOrElse(handshake, {
+    duration: handshakeMillisMax,
+    orElse: () => Effect.fail(new ConnectionEnded({ reason: "handshake-timeout" }))
+  })
+
+export const unexpectedFrame = new ConnectionEnded({ reason: "unexpected-frame" })
+
+const readHello = Effect.fnUntraced(function*(connection: Connection, peer: NodeId | null) {
+  const frame = yield* connection.readFrame(smallBodyBytesMax)
+  if (frame._tag === "Hello") return frame.hello
+  // A refusal responds to a hello, and so far only the dialer has sent one.
+  return yield* (frame._tag === "Refusal" && peer !== null
+    ? new HandshakeRejected({ by: "peer", peer, refusal: frame.refusal })
+    : unexpectedFrame)
+})
+
+const reject = (connection: Connection, peer: NodeId, refusal: Refusal): Effect.Effect<never, HandshakeRejected> => {
+  connection.send(Frame.Refusal({ refusal }))
+  return Effect.fail(new HandshakeRejected({ by: "us", peer, refusal }))
+}
+
+const wrongNode = (dialed: NodeId, hello: Hello): Refusal => ({
+  reason: "wrong-node",
+  message: `${hello.nodeId} responded at the address of ${dialed}`
+})
+
+/** What this node offers in the negotiation. */
+interface Offer {
+  readonly versions: Versions
+  readonly keys: ReadonlyArray<ClusterKey>
+  /**
+   * Whether the cluster key is required. It is if the cluster requires authentication. It also is on a node with a key
+   * and an empty log, which would otherwise accept the log of any cluster.
+   */
+  readonly isStrict: boolean
+}
+
+const offerOf = Effect.fnUntraced(function*({ hello, keys, needsKey, versions }: LocalNode): Effect.fn.Return<Offer> {
+  const current = keys === undefined ? [] : yield* keys
+  const isStrict = keys !== undefined && (needsKey() || (current.length > 0 && !(yield* hello).hasEntries))
+  const oldest = isStrict ? Math.max(versions.oldest, oldestWithKeys) : versions.oldest
+  return { versions: { ...versions, oldest }, keys: current, isStrict }
+})
+
+/** Each side derives this from the preambles: without a common version they cannot exchange a `Refusal` frame. */
+const versionMismatch = ({ isStrict, versions }: Offer, theirs: Versions): Refusal => ({
+  reason: "version",
+  message: isStrict && theirs.newest < oldestWithKeys
+    ? "this node requires the cluster key, which the peer's release does not support: upgrade the peer first"
+    : `no common protocol version: the peer supports ${formatVersions(theirs)}, this node ${formatVersions(versions)}`
+})
+
+/** Exchanges the pins of both sides' keys, and starts TLS if they have a key in common. */
+const negotiateTls = Effect.fnUntraced(function*(
+  connection: Connection,
+  local: LocalNode,
+  ours: Offer,
+  side: Side,
+  peer: NodeId | null
+) {
+  if (!connection.version.exchangesKeys) return
+  connection.send(Frame.Keys({ pins: pinsOf(ours), isStrict: ours.isStrict }))
+  const theirs = yield* connection.readFrame(smallBodyBytesMax)
+  if (theirs._tag !== "Keys") return yield* unexpectedFrame
+  const key = commonKey(ours, theirs, side)
+  if (key !== undefined) return yield* connection.startTls(side, key)
+  const { nodeId } = yield* local.hello
+  const refusal = keyMismatch(ours, theirs, nodeId, peer)
+  if (refusal === null) return
+  const isOurRefusal = ours.keys.length > 0 && (side === "acceptor" || theirs.pins.length === 0)
+  return yield* new HandshakeRejected({ by: isOurRefusal ? "us" : "peer", peer, refusal })
+})
+
+const pinsOf = ({ keys }: Offer): ReadonlyArray<string> => keys.map(({ pin }) => pin)
+
+/** The first of the dialer's keys that the acceptor also has. */
+const commonKey = (ours: Offer, theirs: KeyOffer, side: Side): ClusterKey | undefined => {
+  const pins = side === "dialer" ? pinsOf(ours) : theirs.pins
+  const others = new Set(side === "dialer" ? theirs.pins : pinsOf(ours))
+  const common = pins.find((pin) => others.has(pin))
+  return ours.keys.find(({ pin }) => pin === common)
+}
+
+/** Why two nodes without a common key cannot connect, or null if they may connect without encryption. */
+const keyMismatch = (ours: Offer, theirs: KeyOffer, self: NodeId, peer: NodeId | null): Refusal | null => {
+  if (ours.keys.length > 0 && theirs.pins.length > 0) {
+    return { reason: "cluster-key", message: "the peer has a different cluster key: give both nodes the same key file" }
+  }
+  if (!ours.isStrict && !theirs.isStrict) return null
+  const keyless = ours.keys.length === 0 ? self : peer ?? "the peer"
+  return {
+    reason: "cluster-key",
+    message: `the cluster requires the cluster key: start ${keyless} with --cluster-key-file`
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * Deliberate network partitions, to show how the cluster reacts. Only `holdfast dev` provides a `LinkCuts` that can cut
+ * a link. On every other node the default cuts nothing.
+ */
+import { Context, Effect, Layer, Queue } from "effect"
+import type { NodeId } from "../raft/Membership.ts"
+import { type Address, type OpenOptions, Transport } from "./Transport.ts"
+
+export interface LinkCuts {
+  /** The peers from which this node is currently partitioned. */
+  readonly now: () => ReadonlySet<string>
+  readonly set: (peer: NodeId, isCut: boolean) => void
+  /** Calls the listener whenever a link is cut or healed. */
+  readonly onChange: (listener: () => void) => void
+}
+
+const noPeers: ReadonlySet<string> = new Set()
+
+const disabled: LinkCuts = { now: () => noPeers, set: () => {}, onChange: () => {} }
+
+export const LinkCuts = Context.Reference<LinkCuts>("node/LinkCuts", { defaultValue: () => disabled })
+
+export const makeLinkCuts = (): LinkCuts => {
+  const cuts = new Set<string>()
+  const listeners: Array<() => void> = []
+  return {
+    now: () => cuts,
+    set: (peer, isCut) => {
+      if (isCut) cuts.add(peer)
+      else cuts.delete(peer)
+      for (const listener of listeners) listener()
+    },
+    onChange: (listener) => void listeners.push(listener)
+  }
+}
+
+type Addresses = ReadonlyMap<NodeId, Address>
+
+/**
+ * Wraps a transport so that it applies the cuts. A cut peer is not dialed and gets no response when it dials, as if the
+ * network dropped every packet. Without cuts the transport behaves as before.
+ */
+export const layerTransport: Layer.Layer<Transport, never, Transport> = Layer.effect(
+  Transport,
+  Effect.gen(function*() {
+    const transport = yield* Transport
+    const cuts = yield* LinkCuts
+    const reachable = (peers: Addresses): Addresses => new Map([...peers].filter(([id]) => !cuts.now().has(id)))
+    return Transport.of({
+      open: Effect.fnUntraced(function*(options: OpenOptions) {
+        let listed = options.peers
+        const links = yield* transport.open({
+          ...options,
+          peers: reachable(listed),
+          admit: (hello) => cuts.now().has(hello.nodeId) ? Effect.never : options.admit(hello)
+        })
+        const changes = yield* Queue.sliding<void>(1)
+        cuts.onChange(() => Queue.offerUnsafe(changes, undefined))
+        const applyChange = Effect.flatMap(Queue.take(changes), () => links.setPeers(reachable(listed)))
+        yield* Effect.forkScoped(Effect.forever(applyChange))
+        return {
+          ...links,
+          setPeers: (peers) => {
+            listed = peers
+            return links.setPeers(reachable(peers))
+          }
+        }
+      })
+    })
+  })
+)

@@ -1,0 +1,102 @@
+/**
+ * The byte layer of the peer transport: a medium dials and listens, and a wire carries the bytes of one connection.
+ * The medium is TCP or an in-memory network. All code above this layer is the same for both.
+ */
+import { Effect, Schema, type Scope } from "effect"
+import type { ClusterKey } from "../net/ClusterKey.ts"
+import type { BytePull } from "../net/Framing.ts"
+import type { NodeId } from "../raft/Membership.ts"
+import type { Address, TransportError } from "./Transport.ts"
+
+export interface Medium {
+  /**
+   * Resolves the host name, with a timeout of its own. The returned effect connects and may wait forever, so the
+   * caller must apply a timeout.
+   */
+  readonly dial: (peer: NodeId, address: Address) => Effect.Effect<OpenWire, ConnectionEnded>
+  /** Listens until the scope closes. `accept` is called for each connection and must not block. */
+  readonly listen: (accept: (open: OpenWire) => void) => Effect.Effect<void, TransportError, Scope.Scope>
+  /** Whether some written bytes reach the kernel only in the next iteration of the event loop. */
+  readonly holdsBack?: () => boolean
+}
+
+/** Opens a wire, which is destroyed when the scope closes. */
+export type OpenWire = Effect.Effect<Wire, ConnectionEnded, Scope.Scope>
+
+/** One end of a connection. All bytes arrive in order, or the connection ends. */
+export interface Wire {
+  /** The remote address, for log messages. */
+  readonly remote: string
+  /** Waits for bytes. Ends after the last byte if the remote side closes the connection. */
+  readonly pull: BytePull<ConnectionEnded>
+  /** Writes synchronously unless earlier bytes are still queued. Does nothing after the connection has ended. */
+  readonly write: (bytes: Uint8Array) => void
+  /** The number of bytes that are queued for writing. */
+  readonly backlogBytes: () => number
+  readonly isCongested: () => boolean
+  /** Waits until the connection is no longer congested or has ended. */
+  readonly drained: Effect.Effect<void>
+  readonly destroy: () => void
+  /**
+   * Upgrades to mutual TLS with `key`. `received` is the start of the remote side's TLS handshake, which was already
+   * read. Null if the medium cannot be eavesdropped on, as in memory.
+   */
+  readonly startTls:
+    | ((side: Side, key: ClusterKey, received: Uint8Array) => Effect.Effect<void, ConnectionEnded>)
+    | null
+}
+
+export type Side = "dialer" | "acceptor"
+
+const violations = {
+  "not-holdfast": "not the Holdfast peer protocol",
+  "too-long": "frame exceeds the size limit",
+  "malformed": "malformed frame",
+  "unknown-kind": "unknown frame kind",
+  "unexpected-frame": "unexpected frame",
+  "unauthenticated": "authentication with the cluster key failed",
+  "untrusted": "the certificate is not signed by a CA in `tlsCaFile`",
+  "name-mismatch": "the certificate has no name from `peerNames`",
+  "expired": "the certificate has expired or is not yet valid, according to this machine's clock",
+  "truncated": "closed in the middle of a frame",
+  "handshake-timeout": "handshake timed out"
+}
+
+const normalReasons = {
+  "closed": "closed by the remote side",
+  "reset": "reset by the remote side or the network",
+  "idle-timeout": "no data received within the keep-alive timeout",
+  "unreachable": "unreachable",
+  "replaced": "replaced by a newer connection from the same node",
+  "other-direction": "the connection in the other direction ended",
+  "evicted": "too many connections are waiting to complete the handshake",
+  "removed": "no longer a peer of this node",
+  "key-required": "the cluster now requires the cluster key"
+}
+
+const descriptions = { ...violations, ...normalReasons }
+
+export type EndReason = keyof typeof descriptions
+
+/** Why a connection ended. The message never quotes remote input, except the names in a trusted certificate. */
+export class ConnectionEnded extends Schema.TaggedError<ConnectionEnded>()("ConnectionEnded", {
+  reason: Schema.Literals(Object.keys(descriptions) as ReadonlyArray<EndReason>),
+  /** An error code of the operating system or of TLS, or the names in a certificate. */
+  code: Schema.optional(Schema.String)
+}) {
+  override get message(): string {
+    return this.code === undefined ? descriptions[this.reason] : `${descriptions[this.reason]} (${this.code})`
+  }
+
+  /** Whether the remote side violated the protocol. */
+  get isViolation(): boolean {
+    return this.reason in violations
+  }
+}
+
+/** Logs the end of a connection: as a warning after a protocol violation, and otherwise at debug level. */
+export const logEnded = (ended: ConnectionEnded, annotations: Readonly<Record<string, unknown>>): Effect.Effect<void> =>
+  Effect.annotateLogs(
+    ended.isViolation ? Effect.logWarning("Closed a connection") : Effect.logDebug("A connection ended"),
+    { ...annotations, reason: ended.message }
+  )

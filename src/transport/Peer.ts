@@ -1,0 +1,264 @@
+/**
+ * This node's state for one peer: its addresses and its link.
+ *
+ * A link is two connections to the same process, one in each direction. If one ends, the other is closed, so no message
+ * from an old link arrives on a new one. Events are delivered to the node one at a time, so `Connected` and
+ * `Disconnected` always alternate, even if the link flaps.
+ */
+import { Effect, Latch, Option, Semaphore } from "effect"
+import { formatAddress, parseAddress } from "../config/PeerList.ts"
+import type { NodeId } from "../raft/Membership.ts"
+import type { Connection } from "./Connection.ts"
+import type { HandshakeRejected, HandshakeResult } from "./Handshake.ts"
+import { ConnectionEnded } from "./Medium.ts"
+import type { PeerMessage } from "./PeerMessage.ts"
+import { type Address, type Hello, type OpenOptions, TransportEvent } from "./Transport.ts"
+import { type Complaints, makeComplaints } from "./WarningDedup.ts"
+
+/** This node dials the `outbound` connection and sends on it. It receives on the `inbound` connection. */
+export type Direction = "inbound" | "outbound"
+
+export interface Link extends Readonly<Record<Direction, Connection>>, HandshakeResult {}
+
+/** An established connection, and the hello of the process at its other end. */
+export interface RemoteProcess {
+  readonly connection: Connection
+  readonly hello: Hello
+}
+
+export interface PeerOptions {
+  readonly deliver: OpenOptions["deliver"]
+  /** Forks the fiber that reports link changes. It outlives the dialer and the listener, so no event is lost. */
+  readonly fork: (effect: Effect.Effect<void>) => void
+  /** Called once the peer has been removed and the node has received its last event. */
+  readonly onRemoved: () => void
+}
+
+export class Peer {
+  readonly id: NodeId
+  readonly addresses = new PeerAddresses()
+  readonly warnings: Complaints = makeComplaints()
+  /** Opens when the peer connects to this node. The peer is then probably reachable, so the dialer stops waiting. */
+  readonly hasDialedIn: Latch.Latch = Latch.makeUnsafe()
+  readonly #options: PeerOptions
+  readonly #connections: Record<Direction, Connection | null> = { inbound: null, outbound: null }
+  /** The latest hello, from either direction. */
+  #hello: Hello | null = null
+  #link: Link | null = null
+  /** The link that was last reported as connected and not yet as disconnected. */
+  #reportedLink: Link | null = null
+  #lastEnd: ConnectionEnded | null = null
+  #isRemoved = false
+  readonly #deliveryLock = Semaphore.makeUnsafe(1)
+  /** The number of fibers that hold or wait for the delivery lock. */
+  #pendingDeliveries = 0
+  #isReportScheduled = false
+
+  constructor(id: NodeId, options: PeerOptions) {
+    this.id = id
+    this.#options = options
+  }
+
+  /** Null unless both directions are established. */
+  get link(): Link | null {
+    return this.#link
+  }
+
+  /** Null if this direction is not established. If both are, they lead to the same process. */
+  remoteProcess(direction: Direction): RemoteProcess | null {
+    const connection = this.#connections[direction]
+    return connection && this.#hello && { connection, hello: this.#hello }
+  }
+
+  /**
+   * Adds a connection that has passed the handshake. It replaces the previous connection in that direction, and also
+   * the opposite one if that leads to another process. `onAttached` runs before any message can be sent.
+   */
+  attach(direction: Direction, connection: Connection, handshake: HandshakeResult, onAttached?: () => void): void {
+    if (this.#isRemoved) return connection.close("removed")
+    this.#end(direction, replaced)
+    if (this.#hello && !isSameProcess(this.#hello, handshake.hello)) this.#end(opposite(direction), replaced)
+    this.#hello = handshake.hello
+    this.#connections[direction] = connection
+    const { inbound, outbound } = this.#connections
+    if (inbound !== null && outbound !== null) {
+      this.#link = { inbound, outbound, ...handshake }
+      this.warnings.forget()
+    }
+    onAttached?.()
+    if (direction === "inbound") this.hasDialedIn.openUnsafe()
+    this.#scheduleReport()
+  }
+
+  detach(direction: Direction, connection: Connection, ended: ConnectionEnded): void {
+    if (this.#connections[direction] === connection) this.#end(direction, ended)
+    this.#scheduleReport()
+  }
+
+  /** Closes both connections. After `removed`, new connections are closed too, until `reinstate` is called. */
+  disconnect(reason: "removed" | "key-required"): void {
+    const ended = new ConnectionEnded({ reason })
+    this.#isRemoved = reason === "removed"
+    this.#end("inbound", ended)
+    this.#end("outbound", ended)
+    this.#scheduleReport()
+  }
+
+  reinstate(): void {
+    this.#isRemoved = false
+  }
+
+  /** Delivers messages to the node if their connection belongs to the current link. Run the effect immediately. */
+  receive(inbound: Connection, messages: ReadonlyArray<PeerMessage>): Effect.Effect<void> {
+    const deliver = () =>
+      this.#link?.inbound === inbound
+        ? this.#options.deliver({ _tag: "Received", peer: this.id, messages })
+        : Effect.void
+    // `Connected` must precede the messages, and the fiber that reports it may not have run yet.
+    return this.#pendingDeliveries === 0 && this.#reportedLink === this.#link
+      ? deliver()
+      : this.#inOrder(Effect.andThen(this.#reportChanges(), Effect.suspend(deliver)))
+  }
+
+  /** Logs a rejected handshake. If the peer rejected this node, the node also receives a `Refused` event. */
+  reportRejection(rejected: HandshakeRejected, annotations: Annotations): Effect.Effect<void> {
+    const log = logRejection(rejected, this.warnings, annotations)
+    if (rejected.by === "us") return log
+    const event = TransportEvent.Refused({ peer: this.id, refusal: rejected.refusal })
+    return Effect.andThen(log, this.#inOrder(this.#options.deliver(event)))
+  }
+
+  #end(direction: Direction, ended: ConnectionEnded): void {
+    this.#connections[direction]?.close(ended.reason)
+    this.#connections[direction] = null
+    if (this.#link === null) return
+    this.#link[opposite(direction)].close("other-direction")
+    this.#connections[opposite(direction)] = null
+    this.#link = null
+    this.#lastEnd = ended
+  }
+
+  #inOrder(delivery: Effect.Effect<void>): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      this.#pendingDeliveries += 1
+      return Effect.ensuring(this.#deliveryLock.withPermit(delivery), Effect.sync(() => this.#pendingDeliveries -= 1))
+    })
+  }
+
+  /** A scheduled report covers every change until it runs, so one is enough. */
+  #scheduleReport(): void {
+    if (this.#isReportScheduled) return
+    this.#isReportScheduled = true
+    this.#options.fork(this.#inOrder(Effect.suspend(() => {
+      this.#isReportScheduled = false
+      return this.#reportChanges()
+    })))
+  }
+
+  #reportChanges(): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      while (this.#reportedLink !== this.#link) {
+        const link = this.#reportedLink === null ? this.#link : null
+        this.#reportedLink = link
+        yield* link === null ? this.#reportDisconnected() : this.#reportConnected(link)
+      }
+      if (this.#isRemoved) this.#options.onRemoved()
+    })
+  }
+
+  #reportConnected(link: Link): Effect.Effect<void> {
+    const { hello, version } = link
+    const [peer, address, isEncrypted] = [this.id, this.addresses.lastReached, isLinkEncrypted(link)]
+    return Effect.logInfo("Linked to a peer").pipe(
+      Effect.annotateLogs({ peer, address, version: hello.version, ...isEncrypted && { encrypted: true } }),
+      Effect.andThen(() =>
+        this.#options.deliver(TransportEvent.Connected({ peer, address, hello, version, isEncrypted }))
+      )
+    )
+  }
+
+  #reportDisconnected(): Effect.Effect<void> {
+    return Effect.logInfo("Lost the link to a peer").pipe(
+      Effect.annotateLogs({ peer: this.id, reason: this.#lastEnd?.message }),
+      Effect.andThen(() => this.#options.deliver(TransportEvent.Disconnected({ peer: this.id })))
+    )
+  }
+}
+
+const replaced = new ConnectionEnded({ reason: "replaced" })
+
+const opposite = (direction: Direction): Direction => direction === "inbound" ? "outbound" : "inbound"
+
+export const isLinkEncrypted = ({ inbound, outbound }: Link): boolean => inbound.isEncrypted && outbound.isEncrypted
+
+/**
+ * Whether two hellos come from the same process, rather than from clones of a node or from before and after a restart.
+ * Older releases send no process ID; their clones can be distinguished only if they have different addresses.
+ */
+export const isSameProcess = (a: Hello, b: Hello): boolean => processFields.every((field) => a[field] === b[field])
+
+const processFields = ["processId", "storeId", "boots", "raft", "http", "rpc"] as const
+
+type Annotations = Readonly<Record<string, unknown>>
+
+/** Logs a rejected handshake once per reason. The line quotes only the remote node's ID and its stated reason. */
+export const logRejection = (
+  { by, peer, refusal: { message: detail, reason } }: HandshakeRejected,
+  warnings: Complaints,
+  annotations: Annotations
+): Effect.Effect<void> => {
+  const log = Effect.logWarning(by === "us" ? "Rejected a node" : "A peer rejected this node")
+  return Effect.annotateLogs(warnings.about(`${by} ${peer}`, `${reason}: ${detail}`, log), {
+    ...annotations,
+    peer,
+    reason,
+    detail
+  })
+}
+
+export interface PeerAddress {
+  readonly address: Address
+  readonly source: "announced" | "configured"
+}
+
+/**
+ * The two addresses of a peer: the one that it announces in its hello, and the one from this node's settings or log.
+ * Either can be wrong: the peer may have moved, or may announce an address that works only on its own machine. The
+ * dialer tries both, starting with the one that was most recently announced or reached.
+ */
+class PeerAddresses {
+  readonly #known: Partial<Record<PeerAddress["source"], Address>> = {}
+  #preferred: PeerAddress["source"] = "announced"
+  #lastReached = ""
+
+  /** The addresses to dial, in order. */
+  get candidates(): ReadonlyArray<PeerAddress> {
+    const order = [this.#preferred, this.#preferred === "announced" ? "configured" : "announced"] as const
+    const all = order.flatMap((source) => this.#known[source] ? [{ address: this.#known[source], source }] : [])
+    return all.filter(({ address }, at) => at === 0 || !isSameAddress(address, all[0]!.address))
+  }
+
+  /** The `host:port` at which the peer last completed a handshake. */
+  get lastReached(): string {
+    return this.#lastReached
+  }
+
+  configure(address: Address): void {
+    this.#known.configured = address
+  }
+
+  /** Records the address in the hello of an admitted peer. */
+  announce(text: string): void {
+    const address = Option.getOrUndefined(parseAddress(text))
+    if (address === undefined || (this.#known.announced && isSameAddress(address, this.#known.announced))) return
+    this.#known.announced = address
+    this.#preferred = "announced"
+  }
+
+  markReached({ address, source }: PeerAddress): void {
+    this.#preferred = source
+    this.#lastReached = formatAddress(address)
+  }
+}
+
+const isSameAddress = (a: Address, b: Address): boolean => formatAddress(a) === formatAddress(b)

@@ -1,0 +1,50 @@
+/**
+ * The messages between nodes: Raft messages, forwarded requests and their responses, and snapshot transfers. The bodies
+ * of requests, responses and snapshots belong to the state machine, and are opaque bytes to the transport.
+ */
+import { Schema } from "effect"
+import { Term } from "../raft/Entry.ts"
+import { StoreId } from "../raft/Membership.ts"
+import { RaftMessage } from "../raft/RaftMessage.ts"
+import { Snapshot } from "../raft/Snapshot.ts"
+import { PeerMark } from "../storage/PeerMark.ts"
+import { AdminAsk, AdminOutcome } from "./AdminRequest.ts"
+
+export const PeerMessage = Schema.TaggedUnion({
+  Raft: { message: RaftMessage },
+  /** A command for the leader of `term` only. Older releases send no term. */
+  Propose: {
+    request: Schema.String,
+    command: Schema.Uint8Array,
+    term: Schema.optionalKey(Term),
+    /** The parent of the leader's spans, if the request is traced (W3C Trace Context). */
+    traceparent: Schema.optionalKey(Schema.String)
+  },
+  /** A linearizable read for the leader. */
+  Query: { request: Schema.String, query: Schema.Uint8Array },
+  /** The response to a `Propose` or `Query`. */
+  Answer: { request: Schema.String, answer: Schema.Uint8Array },
+  /** The request was not executed, because the receiver is not the leader or is overloaded. */
+  Refuse: { request: Schema.String, reason: Schema.Literals(["not-leader", "overloaded"]) },
+  /** An administrative request for the leader, and its outcome. */
+  Admin: { request: Schema.String, ask: AdminAsk },
+  AdminAnswer: { request: Schema.String, outcome: AdminOutcome },
+  /** The high-water marks of the leader's store and its followers' stores. */
+  Marks: { marks: Schema.Array(Schema.Struct({ ...PeerMark.fields, storeId: StoreId })) },
+  /** The leader offers a snapshot to a follower that is behind its log (§7). `checksum` identifies the file. */
+  SnapshotOffer: {
+    term: Term,
+    round: Schema.Natural,
+    snapshot: Snapshot,
+    bytes: Schema.Natural,
+    checksum: Schema.String
+  },
+  /** The follower requests a byte range, and receives one chunk. */
+  SnapshotWanted: { checksum: Schema.String, offset: Schema.Natural, length: Schema.Natural },
+  SnapshotChunk: { checksum: Schema.String, offset: Schema.Natural, crc: Schema.Natural, bytes: Schema.Uint8Array },
+  /** Either side aborts the transfer. */
+  SnapshotEnded: { checksum: Schema.String }
+})
+export type PeerMessage = typeof PeerMessage.Type
+
+export type PeerMessageOf<Tag extends PeerMessage["_tag"]> = Extract<PeerMessage, { readonly _tag: Tag }>

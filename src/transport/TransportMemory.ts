@@ -1,0 +1,29 @@
+/**
+ * The `Transport` layer for tests and simulators. It runs the same handshakes, frames and keep-alives as TCP, over the
+ * in-memory `Network`, which can inject faults.
+ */
+import { Effect, Layer } from "effect"
+import type { LinkOptions } from "./Handshake.ts"
+import { openLinks } from "./Links.ts"
+import { Network } from "./MemoryNetwork.ts"
+import type { Versions } from "./Preamble.ts"
+import { ourVersions } from "./Protocol.ts"
+import { type Address, Transport } from "./Transport.ts"
+
+interface Options {
+  /** The address at which peers reach this node. Default: every address. */
+  readonly listen?: Address
+  readonly versions?: Versions
+  /** Keys are negotiated as over TCP, but nothing is encrypted. */
+  readonly keys?: LinkOptions["keys"]
+}
+
+/** Nodes that share a `Network` reach each other by node ID, at their listen addresses. */
+export const layer = ({ keys, listen, versions = ourVersions }: Options = {}): Layer.Layer<Transport, never, Network> =>
+  Layer.effect(
+    Transport,
+    Effect.map(Network, (network) => ({
+      open: (options) =>
+        openLinks(network.medium(options.self, listen), { ...options, versions, ...(keys && { keys }) })
+    }))
+  )

@@ -1,0 +1,215 @@
+/**
+ * The `Transport` layer for TCP, with mutual TLS if the nodes have a cluster key.
+ *
+ * When a send returns, the kernel has the bytes unless the peer is slow, and Nagle's algorithm is off. This matters
+ * because the node syncs its disk next, which blocks the whole process.
+ */
+import { Effect, Exit, FiberSet, Latch, Layer, Scope } from "effect"
+import * as Net from "node:net"
+import { formatAddress } from "../config/PeerList.ts"
+import { anyName } from "../net/ClientHello.ts"
+import type { ClusterKey } from "../net/ClusterKey.ts"
+import type { BytePull } from "../net/Framing.ts"
+import * as HostNames from "../net/HostNames.ts"
+import { contextOf } from "../net/SecureContexts.ts"
+import { causeOf, errorCode, readSocket } from "../net/SocketReader.ts"
+import * as Tls from "../net/Tls.ts"
+import { plainHost, proves } from "../net/TlsIdentity.ts"
+import type { LinkOptions } from "./Handshake.ts"
+import { ClusterKeys } from "./keys/ClusterKeys.ts"
+import { openLinks } from "./Links.ts"
+import { ConnectionEnded, type Medium, type OpenWire, type Side, type Wire } from "./Medium.ts"
+import type { Versions } from "./Preamble.ts"
+import { ourVersions } from "./Protocol.ts"
+import { type Address, Transport, TransportError } from "./Transport.ts"
+
+export interface Config {
+  /** The address at which this node listens for peers. */
+  readonly listen: Address
+  /** The protocol versions to offer. Default: all that this release supports. */
+  readonly versions?: Versions
+  /** The cluster keys, if this node has any. */
+  readonly keys?: LinkOptions["keys"]
+}
+
+export const layer = ({ keys, listen, versions = ourVersions }: Config): Layer.Layer<Transport> =>
+  Layer.succeed(Transport, {
+    open: (options) => openLinks(tcpMedium(listen), { ...options, versions, ...(keys && { keys }) })
+  })
+
+/** Takes the keys from `ClusterKeys`. */
+export const layerWithKeys = (config: Config) =>
+  Layer.unwrap(Effect.map(ClusterKeys, (keys) => layer({ ...config, keys: keys ?? Effect.succeed([]) })))
+
+export const tcpMedium = (listenAt: Address): Medium => {
+  const unflushed: Unflushed = new Set()
+  return {
+    dial: (_, address) =>
+      Effect.mapBoth(HostNames.find(address.host), {
+        onSuccess: (ips) => connect(address, ips, unflushed),
+        onFailure: unreachable
+      }),
+    listen: (accept) => listen(listenAt, accept, unflushed),
+    holdsBack: () => unflushed.size > 0
+  }
+}
+
+/** TLS sockets with bytes that the kernel would accept but has not received yet. */
+type Unflushed = Set<Net.Socket>
+
+/** The timeout for each IP address. A dial has 500 ms in total and must get past an unresponsive address. */
+const attemptMillis = 150
+
+const connect = Effect.fnUntraced(function*(address: Address, ips: ReadonlyArray<string>, unflushed: Unflushed) {
+  const options = { ...address, ...HostNames.ways(ips, attemptMillis), noDelay: true }
+  const net = yield* Effect.acquireRelease(
+    Effect.sync(() => ignoreErrors(Net.createConnection(options))),
+    (net) => Effect.sync(() => net.destroy())
+  )
+  yield* Effect.callback<void, ConnectionEnded>((resume) => {
+    net.once("connect", () => resume(Effect.void))
+    net.once("error", (cause) => resume(Effect.fail(unreachable(cause))))
+  })
+  return yield* openWire(net, unflushed)
+})
+
+const unreachable = (cause: Error) => new ConnectionEnded({ reason: "unreachable", code: errorCode(cause) })
+
+// An error event without a listener would crash the process before the reader attaches.
+const ignoreErrors = (net: Net.Socket): Net.Socket => net.on("error", () => {})
+
+const listen = Effect.fnUntraced(function*(address: Address, accept: (open: OpenWire) => void, unflushed: Unflushed) {
+  const fork = yield* FiberSet.makeRuntime()
+  const server = yield* Effect.acquireRelease(
+    Effect.sync(() => Net.createServer({ noDelay: true, pauseOnConnect: true })),
+    (server) => Effect.sync(() => server.close())
+  )
+  server.on("connection", (net) => accept(openWire(ignoreErrors(net), unflushed)))
+  yield* Effect.callback<void, TransportError>((resume) => {
+    // This listener stays attached. It has no effect once the port is open.
+    server.on("error", (cause) => resume(Effect.fail(cannotListen(address, cause))))
+    server.listen({ ...address }, () => resume(Effect.void))
+  })
+  server.on("error", (cause) => fork(Effect.logWarning("Cannot accept a connection", cause)))
+})
+
+const cannotListen = (address: Address, cause: Error): TransportError =>
+  new TransportError({ message: `cannot listen for peers on ${formatAddress(address)}: ${adviceFor(cause)}`, cause })
+
+const adviceFor = (cause: Error): string => {
+  switch (errorCode(cause)) {
+    case "EADDRINUSE":
+      return "the port is in use; stop the program that uses it, or choose another Raft port"
+    case "EACCES":
+      return "permission denied; choose a Raft port above 1023"
+    case "EADDRNOTAVAIL":
+    case "ENOTFOUND":
+      return "the host is not an address of this machine; choose another host"
+    default:
+      return cause.message
+  }
+}
+
+const openWire = Effect.fnUntraced(function*(
+  net: Net.Socket,
+  unflushed: Unflushed
+): Effect.fn.Return<Wire, ConnectionEnded, Scope.Scope> {
+  yield* Effect.addFinalizer(() => Effect.sync(() => net.destroy()))
+  if (net.destroyed) return yield* new ConnectionEnded({ reason: "closed" })
+  const scope = yield* Effect.scope
+  const plainScope = yield* Scope.fork(scope)
+  const writable = yield* Latch.make(true)
+  const onDrain = () => writable.openUnsafe()
+  // These three refer to the TCP socket until `startTls` replaces them.
+  let socket = net.on("drain", onDrain).on("close", onDrain)
+  let pull = yield* Scope.provide(read(net), plainScope)
+  let write = (bytes: Uint8Array): boolean => net.write(bytes)
+  return {
+    remote: formatAddress({ host: plainHost(net.remoteAddress), port: net.remotePort ?? 0 }),
+    pull: Effect.suspend(() => pull),
+    write: (bytes) => {
+      if (!socket.destroyed && !write(bytes)) writable.closeUnsafe()
+    },
+    backlogBytes: () => socket.writableLength,
+    isCongested: () => !socket.destroyed && socket.writableNeedDrain,
+    drained: writable.await,
+    destroy: () => net.destroy(),
+    startTls: Effect.fnUntraced(function*(side, key, received) {
+      yield* Scope.close(plainScope, Exit.void)
+      const tls = yield* startTls(net, side, key, received)
+      socket = tls.on("drain", onDrain).on("close", onDrain)
+      pull = yield* Scope.provide(read(tls), scope)
+      write = tlsWriter(tls, unflushed)
+    })
+  }
+})
+
+const read = (socket: Net.Socket): Effect.Effect<BytePull<ConnectionEnded>, never, Scope.Scope> =>
+  Effect.map(
+    readSocket(socket),
+    Effect.catchTag("SocketError", (error) => new ConnectionEnded({ reason: "reset", code: errorCode(causeOf(error)) }))
+  )
+
+/**
+ * A TLS socket completes a write only in the next iteration of the event loop. It buffers further writes until then,
+ * and sends them together.
+ */
+const tlsWriter = (tls: Net.Socket, unflushed: Unflushed) => {
+  let isWriting = false
+  const onWritten = () => {
+    isWriting = false
+    unflushed.delete(tls)
+  }
+  tls.once("close", onWritten)
+  return (bytes: Uint8Array): boolean => {
+    if (isWriting) unflushed.add(tls)
+    isWriting = true
+    return tls.write(bytes, onWritten)
+  }
+}
+
+/** Node.js counts encrypted bytes as queued until the next loop iteration, even if the kernel has accepted them. */
+const highWaterMark = 1024 * 1024
+
+/**
+ * Starts mutual TLS on an open socket, from which `received` was already read. With a cluster key, both sides present
+ * the same certificate and compare only the public key. With a CA, each side verifies the other's own certificate.
+ */
+export const startTls = Effect.fnUntraced(function*(
+  net: Net.Socket,
+  side: Side,
+  key: ClusterKey,
+  received: Uint8Array
+): Effect.fn.Return<Tls.TLSSocket, ConnectionEnded> {
+  // The event handler that delivered the last bytes still uses the socket, and must return first.
+  yield* Effect.yieldNow
+  // On a socket that has ended, the TLS handshake would wait forever.
+  if (!net.readable) return yield* new ConnectionEnded({ reason: "closed" })
+  if (received.length > 0) net.unshift(received)
+  const verify = (tls: Tls.TLSSocket) => verifyPeer(key, tls)
+  const handshake = side === "dialer"
+    ? Tls.dialNode(key, { socket: net, servername: anyName, highWaterMark } as Tls.ConnectionOptions, verify)
+    : Tls.accept(net, { context: contextOf(key), key, requestsCertificate: true, highWaterMark }, verify)
+  return yield* Effect.mapError(handshake, (cause) =>
+    cause instanceof ConnectionEnded
+      ? cause
+      : new ConnectionEnded({ reason: "unauthenticated", code: errorCode(cause) }))
+})
+
+const verifyPeer = (key: ClusterKey, tls: Tls.TLSSocket): ConnectionEnded | null => {
+  const certificate = tls.getPeerX509Certificate()
+  if (proves(key, certificate, tls.authorized, "peer")) return null
+  if (key.authority === undefined || certificate === undefined) {
+    return new ConnectionEnded({ reason: "unauthenticated" })
+  }
+  if (tls.authorized) {
+    const names = certificate.subjectAltName ?? "no subject alternative names"
+    return new ConnectionEnded({ reason: "name-mismatch", code: names.slice(0, namesLengthMax) })
+  }
+  const code = String(tls.authorizationError)
+  return /CERT_(HAS_EXPIRED|NOT_YET_VALID)/.test(code)
+    ? new ConnectionEnded({ reason: "expired" })
+    : new ConnectionEnded({ reason: "untrusted", code })
+}
+
+const namesLengthMax = 200

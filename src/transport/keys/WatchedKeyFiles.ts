@@ -1,0 +1,110 @@
+/**
+ * Loads key and certificate files, and reloads them every ten seconds and on request, so that rotation needs no
+ * restart. If the new files are unusable, the node keeps the previous contents and reports the problem in its log and
+ * metrics.
+ *
+ * The files are polled because Kubernetes swaps a symbolic link above them, which a file watcher does not notice.
+ */
+import { Context, Effect, type Result, type Scope } from "effect"
+import { readFile } from "node:fs/promises"
+import { pemOf } from "../../config/ConfigFile.ts"
+import { readFault } from "../../config/KeyFileErrors.ts"
+import { TransportError } from "../Transport.ts"
+import { makeComplaints } from "../WarningDedup.ts"
+
+/** The status of one set of files. */
+export interface FileState {
+  /** The files on disk are unusable, so the node is using their previous contents. */
+  isRefused: boolean
+  /** The expiration time in Unix milliseconds; null if there is none. */
+  endsAtMillis: number | null
+}
+
+/** The status of each set of files, for metrics. */
+export const FileStates = Context.Reference<Map<string, FileState>>("node/keys/FileStates", {
+  defaultValue: () => new Map()
+})
+
+/** Succeeds when the files should be reloaded immediately. */
+export const LookNow = Context.Reference<Effect.Effect<void>>("node/keys/LookNow", { defaultValue: () => Effect.never })
+
+export interface Options<A> {
+  /** The label of this set in metrics. */
+  readonly what: string
+  /** `name` is used in messages, such as `the cluster key file`. */
+  readonly files: ReadonlyArray<{ readonly name: string; readonly path: string }>
+  /** Parses the files' contents. Errors must not include those contents. */
+  readonly parse: (...texts: ReadonlyArray<string>) => Result.Result<A, TransportError>
+  readonly endsAtMillis?: (content: A) => number
+  /** Logs that the new files are unusable. */
+  readonly refused: Effect.Effect<void>
+}
+
+export interface Watched<A> {
+  readonly now: () => A
+  /** Reloads the files. Never fails; it logs a warning if they are unusable. */
+  readonly look: Effect.Effect<A>
+}
+
+/** Fails if the files cannot be used now. */
+export const open = Effect.fnUntraced(
+  function*<A>(options: Options<A>): Effect.fn.Return<Watched<A>, TransportError> {
+    const complaints = makeComplaints()
+    const state: FileState = { isRefused: false, endsAtMillis: null }
+    let content = yield* read(options, null)
+    const take = (next: Content<A>): A => {
+      content = next
+      state.isRefused = false
+      state.endsAtMillis = options.endsAtMillis?.(next.value) ?? null
+      return next.value
+    }
+    take(content)
+    const states = yield* FileStates
+    states.set(options.what, state)
+    const look = Effect.matchEffect(Effect.suspend(() => read(options, content)), {
+      onSuccess: (next) =>
+        Effect.sync(() => {
+          complaints.forget()
+          return take(next)
+        }),
+      onFailure: ({ message }) => {
+        state.isRefused = true
+        const log = Effect.annotateLogs(options.refused, { reason: message })
+        return Effect.as(complaints.about(options.what, message, log), content.value)
+      }
+    })
+    return { now: () => content.value, look }
+  }
+)
+
+/** Like `open`, and keeps reloading the files until the scope closes. */
+export const watch = Effect.fnUntraced(
+  function*<A>(options: Options<A>): Effect.fn.Return<() => A, TransportError, Scope.Scope> {
+    const { look, now } = yield* open(options)
+    const asked = yield* LookNow
+    const pause = Effect.raceFirst(Effect.sleep(pauseMillis), asked)
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(pause, look)))
+    return now
+  }
+)
+
+const pauseMillis = 10_000
+
+interface Content<A> {
+  readonly texts: ReadonlyArray<string>
+  readonly value: A
+}
+
+/** Returns the same value if the files are unchanged. */
+const read = Effect.fnUntraced(function*<A>(
+  { files, parse }: Options<A>,
+  before: Content<A> | null
+): Effect.fn.Return<Content<A>, TransportError> {
+  const texts = yield* Effect.forEach(files, ({ name, path }) =>
+    Effect.tryPromise({
+      try: () => readFile(path).then(pemOf),
+      catch: (thrown) => new TransportError({ message: `${name} ${path} cannot be read: ${readFault(path, thrown)}` })
+    }))
+  if (before !== null && texts.every((text, at) => text === before.texts[at])) return before
+  return { texts, value: yield* Effect.fromResult(parse(...texts)) }
+})

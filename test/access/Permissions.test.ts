@@ -1,0 +1,67 @@
+/** Parsing and evaluation of permissions. */
+import { assert, describe, it } from "@effect/vitest"
+import { Result } from "effect"
+import { checked, type LockPermission, lockPermissions, Permissions } from "../../src/access/Permissions.ts"
+
+const allowed = (may: ReadonlyArray<string>, name: string): ReadonlyArray<LockPermission> => {
+  const rights = new Permissions(may)
+  return lockPermissions.filter((kind) => rights.allows(kind, name))
+}
+
+describe("Permissions", () => {
+  it("apply to an exact name or to a prefix", () => {
+    assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs/nightly"), ["look", "acquire"])
+    assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs/"), ["look", "acquire"])
+    assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs"), [])
+    assert.deepStrictEqual(allowed(["acquire:jobs"], "jobs"), ["look", "acquire"])
+    assert.deepStrictEqual(allowed(["acquire:jobs"], "jobs/nightly"), [])
+  })
+
+  it("are additive in any order", () => {
+    for (const may of [["look:*", "acquire:a", "free:b*"], ["free:b*", "acquire:a", "look:*"]]) {
+      assert.deepStrictEqual(allowed(may, "a"), ["look", "acquire"])
+      assert.deepStrictEqual(allowed(may, "bc"), ["look", "acquire", "free"])
+      assert.deepStrictEqual(allowed(may, "c"), ["look"])
+    }
+  })
+
+  it("for the cluster imply the lower ones, and `admin` implies all", () => {
+    const operator = new Permissions(["operate"])
+    assert.deepStrictEqual([operator.has("see"), operator.has("operate"), operator.has("admin")], [true, true, false])
+    assert.deepStrictEqual(allowed(["operate"], "a"), [])
+    assert.deepStrictEqual(allowed(["admin"], "a"), ["look", "acquire", "free"])
+    assert.isFalse(new Permissions(["free:*"]).has("see"))
+  })
+
+  it("for backups are implied only by `admin`", () => {
+    const nightly = new Permissions(["backup"])
+    assert.deepStrictEqual((["see", "backup", "operate", "admin"] as const).map((power) => nightly.has(power)), [
+      false,
+      true,
+      false,
+      false
+    ])
+    assert.deepStrictEqual(allowed(["backup"], "a"), [])
+    assert.deepStrictEqual([["operate"], ["admin"]].map((may) => new Permissions(may).has("backup")), [false, true])
+  })
+
+  it("report whether they cover a whole prefix", () => {
+    const rights = new Permissions(["look:jobs/*", "acquire:a"])
+    assert.deepStrictEqual(["jobs/", "jobs/a", "jobs", "", "a"].map((one) => rights.allowsAll("look", one)), [
+      true,
+      true,
+      false,
+      false,
+      false
+    ])
+    assert.deepStrictEqual(lockPermissions.map((kind) => rights.allowsSome(kind)), [true, true, false])
+  })
+
+  it("are rejected if invalid, with a list of the valid ones", () => {
+    const wrong = ["", "look", "look:", "read:a", ":a", "Admin", "look:a*b", "look:**", `look:${"a".repeat(1_020)}`]
+    for (const text of wrong) assert.isTrue(Result.isFailure(checked(text)), text)
+    for (const text of ["look:a", "acquire:*", "free:a:b*", "see", "backup", "operate", "admin"]) {
+      assert.deepStrictEqual(checked(text), Result.succeed(text))
+    }
+  })
+})

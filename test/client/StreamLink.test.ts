@@ -1,0 +1,128 @@
+/**
+ * The client's side of the stream protocol, against a real RPC port and against other servers. The sockets are real,
+ * and the timeouts run on `TestClock`.
+ */
+import { assert, describe, it, layer } from "@effect/vitest"
+import { Effect, Exit, Fiber, Latch } from "effect"
+import { TestClock } from "effect/testing"
+import { createServer, type Server, type Socket } from "node:net"
+import * as Packed from "../../src/api/rpc/BatchCodec.ts"
+import type * as Conversation from "../../src/api/rpc/StreamProtocol.ts"
+import { framed, preamble } from "../../src/api/rpc/Wire.ts"
+import * as ConversationLink from "../../src/client/transport/StreamLink.ts"
+import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
+
+/** Opens a link that records its outcomes. `until` waits for a number of them. */
+const open = Effect.fnUntraced(function*(port: number) {
+  const received: Array<Conversation.Outcome> = []
+  const more = Latch.makeUnsafe(false)
+  const link = yield* ConversationLink.open({ host: "127.0.0.1", port }, (outcomes) => {
+    received.push(...outcomes)
+    more.openUnsafe()
+  })
+  const until = (count: number): Effect.Effect<void> =>
+    Effect.suspend(() =>
+      received.length >= count ? Effect.void : Effect.andThen(more.await, until(count)).pipe(
+        Effect.tap(() => more.close)
+      )
+    )
+  return { ...link, received, until }
+})
+
+/** Starts a server with this connection handler, and returns its port. */
+const serve = (onConnection: (socket: Socket) => void) =>
+  Effect.map(
+    Effect.acquireRelease(
+      Effect.callback<Server>((resume) => {
+        const server = createServer(onConnection)
+        server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
+      }),
+      (server) => Effect.sync(() => server.close())
+    ),
+    (server) => (server.address() as { readonly port: number }).port
+  )
+
+const leader = framed(Packed.outcomes.encode([{ _tag: "Leader", address: null }]))
+
+const ping = (id: number): Conversation.Group => ({ operations: [{ _tag: "Ping", id }] })
+
+layer(RpcTestServer.layer(), { excludeTestServices: true })("a link to a node", (it) => {
+  it.effect("receives the leader first, and then one outcome per operation", () =>
+    Effect.gen(function*() {
+      const link = yield* open(yield* RpcTestServer.port)
+      yield* link.ready
+      yield* link.send([ping(1), ping(2)])
+      yield* link.send([ping(3)])
+      yield* link.until(4)
+      assert.deepStrictEqual(link.received, [
+        { _tag: "Leader", address: null },
+        { _tag: "Pong", id: 1 },
+        { _tag: "Pong", id: 2 },
+        { _tag: "Pong", id: 3 }
+      ])
+    }))
+})
+
+describe("a link to an incompatible server", () => {
+  const failureWith = Effect.fnUntraced(function*(onConnection: (socket: Socket) => void) {
+    const link = yield* open(yield* serve(onConnection))
+    return yield* Effect.flip(link.ready)
+  })
+
+  it.effect("fails with a reason that identifies the mismatch", () =>
+    Effect.gen(function*() {
+      assert.match(
+        yield* failureWith((socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")),
+        /not a Holdfast RPC port/
+      )
+      const later = Uint8Array.of(...preamble.subarray(0, 7), 9)
+      assert.match(yield* failureWith((socket) => socket.write(later)), /speaks version 9 of the client RPC/)
+      const garbage = Buffer.concat([preamble, framed(Buffer.from("garbage"))])
+      assert.strictEqual(
+        yield* failureWith((socket) => socket.write(garbage)),
+        "does not support this release's RPC protocol"
+      )
+      assert.strictEqual(yield* failureWith((socket) => socket.end(preamble)), "ended the connection")
+    }))
+
+  it.effect("fails with `connection refused` if the port is closed", () =>
+    Effect.gen(function*() {
+      const port = yield* Effect.scoped(serve(() => {}))
+      const link = yield* open(port)
+      assert.strictEqual(yield* Effect.flip(link.ready), "connection refused")
+      assert.strictEqual(yield* Effect.flip(link.send([ping(1)])), "connection refused")
+    }))
+})
+
+describe("an idle link", () => {
+  const openIdle = Effect.fnUntraced(function*(responds: boolean) {
+    const port = yield* serve((socket) => {
+      socket.write(Buffer.concat([preamble, leader]))
+      socket.on("data", () => responds ? socket.write(leader) : undefined)
+      socket.on("error", () => socket.destroy())
+    })
+    const link = yield* open(port)
+    yield* link.ready
+    const ended = yield* Effect.forkChild(Effect.flip(link.ended), { startImmediately: true })
+    return { link, ended }
+  })
+
+  it.effect("stays open while the node responds to keep-alives", () =>
+    Effect.gen(function*() {
+      const { ended, link } = yield* openIdle(true)
+      for (let sent = 1; sent <= 5; sent++) {
+        yield* TestClock.adjust("5 seconds")
+        yield* link.until(1 + sent)
+      }
+      assert.isUndefined(ended.pollUnsafe())
+    }))
+
+  it.effect("ends after 10 seconds without a response, and not earlier", () =>
+    Effect.gen(function*() {
+      const { ended } = yield* openIdle(false)
+      yield* TestClock.adjust("9999 millis")
+      assert.isUndefined(ended.pollUnsafe())
+      yield* TestClock.adjust("1 millis")
+      assert.deepStrictEqual(yield* Fiber.await(ended), Exit.succeed("stopped responding"))
+    }))
+})

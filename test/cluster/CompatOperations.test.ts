@@ -1,0 +1,88 @@
+/**
+ * Tests the operations of the compatibility ports, which act by session hash: grants without expiry, holders with their
+ * sessions, and changed TTLs and values.
+ */
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { SessionHash } from "../../src/lock/Identifiers.ts"
+import type { LockReply } from "../../src/lock/LockReply.ts"
+import type { Locks } from "../../src/server/locks/Locks.ts"
+import { awaitReply } from "../../src/server/locks/Propose.ts"
+import type { SessionOperation } from "../../src/server/locks/SessionOperations.ts"
+import { clusterTest, during, makeCluster } from "./Cluster.ts"
+
+const session = SessionHash.make("chosen by the port")
+
+const perform = ({ locks }: { readonly locks: Locks["Service"] }, operation: SessionOperation) =>
+  during(awaitReply<LockReply["_tag"]>((settle) => {
+    const forget = locks.perform(operation, { session, seqDone: undefined }, settle)
+    return () => forget()
+  }))
+
+const forEver = {
+  _tag: "Acquire",
+  lock: "cron",
+  owner: "",
+  waitMs: 0,
+  value: "1",
+  mint: { ttlMs: Infinity, label: "redis" }
+} as const
+
+describe("A compatibility port", () => {
+  clusterTest(
+    "acquires a lock without expiry, which survives its node and the leader, and later sets an expiry",
+    function*() {
+      const cluster = yield* makeCluster(3)
+      const first = yield* cluster.elect
+      const [one, other] = cluster.others(first)
+      const granted = yield* perform(cluster.at(one!), forEver)
+      assert.deepInclude(granted, { _tag: "Granted", expires: "never" })
+      yield* cluster.crash(first)
+      yield* cluster.elect
+      yield* cluster.start(first)
+      yield* TestClock.adjust("10 seconds")
+      const held = yield* during(cluster.at(other!).locks.holders("cron", "linearizable"))
+      assert.deepStrictEqual(held.map(({ expires, session, value }) => ({ expires, session, value })), [
+        { expires: "never", session, value: "1" }
+      ])
+      const { token } = held[0]!
+      assert.deepInclude(yield* perform(cluster.at(first), { _tag: "SetValue", lock: "cron", token, value: "2" }), {
+        _tag: "ValueSet"
+      })
+      const renewed = yield* perform(cluster.at(other!), { _tag: "RenewSession", ttlMs: 5000 })
+      assert.deepInclude(renewed, { ttlMs: 5000, expiresInMs: 5000 })
+      const [present] = yield* during(cluster.at(one!).locks.holders("cron", "linearizable"))
+      assert.deepInclude(present, { token, value: "2" })
+      assert.notProperty(present, "expires")
+      yield* TestClock.adjust(6000)
+      assert.deepStrictEqual(yield* during(cluster.at(one!).locks.holders("cron", "linearizable")), [])
+    }
+  )
+
+  clusterTest("gets an error that names a node too old for the command, and nothing is executed", function*() {
+    const cluster = yield* makeCluster(
+      3,
+      (at: number) => at === 2 ? { oldest: 2, newest: 3 } : { oldest: 2, newest: 4 }
+    )
+    yield* cluster.elect
+    const refused = yield* Effect.flip(perform(cluster.at(cluster.ids[0]!), forEver) as Effect.Effect<never, unknown>)
+    const detail = "node3 runs a release that does not support this: upgrade it first. Nothing was done."
+    assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3", detail })
+    const view = yield* during(cluster.at(cluster.ids[0]!).locks.get("cron", "linearizable"))
+    assert.deepStrictEqual(view.holders, [])
+  })
+
+  clusterTest("gets an error that names a possibly old node that has been down since the others started", function*() {
+    const cluster = yield* makeCluster(3)
+    yield* cluster.elect
+    for (const node of cluster.ids) yield* cluster.crash(node)
+    const [one, two] = cluster.ids
+    yield* cluster.start(one!)
+    yield* cluster.start(two!)
+    yield* cluster.elect
+    const refused = yield* Effect.flip(perform(cluster.at(one!), forEver) as Effect.Effect<never, unknown>)
+    assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3" })
+    assert.match((refused as { readonly detail: string }).detail, /not connected .* holdfast members remove node3/)
+  })
+})

@@ -1,0 +1,123 @@
+/**
+ * Starts and restarts complete nodes in any order, with arbitrary disks and peer lists. No combination bootstraps a
+ * cluster alongside a listed node's data, and no restored backup becomes one of several clusters.
+ */
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { makeLockTable } from "../../src/lock/LockTable.ts"
+import type { NodeId } from "../../src/raft/Membership.ts"
+import { Rng } from "../../src/sim/Rng.ts"
+import { ourVersions } from "../../src/transport/Protocol.ts"
+import { clusterTest, makeCluster } from "./Cluster.ts"
+
+type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
+
+interface Life {
+  readonly disk: "empty" | "old" | "restored"
+  readonly joins: boolean
+  readonly lists: ReadonlyArray<NodeId>
+}
+
+interface Mixture {
+  readonly cluster: Cluster
+  readonly rng: Rng
+  readonly lives: Map<NodeId, Life>
+  /** The members of each bootstrapped cluster. */
+  readonly founded: Map<string, ReadonlyArray<NodeId>>
+}
+
+const mixtureOf = Effect.fnUntraced(function*(seed: number) {
+  const rng = new Rng(seed)
+  const cluster = yield* makeCluster(3)
+  const lives = new Map<NodeId, Life>()
+  const disks = rng.pick([["empty"], ["empty", "empty", "old"], ["empty", "restored"]] as const)
+  for (const id of cluster.ids) {
+    yield* cluster.crash(id)
+    const disk = rng.pick(disks)
+    if (disk === "old") cluster.disk(id).founded(`old-${id}`)
+    if (disk === "restored") yield* cluster.disk(id).restored(makeLockTable())
+    lives.set(id, { disk, joins: false, lists: cluster.ids })
+  }
+  return { cluster, rng, lives, founded: new Map() } satisfies Mixture as Mixture
+})
+
+/** Starts a node with its own peer list, sometimes with --join. */
+const start = Effect.fnUntraced(function*({ cluster, lives, rng }: Mixture, id: NodeId) {
+  const { disk } = lives.get(id)!
+  const lists = rng.chance(0.7) ? cluster.ids : cluster.ids.filter((other) => other === id || rng.chance(0.3))
+  const joins = disk === "empty" && lists.length > 1 && rng.chance(0.4)
+  lives.set(id, { disk, joins, lists })
+  if (joins) yield* cluster.join(id, lists)
+  else yield* cluster.start(id, ourVersions, lists)
+})
+
+/** Checks the clusters that were bootstrapped since the last check. */
+const lookForNew = ({ cluster, founded, lives }: Mixture): void => {
+  for (const id of cluster.ids) {
+    const [first] = cluster.disk(id).stored().entries
+    if (first?.index !== 1 || first.payload._tag !== "Config") continue
+    const { clusterId, members: all } = first.payload.membership
+    if (clusterId.startsWith("old-") || founded.has(clusterId)) continue
+    const members = all.map(({ nodeId }) => nodeId)
+    const twice = [...founded.values()].flat().filter((one) => members.includes(one))
+    assert.deepStrictEqual(twice, [], "these are in two clusters")
+    const listed = members.flatMap((one) => lives.get(one)!.lists)
+    const old = listed.filter((other) => lives.get(other)!.disk !== "empty")
+    assert.deepStrictEqual(old, [], "a cluster is founded, and these in the lists have data")
+    founded.set(clusterId, members)
+  }
+}
+
+/** The restored nodes that are leaders. All other nodes that they list must join them. */
+const lookForCopies = Effect.fnUntraced(function*({ cluster, lives }: Mixture) {
+  let leaders = 0
+  for (const id of cluster.ids) {
+    const { disk, lists } = lives.get(id)!
+    if (disk !== "restored" || !cluster.isUp(id)) continue
+    if ((yield* cluster.at(id).node.status).role !== "Leader") continue
+    const others = lists.filter((other) => other !== id && !lives.get(other)!.joins)
+    assert.deepStrictEqual(others, [], "a restored copy begins, and these do not join it")
+    leaders += 1
+  }
+  return leaders
+})
+
+/** Runs one combination, and returns its outcome. */
+const run = Effect.fnUntraced(function*(seed: number) {
+  const mixture = yield* mixtureOf(seed)
+  const { cluster, founded, lives, rng } = mixture
+  const { ids } = cluster
+  let copies = 0
+  const pass = Effect.fnUntraced(function*(millis: number) {
+    yield* TestClock.adjust(millis)
+    lookForNew(mixture)
+    copies += yield* lookForCopies(mixture)
+  })
+  for (const id of rng.pick([ids, ids.toReversed(), [ids[1]!, ids[2]!, ids[0]!]])) {
+    if (rng.chance(0.8)) yield* start(mixture, id)
+    yield* pass(rng.between(0, 1500))
+  }
+  for (let steps = 0; steps < 6; steps++) {
+    yield* pass(700)
+    const id = rng.pick(ids)
+    const isUnused = cluster.disk(id).stored().entries.length === 0 && lives.get(id)!.disk === "empty"
+    if (!rng.chance(0.4) || !isUnused) continue
+    if (cluster.isUp(id)) yield* cluster.crash(id)
+    yield* start(mixture, id)
+  }
+  for (const id of ids) if (cluster.isUp(id)) yield* cluster.crash(id)
+  return copies > 0 ? "a copy leads" : founded.size > 0 ? "founded" : "nothing begins"
+})
+
+describe("Nodes with arbitrary disks and peer lists", () => {
+  const seeds = Array.from({ length: 40 }, (_, at) => at + 1)
+  clusterTest(
+    `belong to at most one cluster, and never bootstrap alongside existing data (${seeds.length} combinations)`,
+    function*() {
+      const ends = yield* Effect.forEach(seeds, (seed) => Effect.annotateLogs(run(seed), { seed }))
+      assert.sameMembers([...new Set(ends)], ["a copy leads", "founded", "nothing begins"])
+    },
+    120_000
+  )
+})

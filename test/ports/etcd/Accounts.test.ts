@@ -1,0 +1,159 @@
+/** What one account can do to the keys of another, and what happens to its own when it loses a permission. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import { SecureRandom } from "effect/crypto"
+import { TestClock } from "effect/testing"
+import { defaults } from "../../../src/api/Limits.ts"
+import * as Turns from "../../../src/net/FairScheduler.ts"
+import { makeBackend } from "../../../src/ports/etcd/Backend.ts"
+import type { Encodable } from "../../../src/ports/etcd/grpc/Message.ts"
+import * as Kv from "../../../src/ports/etcd/Kv.ts"
+import { grantLease } from "../../../src/ports/etcd/LeaseCalls.ts"
+import { queueKey } from "../../../src/ports/etcd/Leases.ts"
+import * as Messages from "../../../src/ports/etcd/Messages.ts"
+import { openWatch } from "../../../src/ports/etcd/Watch.ts"
+import { WatchHub } from "../../../src/ports/etcd/WatchHub.ts"
+import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
+import { Guard } from "../../../src/server/access/Guard.ts"
+import { LocalNode } from "../../../src/server/LocalNode.ts"
+import { nodeTooOld } from "../../../src/server/locks/ErrorMapping.ts"
+import { Locks, makeLocks } from "../../../src/server/locks/Locks.ts"
+import { accountWith, change, guarded, live, withKey } from "../../server/access/Accounts.ts"
+import { client as keylessClient } from "./support/MemoryPort.ts"
+import { enqueueRequest, queueOf } from "./support/Mutex.ts"
+
+const cluster = Layer.merge(LocalNode.layer, SecureRandom.layerWebCrypto).pipe(Layer.provideMerge(live))
+
+/** In a mixed cluster, key transactions fail, and the reply to a waiting acquire never reaches this node. */
+const port = Effect.fnUntraced(function*({ isMixed = false } = {}) {
+  yield* change({ _tag: "Close" })
+  yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:jobs/*"] })
+  yield* accountWith("reader", "look:*")
+  yield* accountWith("worker", "acquire:jobs/*")
+  const real = yield* Locks
+  const mixed = makeLocks({
+    ...real,
+    perform: (operation, inSession, settle) => {
+      if (operation._tag === "KeyTxn") {
+        settle(nodeTooOld({ node: "old" }))
+        return () => {}
+      }
+      return real.perform(
+        operation,
+        inSession,
+        operation._tag === "Acquire" && operation.waitMs > 0 ? () => {} : settle
+      )
+    }
+  })
+  const backend = makeBackend({
+    locks: yield* Effect.provideService(guarded, Locks, isMixed ? mixed : real),
+    node: yield* LocalNode,
+    random: yield* SecureRandom.SecureRandom,
+    guard: yield* Guard,
+    limits: defaults
+  })
+  const context = { ...backend, hub: new WatchHub(backend, yield* Turns.make) }
+  const clientOf = (caller: Caller) => {
+    const client = { ...keylessClient, caller }
+    const txn = (request: Encodable<typeof Messages.TxnRequest>) =>
+      Kv.txn(backend, client, Messages.TxnRequest.make(request))
+    return {
+      txn,
+      lease: Effect.map(grantLease(backend, client, 600), ({ id }) => id),
+      range: (request: Encodable<typeof Messages.RangeRequest>) =>
+        Kv.range(backend, client, Messages.RangeRequest.make(request)),
+      remove: (key: Buffer) => Kv.deleteRange(backend, client, Messages.DeleteRangeRequest.make({ key })),
+      createPlain: (key: Buffer, lease: bigint) => txn({ compare: [{ key }], success: [{ put: { key, lease } }] }),
+      firstEvents: (request: Encodable<typeof Messages.WatchCreateRequest>) =>
+        Effect.flatMap(
+          openWatch(context, client, Messages.WatchCreateRequest.make(request)),
+          (watch) => Effect.flip(watch.run((events) => Effect.fail(events)))
+        ) as Effect.Effect<ReadonlyArray<Messages.Event>>
+    }
+  }
+  return {
+    clientOf,
+    keyless: clientOf(noCredentials),
+    reader: clientOf(withKey("reader")),
+    worker: clientOf(withKey("worker")),
+    view: real.get("jobs/a", "linearizable")
+  }
+})
+
+const plainKey = Buffer.from("jobs/a")
+
+describe("The key of a client without an access key", () => {
+  it.effect("is shown with its lease only to accounts that may acquire the lock", () =>
+    Effect.gen(function*() {
+      const { keyless, reader, worker } = yield* port()
+      const lease = yield* keyless.lease
+      const revision = (yield* keyless.txn(enqueueRequest("jobs/a", lease))).header!.revision!
+      const own = [queueKey("jobs/a", lease).toString(), lease]
+      const alias = [`jobs/a/holder-${revision}`, -1n]
+      for (const [client, expected] of [[keyless, own], [worker, own], [reader, alias]] as const) {
+        const { kvs } = yield* client.range(queueOf("jobs/a"))
+        const [event] = yield* client.firstEvents({ ...queueOf("jobs/a"), startRevision: revision })
+        for (const kv of [kvs![0]!, event!.kv!]) assert.deepStrictEqual([kv.key!.toString(), kv.lease], expected)
+      }
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("can be changed only by accounts that may acquire the lock", () =>
+    Effect.gen(function*() {
+      const { keyless, reader, view, worker } = yield* port()
+      const lease = yield* keyless.lease
+      const key = queueKey("jobs/a", lease)
+      yield* keyless.txn(enqueueRequest("jobs/a", lease, "mine"))
+      yield* Effect.flip(reader.remove(key))
+      yield* Effect.flip(reader.txn({ success: [{ put: { key, value: Buffer.from("other"), ignoreLease: true } }] }))
+      assert.strictEqual((yield* view).holders[0]!.value, "mine")
+      assert.strictEqual((yield* worker.remove(key)).deleted, 1)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect.each([false, true])(
+    "cannot be deleted by a read-only account if it is a plain key (mixed cluster: %s)",
+    (isMixed) =>
+      Effect.gen(function*() {
+        const { keyless, reader, worker } = yield* port({ isMixed })
+        yield* keyless.createPlain(plainKey, yield* keyless.lease)
+        assert.match((yield* Effect.flip(reader.remove(plainKey))).message, /holdfast free/)
+        assert.strictEqual((yield* worker.remove(plainKey)).deleted, 1)
+      }).pipe(Effect.provide(cluster))
+  )
+
+  it.effect("can be deleted by its client after that has lost the permission to acquire the lock", () =>
+    Effect.gen(function*() {
+      const { keyless } = yield* port()
+      const lease = yield* keyless.lease
+      yield* keyless.txn(enqueueRequest("jobs/a", lease))
+      yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:other"] })
+      assert.strictEqual((yield* keyless.remove(queueKey("jobs/a", lease))).deleted, 1)
+    }).pipe(Effect.provide(cluster)))
+})
+
+it.effect("The permission to see a lock covers its queue keys, but not the locks under its name", () =>
+  Effect.gen(function*() {
+    const { clientOf, worker } = yield* port()
+    yield* accountWith("narrow", "look:jobs/a")
+    const { range } = clientOf(withKey("narrow"))
+    const { header } = yield* worker.txn(enqueueRequest("jobs/a", yield* worker.lease))
+    assert.strictEqual((yield* range({ key: Buffer.from(`jobs/a/holder-${header!.revision}`) })).count, 1)
+    assert.strictEqual((yield* Effect.flip(range({ key: Buffer.from("jobs/a/secret") }))).status, "permissionDenied")
+  }).pipe(Effect.provide(cluster)))
+
+describe("In a mixed cluster, an account that loses the permission to acquire", () => {
+  const waiting = Effect.gen(function*() {
+    const { keyless, view, worker } = yield* port({ isMixed: true })
+    yield* keyless.createPlain(plainKey, yield* keyless.lease)
+    yield* worker.txn(enqueueRequest("jobs/a", yield* worker.lease))
+    assert.strictEqual((yield* view).queueLength, 1)
+    const deny = change({ _tag: "SetRights", account: "worker", may: ["look:*"] })
+    return { view, release: keyless.remove(plainKey), deny: Effect.andThen(deny, TestClock.adjust("1 second")) }
+  })
+
+  it.effect("loses its waiter", () =>
+    Effect.gen(function*() {
+      const { deny, view } = yield* waiting
+      yield* deny
+      assert.strictEqual((yield* view).queueLength, 0)
+    }).pipe(Effect.provide(cluster)))
+})

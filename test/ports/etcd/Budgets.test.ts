@@ -1,0 +1,77 @@
+/** One connection cannot take a node's memory, or the calls that it needs to release a lock. */
+import { assert, layer } from "@effect/vitest"
+import { Effect } from "effect"
+import { framed } from "../../../src/ports/etcd/grpc/Call.ts"
+import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
+import * as Messages from "../../../src/ports/etcd/Messages.ts"
+import * as RealNode from "../../cli/support/RealNode.ts"
+import { mutexClient } from "./support/Mutex.ts"
+
+const client = Effect.flatMap(RealNode.RealNode, ({ etcd }) => mutexClient(etcd))
+
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd port", (it) => {
+  it.effect(
+    "rejects waiting calls beyond 1,900, so that the connection can still unlock",
+    () =>
+      Effect.gen(function*() {
+        const { client: connection, enqueue, unlock } = yield* client
+        yield* enqueue("held")
+        const watches = Array.from(
+          { length: 1_901 },
+          () => connection.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse)
+        )
+        assert.strictEqual((yield* Effect.promise(() => watches.at(-1)!.ended)).status, statuses.resourceExhausted)
+        assert.strictEqual((yield* unlock("held")).answer!.deleted, 1)
+      }),
+    60_000
+  )
+
+  it.effect(
+    "rejects incomplete messages beyond the connection's budget, and frees it when they are canceled",
+    () =>
+      Effect.gen(function*() {
+        const { client: connection, range } = yield* client
+        const incomplete = framed(Buffer.alloc(65_000)).subarray(0, -1)
+        const calls = Array.from({ length: 140 }, () => connection.open("KV/Range", Messages.Empty, Messages.Empty))
+        for (const { raw } of calls) raw.write(incomplete)
+        const { status } = yield* Effect.promise(() => Promise.race(calls.map(({ ended }) => ended)))
+        assert.strictEqual(status, statuses.resourceExhausted)
+        for (const call of calls) call.cancel()
+        yield* Effect.promise(() => Promise.all(calls.map(({ ended }) => ended)))
+        assert.strictEqual((yield* range({ key: Buffer.from("a") })).status, 0)
+      }),
+    60_000
+  )
+
+  it.effect(
+    "rejects the watch after a connection's 10,000th, and accepts one again after a cancellation",
+    () =>
+      Effect.gen(function*() {
+        const { client: connection, enqueue } = yield* client
+        const create = { key: Buffer.from("idle"), startRevision: yield* enqueue("revisions") }
+        const stream = connection.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse)
+        for (let count = 0; count <= 10_000; count++) stream.send({ create })
+        stream.send({ cancel: { watchId: 5n } }).send({ create })
+        yield* Effect.promise(() => stream.until(({ length }) => length === 10_003, 60_000))
+        const last = stream.responses.slice(-4).map(({ canceled, watchId }) => [watchId, canceled])
+        assert.deepStrictEqual(last, [[9_999n, false], [-1n, true], [5n, true], [10_000n, false]])
+      }),
+    90_000
+  )
+
+  it.effect("rejects a message that is too long, compressed or malformed", () =>
+    Effect.gen(function*() {
+      const { client: connection } = yield* client
+      const statusOf = (...bytes: ReadonlyArray<number>) =>
+        Effect.promise(async () => {
+          const call = connection.open("KV/Range", Messages.Empty, Messages.Empty)
+          call.raw.end(Buffer.from(bytes))
+          return (await call.ended).status
+        })
+      assert.strictEqual(yield* statusOf(0, 0xff, 0, 0, 0), statuses.resourceExhausted)
+      assert.strictEqual(yield* statusOf(1, 0, 0, 0, 0), statuses.unimplemented)
+      assert.strictEqual(yield* statusOf(0, 0, 0, 0, 2, 10, 5), statuses.invalidArgument)
+      assert.strictEqual(yield* statusOf(0, 0, 0, 0, 2, 10), statuses.invalidArgument)
+      assert.strictEqual(yield* statusOf(), statuses.invalidArgument)
+    }))
+})

@@ -1,0 +1,46 @@
+/** A short seeded run of the differential test. `npm run check -- etcd` runs it at length, on three nodes. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import * as Messages from "../../../src/ports/etcd/Messages.ts"
+import { compareServers } from "./differential/Runner.ts"
+import { holdfast, lacking, realEtcd } from "./support/Endpoints.ts"
+import { open } from "./support/RawEtcd.ts"
+
+/** Where each request type occurs in a step. */
+const compared = {
+  "KV/Range": Messages.RangeRequest,
+  "KV/DeleteRange": Messages.DeleteRangeRequest,
+  "KV/Txn": Messages.TxnRequest,
+  "KV/Txn.compare": Messages.Compare,
+  "KV/Txn.success.put": Messages.PutRequest,
+  "Watch/create": Messages.WatchCreateRequest,
+  "Watch/cancel": Messages.WatchCancelRequest,
+  "Lease/LeaseRevoke": Messages.LeaseRequest,
+  "Lease/LeaseTimeToLive": Messages.LeaseTimeToLiveRequest,
+  "Lock/Lock": Messages.LockRequest,
+  "Lock/Unlock": Messages.UnlockRequest,
+  "Election/Campaign": Messages.CampaignRequest,
+  "Election/Proclaim": Messages.ProclaimRequest,
+  "Election/Proclaim.leader": Messages.LeaderKey,
+  "Election/Resign": Messages.ResignRequest,
+  "Election/Leader": Messages.LeaderRequest
+}
+
+it.live(
+  `A new cluster answers generated requests as etcd does, for every field of them`,
+  ({ skip }) =>
+    Effect.gen(function*() {
+      if (lacking !== null) return skip(lacking)
+      const connect = ({ at }: { readonly at: string }) =>
+        Effect.forEach([1, 2], () => Effect.map(open(at), ({ client }) => client))
+      const servers = { holdfast: yield* connect(yield* holdfast), etcd: yield* connect(yield* realEtcd) }
+      const report = yield* Effect.promise(() => compareServers(servers, { seed: 1, sequences: 150, concurrency: 16 }))
+      assert.strictEqual(report.failures.join("\n\n"), "")
+      const fields = Object.entries(compared).flatMap(([path, { numbers }]) =>
+        Object.keys(numbers).map((name) => `${path}.${name}`)
+      )
+      assert.deepStrictEqual(fields.filter((field) => !report.fields.has(field)), [])
+      assert.isAbove(report.events, 500)
+    }),
+  300_000
+)

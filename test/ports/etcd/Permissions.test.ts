@@ -1,0 +1,65 @@
+/** The etcd port of a cluster that requires authentication. */
+import { assert, layer } from "@effect/vitest"
+import { Effect, Schedule } from "effect"
+import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
+import { queueKey } from "../../../src/ports/etcd/Leases.ts"
+import * as Messages from "../../../src/ports/etcd/Messages.ts"
+import { ClosedNode } from "../../server/access/SecuredNode.ts"
+import { enqueueRequest, mutexClient, queueOf } from "./support/Mutex.ts"
+import { open } from "./support/RawEtcd.ts"
+
+const clientOf = Effect.fnUntraced(function*(account: string, ...may: ReadonlyArray<string>) {
+  const { at, operator } = yield* ClosedNode
+  const { key } = yield* operator.access.makeKey({ payload: { account, may } })
+  return { ...yield* mutexClient(at.etcd, { token: key }), token: key }
+})
+
+layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With authentication, the etcd port", (it) => {
+  it.effect("rejects a call without a key before any of its body is sent", () =>
+    Effect.gen(function*() {
+      const { client } = yield* open((yield* ClosedNode).at.etcd)
+      const watch = client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse)
+      assert.strictEqual((yield* Effect.promise(() => watch.ended)).status, statuses.unauthenticated)
+    }))
+
+  it.effect("shows a lease and its queue key only to the same account", () =>
+    Effect.gen(function*() {
+      const [owner, other] = [yield* clientOf("owner", "acquire:shown"), yield* clientOf("other", "acquire:shown")]
+      const revision = yield* owner.enqueue("shown")
+      const first = ({ range }: typeof owner) =>
+        Effect.map(range(queueOf("shown")), ({ answer }) => [answer!.kvs[0]!.key.toString(), answer!.kvs[0]!.lease])
+      assert.deepStrictEqual(yield* first(owner), [queueKey("shown", owner.lease).toString(), owner.lease])
+      assert.deepStrictEqual(yield* first(other), [`shown/holder-${revision}`, -1n])
+    }))
+
+  it.effect("rejects a range or a watch instead of omitting a lock that the account may not see", () =>
+    Effect.gen(function*() {
+      const [narrow, wide] = [yield* clientOf("narrow", "acquire:part"), yield* clientOf("wide", "acquire:part*")]
+      const watch = narrow.client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse, {
+        token: narrow.token
+      })
+      yield* Effect.promise(() => watch.send({ create: queueOf("part") }).until(({ length }) => length === 1))
+      assert.strictEqual((yield* narrow.range(queueOf("part"))).status, 0)
+      const prefix = { key: Buffer.from("par"), rangeEnd: Buffer.from("pas") }
+      assert.strictEqual((yield* wide.range(prefix)).status, statuses.permissionDenied)
+      yield* wide.enqueue("part/secret")
+      assert.strictEqual((yield* narrow.range(queueOf("part"))).status, statuses.permissionDenied)
+      assert.strictEqual((yield* narrow.txn(enqueueRequest("part", narrow.lease))).status, statuses.permissionDenied)
+      yield* Effect.promise(() => watch.until(({ length }) => length === 2))
+      assert.deepInclude(watch.responses[1], { canceled: true, events: [] })
+    }))
+
+  it.effect("removes a waiter whose account loses the permission to acquire", () =>
+    Effect.gen(function*() {
+      const [holder, waiter] = [yield* clientOf("holder", "acquire:lost"), yield* clientOf("waiter", "acquire:lost")]
+      yield* holder.enqueue("lost")
+      yield* waiter.enqueue("lost")
+      const count = Effect.map(holder.range(queueOf("lost")), ({ answer }) => answer!.count)
+      assert.strictEqual(yield* count, 2)
+      yield* (yield* ClosedNode).operator.access.setRights({
+        params: { account: "waiter" },
+        payload: { may: ["look:lost"] }
+      })
+      yield* Effect.repeat(count, { until: (keys) => keys === 1, schedule: Schedule.spaced(50) })
+    }))
+})

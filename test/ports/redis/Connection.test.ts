@@ -1,0 +1,169 @@
+/**
+ * The order of commands on one connection, the end of a connection, and its CPU and memory limits.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Queue } from "effect"
+import { ClientMemory } from "../../../src/ports/redis/ClientMemory.ts"
+import { Pacer } from "../../../src/ports/redis/CpuBudget.ts"
+import { Locks } from "../../../src/server/locks/Locks.ts"
+import { cluster, connect, extend, type Line, release } from "./support/MemoryPort.ts"
+import { encode } from "./support/RawRedis.ts"
+
+const unique = "0123456789abcdef"
+
+const repeat = (count: number, line: Line): ReadonlyArray<Line> => Array.from({ length: count }, () => line)
+
+describe("A pipeline", () => {
+  it.effect("submits a change only after the previous one has committed, so that a resend cannot reorder them", () =>
+    Effect.gen(function*() {
+      const client = yield* connect()
+      yield* client.pipeline(`SETNX a ${unique}`, `SETNX b ${unique}`, "SETNX c short")
+      client.operations.length = 0
+      yield* client.pause
+      yield* client.send(
+        ["EVAL", release, 1, "a", unique],
+        ["EVAL", extend, 1, "b", unique, 9_000],
+        "DEL c",
+        "SETNX d v"
+      )
+      assert.deepStrictEqual(client.operations, ["Release"])
+      yield* client.resume
+      assert.deepStrictEqual(yield* client.receive(4), [1, 1, 1, 1])
+      assert.deepStrictEqual(client.operations, ["Release", "RenewSession", "Release", "Acquire"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("reads a lock only after an earlier change to another lock has committed", () =>
+    Effect.gen(function*() {
+      const [client, other] = [yield* connect(), yield* connect()]
+      yield* client.pause
+      yield* client.send("SETNX a v", "GET b")
+      // If both clients saw the other's lock free, both would enter.
+      assert.deepStrictEqual(yield* other.pipeline("SETNX b v", "GET a"), [1, null])
+      yield* client.resume
+      assert.deepStrictEqual(yield* client.receive(2), [1, "v"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("orders commands on one lock and its token", () =>
+    Effect.gen(function*() {
+      const client = yield* connect()
+      yield* client.pause
+      yield* client.send("SETNX a v", "DEL a", "SETNX a w", "GET holdfast:token:a")
+      assert.deepStrictEqual(client.operations, ["Acquire"])
+      yield* client.resume
+      assert.deepStrictEqual(yield* client.receive(4), [1, 1, 1, "2"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("does not run ahead on a stale copy of a lock whose value the command does not compare", () =>
+    Effect.gen(function*() {
+      const other = yield* connect()
+      yield* other.ask(`SETNX a ${unique}`)
+      const stale = Effect.succeed(yield* (yield* Locks).holders("a", "stale"))
+      yield* other.ask("SET a changed XX")
+      const client = yield* connect({
+        locks: (locks) => ({ holders: (name, how) => how === "stale" ? stale : locks.holders(name, how) })
+      })
+      yield* client.pause
+      yield* client.send("SETNX b v", "GETDEL a", "SETNX c v")
+      yield* client.resume
+      assert.deepStrictEqual(yield* client.receive(3), [1, "changed", 1])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("retries a change after a conflict, before the next command starts", () =>
+    Effect.gen(function*() {
+      const [client, other] = [yield* connect(), yield* connect()]
+      yield* client.ask(`SETNX a ${unique}`)
+      yield* client.pause
+      yield* client.send(["EVAL", release, 1, "a", unique], "SETNX b v")
+      yield* other.pipeline("DEL a", `SETNX a ${unique}`)
+      yield* client.resume
+      assert.deepStrictEqual(yield* client.receive(2), [1, 1])
+      assert.deepStrictEqual(client.operations, ["Acquire", "Release", "Release", "Acquire"])
+      assert.strictEqual(yield* other.ask("GET a"), null)
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("A connection completes and answers all received commands before it closes", () => {
+  it.effect.each(
+    [
+      ["after QUIT", `${encode(["QUIT"])}SETNX c v\r\n`, ["OK"]],
+      ["after a protocol error", "*1\r\nnonsense\r\n", ["-ERR Protocol error: expected '$', got 'n'"]],
+      ["at the end of its input", "", []]
+    ] as const
+  )("%s", ([, ending, last]) =>
+    Effect.gen(function*() {
+      const [client, other] = [yield* connect(), yield* connect()]
+      yield* client.ask("SETNX a v")
+      yield* client.pause
+      yield* client.write(`DEL a\r\nSETNX b v\r\nEXPIRE b 60\r\n${ending}`)
+      if (ending === "") yield* client.end
+      yield* Effect.andThen(client.resume, client.closed)
+      assert.deepStrictEqual<unknown>(yield* Queue.takeAll(client.output), [1, 1, 1, ...last])
+      assert.deepStrictEqual(yield* other.pipeline("EXISTS a c", "TTL b"), [0, 60])
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("The node's time slices", () => {
+  const inFirstSlice = Effect.fnUntraced(function*(connections: number, lines: ReadonlyArray<Line>) {
+    const slices: Array<() => void> = []
+    const pacer = new Pacer((resume) => slices.push(resume))
+    const clients = yield* Effect.replicateEffect(connect({ pacer }), connections)
+    for (const { send } of clients) yield* send(...lines)
+    const replied = () => clients.reduce((count, { output }) => count + Queue.sizeUnsafe(output), 0)
+    const first = replied()
+    while (replied() < connections * lines.length) {
+      yield* Effect.andThen(
+        Effect.yieldNow,
+        Effect.sync(() => slices.shift()?.())
+      )
+    }
+    return first
+  }, Effect.provide(cluster))
+
+  it.effect("interrupt a long pipeline of small commands", () =>
+    Effect.map(inFirstSlice(1, repeat(2_000, "PING")), (count) => assert.isTrue(count > 0 && count <= 250, `${count}`)))
+
+  it.effect("hold one expensive script, however many connections send one", () =>
+    Effect.map(inFirstSlice(8, [["EVAL", "while true do end", 0]]), (count) => assert.strictEqual(count, 1)))
+})
+
+describe("A transaction", () => {
+  const exec = Effect.fnUntraced(function*(lines: ReadonlyArray<Line>) {
+    const { ask, pipeline } = yield* connect()
+    const replies = yield* pipeline("MULTI", "SETNX a v", ...lines, "EXEC")
+    assert.strictEqual(yield* ask("GET a"), null)
+    return replies.find((reply) => String(reply).startsWith("-"))
+  }, Effect.provide(cluster))
+
+  it.effect.each<readonly [string, ReadonlyArray<Line>]>([
+    ["1048576 bytes", repeat(60, ["ECHO", "x".repeat(20_000)])],
+    ["1000 commands", repeat(1_000, "PING")],
+    ["100000 steps", repeat(20, ["EVAL", "for i = 1, 9000 do end", 0])],
+    ["100000 steps", repeat(10, ["COMMAND", "INFO", ...Array.from({ length: 1_000 }, () => "get")])],
+    ["100 locks", Array.from({ length: 100 }, (_, at) => `GET ${at}`)]
+  ])(
+    "is rejected without effect above %s (case %#)",
+    ([limit, lines]) => Effect.map(exec(lines), (error) => assert.include(error, limit))
+  )
+})
+
+describe("Client memory", () => {
+  it.effect("closes the connection that uses the most when the node's limit is exceeded", () =>
+    Effect.gen(function*() {
+      const memory = new ClientMemory(100_000)
+      const [small, large] = [yield* connect({ memory }), yield* connect({ memory })]
+      const echo = ["ECHO", "x".repeat(10_000)]
+      for (const line of ["MULTI", ...repeat(7, echo)]) yield* large.ask(line)
+      for (const line of ["MULTI", ...repeat(3, echo)]) yield* small.ask(line)
+      yield* large.closed
+      assert.deepStrictEqual([large.rejections, large.socket.writable], [["memory"], false])
+      assert.lengthOf((yield* small.ask("EXEC")) as ReadonlyArray<unknown>, 3)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("closes a connection whose client does not read its replies", () =>
+    Effect.gen(function*() {
+      const client = yield* connect()
+      client.socket.writableLength = 5_000_000
+      yield* Effect.andThen(client.send("PING"), client.closed)
+      assert.deepStrictEqual(client.rejections, ["limit"])
+    }).pipe(Effect.provide(cluster)))
+})

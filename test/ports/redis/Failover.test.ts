@@ -1,0 +1,116 @@
+/**
+ * What a node tells sentinel and cluster clients as it loses peers and its quorum. `npm run check -- redis` runs real
+ * clients against killed and partitioned nodes.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { TestClock } from "effect/testing"
+import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
+import { Failover } from "../../../src/ports/redis/Failover.ts"
+import { Subscriptions } from "../../../src/ports/redis/Subscriptions.ts"
+import { slotOf } from "../../../src/ports/redis/Topology.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
+import { cluster, connect } from "./support/MemoryPort.ts"
+
+/** The test's node is n1 at 10.0.0.1, and its peers are n2 and n3. */
+const setUp = Effect.gen(function*() {
+  const state = { ageMillis: 0, down: [] as ReadonlyArray<number> }
+  const failover = new Failover({
+    status: Effect.sync(() => ({ nodeId: "n1", ageMillis: state.ageMillis, stalled: null, upMillis: 0 }) as NodeStatus),
+    compatPorts: () =>
+      [1, 2, 3].map((number) => ({
+        nodeId: NodeId.make(`n${number}`),
+        isSelf: number === 1,
+        isConnected: !state.down.includes(number),
+        redis: `10.0.0.${number}:6379`,
+        etcd: undefined
+      }))
+  })
+  const events: Array<string> = []
+  failover.listen({
+    local: { host: "10.0.0.1", port: 6379 },
+    publish: (channel, message) => channel === "+switch-master" && events.push(message),
+    onQuorumLost: () => events.push("close")
+  })
+  yield* Effect.forkScoped(failover.monitor, { startImmediately: true })
+  const change = (next: typeof state) =>
+    Effect.andThen(Effect.sync(() => Object.assign(state, next)), TestClock.adjust(500))
+  return { ...yield* connect({ failover }), failover, events, change }
+})
+
+const hostsIn = (reply: unknown) => JSON.stringify(reply).match(/10\.0\.0\.\d(?=[":])/g)
+
+describe("A node with a quorum", () => {
+  it.effect("is the master, and lists its peers as replicas and sentinels", () =>
+    Effect.gen(function*() {
+      const { ask } = yield* setUp
+      assert.deepStrictEqual(yield* ask("SENTINEL get-master-addr-by-name any"), ["10.0.0.1", "6379"])
+      for (const line of ["CLUSTER SLOTS", "CLUSTER NODES"]) {
+        assert.deepStrictEqual(hostsIn(yield* ask(line)), ["10.0.0.1", "10.0.0.2", "10.0.0.3"])
+      }
+      assert.deepStrictEqual(hostsIn(yield* ask("SENTINEL SENTINELS any")), ["10.0.0.2", "10.0.0.3"])
+      assert.deepStrictEqual([yield* ask("SENTINEL CKQUORUM any"), yield* ask("ROLE")], ["OK", ["master", 0, []]])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("publishes +switch-master once for each requested master name when it loses a peer", () =>
+    Effect.gen(function*() {
+      const { ask, change, events } = yield* setUp
+      yield* ask("SENTINEL get-master-addr-by-name locks")
+      yield* change({ ageMillis: 500, down: [2] })
+      assert.deepStrictEqual(events, ["mymaster", "locks"].map((name) => `${name} 10.0.0.2 6379 10.0.0.1 6379`))
+      assert.deepStrictEqual(hostsIn(yield* ask("CLUSTER SLOTS")), ["10.0.0.1", "10.0.0.3"])
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("A node without a quorum", () => {
+  it.effect("names a peer beyond the partition as the master, and closes its connections once", () =>
+    Effect.gen(function*() {
+      const { ask, change, events } = yield* setUp
+      yield* change({ ageMillis: 2_000, down: [3] })
+      assert.deepStrictEqual(events, ["mymaster 10.0.0.1 6379 10.0.0.3 6379", "close"])
+      assert.deepStrictEqual(yield* ask("SENTINEL get-master-addr-by-name any"), ["10.0.0.3", "6379"])
+      assert.deepStrictEqual(yield* ask("ROLE"), ["slave", "10.0.0.3", 6379, "connect", -1])
+      assert.include(yield* ask("INFO"), "role:slave")
+      assert.include(yield* ask("CLUSTER INFO"), "cluster_state:fail")
+      assert.match(String(yield* ask("SENTINEL CKQUORUM any")), /^-NOQUORUM/)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("redirects only cluster clients with MOVED, and serves them again with a quorum", () =>
+    Effect.gen(function*() {
+      const { ask, change, failover } = yield* setUp
+      const standalone = yield* connect({ failover, from: "10.0.0.8" })
+      yield* ask("CLUSTER SLOTS")
+      yield* change({ ageMillis: 2_000, down: [2, 3] })
+      assert.strictEqual(yield* ask("GET foo"), "-MOVED 12182 10.0.0.2:6379")
+      assert.isNull(yield* standalone.ask("GET foo"))
+      yield* change({ ageMillis: 0, down: [] })
+      assert.isNull(yield* ask("GET foo"))
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("A subscription", () => {
+  it("receives the messages that match its channel or pattern", () => {
+    const subscriptions = new Subscriptions()
+    subscriptions.subscribe("SUBSCRIBE", ["+switch-master"])
+    subscriptions.subscribe("PSUBSCRIBE", ["switch-master", "[-+]sdown", "+s*", "-sdown", "+slave"])
+    const matched = (channel: string) => subscriptions.messagesFor(channel, "").messages.map(([, name]) => name)
+    assert.deepStrictEqual(matched("+switch-master"), ["+switch-master", "+s*"])
+    assert.deepStrictEqual(matched("+sdown"), ["[-+]sdown", "+s*"])
+  })
+
+  it.effect("is limited to sentinel channels, and restricts a RESP2 connection as in Redis", () =>
+    Effect.gen(function*() {
+      const { ask } = yield* connect()
+      assert.match(String(yield* ask("SUBSCRIBE +slave released")), /^-ERR unknown command 'SUBSCRIBE'/)
+      assert.deepStrictEqual(yield* ask("SUBSCRIBE +switch-master"), ["subscribe", "+switch-master", 1])
+      assert.deepStrictEqual(yield* ask("PING"), ["pong", ""])
+      assert.match(String(yield* ask("GET a")), /^-ERR only/)
+      assert.deepStrictEqual(yield* ask("UNSUBSCRIBE"), ["unsubscribe", "+switch-master", 0])
+      assert.isNull(yield* ask("GET a"))
+    }).pipe(Effect.provide(cluster)))
+})
+
+it("The slot of a key follows the Redis Cluster specification, including hash tags", () => {
+  assert.deepStrictEqual(["123456789", "x{123456789}y{z}"].map(slotOf), [0x31c3, 0x31c3])
+  assert.notStrictEqual(slotOf("{}{123456789}"), 0x31c3)
+})

@@ -1,0 +1,66 @@
+/**
+ * A Redis client can learn of its grant through another node, so losing the permission must not withdraw the grant.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { TestClock } from "effect/testing"
+import { Forbidden, type NotAllowed } from "../../../src/api/VersionedProblems.ts"
+import { Guard } from "../../../src/server/access/Guard.ts"
+import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
+import { Locks } from "../../../src/server/locks/Locks.ts"
+import * as FakeGuard from "../../server/access/FakeGuard.ts"
+import { cluster, connect } from "./support/MemoryPort.ts"
+
+/** A connection behind a guard. `revoke` denies its pending acquires. */
+const connectGuarded = Effect.fnUntraced(function*(overrides: Partial<Locks["Service"]> = {}) {
+  const pending = new Set<(denial: NotAllowed) => void>()
+  const guard: Guard["Service"] = {
+    ...Context.get(yield* Layer.build(FakeGuard.layer()), Guard),
+    isExempt: () => false,
+    watchPermission: (_caller, _operation, _name, onDenied) => {
+      pending.add(onDenied)
+      return () => void pending.delete(onDenied)
+    }
+  }
+  const guarded = yield* GuardedLocks.make.pipe(
+    Effect.provideService(Guard, guard),
+    Effect.provideService(Locks, { ...yield* Locks, ...overrides })
+  )
+  const revoke = Effect.sync(() => pending.forEach((deny) => deny(new Forbidden({ detail: "revoked" }))))
+  return { ...yield* connect({ locks: () => guarded }), revoke: Effect.andThen(revoke, TestClock.adjust(1)) }
+})
+
+const place = { position: 1, waitedMs: 0, ttlMs: 5_000, expiresInMs: 5_000, isMinted: true }
+
+describe("An acquire that loses its permission", () => {
+  it.effect.each([["has no waiter", null], ["still shows the waiter", place]] as const)(
+    "keeps a committed grant if its node's copy of the queue %s",
+    ([, position]) =>
+      Effect.gen(function*() {
+        const { perform } = yield* Locks
+        let requests = 0
+        const client = yield* connectGuarded({
+          // The reply to the first request never arrives.
+          perform: (operation, inSession, settle) =>
+            perform(operation, inSession, requests++ === 0 ? () => {} : settle),
+          queuePosition: () => Effect.succeed(position)
+        })
+        const other = yield* connect()
+        yield* client.send("SET a v NX PX 5000")
+        assert.strictEqual(yield* other.ask("GET a"), "v")
+        yield* client.revoke
+        assert.match(String(yield* client.receive(1)), /^-NOPERM/)
+        assert.deepStrictEqual(yield* other.pipeline("SETNX a w", "GET a"), [0, "v"])
+      }).pipe(Effect.provide(cluster))
+  )
+
+  it.effect("leaves the queue", () =>
+    Effect.gen(function*() {
+      const [holder, waiter] = [yield* connect(), yield* connectGuarded()]
+      yield* holder.ask("SETNX a v")
+      yield* waiter.send("SET a w NX PX 5000")
+      yield* waiter.revoke
+      assert.match(String(yield* waiter.receive(1)), /^-NOPERM/)
+      assert.deepStrictEqual(yield* holder.pipeline("DEL a", "GET a"), [1, null])
+    }).pipe(Effect.provide(cluster)))
+})

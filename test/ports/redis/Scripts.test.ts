@@ -1,0 +1,43 @@
+/** The script cache, and how scripts handle rejections. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { Budget } from "../../../src/ports/redis/CpuBudget.ts"
+import { ScriptCache } from "../../../src/ports/redis/Scripts.ts"
+import { cluster, connect } from "./support/MemoryPort.ts"
+
+describe("The script cache", () => {
+  it.each([["count", 600, 10], ["size", 20, 16_000]])(
+    "evicts the least recently used script by %s",
+    (_, count, bytes) => {
+      const cache = new ScriptCache()
+      const load = (number: number) => cache.load(`return ${number}`.padEnd(bytes), new Budget())
+      const [used, unused] = [load(-1), load(-2)]
+      for (let number = 0; number < count; number++) {
+        load(number)
+        cache.get(used)
+      }
+      assert.deepStrictEqual([cache.has(used), cache.has(unused)], [true, false])
+    }
+  )
+
+  it.effect("is emptied by SCRIPT FLUSH", () =>
+    Effect.gen(function*() {
+      const { ask, pipeline } = yield* connect()
+      const sha = String(yield* ask(["SCRIPT", "LOAD", "return 7"]))
+      assert.deepStrictEqual(yield* pipeline(`EVALSHA ${sha} 0`, "SCRIPT FLUSH", `SCRIPT EXISTS ${sha}`), [7, "OK", [
+        0
+      ]])
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("A script that calls an unsupported command", () => {
+  it.effect("has no effect, unless it catches the error; the rejection is reported once either way", () =>
+    Effect.gen(function*() {
+      const { ask, rejections } = yield* connect()
+      const release = (call: string) => ["EVAL", `redis.call('del', 'a') redis.${call}('publish', 'c', 1) return 1`, 0]
+      yield* ask("SETNX a v")
+      assert.match(String(yield* ask(release("call"))), /^-ERR unknown command 'publish'/)
+      assert.deepStrictEqual([yield* ask("GET a"), yield* ask(release("pcall")), yield* ask("GET a")], ["v", 1, null])
+      assert.deepStrictEqual(rejections, ["EVAL unsupported", "EVAL unsupported"])
+    }).pipe(Effect.provide(cluster)))
+})

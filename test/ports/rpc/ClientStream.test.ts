@@ -1,0 +1,72 @@
+/**
+ * The limits on operations in flight. Each operation beyond a limit is rejected, and the stream stays open.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Redacted } from "effect"
+import { SessionId } from "../../../src/api/Fields.ts"
+import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
+import { ClientStream } from "../../../src/ports/rpc/ClientStream.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
+import type { Locks } from "../../../src/server/locks/Locks.ts"
+
+const session = SessionId.make(Redacted.make("s".repeat(22)))
+
+const acquire = (id: number, waitMs: number): Operation => ({
+  _tag: "Acquire",
+  id,
+  seq: id,
+  lock: "a",
+  owner: "",
+  waitMs
+})
+
+const release = (id: number): Operation => ({ _tag: "Release", id, seq: id, lock: "a", owner: "", token: 1 })
+
+/** A stream whose operations never complete. */
+const makeStream = () => {
+  const started: Array<number> = []
+  const locks = {
+    sessionOf: () => ({ session: "" }),
+    perform: ({ id }: Operation) => {
+      started.push(id)
+      return () => {}
+    }
+  } as unknown as Locks["Service"]
+  const stream = new ClientStream({
+    version: 2,
+    caller: noCredentials,
+    locks,
+    waitMillisMax: 3_600_000,
+    fork: () => {},
+    onOutcomes: () => {}
+  })
+  return {
+    started,
+    operate: (operations: ReadonlyArray<Operation>): ReadonlyArray<Outcome> => {
+      stream.start([{ session, operations }])
+      return stream.takeOutcomes()
+    }
+  }
+}
+
+const tagsOf = (outcomes: ReadonlyArray<Outcome>) =>
+  outcomes.map((outcome) => outcome._tag === "Failed" ? [outcome.id, outcome.problem._tag] : [outcome._tag])
+
+describe("a stream at its limit of operations in flight", () => {
+  it("rejects more waiting acquires, but accepts operations that can end a wait", () => {
+    const { started, operate } = makeStream()
+    const waiting = Array.from({ length: 131_072 }, (_, at) => acquire(at, 1000))
+    assert.deepStrictEqual(operate(waiting), [])
+    const outcomes = operate([acquire(200_001, 1000), acquire(200_002, 0), release(200_003), acquire(200_004, 1000)])
+    assert.deepStrictEqual(tagsOf(outcomes), [[200_001, "Overloaded"], [200_004, "Overloaded"]])
+    assert.deepStrictEqual(started.slice(131_072), [200_002, 200_003])
+  })
+
+  it("rejects every operation at twice the limit for waiting acquires", () => {
+    const { operate } = makeStream()
+    operate(Array.from({ length: 262_144 }, (_, at) => release(at)))
+    assert.deepStrictEqual(tagsOf(operate([release(300_001)])), [[300_001, "Overloaded"]])
+    const look = (id: number): Operation => ({ _tag: "Look", id, lock: "a" })
+    assert.deepStrictEqual(tagsOf(operate([look(300_002)])), [[300_002, "Overloaded"]])
+  })
+})

@@ -1,0 +1,81 @@
+/** Enabling authentication: which members prevent it, and the order of its steps. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import { AccessTable } from "../../../src/access/AccessTable.ts"
+import type { KeyHolder } from "../../../src/node/peers/KeyHolders.ts"
+import { LogIndex } from "../../../src/raft/Entry.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
+import { enableAuthentication } from "../../../src/server/access/EnableAuthentication.ts"
+
+const member = (id: string, more: Partial<KeyHolder> = {}): KeyHolder => ({
+  nodeId: NodeId.make(id),
+  isLinked: true,
+  isOld: false,
+  hasKey: true,
+  matchIndex: LogIndex.make(7),
+  ...more
+})
+
+/** Enables authentication with these members. Returns the commands, and the error if there is one. */
+const closing = Effect.fnUntraced(function*(members: () => ReadonlyArray<KeyHolder>, hasKey = true) {
+  const done: Array<string> = []
+  const status = Effect.succeed({ nodeId: "a", lastApplied: LogIndex.make(7) } as never)
+  const closed = enableAuthentication(
+    { access: () => new AccessTable(), keyHolders: members, status },
+    hasKey,
+    (step) =>
+      Effect.sync(() => void done.push(step._tag === "Close" ? "close" : step.isRequired ? "require" : "take back"))
+  )
+  const fiber = yield* Effect.forkChild(Effect.result(closed))
+  yield* TestClock.adjust("1 minute")
+  const result = yield* Fiber.join(fiber)
+  return { done, why: result._tag === "Failure" ? result.failure.detail.replace(/^.*? has changed\. /, "") : null }
+})
+
+describe("Enabling authentication", () => {
+  it.effect("first requires the cluster key on every member", () =>
+    Effect.gen(function*() {
+      assert.deepStrictEqual(yield* closing(() => [member("b"), member("c")]), {
+        done: ["require", "require", "close"],
+        why: null
+      })
+      assert.deepStrictEqual(yield* closing(() => []), { done: ["require", "require", "close"], why: null })
+    }))
+
+  it.effect("fails without any change if members are not ready, and names them", () =>
+    Effect.gen(function*() {
+      const members = [
+        member("b", { isLinked: false, hasKey: false }),
+        member("c", { isOld: true, hasKey: false }),
+        member("d", { hasKey: false }),
+        member("e")
+      ]
+      assert.deepStrictEqual(yield* closing(() => members), {
+        done: [],
+        why: "b is down: start it, or remove it from the cluster. " +
+          "c runs a release that does not support cluster keys: " +
+          "upgrade it. d has no cluster key: start it with --cluster-key-file."
+      })
+      assert.deepStrictEqual(yield* closing(() => [member("b")], false), {
+        done: [],
+        why: "a has no cluster key: start it with --cluster-key-file."
+      })
+    }))
+
+  it.effect("is rolled back if a member disconnects or does not confirm in time", () =>
+    Effect.gen(function*() {
+      let looks = 0
+      const members = () => [member("b", looks++ === 0 ? {} : { isLinked: false })]
+      const { done, why } = yield* closing(members)
+      assert.deepStrictEqual([done, why], [
+        ["require", "require", "take back"],
+        "b is down: start it, or remove it from the cluster."
+      ])
+      const late = yield* closing(() => [member("b", { matchIndex: LogIndex.make(6) })])
+      assert.deepStrictEqual(late, {
+        done: ["require", "require", "take back"],
+        why: "b has not confirmed in time: retry."
+      })
+    }))
+})

@@ -1,0 +1,46 @@
+/** A request for each operation of the RPC stream protocol. A missing operation is a type error. */
+import { Deferred, Effect, Redacted } from "effect"
+import type { SessionId } from "../../../src/api/Fields.ts"
+import type * as Conversation from "../../../src/api/rpc/StreamProtocol.ts"
+import type { ConversationVersion } from "../../../src/api/rpc/Wire.ts"
+import { open } from "../../../src/client/transport/StreamLink.ts"
+import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
+import { type ClosedNode, type Probes, proofsBy, toResult } from "./SecuredNode.ts"
+
+type Case<Tag> = readonly [does: Operation | null, Omit<Extract<Conversation.Operation, { _tag: Tag }>, "_tag" | "id">]
+
+const lock = "jobs/a"
+const inSession = { lock, owner: "", seq: 1 }
+
+const operations: { readonly [Tag in Conversation.Operation["_tag"]]: Case<Tag> } = {
+  Ping: [null, {}],
+  OpenSession: ["OpenSession", { ttlMs: 5_000, label: "" }],
+  RenewSession: ["RenewSession", {}],
+  EndSession: ["EndSession", {}],
+  Acquire: ["Acquire", { ...inSession, waitMs: 0 }],
+  Release: ["Release", { ...inSession, token: 1 }],
+  Look: ["get", { lock }],
+  Check: ["check", { lock, token: 1 }],
+  Free: ["free", { lock, token: 999, withinMs: 0, label: "", scope: "lock" }]
+}
+
+export const overConversations = (node: ClosedNode["Service"], version: ConversationVersion = 2): Probes =>
+  Object.fromEntries(
+    Object.entries(operations).map(([tag, [does, fields]]) => {
+      const operation = { _tag: tag, id: 1, ...fields } as Conversation.Operation
+      const asked = Effect.gen(function*() {
+        const heard: Array<Conversation.Outcome> = []
+        const answered = yield* Deferred.make<Conversation.Outcome>()
+        const { ready, ended, send } = yield* open(node.rpc, (outcomes) => {
+          heard.push(...outcomes)
+          const answer = outcomes.find((outcome) => "id" in outcome)
+          if (answer !== undefined) Deferred.doneUnsafe(answered, Effect.succeed(answer))
+        }, version)
+        yield* ready
+        yield* send([{ session: Redacted.make(node.session) as SessionId, operations: [operation] }])
+        const answer = yield* Effect.raceFirst(Deferred.await(answered), ended)
+        return toResult([answer._tag === "Failed" ? answer.problem._tag : answer._tag, JSON.stringify(heard)])
+      })
+      return [tag, { does, ask: (key) => Effect.orDie(Effect.scoped(proofsBy(node, key)(asked))) }]
+    })
+  )

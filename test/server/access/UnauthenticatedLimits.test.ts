@@ -1,0 +1,91 @@
+/** An unauthenticated client can use little memory, and cannot keep connection slots from others. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, Schedule } from "effect"
+import { conversationPreamble, framed, preamble } from "../../../src/api/rpc/Wire.ts"
+import { Unauthenticated } from "../../../src/api/VersionedProblems.ts"
+import { newKey } from "../../../src/cli/NewKey.ts"
+import { Guard } from "../../../src/server/access/Guard.ts"
+import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
+import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
+import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
+import { open, send, until } from "../../ports/http/RawHttp.ts"
+import { open as openRpc, openAsClient } from "../../ports/rpc/RawRpc.ts"
+import * as RpcTestServer from "../../ports/rpc/RpcTestServer.ts"
+import { change } from "./Accounts.ts"
+
+const closed = Layer.provideMerge(Layer.effectDiscard(Effect.orDie(change({ _tag: "Close" }))), MemoryNode.layer)
+
+const heads = (length: string) =>
+  `POST /v1/locks/a/acquire HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\n${length}\r\n\r\n`
+
+describe("An unauthenticated client", () => {
+  it.live("is rejected over HTTP before it has sent a large body", () =>
+    Effect.gen(function*() {
+      const port = yield* HttpTestServer.port
+      for (const length of ["content-length: 900000", "transfer-encoding: chunked"]) {
+        const stranger = yield* open(port)
+        let heard = ""
+        stranger.on("data", (bytes) => heard += String(bytes))
+        stranger.write(heads(length))
+        yield* until(() => heard !== "")
+        assert.match(heard, /^HTTP\/1\.1 401 /)
+      }
+    }).pipe(Effect.provide(HttpTestServer.layer({ guard: Guard.layer, node: closed }))))
+
+  it.live("cannot send large messages over client RPC", () =>
+    Effect.gen(function*() {
+      const port = yield* RpcTestServer.port
+      const length = framed(new Uint8Array(100_000)).subarray(0, 5)
+      for (
+        const bytes of [[...conversationPreamble(2), ...length], [...preamble, ...new Uint8Array(20_000).fill(1, 0, 1)]]
+      ) {
+        const stranger = yield* openRpc(port)
+        stranger.socket.write(Uint8Array.from(bytes))
+        yield* until(stranger.isEnded)
+        assert.isFalse(stranger.received().includes("node2"))
+      }
+    }).pipe(Effect.scoped, served({})))
+
+  it.live("is evicted at the connection limit", () =>
+    Effect.gen(function*() {
+      const port = yield* RpcTestServer.port
+      const strangers = yield* Effect.replicateEffect(openAsClient(port), 10)
+      yield* until(() => strangers.every(({ received }) => received().length > 0))
+      yield* Effect.sleep("100 millis")
+      const late = yield* openAsClient(port)
+      late.ask("members")
+      yield* until(() => late.received().includes("node2"))
+      assert.isTrue(strangers.some(({ isEnded }) => isEnded()))
+    }).pipe(Effect.scoped, served({ connectionsMax: 10 })))
+
+  it.live("cannot keep a slot by not reading its responses", () =>
+    Effect.gen(function*() {
+      const port = yield* HttpTestServer.port
+      const strangers = yield* Effect.replicateEffect(open(port), 10)
+      for (const stranger of strangers) stranger.pause().write("GET /learn HTTP/1.1\r\nhost: x\r\n\r\n".repeat(100))
+      yield* Effect.sleep("200 millis")
+      const answer = yield* Effect.repeat(send(port, { target: "/healthz" }), {
+        until: ({ status }) => status === 200,
+        schedule: Schedule.spaced("2 millis")
+      })
+      assert.strictEqual(answer.status, 200)
+    }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer({ connectionsMax: 10 }))))
+
+  it.live("cannot keep a slot by sending nothing", () =>
+    Effect.gen(function*() {
+      const [http, rpc] = [yield* HttpTestServer.port, yield* RpcTestServer.port]
+      const strangers = yield* Effect.forEach([http, rpc], (port) => Effect.replicateEffect(open(port), 10))
+      for (const stranger of strangers.flat()) stranger.resume()
+      yield* Effect.sleep("1100 millis")
+      yield* Effect.forEach([http, rpc], open)
+      yield* until(() => strangers.flat().every(({ closed }) => closed))
+      assert.strictEqual((yield* send(http, { target: "/healthz" })).status, 200)
+    }).pipe(
+      Effect.scoped,
+      Effect.provide([HttpTestServer.layer({ connectionsMax: 10 }), RpcTestServer.layer({ connectionsMax: 10 })]),
+      Effect.provideService(ClusterKeys, Effect.succeed([newKey([])]))
+    ))
+})
+
+const served = (options: RpcTestServer.Options) =>
+  Effect.provide(RpcTestServer.layer({ ...options, refuses: new Unauthenticated({ detail: "no key" }) }))

@@ -1,0 +1,21 @@
+/** The oldest release to which a node reports that it can be downgraded. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
+import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
+
+it.effect("A node names the oldest release that reads the format of its state, or none", () =>
+  Effect.gen(function*() {
+    const releaseWith = (stateFormat: number) => {
+      const node = { status: Effect.succeed({ stateFormat } as NodeStatus) } as RaftNode["Service"]
+      const status = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, node))
+      return Effect.provide(Effect.flatMap(ClusterStatus, ({ goesBackTo }) => goesBackTo), Layer.fresh(status))
+    }
+    assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5], releaseWith), [
+      "0.1.0+3bde2ce",
+      "0.1.0+fbe002c",
+      "0.1.0+5a4fc2e",
+      null
+    ])
+  }))

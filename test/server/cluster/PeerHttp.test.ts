@@ -1,0 +1,48 @@
+/** A node sends HTTP requests only to peers that authenticate as members. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, Result } from "effect"
+import { HttpClientRequest } from "effect/http"
+import { newKey } from "../../../src/cli/NewKey.ts"
+import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
+import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { PeerHttp } from "../../../src/server/cluster/PeerHttp.ts"
+import { authorityFiles } from "../../../src/transport/keys/CertificateAuthority.ts"
+import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
+import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
+import { a, authority, b, type Pair, web } from "../../transport/keys/Pki.ts"
+
+const files = { caFile: "", certFile: "", keyFile: "", peerNames: ["*.nodes.test"], operatorNames: [] }
+
+const nodeWith = ({ certificate, privateKey }: Pair): ReadonlyArray<ClusterKey> =>
+  Result.getOrThrow(authorityFiles(files).parse(authority, certificate, privateKey))
+
+const inClosed = Layer.succeed(RaftNode, { access: () => ({ isClosed: true }) } as never)
+
+/** The response status, or null if the request fails. */
+const ask = Effect.fnUntraced(function*(asking: ReadonlyArray<ClusterKey>, asked: ReadonlyArray<ClusterKey>) {
+  const keysAre = (keys: ReadonlyArray<ClusterKey>) => Layer.succeed(ClusterKeys, Effect.succeed(keys))
+  const port = yield* Effect.provide(
+    HttpTestServer.port,
+    yield* Layer.build(Layer.provide(HttpTestServer.layer(), keysAre(asked)))
+  )
+  const answer = Effect.flatMap(PeerHttp, ({ send }) => send(`127.0.0.1:${port}`, HttpClientRequest.get("/healthz")))
+  return yield* answer.pipe(
+    Effect.match({ onFailure: () => null, onSuccess: ({ status }) => status }),
+    Effect.provide(Layer.provide(PeerHttp.layer, [inClosed, keysAre(asking)]))
+  )
+}, Effect.scoped)
+
+describe("With authentication enabled, a node", () => {
+  it.live("sends requests only to a peer that shares one of its cluster keys", () =>
+    Effect.gen(function*() {
+      const [present, older, foreign] = [newKey([]), newKey([]), newKey([])]
+      assert.strictEqual(yield* ask([present, older], [older]), 200)
+      assert.isNull(yield* ask([present, older], [foreign]))
+    }))
+
+  it.live("sends requests only to a peer with a node certificate, not to others from the same CA", () =>
+    Effect.gen(function*() {
+      assert.strictEqual(yield* ask(nodeWith(a), nodeWith(b)), 200)
+      assert.isNull(yield* ask(nodeWith(a), nodeWith(web)))
+    }))
+})

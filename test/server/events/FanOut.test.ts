@@ -1,0 +1,162 @@
+/** When a watcher gets a batch: a progress event every 15 idle seconds, and coalesced events under load. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Fiber, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { LockName } from "../../../src/lock/Identifiers.ts"
+import type { LockEvent } from "../../../src/lock/LockEvent.ts"
+import { EventLog } from "../../../src/node/EventLog.ts"
+import { eventsIn, makeEvents } from "../../../src/server/events/Events.ts"
+
+const queued = (lock: string): LockEvent => ({
+  kind: "queued",
+  lock: LockName.make(lock),
+  label: "ann",
+  owner: "",
+  mode: "exclusive",
+  token: null,
+  reason: null,
+  millis: 0,
+  queueLength: 1,
+  wallMillis: 0
+})
+
+/** A watcher of `mine/` that has received its starting position, and its event log. */
+const watching = Effect.fnUntraced(function*(after?: string) {
+  const log = new EventLog(100, 9)
+  const events = yield* makeEvents(log)
+  /** The subsequent batches, one string each, with event IDs. */
+  const told: Array<string> = []
+  const stream = yield* events.watch({ prefix: "mine/", ...(after !== undefined && { after }) })
+  const hear = Stream.runForEach(
+    stream,
+    (batch) => Effect.sync(() => void told.push(batch.events.map(({ event, id }) => `${id} ${event}`).join(", ")))
+  )
+  const fiber = yield* Effect.forkChild(hear, { startImmediately: true })
+  yield* TestClock.adjust(0)
+  assert.deepStrictEqual(told.splice(0), [`${after ?? "10.0"} at`])
+  return {
+    told,
+    fiber,
+    events,
+    apply: (index: number, ...events: ReadonlyArray<LockEvent>) => {
+      log.add(index, events)
+      log.wake()
+    },
+    stop: events.drain
+  }
+})
+
+describe("An idle watcher", () => {
+  it.effect("gets its position every 15 seconds, even while unrelated entries are applied", () =>
+    Effect.gen(function*() {
+      const { apply, fiber, told } = yield* watching()
+      let index = 9
+      const quarters = Effect.fnUntraced(function*(count: number, ...events: ReadonlyArray<LockEvent>) {
+        for (let at = 0; at < count; at++) {
+          yield* TestClock.adjust(250)
+          apply(index += 1, ...events)
+        }
+      })
+      yield* quarters(59)
+      yield* TestClock.adjust(249)
+      assert.deepStrictEqual(told, [])
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(told.splice(0), ["69.0 at"])
+      // Neither events of other locks nor value changes are delivered.
+      yield* quarters(59, queued("other"), { ...queued("mine/a"), kind: "changed" })
+      yield* TestClock.adjust(249)
+      assert.deepStrictEqual(told, [])
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(told.splice(0), ["128.0 at"])
+      yield* Fiber.interrupt(fiber)
+    }))
+
+  it.effect("gets a matching event immediately, which restarts the idle timer", () =>
+    Effect.gen(function*() {
+      const { apply, fiber, told } = yield* watching()
+      yield* TestClock.adjust(10_000)
+      apply(10, queued("other"), queued("mine/a"))
+      yield* TestClock.adjust(14_999)
+      assert.deepStrictEqual(told.splice(0), ["10.2 queued"])
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(told.splice(0), ["11.0 at"])
+      yield* Fiber.interrupt(fiber)
+    }))
+
+  it.effect("gets a final `cut-off` event when the node stops", () =>
+    Effect.gen(function*() {
+      const { apply, fiber, stop, told } = yield* watching()
+      apply(10, queued("other"))
+      yield* TestClock.adjust(1)
+      yield* stop
+      yield* TestClock.adjust(0)
+      assert.deepStrictEqual(told, ["11.0 cut-off"])
+      yield* Fiber.join(fiber)
+    }))
+})
+
+describe("A busy watcher", () => {
+  it.effect("gets the first event immediately, and those of the next 50 ms in one batch", () =>
+    Effect.gen(function*() {
+      const { apply, told } = yield* watching()
+      yield* TestClock.adjust(1000)
+      apply(10, queued("mine/a"))
+      yield* TestClock.adjust(0)
+      assert.deepStrictEqual(told.splice(0), ["10.1 queued"])
+      apply(11, queued("mine/b"))
+      yield* TestClock.adjust(20)
+      apply(12, queued("mine/c"))
+      yield* TestClock.adjust(29)
+      assert.deepStrictEqual(told, [])
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(told, ["11.1 queued, 12.1 queued"])
+    }))
+
+  it.effect("is not delayed by another watcher that is catching up", () =>
+    Effect.gen(function*() {
+      const { apply, events, told } = yield* watching()
+      yield* TestClock.adjust(1000)
+      apply(10, queued("mine/a"))
+      yield* TestClock.adjust(0)
+      assert.deepStrictEqual(told.splice(0), ["10.1 queued"])
+      apply(11, queued("mine/b"))
+      yield* Effect.forkChild(Stream.runDrain(yield* events.watch({ prefix: "", after: "10.0" })))
+      yield* TestClock.adjust(49)
+      assert.deepStrictEqual(told, [])
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(told, ["11.1 queued"])
+    }))
+
+  it.effect("catches up on a backlog without pacing", () =>
+    Effect.gen(function*() {
+      const log = new EventLog(5000, 0)
+      for (let index = 1; index <= 3000; index++) log.add(index, [queued("a")])
+      const events = yield* makeEvents(log)
+      const stream = yield* events.watch({ prefix: "", after: "0.0" })
+      const ids: Array<string> = []
+      const hear = Stream.runForEach(eventsIn(stream), ({ event, id }) =>
+        Effect.sync(() => void (event === "queued" && ids.push(id))))
+      yield* Effect.forkChild(hear, { startImmediately: true })
+      // The clock does not advance here.
+      for (let turn = 0; turn < 50; turn++) {
+        yield* Effect.yieldNow
+      }
+      assert.strictEqual(ids.length, 3000)
+      assert.strictEqual(ids.at(-1), "3000.1")
+    }))
+})
+
+describe("A watcher that is ahead of this node", () => {
+  it.effect("gets a gap after 5 seconds", () =>
+    Effect.gen(function*() {
+      const { apply, told } = yield* watching("20.1")
+      apply(10, queued("mine/a"))
+      yield* TestClock.adjust(4999)
+      assert.deepStrictEqual(told, [])
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(told.splice(0), ["11.0 gap"])
+      apply(11, queued("mine/a"))
+      yield* TestClock.adjust(50)
+      assert.deepStrictEqual(told, ["11.1 queued"])
+    }))
+})

@@ -1,0 +1,61 @@
+/** What clients and operators see while a restored cluster grants no lock. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, Logger } from "effect"
+import { TestClock } from "effect/testing"
+import { join } from "node:path"
+import { RaftNode } from "../../../src/node/RaftNode.ts"
+import * as RestorePeriod from "../../../src/server/locks/RestorePeriod.ts"
+import { writeBackup } from "../../cli/support/BackupFile.ts"
+import { directory } from "../../cli/support/Directory.ts"
+import * as RealNode from "../../cli/support/RealNode.ts"
+import { holdfast } from "../../cli/support/running.ts"
+
+/** The longest TTL in the backup is one minute. */
+const restoredNode = Effect.gen(function*() {
+  const path = yield* directory
+  const [file, dataDir] = [join(path, "backup"), join(path, "data")]
+  writeBackup(file)
+  yield* holdfast("snapshot", "restore", file, "--node-id=solo", "--raft=127.0.0.1:1", `--data-dir=${dataDir}`)
+  return yield* RealNode.start(dataDir)
+})
+
+describe("After a restore from a backup", () => {
+  it.live("HTTP errors name the restore, and the CLI exits with 69 and a message even with --quiet", () =>
+    Effect.gen(function*() {
+      const { http, rpc } = yield* restoredNode
+      for (const waitMs of [0, 1]) {
+        const body = JSON.stringify({ ttlMs: 5_000, waitMs })
+        const request = { method: "POST", headers: { "content-type": "application/json" }, body }
+        const text = yield* Effect.promise(() =>
+          fetch(`http://${http}/v1/locks/a/acquire`, request).then((response) => response.text())
+        )
+        assert.include(text, "restored from a backup and grants no locks for another")
+      }
+      const commands = [["run", "--quiet", "--nodes", rpc, "--wait=0", "a", "--", "true"], [
+        "acquire",
+        "--nodes",
+        rpc,
+        "--wait=0",
+        "a"
+      ]]
+      for (const command of commands) {
+        const { code, stderr } = yield* holdfast(...command)
+        assert.include(stderr, "restored from a backup and grants no locks for another")
+        assert.strictEqual(code, 69)
+      }
+    }))
+
+  it.effect("the node logs a warning every ten minutes until it grants locks again", () =>
+    Effect.gen(function*() {
+      let heldBackMillis = 3_600_000
+      let warnings = 0
+      const node = Layer.succeed(RaftNode, { heldBackMillis: () => heldBackMillis } as RaftNode["Service"])
+      const logger = Logger.layer([Logger.make(() => void (warnings += 1))])
+      yield* Layer.build(Layer.provide(RestorePeriod.layer, [node, logger]))
+      yield* TestClock.adjust("15 minutes")
+      assert.strictEqual(warnings, 2)
+      heldBackMillis = 0
+      yield* TestClock.adjust("15 minutes")
+      assert.strictEqual(warnings, 2)
+    }))
+})

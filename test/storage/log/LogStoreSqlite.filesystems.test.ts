@@ -1,0 +1,176 @@
+/**
+ * Tests real-world file systems: user quotas, shared folders that cannot sync directories, and a directory that several
+ * nodes create concurrently.
+ */
+import { afterEach, assert, describe, it, vi } from "@effect/vitest"
+import { Effect, Logger } from "effect"
+import fs from "node:fs"
+import { syncBuiltinESMExports } from "node:module"
+import { constants, userInfo } from "node:os"
+import { join } from "node:path"
+import { DatabaseSync, StatementSync } from "node:sqlite"
+import { NodeId } from "../../../src/raft/Membership.ts"
+import * as SnapshotStoreFile from "../../../src/storage/snapshots/SnapshotStoreFile.ts"
+import { openSqlite, tempDir } from "./Directory.ts"
+import { entriesOf, hardStateOf } from "./Entries.ts"
+
+const n1 = NodeId.make("n1")
+const write = { hardState: hardStateOf(1, null), entries: entriesOf(1, 2) }
+
+afterEach(() => {
+  vi.restoreAllMocks()
+  syncBuiltinESMExports()
+})
+
+const failing = (code: string, syscall: string) =>
+  Object.assign(new Error(`${code}: on demand, ${syscall}`), { code, syscall })
+
+/** The error as Node throws it, without a symbolic code. */
+const quotaUsedUp = () => {
+  const errno = -constants.errno.EDQUOT
+  return Object.assign(new Error(`Unknown system error ${errno}, write`), { errno, syscall: "write" })
+}
+
+/** Unless the disk is full, SQLite gives no details about a failed write. */
+const failCommits = (times = Infinity) => {
+  const { run } = StatementSync.prototype
+  let failed = 0
+  vi.spyOn(StatementSync.prototype, "run").mockImplementation(function(this: StatementSync, ...values) {
+    if (this.sourceSQL !== "COMMIT" || failed === times) return run.apply(this, values)
+    failed++
+    throw Object.assign(new Error("disk I/O error"), { code: "ERR_SQLITE_ERROR", errcode: 778 })
+  })
+}
+
+describe("A write that fails", () => {
+  it.effect("is reported as full if the quota is exceeded, and succeeds once there is space", () =>
+    Effect.gen(function*() {
+      const dataDir = yield* tempDir
+      const store = yield* openSqlite(dataDir, n1)
+      failCommits()
+      vi.spyOn(fs, "writeSync").mockImplementation(() => {
+        throw quotaUsedUp()
+      })
+      syncBuiltinESMExports()
+      const error = yield* Effect.flip(store.write(write))
+      assert.strictEqual(error.reason, "full")
+      assert.include(error.message, "is full (EDQUOT: disk quota exceeded)")
+      vi.restoreAllMocks()
+      syncBuiltinESMExports()
+      assert.notInclude(fs.readdirSync(dataDir), "log.sqlite.room")
+      yield* store.write(write)
+    }))
+
+  it.effect("is retried once if space has been freed in the meantime", () =>
+    Effect.gen(function*() {
+      const dataDir = yield* tempDir
+      yield* Effect.scoped(Effect.flatMap(openSqlite(dataDir, n1), (store) => {
+        failCommits(1)
+        return store.write(write)
+      }))
+      assert.deepStrictEqual((yield* openSqlite(dataDir, n1)).recovered.entries, write.entries)
+    }))
+
+  it.effect("is reported as an I/O error if there is space", () =>
+    Effect.gen(function*() {
+      const store = yield* openSqlite(yield* tempDir, n1)
+      failCommits()
+      assert.strictEqual((yield* Effect.flip(store.write(write))).reason, "io")
+      vi.restoreAllMocks()
+      assert.strictEqual((yield* Effect.flip(store.write(write))).reason, "io")
+    }))
+})
+
+it.effect("A snapshot write is also reported as full if the quota is exceeded", () =>
+  Effect.gen(function*() {
+    const file = yield* Effect.flatMap(SnapshotStoreFile.makeDisk(yield* tempDir), ({ open }) => open("a"))
+    const handle = yield* Effect.promise(() => fs.promises.open(file.path, "r"))
+    vi.spyOn(Object.getPrototypeOf(handle), "write").mockRejectedValue(quotaUsedUp())
+    yield* Effect.promise(() => handle.close())
+    assert.strictEqual((yield* Effect.flip(file.append(new Uint8Array(1)))).reason, "full")
+    yield* file.close
+  }))
+
+describe("A file that this user may only read", () => {
+  it.effect.each(["LOCK", "log.sqlite", "log.sqlite-wal", "log.watermark"])(
+    "is reported with its path, the user and the remedy: %s",
+    (name) =>
+      Effect.gen(function*() {
+        const dataDir = yield* tempDir
+        yield* Effect.scoped(openSqlite(dataDir, n1))
+        const path = join(dataDir, name)
+        const { accessSync } = fs
+        fs.closeSync(fs.openSync(path, "a"))
+        vi.spyOn(fs, "accessSync").mockImplementation((file, mode) => {
+          if (file === path) throw failing("EACCES", "access")
+          accessSync(file, mode)
+        })
+        syncBuiltinESMExports()
+        const { message, reason } = yield* Effect.flip(Effect.scoped(openSqlite(dataDir, n1)))
+        const { username } = userInfo()
+        assert.strictEqual(reason, "not-writable")
+        assert.strictEqual(
+          message,
+          `The data directory ${dataDir} cannot be written: the user ${username} lacks read or write ` +
+            `permission on ${path}. ` +
+            `As root, run \`chown -R ${username} ${dataDir}\` and \`chmod -R u+rwX ${dataDir}\`.`
+        )
+      })
+  )
+})
+
+describe("A file system that cannot sync directories", () => {
+  it.effect.each(["EINVAL", "ENOTSUP"])("is accepted with one warning: %s", (code) => {
+    const warnings: Array<string> = []
+    const logger = Logger.make(({ message }) => void warnings.push(String(message)))
+    return Effect.gen(function*() {
+      const { fsyncSync } = fs
+      vi.spyOn(fs, "fsyncSync").mockImplementation((file) => {
+        if (fs.fstatSync(file).isDirectory()) throw failing(code, "fsync")
+        fsyncSync(file)
+      })
+      syncBuiltinESMExports()
+      const dataDir = join(yield* tempDir, "a", "b")
+      const store = yield* openSqlite(dataDir, n1)
+      yield* store.write(write)
+      assert.lengthOf(warnings, 1)
+      assert.include(warnings[0], `The file system of ${dataDir} cannot sync directories`)
+    }).pipe(Effect.provide(Logger.layer([logger])))
+  })
+
+  it.effect("can store snapshots, unlike a directory whose sync fails for another reason", () =>
+    Effect.gen(function*() {
+      const path = yield* tempDir
+      const disk = yield* SnapshotStoreFile.makeDisk(path)
+      const handle = yield* Effect.promise(() => fs.promises.open(path, "r"))
+      const sync = vi.spyOn(Object.getPrototypeOf(handle), "sync")
+      yield* Effect.promise(() => handle.close())
+      sync.mockRejectedValue(failing("EINVAL", "fsync"))
+      yield* disk.sync
+      sync.mockRejectedValue(failing("EIO", "fsync"))
+      assert.strictEqual((yield* Effect.flip(disk.sync)).reason, "io")
+    }))
+})
+
+it.effect("A directory that another node creates concurrently is accepted", () =>
+  Effect.gen(function*() {
+    const dataDir = join(yield* tempDir, "shared", "a")
+    const { mkdirSync } = fs
+    vi.spyOn(fs, "mkdirSync").mockImplementation((path, options) => {
+      if (String(path).endsWith("shared")) mkdirSync(path, options)
+      return mkdirSync(path, options)
+    })
+    syncBuiltinESMExports()
+    assert.strictEqual((yield* openSqlite(dataDir, n1)).recovered.nodeId, n1)
+  }))
+
+it.effect("A checkpoint flushes the drive's cache on systems where fsync does not, such as macOS", () =>
+  Effect.gen(function*() {
+    const prepare = vi.spyOn(DatabaseSync.prototype, "prepare")
+    yield* openSqlite(yield* tempDir, n1)
+    const connection = prepare.mock.contexts.at(-1) as DatabaseSync
+    vi.restoreAllMocks()
+    const pragma = (name: string) => connection.prepare(`PRAGMA ${name}`).get()
+    assert.deepEqual(pragma("fullfsync"), { fullfsync: 1 })
+    assert.deepEqual(pragma("checkpoint_fullfsync"), { checkpoint_fullfsync: 1 })
+  }))

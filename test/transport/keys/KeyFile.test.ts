@@ -1,0 +1,104 @@
+/**
+ * Tests the cluster key file: which files a node accepts, and what it does when the file changes.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Result } from "effect"
+import { X509Certificate } from "node:crypto"
+import { rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { newKey } from "../../../src/cli/NewKey.ts"
+import { curlPin, format, parse } from "../../../src/net/ClusterKey.ts"
+import { keyFile } from "../../../src/transport/keys/ClusterKeys.ts"
+import { open } from "../../../src/transport/keys/WatchedKeyFiles.ts"
+import { directory } from "../../cli/support/Directory.ts"
+import { makeLogs } from "../Logs.ts"
+
+const [first, second] = [newKey(["locks.example.com", "10.0.0.1"]), newKey([])]
+const whole = format([first, second])
+
+/**
+ * Every later release must read a file that an earlier one wrote. This key was generated for the test and is used
+ * nowhere else.
+ */
+const pinned = `-----BEGIN PRIVATE KEY-----
+MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgNKcMvFlv6rg9PW8S
+LOTlwKLjumXcRMvCdYA8i8wuOfihRANCAATP6neS0C6srYpqSvkOTM3MkxbszAY+
+OIp+02SclSlVFVqPVxxqMzbaN6324sjmK8X7fQitXXsEbP8zl7TnUnul
+-----END PRIVATE KEY-----
+-----BEGIN CERTIFICATE-----
+MIIBSzCB8aADAgECAhBUswvc2O8Xnx5TqxVmi8nZMAoGCCqGSM49BAMCMBMxETAP
+BgNVBAMMCGhvbGRmYXN0MCAXDTcwMDEwMTAwMDAwMFoYDzk5OTkxMjMxMjM1OTU5
+WjATMREwDwYDVQQDDAhob2xkZmFzdDBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IA
+BM/qd5LQLqytimpK+Q5MzcyTFuzMBj44in7TZJyVKVUVWo9XHGozNto3rfbiyOYr
+xft9CK1dewRs/zOXtOdSe6WjJTAjMAwGA1UdEwEB/wQCMAAwEwYDVR0RBAwwCoII
+aG9sZGZhc3QwCgYIKoZIzj0EAwIDSQAwRgIhAM1GVSKQOP3oM73jd3Qds3d+YZFm
+gAwFdsQqmpDapzRlAiEAwtyKlkI4jpTREtOIWO7gNHplD/vR11Xt3XLy7M83E04=
+-----END CERTIFICATE-----
+`
+const pinnedPin = "sha256//FLML3NjvF58eU6sVZovJ2WNaE10pFC/sZqJFGE1CS8k="
+
+describe("A cluster key", () => {
+  it("has its own certificate, with the expected names and no expiration", () => {
+    const certificate = new X509Certificate(first.certificate)
+    assert.isTrue(certificate.verify(certificate.publicKey))
+    assert.isFalse(certificate.ca)
+    assert.strictEqual(certificate.subjectAltName, "DNS:holdfast, DNS:locks.example.com, IP Address:10.0.0.1")
+    assert.match(certificate.validFrom, /1970/)
+    assert.match(certificate.validTo, /9999/)
+  })
+
+  it("is parsed as it was written, with the current key first", () => {
+    assert.deepStrictEqual(Result.getOrThrow(parse(whole)), [first, second])
+  })
+
+  it("written by an earlier release is still readable", () => {
+    assert.deepStrictEqual(Result.getOrThrow(parse(pinned)).map(({ pin }) => curlPin(pin)), [pinnedPin])
+  })
+
+  it.each([
+    ["", "contains no key: create one with `holdfast cluster-key new`"],
+    [
+      Buffer.from(whole).toString("base64"),
+      "is base64-encoded, as in a Kubernetes Secret: decode it with `base64 -d`"
+    ],
+    [whole.slice(0, -40), "is truncated: copy it again"],
+    [first.privateKey, "is truncated: copy it again"],
+    [first.privateKey + second.certificate, "is corrupt, or was not created by `holdfast cluster-key`"],
+    [first.certificate + first.privateKey, "is corrupt, or was not created by `holdfast cluster-key`"],
+    [format(Array(9).fill(first)), "contains more than 8 keys"]
+  ])("is rejected if it is malformed: case %#", (text, fault) => {
+    assert.deepStrictEqual(parse(text), Result.fail(fault))
+  })
+})
+
+describe("A node whose key file", () => {
+  it.live("changes loads the new keys, and keeps the old ones with one warning if it is truncated or deleted", () =>
+    Effect.gen(function*() {
+      const file = join(yield* directory, "cluster.pem")
+      writeFileSync(file, format([first]))
+      const logs = makeLogs()
+      const { look } = yield* open(keyFile(file))
+      const pins = logs.keep(Effect.map(look, (all) => all.map(({ pin }) => pin)))
+      assert.deepStrictEqual(yield* pins, [first.pin])
+      writeFileSync(file, whole)
+      assert.deepStrictEqual(yield* pins, [first.pin, second.pin])
+      writeFileSync(file, whole.slice(0, 700))
+      for (let times = 0; times < 2; times++) assert.deepStrictEqual(yield* pins, [first.pin, second.pin])
+      rmSync(file)
+      assert.deepStrictEqual(yield* pins, [first.pin, second.pin])
+      assert.deepStrictEqual(logs.lines.map(({ annotations }) => annotations["reason"]), [
+        `the cluster key file ${file} is truncated: copy it again`,
+        `the cluster key file ${file} cannot be read: ENOENT: no such file or directory, open '${file}'`
+      ])
+    }))
+
+  it.live("is missing fails to start", () =>
+    Effect.gen(function*() {
+      const { message } = yield* Effect.flip(open(keyFile("/nowhere/cluster.pem")))
+      assert.strictEqual(
+        message,
+        "the cluster key file /nowhere/cluster.pem cannot be read: " +
+          "ENOENT: no such file or directory, open '/nowhere/cluster.pem'"
+      )
+    }))
+})
