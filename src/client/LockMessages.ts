@@ -3,7 +3,7 @@
  */
 import { Duration } from "effect"
 import type { Deadlock, LockHeld, ModeConflict } from "../api/Problems.ts"
-import type { Wish } from "../api/rpc/StreamProtocol.ts"
+import type { AcquireFields } from "../api/rpc/StreamProtocol.ts"
 
 type Held = Pick<LockHeld, "holders" | "queueLength" | "lockDelayLeftMs">
 
@@ -38,7 +38,7 @@ export const notHeldMessage = (lock: string, token: number | undefined): string 
 export const modeConflictMessage = (
   lock: string,
   current: Pick<ModeConflict, "mode" | "permits">,
-  { mode = "exclusive", permits = 1 }: Wish
+  { mode = "exclusive", permits = 1 }: AcquireFields
 ): string =>
   current.permits === permits
     ? `this owner uses ${JSON.stringify(lock)} as ${current.mode}, but this acquire requests ${mode}`

@@ -15,7 +15,7 @@ export interface Options {
   /** Connections beyond this number are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
   /** Called near the limit, so that the port can evict more connections of its own choice. */
-  readonly makeRoom?: (() => void) | undefined
+  readonly onNearLimit?: (() => void) | undefined
 }
 
 /** The fraction of the limit at which eviction starts. */
@@ -23,8 +23,8 @@ const evictionThreshold = 0.9
 
 const keepAliveMillis = 10_000
 
-export class Places {
-  readonly silent = new IdleConnections()
+export class ConnectionLimiter {
+  readonly idle = new IdleConnections()
   readonly #options: Options
   readonly #open = new Set<Socket>()
   readonly #negotiating = new Set<Socket>()
@@ -36,7 +36,7 @@ export class Places {
   }
 
   /** The number of open connections. */
-  get taken(): number {
+  get count(): number {
     return this.#open.size
   }
 
@@ -58,7 +58,7 @@ export class Places {
   }
 
   /** Marks a connection whose credentials so far grant no permission. Such connections are evicted near the limit. */
-  setStranger(net: Socket, isUnauthorized: boolean): void {
+  setUnauthorized(net: Socket, isUnauthorized: boolean): void {
     if (!isUnauthorized) this.#unauthorized.delete(net)
     else if (!this.#unauthorized.has(net)) {
       this.#unauthorized.add(net.once("close", () => this.#unauthorized.delete(net)))
@@ -66,7 +66,7 @@ export class Places {
   }
 
   /** Stops accepting connections, and waits up to `millisMax` for `isDone`. */
-  letGo(isDone: () => boolean, millisMax: number): Effect.Effect<void> {
+  drain(isDone: () => boolean, millisMax: number): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.#stopAccepting()
       return Effect.repeat(Effect.sync(isDone), { until: (done) => done, schedule: Schedule.spaced("20 millis") })
@@ -76,7 +76,7 @@ export class Places {
   /** Closes all connections after their pending writes. */
   close(): void {
     this.#stopAccepting()
-    for (const net of this.#open) end(net)
+    for (const net of this.#open) closeGracefully(net)
   }
 
   #admit(net: Socket): boolean {
@@ -98,7 +98,7 @@ export class Places {
     const { enter } = this.#options
     if (enter === null) return Effect.succeed(net)
     this.#negotiating.add(net)
-    return Effect.onExit(enter(net, this.silent), (exit) =>
+    return Effect.onExit(enter(net, this.idle), (exit) =>
       Effect.sync(() => {
         this.#negotiating.delete(net)
         if (exit._tag === "Failure" || exit.value === null) net.destroy()
@@ -106,8 +106,8 @@ export class Places {
   }
 
   #evict(): void {
-    this.#options.makeRoom?.()
-    this.silent.evict()
+    this.#options.onNearLimit?.()
+    this.idle.evict()
     for (const net of this.#unauthorized) net.destroy()
   }
 
@@ -118,7 +118,7 @@ export class Places {
 }
 
 /** Closes a connection after its pending writes, or when the client has stopped reading for two seconds. */
-export const end = (socket: Socket): void => {
+export const closeGracefully = (socket: Socket): void => {
   socket.setTimeout(lingerMillisMax, () => socket.destroy())
   socket.destroySoon()
 }

@@ -39,7 +39,7 @@ export const turn = (takeTurn: TakeTurn): Effect.Effect<void> =>
  * A scheduler for one client of a server that parses requests itself, so that reading cannot be paused. It starts
  * `perTurn` requests immediately, and that many more in each later turn.
  */
-export const inTurns = (takeTurn: TakeTurn, perTurn: number): TakeTurn => {
+export const perClient = (takeTurn: TakeTurn, perTurn: number): TakeTurn => {
   const waiting: Array<() => void> = []
   let started = 0
   const startNext = () => {

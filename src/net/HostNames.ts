@@ -53,7 +53,7 @@ export class HostNames {
   }
 
   /** Waits for a lookup to complete, without using the cache. For callers whose own resolver cannot be replaced. */
-  answered(host: string): Effect.Effect<void> {
+  awaitLookup(host: string): Effect.Effect<void> {
     if (isIP(host) !== 0) return Effect.void
     return Effect.ignore(Effect.suspend(() => this.#lookUp(host, this.#entryOf(host), lookupMillisMax)))
   }
@@ -105,7 +105,7 @@ type ConnectOptions = Required<
  * Socket options for connecting to any of these addresses. The socket tries the next address after `attemptMillis`. The
  * value is explicit because the default differs between Node.js versions.
  */
-export const ways = (addresses: ReadonlyArray<string>, attemptMillis: number): ConnectOptions => ({
+export const connectOptions = (addresses: ReadonlyArray<string>, attemptMillis: number): ConnectOptions => ({
   autoSelectFamily: true,
   autoSelectFamilyAttemptTimeout: attemptMillis,
   lookup: (_, { all }, done) => {

@@ -21,17 +21,24 @@ export interface Options {
    * Whether to request a certificate from every client; a valid one identifies an operator. Browsers would prompt their
    * users, so the HTTP port requests one only from clients whose ClientHello identifies them as Holdfast clients.
    */
-  readonly asksForKey: boolean
+  readonly alwaysRequestsCertificate: boolean
   /** The ALPN protocol, for clients that require the server to confirm it (RFC 7301). */
   readonly protocol?: "h2" | undefined
   /** The timeout for the first byte and the TLS handshake together. Default: 10,000. */
-  readonly entryMillisMax?: number | undefined
+  readonly detectionMillisMax?: number | undefined
   /** Called with the address of a client whose TLS version is too old. */
-  readonly tellOld?: (from: string) => Effect.Effect<void>
+  readonly onOldTlsVersion?: (from: string) => Effect.Effect<void>
 }
 
 export const make = (options: Options): Negotiate => {
-  const { asksForKey, certificate = null, entryMillisMax = 10_000, keys, protocol, tellOld = ignore } = options
+  const {
+    alwaysRequestsCertificate,
+    certificate = null,
+    detectionMillisMax = 10_000,
+    keys,
+    protocol,
+    onOldTlsVersion = ignore
+  } = options
   const throttle = Semaphore.makeUnsafe(handshakesMax)
   const acceptTls = Effect.fnUntraced(function*(net: Socket, hello: Uint8Array): Effect.fn.Return<Socket | null> {
     const from = plainHost(net.remoteAddress)
@@ -45,7 +52,7 @@ export const make = (options: Options): Negotiate => {
       return key === undefined ? context : contextOf(key)
     }
     net.allowHalfOpen = false
-    const requestsCertificate = asksForKey || isHoldfastClient(current, hello)
+    const requestsCertificate = alwaysRequestsCertificate || isHoldfastClient(current, hello)
     // Every client is accepted. A valid certificate only makes it an operator.
     const verify = (tls: TLSSocket) => {
       recordOperator(tls, current)
@@ -53,7 +60,7 @@ export const make = (options: Options): Negotiate => {
     }
     return yield* accept(net, { context, contextFor, requestsCertificate, key: current[0], protocol }, verify).pipe(
       Effect.catch(({ code }: NodeJS.ErrnoException) =>
-        Effect.as(code === "ERR_SSL_UNSUPPORTED_PROTOCOL" ? tellOld(from) : Effect.void, null)
+        Effect.as(code === "ERR_SSL_UNSUPPORTED_PROTOCOL" ? onOldTlsVersion(from) : Effect.void, null)
       )
     )
   })
@@ -63,7 +70,7 @@ export const make = (options: Options): Negotiate => {
     return first[0] === handshakeByte ? yield* acceptTls(net, first) : net
   })
   return (net, idle) =>
-    Effect.timeoutOrElse(detect(net, idle), { duration: entryMillisMax, orElse: () => Effect.succeed(null) })
+    Effect.timeoutOrElse(detect(net, idle), { duration: detectionMillisMax, orElse: () => Effect.succeed(null) })
 }
 
 const ignore = () => Effect.void

@@ -7,7 +7,7 @@ import type { Socket } from "node:net"
 import { type ClusterKey, pinOf } from "./ClusterKey.ts"
 import { isEncrypted, type TLSSocket } from "./Tls.ts"
 
-export interface Proven {
+export interface TlsIdentity {
   readonly isEncrypted: boolean
   /** Whether the client authenticated with the cluster key, as nodes and operators can. */
   readonly isOperator: boolean
@@ -20,10 +20,10 @@ const operators = new WeakSet<Socket>()
 /** Call once after the handshake, which proves that the client holds the private key of its certificate. */
 export const recordOperator = (tls: TLSSocket, keys: ReadonlyArray<ClusterKey>): void => {
   const certificate = tls.getPeerX509Certificate()
-  if (keys.some((key) => proves(key, certificate, tls.authorized, "operator"))) operators.add(tls)
+  if (keys.some((key) => authenticates(key, certificate, tls.authorized, "operator"))) operators.add(tls)
 }
 
-export const provenBy = (socket: Socket): Proven => ({
+export const identityOf = (socket: Socket): TlsIdentity => ({
   isEncrypted: isEncrypted(socket),
   isOperator: operators.has(socket),
   from: plainHost(socket.remoteAddress)
@@ -36,7 +36,7 @@ export const plainHost = (address = ""): string => address.replace(/^::ffff:(?=\
  * Whether the certificate authenticates its holder in this role: it has the cluster key itself, or comes from the CA
  * and has a listed name. `isAuthorized` is the result of the usual TLS checks of dates and chain.
  */
-export const proves = (
+export const authenticates = (
   { authority, pin }: ClusterKey,
   certificate: X509Certificate | undefined,
   isAuthorized: boolean,

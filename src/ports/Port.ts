@@ -4,28 +4,28 @@
  */
 import { Effect, type Scope } from "effect"
 import type { Server } from "node:net"
-import * as Places from "../net/ConnectionLimiter.ts"
-import * as Entrance from "../net/TlsDetection.ts"
+import * as ConnectionLimiter from "../net/ConnectionLimiter.ts"
+import * as TlsDetection from "../net/TlsDetection.ts"
 import { OwnCertificate } from "../transport/keys/Certificate.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { type CannotListen, cannotListen } from "./CannotListen.ts"
 
 export interface Options
-  extends Partial<Omit<Entrance.Options, "keys" | "certificate">>, Omit<Places.Options, "enter">
+  extends Partial<Omit<TlsDetection.Options, "keys" | "certificate">>, Omit<ConnectionLimiter.Options, "enter">
 {}
 
 /** The connections close with the scope, after their pending writes. */
-export const makePlaces = Effect.fnUntraced(function*(
-  { asksForKey = false, connectionsMax, makeRoom, ...entry }: Options
-): Effect.fn.Return<Places.Places, never, ClusterKeys | OwnCertificate | Scope.Scope> {
+export const makeLimiter = Effect.fnUntraced(function*(
+  { alwaysRequestsCertificate = false, connectionsMax, onNearLimit, ...entry }: Options
+): Effect.fn.Return<ConnectionLimiter.ConnectionLimiter, never, ClusterKeys | OwnCertificate | Scope.Scope> {
   const keys = yield* ClusterKeys
-  const certificate = asksForKey ? null : yield* OwnCertificate
+  const certificate = alwaysRequestsCertificate ? null : yield* OwnCertificate
   const enter = keys === null && certificate === null
     ? null
-    : Entrance.make({ ...entry, asksForKey, certificate, keys: keys ?? Effect.succeed([]) })
-  const places = new Places.Places({ enter, connectionsMax, makeRoom })
-  yield* Effect.addFinalizer(() => Effect.sync(() => places.close()))
-  return places
+    : TlsDetection.make({ ...entry, alwaysRequestsCertificate, certificate, keys: keys ?? Effect.succeed([]) })
+  const limiter = new ConnectionLimiter.ConnectionLimiter({ enter, connectionsMax, onNearLimit })
+  yield* Effect.addFinalizer(() => Effect.sync(() => limiter.close()))
+  return limiter
 })
 
 /** Listens until the scope closes. */

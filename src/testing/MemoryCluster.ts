@@ -14,7 +14,7 @@ import { LeaseClock, MachineUptime } from "../client/LeaseClock.ts"
 import { ClientTransport } from "../client/transport/ClientTransport.ts"
 import type { EventLog, Position } from "../node/EventLog.ts"
 import { RaftNode } from "../node/RaftNode.ts"
-import { Conversations } from "../ports/rpc/ClientStreams.ts"
+import { ClientStreams } from "../ports/rpc/ClientStreams.ts"
 import { Guard } from "../server/access/Guard.ts"
 import * as GuardedLocks from "../server/access/GuardedLocks.ts"
 import { ClusterStatus } from "../server/cluster/ClusterStatus.ts"
@@ -72,7 +72,7 @@ const guardedLocks = Layer.effect(Locks, GuardedLocks.make).pipe(
 /** Watchers receive events immediately, even if the test never advances its clock. */
 const unpacedEvents = Layer.provide(Events.layer, Layer.succeed(PaceMillis, 0))
 
-const services = Layer.mergeAll(Layer.provide(Conversations.layer, guardedLocks), unpacedEvents).pipe(
+const services = Layer.mergeAll(Layer.provide(ClientStreams.layer, guardedLocks), unpacedEvents).pipe(
   Layer.provide(
     Layer.succeed(ClusterStatus, {
       status: Effect.succeed({
@@ -122,7 +122,7 @@ const make = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const node = yield* RaftNode
   const locks = yield* Locks
-  const conversations = yield* Conversations
+  const conversations = yield* ClientStreams
   const events = yield* Events
   /** The session may have been opened before the client got its key. */
   const endSessionOf = ({ account }: TestKey): ConstructorParameters<typeof HeldLocks>[0] => (id) => {

@@ -3,15 +3,15 @@
  * Delayed responses arrive in order. As on a real network, a dropped response also ends its link.
  */
 import { Deferred, Effect, Latch, Stream } from "effect"
-import * as Packed from "../api/rpc/BatchCodec.ts"
-import type * as Conversation from "../api/rpc/StreamProtocol.ts"
+import * as BatchCodec from "../api/rpc/BatchCodec.ts"
+import type * as StreamProtocol from "../api/rpc/StreamProtocol.ts"
 import { NoAnswer } from "../client/ClientErrors.ts"
 import type { ClientTransport } from "../client/transport/ClientTransport.ts"
-import type { Conversations } from "../ports/rpc/ClientStreams.ts"
+import type { ClientStreams } from "../ports/rpc/ClientStreams.ts"
 import { type Caller, CurrentCaller } from "../server/access/Caller.ts"
 import { type Events, eventsIn } from "../server/events/Events.ts"
 
-type Outcomes = ReadonlyArray<Conversation.Outcome>
+type Outcomes = ReadonlyArray<StreamProtocol.Outcome>
 type OnOutcomes = (outcomes: Outcomes) => void
 
 const address = "the in-memory cluster"
@@ -92,7 +92,7 @@ const hasGrant = (outcomes: Outcomes): boolean => outcomes.some(({ _tag }) => _t
 export const makeTransport = (
   connection: TestConnection,
   caller: Caller,
-  conversations: Conversations["Service"],
+  conversations: ClientStreams["Service"],
   events: Events["Service"]
 ): ClientTransport["Service"] => ({
   nodes: [address],
@@ -107,13 +107,13 @@ export const makeTransport = (
     yield* Effect.addFinalizer(() => Effect.sync(() => connection.closed(link)))
     const operate = yield* conversations.open({
       caller,
-      tell: (outcomes) => connection.deliver(link, Packed.outcomes.decode(outcomes), onOutcomes),
+      send: (outcomes) => connection.deliver(link, BatchCodec.outcomes.decode(outcomes), onOutcomes),
       ended: () => {}
     })
     return {
       address,
       send: (groups) =>
-        Effect.andThen(connection.sending.await, Effect.sync(() => operate(Packed.batch.encode(groups)))),
+        Effect.andThen(connection.sending.await, Effect.sync(() => operate(BatchCodec.batch.encode(groups)))),
       ended: Deferred.await(link)
     }
   })

@@ -85,7 +85,7 @@ const logUnreachable = (peer: Peer, target: PeerAddress, ended: ConnectionEnded)
     ? Effect.logWarning("Cannot connect to a peer: protocol violation")
     : Effect.logInfo("Cannot reach a peer")
   const annotations = { peer: peer.id, ...annotationsOf(target), reason: ended.message }
-  return peer.warnings.about(`dial ${annotations.address}`, ended.message, Effect.annotateLogs(log, annotations))
+  return peer.warnings.logOnce(`dial ${annotations.address}`, ended.message, Effect.annotateLogs(log, annotations))
 }
 
 /** A peer that has admitted this node but does not dial back is probably using a wrong address. */
@@ -94,7 +94,7 @@ const warnUnlessLinked = (peer: Peer, { hello }: LinkOptions): Effect.Effect<voi
     if (peer.link !== null) return Effect.void
     const log = Effect.logWarning("A peer cannot reach this node at its announced address")
     const annotations = { peer: peer.id, address, source: sources.announced }
-    return peer.warnings.about("no dial-back", address, Effect.annotateLogs(log, annotations))
+    return peer.warnings.logOnce("no dial-back", address, Effect.annotateLogs(log, annotations))
   })
 
 /** The source shows the operator where to correct the address. */

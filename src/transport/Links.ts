@@ -118,10 +118,10 @@ const encodeMessages = (messages: Messages, version: Version): ReadonlyArray<Uin
 const logUnsupported = (peer: Peer, message: PeerMessage): Effect.Effect<void> => {
   const kind = messageTag(message)
   const log = Effect.logInfo("Omitting messages that a peer's protocol version does not support")
-  return peer.warnings.about(`version ${kind}`, "unsupported", Effect.annotateLogs(log, { peer: peer.id, kind }))
+  return peer.warnings.logOnce(`version ${kind}`, "unsupported", Effect.annotateLogs(log, { peer: peer.id, kind }))
 }
 
 const warnOfDrop = (peer: Peer): Effect.Effect<void> => {
   const log = Effect.logWarning("Dropping messages to a slow peer")
-  return peer.warnings.about("drop", "congested", Effect.annotateLogs(log, { peer: peer.id }))
+  return peer.warnings.logOnce("drop", "congested", Effect.annotateLogs(log, { peer: peer.id }))
 }

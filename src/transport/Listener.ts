@@ -18,7 +18,7 @@ import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./Medium.
 import { isSameProcess, logRejection, type Peer } from "./Peer.ts"
 import type { Peers } from "./Peers.ts"
 import type { Hello, Refusal } from "./Transport.ts"
-import { type Complaints, makeComplaints } from "./WarningDedup.ts"
+import { makeWarningDedup, type WarningDedup } from "./WarningDedup.ts"
 
 /** Socket → Stream → Schema → inbox. A full inbox suspends the stream, and TCP then slows the peer down. */
 const receiveMessages = (peer: Peer, connection: Connection): Effect.Effect<void, ConnectionEnded> =>
@@ -35,7 +35,7 @@ interface Listener {
   /** The connections whose handshake is in progress, the oldest first. */
   readonly handshaking: Set<Connection>
   /** For nodes that are not peers. */
-  readonly warnings: Complaints
+  readonly warnings: WarningDedup
   /** For clone detection: a connection's read count when it was last found to be alive. */
   readonly aliveAt: WeakMap<Connection, number>
 }
@@ -46,7 +46,7 @@ export const listen = Effect.fnUntraced(function*(medium: Medium, options: LinkO
     options,
     peers,
     handshaking: new Set(),
-    warnings: makeComplaints(),
+    warnings: makeWarningDedup(),
     aliveAt: new WeakMap()
   }
   const fork = yield* FiberSet.makeRuntime()

@@ -19,7 +19,7 @@ export interface CrashOptions {
   readonly loses?: boolean
 }
 
-export class Network extends Context.Service<Network, {
+export class MemoryNetwork extends Context.Service<MemoryNetwork, {
   readonly partition: (a: NodeId, b: NodeId, options?: PartitionOptions) => Effect.Effect<void>
   /** Partitions a node from all others. */
   readonly isolate: (node: NodeId, options?: PartitionOptions) => Effect.Effect<void>
@@ -38,9 +38,9 @@ export class Network extends Context.Service<Network, {
   readonly crash: (node: NodeId, options?: CrashOptions) => Effect.Effect<void>
   /** The medium for one node, which is reachable at `address`, or at every address if none is given. */
   readonly medium: (self: NodeId, address?: Address) => Medium
-}>()("node/transport/Network") {
+}>()("transport/MemoryNetwork") {
   /** A network that starts without faults. */
-  static readonly layer: Layer.Layer<Network> = Layer.effect(Network, Effect.suspend(() => make))
+  static readonly layer: Layer.Layer<MemoryNetwork> = Layer.effect(MemoryNetwork, Effect.suspend(() => make))
 }
 
 interface State {
@@ -82,7 +82,7 @@ const make = Effect.gen(function*() {
   }
   const partition = (a: NodeId, b: NodeId, options: PartitionOptions = {}) =>
     options.silent === true ? updateRoutes(state, a, b, { held: true }) : resetConnections(state, a, b)
-  return Network.of({
+  return MemoryNetwork.of({
     partition: (a, b, options) => Effect.sync(() => partition(a, b, options)),
     isolate: (node, options) =>
       Effect.sync(() => {

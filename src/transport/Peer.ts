@@ -13,7 +13,7 @@ import type { HandshakeRejected, HandshakeResult } from "./Handshake.ts"
 import { ConnectionEnded } from "./Medium.ts"
 import type { PeerMessage } from "./PeerMessage.ts"
 import { type Address, type Hello, type OpenOptions, TransportEvent } from "./Transport.ts"
-import { type Complaints, makeComplaints } from "./WarningDedup.ts"
+import { makeWarningDedup, type WarningDedup } from "./WarningDedup.ts"
 
 /** This node dials the `outbound` connection and sends on it. It receives on the `inbound` connection. */
 export type Direction = "inbound" | "outbound"
@@ -37,7 +37,7 @@ export interface PeerOptions {
 export class Peer {
   readonly id: NodeId
   readonly addresses = new PeerAddresses()
-  readonly warnings: Complaints = makeComplaints()
+  readonly warnings: WarningDedup = makeWarningDedup()
   /** Opens when the peer connects to this node. The peer is then probably reachable, so the dialer stops waiting. */
   readonly hasDialedIn: Latch.Latch = Latch.makeUnsafe()
   readonly #options: PeerOptions
@@ -83,7 +83,7 @@ export class Peer {
     const { inbound, outbound } = this.#connections
     if (inbound !== null && outbound !== null) {
       this.#link = { inbound, outbound, ...handshake }
-      this.warnings.forget()
+      this.warnings.reset()
     }
     onAttached?.()
     if (direction === "inbound") this.hasDialedIn.openUnsafe()
@@ -204,11 +204,11 @@ type Annotations = Readonly<Record<string, unknown>>
 /** Logs a rejected handshake once per reason. The line quotes only the remote node's ID and its stated reason. */
 export const logRejection = (
   { by, peer, refusal: { message: detail, reason } }: HandshakeRejected,
-  warnings: Complaints,
+  warnings: WarningDedup,
   annotations: Annotations
 ): Effect.Effect<void> => {
   const log = Effect.logWarning(by === "us" ? "Rejected a node" : "A peer rejected this node")
-  return Effect.annotateLogs(warnings.about(`${by} ${peer}`, `${reason}: ${detail}`, log), {
+  return Effect.annotateLogs(warnings.logOnce(`${by} ${peer}`, `${reason}: ${detail}`, log), {
     ...annotations,
     peer,
     reason,

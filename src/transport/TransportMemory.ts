@@ -5,7 +5,7 @@
 import { Effect, Layer } from "effect"
 import type { LinkOptions } from "./Handshake.ts"
 import { openLinks } from "./Links.ts"
-import { Network } from "./MemoryNetwork.ts"
+import { MemoryNetwork } from "./MemoryNetwork.ts"
 import type { Versions } from "./Preamble.ts"
 import { ourVersions } from "./Protocol.ts"
 import { type Address, Transport } from "./Transport.ts"
@@ -19,10 +19,12 @@ interface Options {
 }
 
 /** Nodes that share a `Network` reach each other by node ID, at their listen addresses. */
-export const layer = ({ keys, listen, versions = ourVersions }: Options = {}): Layer.Layer<Transport, never, Network> =>
+export const layer = (
+  { keys, listen, versions = ourVersions }: Options = {}
+): Layer.Layer<Transport, never, MemoryNetwork> =>
   Layer.effect(
     Transport,
-    Effect.map(Network, (network) => ({
+    Effect.map(MemoryNetwork, (network) => ({
       open: (options) =>
         openLinks(network.medium(options.self, listen), { ...options, versions, ...(keys && { keys }) })
     }))

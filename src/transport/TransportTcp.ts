@@ -7,14 +7,14 @@
 import { Effect, Exit, FiberSet, Latch, Layer, Scope } from "effect"
 import * as Net from "node:net"
 import { formatAddress } from "../config/PeerList.ts"
-import { anyName } from "../net/ClientHello.ts"
+import { defaultServerName } from "../net/ClientHello.ts"
 import type { ClusterKey } from "../net/ClusterKey.ts"
 import type { BytePull } from "../net/Framing.ts"
 import * as HostNames from "../net/HostNames.ts"
 import { contextOf } from "../net/SecureContexts.ts"
 import { causeOf, errorCode, readSocket } from "../net/SocketReader.ts"
 import * as Tls from "../net/Tls.ts"
-import { plainHost, proves } from "../net/TlsIdentity.ts"
+import { authenticates, plainHost } from "../net/TlsIdentity.ts"
 import type { LinkOptions } from "./Handshake.ts"
 import { ClusterKeys } from "./keys/ClusterKeys.ts"
 import { openLinks } from "./Links.ts"
@@ -61,7 +61,7 @@ type Unflushed = Set<Net.Socket>
 const attemptMillis = 150
 
 const connect = Effect.fnUntraced(function*(address: Address, ips: ReadonlyArray<string>, unflushed: Unflushed) {
-  const options = { ...address, ...HostNames.ways(ips, attemptMillis), noDelay: true }
+  const options = { ...address, ...HostNames.connectOptions(ips, attemptMillis), noDelay: true }
   const net = yield* Effect.acquireRelease(
     Effect.sync(() => ignoreErrors(Net.createConnection(options))),
     (net) => Effect.sync(() => net.destroy())
@@ -188,7 +188,7 @@ export const startTls = Effect.fnUntraced(function*(
   if (received.length > 0) net.unshift(received)
   const verify = (tls: Tls.TLSSocket) => verifyPeer(key, tls)
   const handshake = side === "dialer"
-    ? Tls.dialNode(key, { socket: net, servername: anyName, highWaterMark } as Tls.ConnectionOptions, verify)
+    ? Tls.dialNode(key, { socket: net, servername: defaultServerName, highWaterMark } as Tls.ConnectionOptions, verify)
     : Tls.accept(net, { context: contextOf(key), key, requestsCertificate: true, highWaterMark }, verify)
   return yield* Effect.mapError(handshake, (cause) =>
     cause instanceof ConnectionEnded
@@ -198,7 +198,7 @@ export const startTls = Effect.fnUntraced(function*(
 
 const verifyPeer = (key: ClusterKey, tls: Tls.TLSSocket): ConnectionEnded | null => {
   const certificate = tls.getPeerX509Certificate()
-  if (proves(key, certificate, tls.authorized, "peer")) return null
+  if (authenticates(key, certificate, tls.authorized, "peer")) return null
   if (key.authority === undefined || certificate === undefined) {
     return new ConnectionEnded({ reason: "unauthenticated" })
   }

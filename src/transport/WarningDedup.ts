@@ -6,23 +6,23 @@ import { Effect } from "effect"
 
 const subjectsMax = 64
 
-export interface Complaints {
+export interface WarningDedup {
   /** Runs `log` unless the previous warning about `subject` was the same. */
-  readonly about: (subject: string, warning: string, log: Effect.Effect<void>) => Effect.Effect<void>
+  readonly logOnce: (subject: string, warning: string, log: Effect.Effect<void>) => Effect.Effect<void>
   /** Call after recovery, so that the next warning is logged again. */
-  readonly forget: () => void
+  readonly reset: () => void
 }
 
-export const makeComplaints = (): Complaints => {
+export const makeWarningDedup = (): WarningDedup => {
   const last = new Map<string, string>()
   return {
-    about: (subject, warning, log) =>
+    logOnce: (subject, warning, log) =>
       Effect.suspend(() => {
         if (last.get(subject) === warning) return Effect.void
         if (last.size >= subjectsMax) last.clear()
         last.set(subject, warning)
         return log
       }),
-    forget: () => last.clear()
+    reset: () => last.clear()
   }
 }

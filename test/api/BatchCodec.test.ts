@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Redacted } from "effect"
 import { SessionId } from "../../src/api/Fields.ts"
 import { LockHeld, NoLeader } from "../../src/api/Problems.ts"
-import * as Packed from "../../src/api/rpc/BatchCodec.ts"
+import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Acquire, Group, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
 
 const session = SessionId.make(Redacted.make("s".repeat(22)))
@@ -69,23 +69,26 @@ const open = (all: ReadonlyArray<Group | Outcome>) =>
 
 describe("the batch codec", () => {
   it("decodes what it encoded", () => {
-    assert.deepStrictEqual(open(Packed.batch.decode(Packed.batch.encode(groups))), open(groups))
-    assert.deepStrictEqual(open(Packed.outcomes.decode(Packed.outcomes.encode(outcomes))), open(outcomes))
-    assert.deepStrictEqual(Packed.batch.decode(Packed.batch.encode([])), [])
+    assert.deepStrictEqual(open(BatchCodec.batch.decode(BatchCodec.batch.encode(groups))), open(groups))
+    assert.deepStrictEqual(open(BatchCodec.outcomes.decode(BatchCodec.outcomes.encode(outcomes))), open(outcomes))
+    assert.deepStrictEqual(BatchCodec.batch.decode(BatchCodec.batch.encode([])), [])
   })
 
   it("preserves negative numbers, so that the node can report the invalid field", () => {
     const wrong: Group = { operations: [{ ...bare, waitMs: -1 }, { ...bare, permits: -3 }] }
-    assert.deepStrictEqual(Packed.batch.decode(Packed.batch.encode([wrong])), [wrong])
+    assert.deepStrictEqual(BatchCodec.batch.decode(BatchCodec.batch.encode([wrong])), [wrong])
   })
 
   it("encodes an acquire in under 40 bytes and a grant in under 16", () => {
-    assert.isBelow(Packed.batch.encode([{ session, seqDone: 9, operations: [{ ...bare, lock: "lock" }] }]).length, 40)
-    assert.isBelow(Packed.outcomes.encode(outcomes.slice(0, 1)).length, 16)
+    assert.isBelow(
+      BatchCodec.batch.encode([{ session, seqDone: 9, operations: [{ ...bare, lock: "lock" }] }]).length,
+      40
+    )
+    assert.isBelow(BatchCodec.outcomes.encode(outcomes.slice(0, 1)).length, 16)
   })
 
   const short: ReadonlyArray<Group> = [{ session, operations: acquires.slice(0, 6) }, ...groups.slice(1)]
-  it.each([["a batch", Packed.batch, short], ["outcomes", Packed.outcomes, outcomes]] as const)(
+  it.each([["a batch", BatchCodec.batch, short], ["outcomes", BatchCodec.outcomes, outcomes]] as const)(
     "rejects %s if truncated or followed by extra bytes",
     (_, codec, value) => {
       const bytes = codec.encode(value as never).slice()
@@ -95,8 +98,8 @@ describe("the batch codec", () => {
   )
 
   it("rejects an unknown kind and a negative ID", () => {
-    assert.throws(() => Packed.batch.decode(Uint8Array.of(1, 0, 1, 99)), /unknown operation/)
-    assert.throws(() => Packed.outcomes.decode(Uint8Array.of(1, 99)), /unknown outcome/)
-    assert.throws(() => Packed.batch.decode(Uint8Array.of(1, 0, 1, 4, 0xff, 0xbf, 0xf0, 0, 0, 0, 0, 0, 0)), /count/)
+    assert.throws(() => BatchCodec.batch.decode(Uint8Array.of(1, 0, 1, 99)), /unknown operation/)
+    assert.throws(() => BatchCodec.outcomes.decode(Uint8Array.of(1, 99)), /unknown outcome/)
+    assert.throws(() => BatchCodec.batch.decode(Uint8Array.of(1, 0, 1, 4, 0xff, 0xbf, 0xf0, 0, 0, 0, 0, 0, 0)), /count/)
   })
 })

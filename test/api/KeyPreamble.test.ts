@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
-import { conversationPreamble, decodeKey, encodeKey, keyPreambleFormat, preamble } from "../../src/api/rpc/Wire.ts"
+import { decodeKey, encodeKey, keyPreambleFormat, preamble, streamPreamble } from "../../src/api/rpc/Wire.ts"
 
 const key = "hfk_AAECAwQFBgcICQoLDA0ODxSyzNzj7xfPHlOrFWaLydmkW4Km"
 
@@ -23,7 +23,7 @@ describe("the key preamble", () => {
     assert.strictEqual(decodeKey(bytes.subarray(0, whole)), key)
   })
 
-  it.each([[preamble], [conversationPreamble(2)], [Buffer.from("GET / HTTP/1.1")]])(
+  it.each([[preamble], [streamPreamble(2)], [Buffer.from("GET / HTTP/1.1")]])(
     "consumes nothing of %s",
     (bytes) => {
       assert.deepEqual(keyPreambleFormat(bytes), Result.succeed(0))

@@ -4,7 +4,7 @@
  */
 import { type Cause, Clock, Context, Deferred, Effect, Layer, Queue, Stream } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"
-import * as Packed from "../../src/api/rpc/BatchCodec.ts"
+import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import { NoAnswer } from "../../src/client/ClientErrors.ts"
 import type { ClientOptions } from "../../src/client/ClientOptions.ts"
 import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
@@ -12,7 +12,7 @@ import { LockClient } from "../../src/client/LockClient.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import { Tracing } from "../../src/node/tracing/Tracing.ts"
-import { Conversations } from "../../src/ports/rpc/ClientStreams.ts"
+import { ClientStreams } from "../../src/ports/rpc/ClientStreams.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { ClusterStatus } from "../../src/server/cluster/ClusterStatus.ts"
 import { Locks } from "../../src/server/locks/Locks.ts"
@@ -60,7 +60,7 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
       }
       const { locks, node } = cluster.at(id)
       const context = yield* Layer.build(
-        Layer.fresh(Conversations.layer).pipe(
+        Layer.fresh(ClientStreams.layer).pipe(
           Layer.provide([ClusterStatus.layer, serverDefaults]),
           Layer.provide([Layer.succeed(RaftNode, node), Layer.succeed(Locks, locks)]),
           Layer.provide(Layer.succeed(Tracing, tracing(id)))
@@ -72,12 +72,12 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
       yield* Effect.addFinalizer(() => Effect.sync(() => faults.links.delete(state)))
       const isHeard = () => !faults.silent.has(id) && !faults.unheard.has(id)
       const told = yield* Queue.unbounded<Uint8Array, Cause.Done>()
-      const operate = yield* Context.get(context, Conversations).open({
-        tell: (outcomes) => void Queue.offerUnsafe(told, outcomes.slice()),
+      const operate = yield* Context.get(context, ClientStreams).open({
+        send: (outcomes) => void Queue.offerUnsafe(told, outcomes.slice()),
         ended: () => void Queue.endUnsafe(told)
       })
       yield* Stream.fromQueue(told).pipe(
-        Stream.runForEach((bytes) => Effect.sync(() => isHeard() && hear(Packed.outcomes.decode(bytes)))),
+        Stream.runForEach((bytes) => Effect.sync(() => isHeard() && hear(BatchCodec.outcomes.decode(bytes)))),
         Effect.andThen(state.end),
         Effect.forkScoped({ startImmediately: true })
       )
@@ -86,7 +86,7 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
         send: (groups) => {
           faults.batches += 1
           for (const { session } of groups) if (session !== undefined) faults.sessions.add(session)
-          return faults.silent.has(id) ? Effect.never : Effect.sync(() => operate(Packed.batch.encode(groups)))
+          return faults.silent.has(id) ? Effect.never : Effect.sync(() => operate(BatchCodec.batch.encode(groups)))
         },
         ended: Deferred.await(ended)
       }

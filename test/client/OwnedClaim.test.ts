@@ -3,7 +3,7 @@
  * one implies that all earlier ones have ended.
  */
 import { assert, describe, it } from "@effect/vitest"
-import type { Wish } from "../../src/api/rpc/StreamProtocol.ts"
+import type { AcquireFields } from "../../src/api/rpc/StreamProtocol.ts"
 import { OwnedClaim } from "../../src/client/engine/OwnedClaim.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
 
@@ -20,7 +20,7 @@ describe("OwnedClaim", () => {
 })
 
 describe("Acquires with the same owner and parameters", () => {
-  const makeClient = (params: Wish = {}) => {
+  const makeClient = (params: AcquireFields = {}) => {
     const client = makeManualEngine()
     const other = client.acquire("a")
     client.settle()

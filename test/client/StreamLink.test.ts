@@ -6,17 +6,17 @@ import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Exit, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
 import { createServer, type Server, type Socket } from "node:net"
-import * as Packed from "../../src/api/rpc/BatchCodec.ts"
-import type * as Conversation from "../../src/api/rpc/StreamProtocol.ts"
+import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
+import type * as StreamProtocol from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, preamble } from "../../src/api/rpc/Wire.ts"
-import * as ConversationLink from "../../src/client/transport/StreamLink.ts"
+import * as StreamLink from "../../src/client/transport/StreamLink.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 
 /** Opens a link that records its outcomes. `until` waits for a number of them. */
 const open = Effect.fnUntraced(function*(port: number) {
-  const received: Array<Conversation.Outcome> = []
+  const received: Array<StreamProtocol.Outcome> = []
   const more = Latch.makeUnsafe(false)
-  const link = yield* ConversationLink.open({ host: "127.0.0.1", port }, (outcomes) => {
+  const link = yield* StreamLink.open({ host: "127.0.0.1", port }, (outcomes) => {
     received.push(...outcomes)
     more.openUnsafe()
   })
@@ -42,9 +42,9 @@ const serve = (onConnection: (socket: Socket) => void) =>
     (server) => (server.address() as { readonly port: number }).port
   )
 
-const leader = framed(Packed.outcomes.encode([{ _tag: "Leader", address: null }]))
+const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: null }]))
 
-const ping = (id: number): Conversation.Group => ({ operations: [{ _tag: "Ping", id }] })
+const ping = (id: number): StreamProtocol.Group => ({ operations: [{ _tag: "Ping", id }] })
 
 layer(RpcTestServer.layer(), { excludeTestServices: true })("a link to a node", (it) => {
   it.effect("receives the leader first, and then one outcome per operation", () =>

@@ -13,8 +13,8 @@ import { layerSerialization } from "../../src/api/rpc/Wire.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
-import { Conversations } from "../../src/ports/rpc/ClientStreams.ts"
-import * as RpcTcp from "../../src/ports/rpc/RpcListener.ts"
+import { ClientStreams } from "../../src/ports/rpc/ClientStreams.ts"
+import * as RpcListener from "../../src/ports/rpc/RpcListener.ts"
 import * as FakeGuard from "../server/access/FakeGuard.ts"
 import { serverDefaults } from "../support/ServerDefaults.ts"
 import { statusOfNobody } from "./HttpCluster.ts"
@@ -63,9 +63,9 @@ const laterNode = RpcServer.layer(LaterRpcs).pipe(
         Stream.fromEffect(Effect.delay(Effect.succeed({ id: "2.0", event: "taken-back" as const, by: "ann" }), 20))
       )
   })),
-  Layer.provideMerge(RpcTcp.layer({ host: "127.0.0.1", port: 0 })),
+  Layer.provideMerge(RpcListener.layer({ host: "127.0.0.1", port: 0 })),
   Layer.provide([
-    Layer.succeed(Conversations, {} as never),
+    Layer.succeed(ClientStreams, {} as never),
     FakeGuard.layer(),
     serverDefaults,
     layerSerialization(1024 * 1024)
@@ -89,7 +89,7 @@ describe("A watch on a node of a later release", () => {
 
   it.live("continues after a gap over RPC if an event cannot be decoded", () =>
     Effect.gen(function*() {
-      const { port } = yield* RpcTcp.RpcPort
+      const { port } = yield* RpcListener.RpcPort
       const transport = RpcTransport.layer([{ host: "127.0.0.1", port }])
       const events = yield* Effect.provide(watched, transport)
       assert.deepStrictEqual(events.map(({ event, id }) => [event, id]), [["at", "1.0"], ["gap", "1.0"]])

@@ -21,7 +21,7 @@ import * as LogStoreMemory from "../../src/storage/log/LogStoreMemory.ts"
 import { LogStore, LogStoreError, type Recovered } from "../../src/storage/LogStore.ts"
 import * as SnapshotStoreMemory from "../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
-import { Network } from "../../src/transport/MemoryNetwork.ts"
+import { MemoryNetwork } from "../../src/transport/MemoryNetwork.ts"
 import type { Versions } from "../../src/transport/Preamble.ts"
 import { ourVersions } from "../../src/transport/Protocol.ts"
 import * as TransportMemory from "../../src/transport/TransportMemory.ts"
@@ -137,7 +137,7 @@ const withFirstEntry = (
 const nodeLayer = (
   id: NodeId,
   peers: NodeConfig["Service"]["peers"],
-  network: Network["Service"],
+  network: MemoryNetwork["Service"],
   disk: Disk,
   versions: Versions,
   settings: Settings
@@ -151,7 +151,7 @@ const nodeLayer = (
       TransportMemory.layer({ versions }),
       Layer.succeed(NodeConfig, configOf(id, peers, settings)),
       Layer.succeed(Tracing, settings.tracing?.(id) ?? null),
-      Layer.succeed(Network, network)
+      Layer.succeed(MemoryNetwork, network)
     ]),
     Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make(bytesOf(id))))
   )
@@ -200,7 +200,7 @@ export const makeCluster = Effect.fnUntraced(function*(
   settings: Settings = {}
 ) {
   const ids = Array.from({ length: size }, (_, at) => NodeId.make(`node${at + 1}`))
-  const network = yield* Network
+  const network = yield* MemoryNetwork
   const peers = new Map(ids.map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at }]))
   const knownOf = (listed: ReadonlyArray<NodeId>) => new Map([...peers].filter(([id]) => listed.includes(id)))
   const disks = new Map(ids.map((id) => [id, makeDisk(id)]))
@@ -268,13 +268,13 @@ const bytesOf = (id: string) => (size: number) => {
 }
 
 /** A cluster test, with its own network and all randomness from one seed. Long tests can raise the timeout. */
-export const clusterTest = <Y extends Effect.Effect<unknown, unknown, Network | Scope.Scope>>(
+export const clusterTest = <Y extends Effect.Effect<unknown, unknown, MemoryNetwork | Scope.Scope>>(
   name: string,
   test: () => Generator<Y, void, never>,
   timeoutMillis = 120_000
 ) => {
-  const program = Effect.gen(test) as Effect.Effect<void, unknown, Network | Scope.Scope>
-  const run = () => program.pipe(Effect.provide(Network.layer), Effect.scoped, Random.withSeed(name))
+  const program = Effect.gen(test) as Effect.Effect<void, unknown, MemoryNetwork | Scope.Scope>
+  const run = () => program.pipe(Effect.provide(MemoryNetwork.layer), Effect.scoped, Random.withSeed(name))
   it.effect(name, run, timeoutMillis)
 }
 

@@ -4,9 +4,9 @@
  */
 import { Effect, Redacted, Result } from "effect"
 import * as AccessKey from "../../src/access/AccessKey.ts"
-import * as Packed from "../../src/api/rpc/BatchCodec.ts"
+import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import { NodeRpcs } from "../../src/api/rpc/NodeRpcs.ts"
-import { conversationPreamble, encodeKey, framed, layerSerialization, preamble } from "../../src/api/rpc/Wire.ts"
+import { encodeKey, framed, layerSerialization, preamble, streamPreamble } from "../../src/api/rpc/Wire.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
 import * as FoundedClosed from "../../src/node/SecureBootstrap.ts"
@@ -78,8 +78,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
   "forwarded-commands": Codec.command,
   "forwarded-queries": Codec.query,
   "forwarded-outcomes": Codec.outcome,
-  "client-operations": Packed.batch,
-  "client-outcomes": Packed.outcomes,
+  "client-operations": BatchCodec.batch,
+  "client-outcomes": BatchCodec.outcomes,
   "rpc-requests": rpc.requests,
   "rpc-responses": rpc.responses
 }
@@ -110,7 +110,7 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
     String(agree(ourVersions, Result.getOrThrow(decodePreamble(Buffer.from(bytes, "hex"))))),
   "rpc preamble": () => hex(preamble),
   "rpc headers": () => JSON.stringify(latestWords),
-  "client preamble": (version) => hex(conversationPreamble(Number(version) as never)),
+  "client preamble": (version) => hex(streamPreamble(Number(version) as never)),
   "client key preamble": (key) => hex(encodeKey(key)),
   "client frame": (body) => hex(framed(Buffer.from(body, "hex")))
 }

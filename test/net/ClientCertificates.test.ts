@@ -7,8 +7,8 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { connect } from "node:tls"
 import { dialVerified } from "../../src/client/transport/TlsDial.ts"
 import { IdleConnections } from "../../src/net/ConnectionLimiter.ts"
-import * as Entrance from "../../src/net/TlsDetection.ts"
-import { provenBy } from "../../src/net/TlsIdentity.ts"
+import * as TlsDetection from "../../src/net/TlsDetection.ts"
+import { identityOf } from "../../src/net/TlsIdentity.ts"
 import { authorityFiles } from "../../src/transport/keys/CertificateAuthority.ts"
 import { a, authority, e, files, intermediate, type Pair, web } from "../transport/keys/Pki.ts"
 
@@ -25,7 +25,7 @@ const listening = Effect.acquireRelease(
 const httpPort = Effect.fnUntraced(function*(signer: string) {
   const server = yield* listening
   const keys = Result.getOrThrow(authorityFiles(files).parse(signer, a.certificate, a.privateKey))
-  const negotiate = Entrance.make({ keys: Effect.succeed(keys), asksForKey: false })
+  const negotiate = TlsDetection.make({ keys: Effect.succeed(keys), alwaysRequestsCertificate: false })
   const isOperator = (dial: (port: number) => Effect.Effect<unknown, Error>) =>
     Effect.gen(function*() {
       const accepted = Effect.callback<Socket>((resume) =>
@@ -35,7 +35,7 @@ const httpPort = Effect.fnUntraced(function*(signer: string) {
       const socket = yield* Effect.flatMap(accepted, (net) => negotiate(net, new IdleConnections()))
       assert.isNotNull(socket)
       yield* Effect.addFinalizer(() => Effect.sync(() => socket!.destroy()))
-      return provenBy(socket!).isOperator
+      return identityOf(socket!).isOperator
     })
   return { isOperator }
 })

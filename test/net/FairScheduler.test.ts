@@ -6,10 +6,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import type { Socket } from "node:net"
 import { defaults } from "../../src/api/Limits.ts"
-import * as Packed from "../../src/api/rpc/BatchCodec.ts"
+import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Group, Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, keepAliveFrame } from "../../src/api/rpc/Wire.ts"
-import * as Turns from "../../src/net/FairScheduler.ts"
+import * as FairScheduler from "../../src/net/FairScheduler.ts"
 import type { StartBatch } from "../../src/ports/rpc/ClientStreams.ts"
 import { batchSchema } from "../../src/ports/rpc/OperationLimits.ts"
 import { RpcConnection } from "../../src/ports/rpc/RpcConnection.ts"
@@ -44,7 +44,7 @@ const rpcConnection = (pace: Pace, requests: ReadonlyArray<unknown> = []) => {
 
 const ping = (id: number): Operation => ({ _tag: "Ping", id })
 const pings = Array.from({ length: 10_000 }, (_, id) => ping(id))
-const packed = (groups: ReadonlyArray<Group>) => framed(Packed.batch.encode(groups))
+const packed = (groups: ReadonlyArray<Group>) => framed(BatchCodec.batch.encode(groups))
 
 const inputs: ReadonlyArray<readonly [what: string, frames: ReadonlyArray<Uint8Array>]> = [
   ["small batches", pings.map((one) => packed([{ operations: [one] }]))],
@@ -90,7 +90,7 @@ describe("a client that pipelines 10,000 requests", () => {
 it("a per-client scheduler starts requests in order, a limited number per turn", () => {
   const later: Array<() => void> = []
   const started: Array<number> = []
-  const inTurn = Turns.inTurns((go) => later.push(go), 3)
+  const inTurn = FairScheduler.perClient((go) => later.push(go), 3)
   for (let at = 1; at <= 8; at++) inTurn(() => started.push(at))
   assert.deepStrictEqual([started.length, later.length], [3, 1])
   later.shift()!()
@@ -105,7 +105,7 @@ it("a per-client scheduler starts requests in order, a limited number per turn",
 describe("the scheduler", () => {
   it.live("resumes waiting clients in order, one per iteration of the event loop", () =>
     Effect.gen(function*() {
-      const takeTurn = yield* Turns.make
+      const takeTurn = yield* FairScheduler.make
       const seen: Array<number | string> = []
       const others = () => {
         seen.push("others")
@@ -113,7 +113,7 @@ describe("the scheduler", () => {
       }
       setImmediate(others)
       yield* Effect.all(
-        [1, 2, 3].map((client) => Effect.andThen(Turns.turn(takeTurn), Effect.sync(() => seen.push(client)))),
+        [1, 2, 3].map((client) => Effect.andThen(FairScheduler.turn(takeTurn), Effect.sync(() => seen.push(client)))),
         {
           concurrency: "unbounded"
         }

@@ -6,7 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { type AddressInfo, createConnection, type Socket } from "node:net"
-import { CurrentHostNames, HostNames, ways } from "../../src/net/HostNames.ts"
+import { connectOptions, CurrentHostNames, HostNames } from "../../src/net/HostNames.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
 import { makeLogs } from "../transport/Logs.ts"
@@ -98,7 +98,7 @@ it.live("a socket tries the next address if the first one fails", () =>
     const server = yield* listening(() => {})
     const { port } = server.address() as AddressInfo
     const connect = Effect.callback<Socket>((resume) => {
-      const socket = createConnection({ port, host: "a.test", ...ways(["::1", host], 150) })
+      const socket = createConnection({ port, host: "a.test", ...connectOptions(["::1", host], 150) })
       socket.once("connect", () => resume(Effect.succeed(socket)))
     })
     const socket = yield* Effect.acquireRelease(connect, (socket) => Effect.sync(() => socket.destroy()))

@@ -5,7 +5,7 @@ import { assert } from "@effect/vitest"
 import { Context, type Duration, Effect, Fiber, Layer, type Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { NodeId } from "../../src/raft/Membership.ts"
-import { Network } from "../../src/transport/MemoryNetwork.ts"
+import { MemoryNetwork } from "../../src/transport/MemoryNetwork.ts"
 import { ourVersions } from "../../src/transport/Protocol.ts"
 import * as TransportMemory from "../../src/transport/TransportMemory.ts"
 import type { Harness, VersionsOf } from "../contract/transport/Harness.ts"
@@ -17,14 +17,14 @@ const [address, nowhere] = [{ host: "memory", port: 1 }, { host: "memory", port:
 const announced = { nothing: undefined, itself: address, nowhere }
 
 export interface MemoryHarness extends Harness {
-  readonly network: Network["Service"]
+  readonly network: MemoryNetwork["Service"]
 }
 
 /** Each node offers its own range of protocol versions. */
 export const memoryHarnessOf = Effect.fnUntraced(function*(
   versionsOf: VersionsOf
 ): Effect.fn.Return<MemoryHarness, never, Scope.Scope> {
-  const network = Context.get(yield* Layer.build(Network.layer), Network)
+  const network = Context.get(yield* Layer.build(MemoryNetwork.layer), MemoryNetwork)
   let stores = 0
   return {
     network,
@@ -32,7 +32,7 @@ export const memoryHarnessOf = Effect.fnUntraced(function*(
       const peers = new Map(named.map((other) => [other, address]))
       return openNode(id, peers, `store-${++stores}`, announced[announces]).pipe(
         Effect.provide(TransportMemory.layer({ listen: address, versions: versionsOf(id) })),
-        Effect.provideService(Network, network)
+        Effect.provideService(MemoryNetwork, network)
       )
     },
     address: () => address,

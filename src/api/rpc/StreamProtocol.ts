@@ -86,7 +86,7 @@ export type Free = typeof Operation.cases.Free.Type
 export type Release = typeof Operation.cases.Release.Type
 
 /** The options of an acquire. Missing fields have the node's defaults. */
-export type Wish = Omit<Acquire, "_tag" | "id" | "seq" | "lock" | "owner" | "waitMs" | "traceparent">
+export type AcquireFields = Omit<Acquire, "_tag" | "id" | "seq" | "lock" | "owner" | "waitMs" | "traceparent">
 
 /** Operations of one session, in order. A group without a session has the operations that open one or only read. */
 export const Group = Schema.Struct({

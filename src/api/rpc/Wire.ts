@@ -76,12 +76,12 @@ const afterPreamble = (parser: RpcSerialization.Parser): RpcSerialization.Parser
  * the first release (see `src/older/`). A node closes the connection on an unknown version, and the client then retries
  * with an older one.
  */
-export type ConversationVersion = 1 | 2
+export type StreamVersion = 1 | 2
 
 const streamMagic = ascii("hold-cv")
 
 /** What a client sends instead of `preamble` to select the stream protocol. */
-export const conversationPreamble = (version: ConversationVersion): Uint8Array => Uint8Array.of(...streamMagic, version)
+export const streamPreamble = (version: StreamVersion): Uint8Array => Uint8Array.of(...streamMagic, version)
 
 /** Matches a stream preamble of a supported version. Any other input yields an empty frame and is not consumed. */
 export const streamPreambleFormat: Framing.FrameFormat<never> = (bytes) => {
@@ -91,7 +91,7 @@ export const streamPreambleFormat: Framing.FrameFormat<never> = (bytes) => {
 }
 
 /** Decodes a frame of `streamPreambleFormat`. Null if the client did not select the stream protocol. */
-export const decodeStreamVersion = (frame: Uint8Array): ConversationVersion | null =>
+export const decodeStreamVersion = (frame: Uint8Array): StreamVersion | null =>
   frame.length === 0 ? null : frame[streamMagic.length] === 1 ? 1 : 2
 
 const keyMagic = Uint8Array.of(...ascii("hold-au"), 1)

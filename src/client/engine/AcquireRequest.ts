@@ -1,7 +1,7 @@
 /**
  * The validated parameters of one acquire.
  */
-import type { Wish } from "../../api/rpc/StreamProtocol.ts"
+import type { AcquireFields } from "../../api/rpc/StreamProtocol.ts"
 
 /** A lock and its fencing token. */
 export interface LockRef {
@@ -19,7 +19,7 @@ export interface AcquireRequest {
   readonly waitMillis: number | null
   readonly owner: string | null
   /** The parameters that are sent to the node unchanged. */
-  readonly params: Wish
+  readonly params: AcquireFields
   /** The progress timeout. The lock gets a dedicated session, which is renewed only while the work calls `beat`. */
   readonly progressMillis?: number | undefined
   /** The minimum hold, measured from the grant. The lock gets a dedicated session. */

@@ -108,7 +108,7 @@ const probe = Effect.fnUntraced(function*(node: HttpNode): Effect.fn.Return<Node
 
 /** `fetch` does not report when its DNS lookup has finished, so a parallel lookup starts the timeout. */
 const timeout = Effect.fnUntraced(function*(address: string): Effect.fn.Return<never, NoAnswer> {
-  yield* (yield* CurrentHostNames).answered(new URL(address).hostname.replace(/^\[|\]$/g, ""))
+  yield* (yield* CurrentHostNames).awaitLookup(new URL(address).hostname.replace(/^\[|\]$/g, ""))
   yield* Effect.sleep(timeoutMillis)
   return yield* new NoAnswer({ address, why: `no response within ${timeoutMillis / 1000} s` })
 })

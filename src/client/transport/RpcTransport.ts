@@ -10,7 +10,7 @@ import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { expandNodes } from "./NodeResolution.ts"
-import * as ConversationLink from "./StreamLink.ts"
+import * as StreamLink from "./StreamLink.ts"
 
 /** The timeout for a node's first response. */
 const responseMillisMax = 3_000
@@ -50,27 +50,27 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: str
   const noAnswer = (why: string) => new NoAnswer({ address, why })
   // The leader's address comes from a node and may be malformed.
   if (to === null) return yield* noAnswer("invalid address")
-  const latest = yield* Effect.mapError(ConversationLink.open(to, onOutcomes), noAnswer)
+  const latest = yield* Effect.mapError(StreamLink.open(to, onOutcomes), noAnswer)
   const isOlder = yield* awaitReady(latest).pipe(
     Effect.as(false),
     Effect.catch((why) => latest.isVersionRejected() ? Effect.succeed(true) : Effect.fail(noAnswer(why)))
   )
   if (!isOlder) return toLink(latest, address, noAnswer)
-  const older = yield* Effect.mapError(ConversationLink.open(to, onOutcomes, 1), noAnswer)
+  const older = yield* Effect.mapError(StreamLink.open(to, onOutcomes, 1), noAnswer)
   yield* Effect.mapError(awaitReady(older), noAnswer)
   const link = toLink(older, address, noAnswer)
   return { ...link, send: (groups) => Effect.suspend(() => link.send(toLegacyBatch(groups, address, onOutcomes))) }
 })
 
 /** A node's first frame reports the leader. */
-const awaitReady = (link: ConversationLink.ConversationLink): Effect.Effect<void, string> =>
+const awaitReady = (link: StreamLink.StreamLink): Effect.Effect<void, string> =>
   Effect.timeoutOrElse(link.ready, {
     duration: responseMillisMax,
     orElse: () => Effect.fail(`no response within ${responseMillisMax / 1000} s`)
   })
 
 const toLink = (
-  link: ConversationLink.ConversationLink,
+  link: StreamLink.StreamLink,
   address: string,
   noAnswer: (why: string) => NoAnswer
 ): Link => ({

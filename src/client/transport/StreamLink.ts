@@ -9,7 +9,7 @@ import { type Cause, Deferred, Effect, Schema, type Scope, Stream } from "effect
 import type { Socket as EffectSocket } from "effect/socket"
 import type { Socket } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
-import * as Packed from "../../api/rpc/BatchCodec.ts"
+import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Group, Outcome } from "../../api/rpc/StreamProtocol.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
 import { type BytePull, FrameReader, type FramingError } from "../../net/Framing.ts"
@@ -18,7 +18,7 @@ import { connectTimeoutMessage, describeConnectError } from "../ClientErrors.ts"
 import { dial, whenConnected } from "./Dial.ts"
 
 /** Each error is the reason why the link ended. */
-export interface ConversationLink {
+export interface StreamLink {
   /** Succeeds when the socket can take another batch. */
   readonly send: (groups: ReadonlyArray<Group>) => Effect.Effect<void, string>
   /** Succeeds when the node has sent its first outcomes. */
@@ -50,8 +50,8 @@ interface State {
 export const open = Effect.fnUntraced(function*(
   to: HostAndPort,
   onOutcomes: OnOutcomes,
-  version: Wire.ConversationVersion = 2
-): Effect.fn.Return<ConversationLink, string, Scope.Scope> {
+  version: Wire.StreamVersion = 2
+): Effect.fn.Return<StreamLink, string, Scope.Scope> {
   const net = yield* Effect.mapError(dial(to), describeConnectError)
   const pull = yield* readSocket(net)
   const state: State = {
@@ -63,7 +63,7 @@ export const open = Effect.fnUntraced(function*(
   }
   whenConnected(net, () => {
     state.phase = "preamble"
-    net.write(Wire.conversationPreamble(version))
+    net.write(Wire.streamPreamble(version))
   })
   yield* receive(state, pull, onOutcomes).pipe(
     Effect.catch((error) => Effect.sync(() => end(state, reasonFor(state, error)))),
@@ -80,7 +80,7 @@ export const open = Effect.fnUntraced(function*(
   }
 })
 
-const decodeOutcomes = Schema.decodeEffect(Packed.OutcomesFromBytes)
+const decodeOutcomes = Schema.decodeEffect(BatchCodec.OutcomesFromBytes)
 
 /** Socket → Stream → Schema → the client's engine. */
 const receive = Effect.fnUntraced(function*(
@@ -142,7 +142,7 @@ const end = ({ ended, net, ready }: State, reason: string): void => {
 const send = ({ ended, net }: State, groups: ReadonlyArray<Group>): Effect.Effect<void, string> =>
   Effect.suspend(() => {
     if (!net.writable) return Deferred.await(ended)
-    const hasCapacity = net.write(Wire.framed(Packed.batch.encode(groups)))
+    const hasCapacity = net.write(Wire.framed(BatchCodec.batch.encode(groups)))
     return hasCapacity ? Effect.void : Effect.raceFirst(drained(net), Deferred.await(ended))
   })
 

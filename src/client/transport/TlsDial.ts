@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import { isIP } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
-import { anyName, nameOf, protocolsOfOperator } from "../../net/ClientHello.ts"
+import { defaultServerName, operatorProtocols, serverNameOf } from "../../net/ClientHello.ts"
 import { pinOf } from "../../net/ClusterKey.ts"
 import * as HostNames from "../../net/HostNames.ts"
 import { contextWithout, type MinVersion } from "../../net/SecureContexts.ts"
@@ -26,7 +26,7 @@ export const resolveHost = (node: HostAndPort): Effect.Effect<ResolvedNode, Erro
 export const socketOptions = ({ addresses, host, port }: ResolvedNode) => ({
   host,
   port,
-  ...HostNames.ways(addresses, attemptMillis)
+  ...HostNames.connectOptions(addresses, attemptMillis)
 })
 
 /** Long enough for a connection to another continent. */
@@ -63,10 +63,12 @@ const dialWith = (to: ResolvedNode, { hint, ca, own, pin }: Credentials, proxyMi
       ? { secureContext: contextWithout(minVersion) }
       : { minVersion: `TLSv${minVersion}` },
     // A pin replaces the validation of names, dates and chains.
-    ...pin === null ? identity(name, to.host, own !== null) : { servername: nameOf(pin), rejectUnauthorized: false },
+    ...pin === null
+      ? identity(name, to.host, own !== null)
+      : { servername: serverNameOf(pin), rejectUnauthorized: false },
     // As in curl, trusting an intermediate CA is enough.
     ...ca !== undefined && { ca, allowPartialTrustChain: true },
-    ...pin === null && own !== null && { ALPNProtocols: protocolsOfOperator },
+    ...pin === null && own !== null && { ALPNProtocols: operatorProtocols },
     ...own
   }
   const verify = (tls: Tls.TLSSocket) => pin === null ? null : mismatch(tls, pin)
@@ -88,7 +90,7 @@ const dialWith = (to: ResolvedNode, { hint, ca, own, pin }: Credentials, proxyMi
 const identity = (name: string, address: string, isOperator: boolean): Tls.ConnectionOptions => {
   const checkServerIdentity = Tls.namesOneOf(address, name)
   if (isIP(name) === 0) return { servername: name, checkServerIdentity }
-  return isOperator ? { servername: anyName, checkServerIdentity } : {}
+  return isOperator ? { servername: defaultServerName, checkServerIdentity } : {}
 }
 
 const mismatch = (tls: Tls.TLSSocket, expected: string): CredentialsError | null => {

@@ -4,10 +4,10 @@
  */
 import { Effect } from "effect"
 import { isNotAllowed, type NotAllowed } from "../../api/VersionedProblems.ts"
-import { makeComplaints } from "../../transport/WarningDedup.ts"
+import { makeWarningDedup } from "../../transport/WarningDedup.ts"
 
 export const makeLegacyRejection = () => {
-  const complaints = makeComplaints()
+  const warnings = makeWarningDedup()
   return <A, E, R>(
     handled: Effect.Effect<A, E | NotAllowed, R>,
     { end, from, operation }: {
@@ -18,7 +18,7 @@ export const makeLegacyRejection = () => {
   ) =>
     Effect.catchIf(handled, isNotAllowed, ({ detail: reason }) =>
       // Such a client reconnects immediately, so the warning is deduplicated.
-      complaints.about(
+      warnings.logOnce(
         operation,
         reason,
         Effect.logWarning(

@@ -7,7 +7,7 @@ import { SecureRandom } from "effect/crypto"
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
 import { Limits } from "../../api/Limits.ts"
 import type { TakeTurn } from "../../net/FairScheduler.ts"
-import type { Proven } from "../../net/TlsIdentity.ts"
+import type { TlsIdentity } from "../../net/TlsIdentity.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { makeCallerOf } from "../../server/access/Caller.ts"
 import { noUser } from "../../server/access/DenialMessages.ts"
@@ -56,7 +56,7 @@ const makeBudgets = (node?: Budgets): Budgets =>
 const publicMessageBytesMax = 4_096
 
 interface Connection {
-  readonly proven: Proven
+  readonly proven: TlsIdentity
   /** Reports whether the cluster rejects every request of the connection's latest caller. */
   readonly setUnauthenticated: (isUnauthenticated: boolean) => void
 }

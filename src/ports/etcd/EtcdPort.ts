@@ -5,9 +5,9 @@
 import { Effect, FiberSet, Layer } from "effect"
 import { createServer, type Http2Server, type Http2Session, type ServerHttp2Stream } from "node:http2"
 import type { Socket } from "node:net"
-import { end, type Places } from "../../net/ConnectionLimiter.ts"
-import * as Turns from "../../net/FairScheduler.ts"
-import { provenBy } from "../../net/TlsIdentity.ts"
+import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
+import * as FairScheduler from "../../net/FairScheduler.ts"
+import { identityOf } from "../../net/TlsIdentity.ts"
 import { Traffic } from "../../server/metrics/Traffic.ts"
 import * as Port from "../Port.ts"
 import * as Dispatcher from "./Dispatcher.ts"
@@ -23,29 +23,29 @@ export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
     const settings = { maxConcurrentStreams: Dispatcher.callsPerConnectionMax, enablePush: false }
     const server = createServer({ settings })
-    const places = yield* Port.makePlaces({ protocol: "h2", connectionsMax: options.connectionsMax })
-    yield* accept(server, places)
+    const limiter = yield* Port.makeLimiter({ protocol: "h2", connectionsMax: options.connectionsMax })
+    yield* accept(server, limiter)
     yield* Port.listen(server, "etcd", options)
   }))
 
 /** How many calls of one connection start before other connections get a turn. */
 const callsPerTurn = 32
 
-const accept = Effect.fnUntraced(function*(server: Http2Server, places: Places) {
+const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: ConnectionLimiter) {
   const traffic = yield* Traffic
   const run = yield* FiberSet.makeRuntime()
-  const takeTurn = yield* Turns.make
+  const takeTurn = yield* FairScheduler.make
   const { dispatcherFor, logRejection } = yield* Dispatcher.make(takeTurn)
   const [startSession] = server.listeners("connection")
   const rejectHttp = (socket: Socket) =>
-    logRejection({ request: "HTTP", reason: "not gRPC", message: notGrpc, from: provenBy(socket).from })
+    logRejection({ request: "HTTP", reason: "not gRPC", message: notGrpc, from: identityOf(socket).from })
   const serveHttp2 = (socket: Socket): void => {
     const onSession = (session: Http2Session): void => {
-      const setUnauthenticated = (isSo: boolean) => places.setStranger(socket, isSo)
+      const setUnauthenticated = (isSo: boolean) => limiter.setUnauthorized(socket, isSo)
       // Until a call is authenticated, the connection may be evicted near the connection limit.
       setUnauthenticated(true)
-      const dispatch = dispatcherFor({ proven: provenBy(socket), setUnauthenticated })
-      const inTurn = Turns.inTurns(takeTurn, callsPerTurn)
+      const dispatch = dispatcherFor({ proven: identityOf(socket), setUnauthenticated })
+      const inTurn = FairScheduler.perClient(takeTurn, callsPerTurn)
       session.on("stream", (stream: ServerHttp2Stream, headers) => {
         stream.on("error", () => {})
         inTurn(() => {
@@ -57,26 +57,26 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, places: Places) 
           if (!stream.writableEnded) stream.end(notGrpcBody)
         })
       })
-      run(places.silent.during(socket, firstCall(session)))
+      run(limiter.idle.during(socket, firstCall(session)))
     }
     server.once("session", onSession)
     startSession!.call(server, socket)
     server.off("session", onSession)
     // The handshake is over, but only a TLS server emits this event itself, and the session waits for it.
-    if (provenBy(socket).isEncrypted) socket.emit("secureConnect")
+    if (identityOf(socket).isEncrypted) socket.emit("secureConnect")
   }
   server.removeAllListeners("connection")
-  yield* places.serve(server, (socket) =>
-    Effect.map(places.silent.during(socket, peek(socket)), (first) => {
+  yield* limiter.serve(server, (socket) =>
+    Effect.map(limiter.idle.during(socket, peek(socket)), (first) => {
       if (first === null) return void socket.destroy()
       if (!isHttp1(first)) return serveHttp2(socket)
       rejectHttp(socket)
       socket.resume().write(http1Response)
-      end(socket)
+      closeGracefully(socket)
     }))
   server.on("connection", (net: Socket) => {
-    traffic.etcdConnections = places.taken
-    net.once("close", () => traffic.etcdConnections = places.taken)
+    traffic.etcdConnections = limiter.count
+    net.once("close", () => traffic.etcdConnections = limiter.count)
   })
 })
 

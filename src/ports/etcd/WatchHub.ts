@@ -6,7 +6,7 @@
  */
 import { Data, Effect } from "effect"
 import type { KeyEvent, KeyRange } from "../../lock/keys/KeySchema.ts"
-import * as Turns from "../../net/FairScheduler.ts"
+import * as FairScheduler from "../../net/FairScheduler.ts"
 import { type Backend, type Client, queryLocal } from "./Backend.ts"
 import { hiddenLock, validate } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
@@ -33,8 +33,8 @@ const wakeupsPerTurn = 64
 
 export class WatchHub {
   readonly #backend: Backend
-  readonly #takeTurn: Turns.TakeTurn
-  readonly #inTurn: Turns.TakeTurn
+  readonly #takeTurn: FairScheduler.TakeTurn
+  readonly #inTurn: FairScheduler.TakeTurn
   readonly #byKey = new Map<string, Set<Follower>>()
   /** Followers of ranges, by the length of the range's prefix and then by the prefix. */
   readonly #byPrefix = new Map<number, Map<string, Set<Follower>>>()
@@ -42,10 +42,10 @@ export class WatchHub {
   #revision = 0
   #stopListening: (() => void) | undefined = undefined
 
-  constructor(backend: Backend, takeTurn: Turns.TakeTurn) {
+  constructor(backend: Backend, takeTurn: FairScheduler.TakeTurn) {
     this.#backend = backend
     this.#takeTurn = takeTurn
-    this.#inTurn = Turns.inTurns(takeTurn, wakeupsPerTurn)
+    this.#inTurn = FairScheduler.perClient(takeTurn, wakeupsPerTurn)
   }
 
   /** The revision up to which a follower has delivered everything. */
@@ -71,7 +71,7 @@ export class WatchHub {
       if (page.failure === "hidden") return yield* Effect.fail(hiddenLock())
       if (page.events.length > 0) yield* deliver(page.events, page.through)
       follower.next = Math.max(follower.next, page.through + 1)
-      return yield* page.more ? Turns.turn(this.#takeTurn) : awaitChange(follower)
+      return yield* page.more ? FairScheduler.turn(this.#takeTurn) : awaitChange(follower)
     })
     return Effect.acquireUseRelease(
       Effect.sync(() => this.#add(range, follower)),

@@ -7,7 +7,7 @@ import { HttpServerRequest } from "effect/http"
 import type { IncomingMessage } from "node:http"
 import { hashOf, parse } from "../../access/AccessKey.ts"
 import { Authentication, cookieName, keyHeader } from "../../api/Authentication.ts"
-import { provenBy } from "../../net/TlsIdentity.ts"
+import { identityOf } from "../../net/TlsIdentity.ts"
 import { CurrentCaller, makeCallerOf, PlainHttp } from "../../server/access/Caller.ts"
 import * as DenialMessages from "../../server/access/DenialMessages.ts"
 import { Guard } from "../../server/access/Guard.ts"
@@ -35,7 +35,7 @@ const makeAuthenticate = Effect.gen(function*() {
       const sent = (authorization && keyIn(authorization)) || (alternative ? hashIn(alternative) : null)
       const cookie = cookies[cookieName]
       const key = sent ?? (cookie === undefined ? null : yield* keyOf(cookie))
-      const identity = provenBy((source as IncomingMessage).socket)
+      const identity = identityOf((source as IncomingMessage).socket)
       const protocol = key === null || identity.isEncrypted ? "direct" : forwardedProtocol(headers)
       const base = callerOf(identity, key, protocol === "plain" || (protocol === "unknown" && plainHttp === "strict"))
       if (protocol === "unknown" && plainHttp === "loopback" && base.isPrivate) yield* warnOfProxy

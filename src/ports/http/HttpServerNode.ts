@@ -9,8 +9,8 @@ import { createServer, type Server } from "node:http"
 import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import { InvalidRequest } from "../../api/Problems.ts"
-import type { Places } from "../../net/ConnectionLimiter.ts"
-import * as Turns from "../../net/FairScheduler.ts"
+import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
+import * as FairScheduler from "../../net/FairScheduler.ts"
 import { type Certificate, OwnCertificate } from "../../transport/keys/Certificate.ts"
 import { cannotListen } from "../CannotListen.ts"
 import * as Port from "../Port.ts"
@@ -33,16 +33,16 @@ export const layer = (options: Options) =>
   Layer.effectContext(Effect.gen(function*() {
     const server = makeServer(options.keepAliveMillis ?? 620_000)
     const served = new Set<Socket>()
-    const places = yield* Port.makePlaces({
-      tellOld: makeOldTlsWarning(yield* OwnCertificate),
+    const limiter = yield* Port.makeLimiter({
+      onOldTlsVersion: makeOldTlsWarning(yield* OwnCertificate),
       connectionsMax: options.connectionsMax,
       // Idle connections and slow readers are tolerated only while the connection limit is not reached.
-      makeRoom: () => {
+      onNearLimit: () => {
         server.closeIdleConnections()
         for (const socket of served) if (socket.writableNeedDrain) socket.destroy()
       }
     })
-    yield* acceptConnections(server, places, served)
+    yield* acceptConnections(server, limiter, served)
     // By the end of a shutdown, the remaining clients either have their response or will not get one.
     yield* Effect.addFinalizer(() => Effect.sync(() => server.closeAllConnections()))
     const http = yield* NodeHttpServer.make(() => server, { host: options.host, port: options.port }).pipe(
@@ -51,11 +51,11 @@ export const layer = (options: Options) =>
     const isDone = () => {
       // A keep-alive connection becomes idle only after its last response.
       server.closeIdleConnections()
-      return places.taken === 0
+      return limiter.count === 0
     }
     const letGo = Effect.andThen(
       Effect.sync(() => server.close()),
-      places.letGo(isDone, options.letGoMillisMax ?? 2000)
+      limiter.drain(isDone, options.letGoMillisMax ?? 2000)
     )
     return Context.make(HttpServer.HttpServer, withoutUpgrades(http, server)).pipe(
       Context.add(HttpConnections, { letGo })
@@ -90,8 +90,8 @@ const makeServer = (keepAliveMillis: number): Server => {
 }
 
 /** Hands a connection to Node's parser only after TLS detection. */
-const acceptConnections = Effect.fnUntraced(function*(server: Server, places: Places, served: Set<Socket>) {
-  const pipelining = new Pipelining(server, yield* Turns.make)
+const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: ConnectionLimiter, served: Set<Socket>) {
+  const pipelining = new Pipelining(server, yield* FairScheduler.make)
   const [parse, ...others] = server.listeners("connection")
   if (parse === undefined) throw new Error("broken invariant: a node:http server has a connection listener")
   const serve = (socket: Socket) => {
@@ -102,7 +102,7 @@ const acceptConnections = Effect.fnUntraced(function*(server: Server, places: Pl
     socket.resume()
   }
   server.removeAllListeners("connection")
-  yield* places.serve(server, (socket) => Effect.sync(() => serve(socket)))
+  yield* limiter.serve(server, (socket) => Effect.sync(() => serve(socket)))
   for (const other of others) server.on("connection", other as (net: Socket) => void)
 })
 

@@ -9,7 +9,7 @@
 import { Context } from "effect"
 import type { HttpServerRequest } from "effect/http"
 import type { IncomingMessage } from "node:http"
-import { provenBy } from "../../net/TlsIdentity.ts"
+import { identityOf } from "../../net/TlsIdentity.ts"
 import type { Certificate } from "../../transport/keys/Certificate.ts"
 
 /** The `ownOrigins` setting: origins such as `https://locks.example.com` whose pages may send writes. */
@@ -23,7 +23,7 @@ export const isForeign = (
 ): boolean => {
   const { host = "" } = request.headers
   if (isSafe(request.method) || own.has(origin)) return false
-  const { isEncrypted } = provenBy((request.source as IncomingMessage).socket)
+  const { isEncrypted } = identityOf((request.source as IncomingMessage).socket)
   if (origin !== `${isEncrypted ? "https" : "http"}://${host}`) return true
   return !isAddress.test(host) && !(isEncrypted && certificate?.().isFor(nameIn(host)) === true)
 }

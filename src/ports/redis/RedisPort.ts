@@ -5,10 +5,10 @@ import { Clock, Effect, Layer, Result } from "effect"
 import { createServer, type Socket } from "node:net"
 import * as AccessKey from "../../access/AccessKey.ts"
 import { Limits } from "../../api/Limits.ts"
-import { end, type Places } from "../../net/ConnectionLimiter.ts"
-import * as Turns from "../../net/FairScheduler.ts"
+import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
+import * as FairScheduler from "../../net/FairScheduler.ts"
 import { readSocket } from "../../net/SocketReader.ts"
-import { plainHost, provenBy } from "../../net/TlsIdentity.ts"
+import { identityOf, plainHost } from "../../net/TlsIdentity.ts"
 import { callerOf, makeCallerOf } from "../../server/access/Caller.ts"
 import { Guard } from "../../server/access/Guard.ts"
 import { DevControl } from "../../server/DevControl.ts"
@@ -38,13 +38,13 @@ const clientBytesMax = 32 * 1024 * 1024
 
 export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
-    const places = yield* Port.makePlaces({ connectionsMax: options.connectionsMax })
+    const limiter = yield* Port.makeLimiter({ connectionsMax: options.connectionsMax })
     const shared = yield* makeShared
     // A client that closes its sending side still gets its replies.
     const server = createServer({ allowHalfOpen: true })
     let count = 0
     yield* Effect.forkScoped(shared.failover.monitor, { startImmediately: true })
-    yield* places.serve(server, (socket) => serve(shared, places, socket, count += 1))
+    yield* limiter.serve(server, (socket) => serve(shared, limiter, socket, count += 1))
     yield* Port.listen(server, "Redis", options)
   }))
 
@@ -59,7 +59,7 @@ const makeShared = Effect.gen(function*() {
     commandBytesMax: scriptBytesMax + (yield* Limits).valueBytesMax,
     scripts: new ScriptCache(),
     failover: new Failover(yield* LocalNode),
-    pacer: new Pacer(yield* Turns.make),
+    pacer: new Pacer(yield* FairScheduler.make),
     memory: new ClientMemory(clientBytesMax),
     flush: (yield* DevControl) === null ? null : yield* makeFlush,
     authenticateClient: yield* makeAuthenticate,
@@ -75,14 +75,14 @@ const makeShared = Effect.gen(function*() {
 type Shared = Effect.Success<typeof makeShared>
 
 const serve = Effect.fnUntraced(
-  function*(shared: Shared, places: Places, socket: Socket, id: number) {
+  function*(shared: Shared, limiter: ConnectionLimiter, socket: Socket, id: number) {
     const { failover, guard, traffic } = shared
     const pull = yield* readSocket(socket)
     const local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 }
-    const client = makeClient(id, local, callerOf(provenBy(socket), null))
+    const client = makeClient(id, local, callerOf(identityOf(socket), null))
     yield* guard.catchUpFor(client.caller)
-    const first = yield* places.silent.during(socket, pull)
-    const { connection, dispatcher: { subscriptions } } = makeConnection(shared, places, socket, client)
+    const first = yield* limiter.idle.during(socket, pull)
+    const { connection, dispatcher: { subscriptions } } = makeConnection(shared, limiter, socket, client)
     const unlisten = failover.listen({
       local,
       publish: (channel, message) => connection.push(subscriptions.messagesFor(channel, message)),
@@ -98,10 +98,10 @@ const serve = Effect.fnUntraced(
     yield* connection.serve(first, pull)
   },
   Effect.scoped,
-  (served, _, __, socket) => Effect.ensuring(Effect.ignore(served), Effect.sync(() => end(socket)))
+  (served, _, __, socket) => Effect.ensuring(Effect.ignore(served), Effect.sync(() => closeGracefully(socket)))
 )
 
-const makeConnection = (shared: Shared, places: Places, socket: Socket, client: Client) => {
+const makeConnection = (shared: Shared, limiter: ConnectionLimiter, socket: Socket, client: Client) => {
   const onRejection = (command: string, rejection: Rejection) =>
     shared.logRejection({
       request: rejection instanceof UnknownCommand ? rejection.command : command,
@@ -117,7 +117,7 @@ const makeConnection = (shared: Shared, places: Places, socket: Socket, client: 
     authenticate: (key) => shared.authenticateClient(client, socket, key),
     needsAuthentication: () => {
       const isDenied = shared.guard.authorize(client.caller, "whoAmI") !== null
-      places.setStranger(socket, isDenied)
+      limiter.setUnauthorized(socket, isDenied)
       return isDenied
     }
   })
@@ -138,7 +138,7 @@ const makeAuthenticate = Effect.gen(function*() {
   const callerOf = yield* makeCallerOf
   return Effect.fnUntraced(function*(client: Client, socket: Socket, password: string) {
     const key = Result.getOrUndefined(AccessKey.parse(password))
-    const caller = callerOf(provenBy(socket), key === undefined ? null : AccessKey.hashOf(key))
+    const caller = callerOf(identityOf(socket), key === undefined ? null : AccessKey.hashOf(key))
     if (key !== undefined) {
       yield* Effect.mapError(guard.catchUpFor(caller), ({ _tag, detail }) => new Rejection("CLUSTERDOWN", _tag, detail))
     }

@@ -10,7 +10,7 @@ import type { SessionId } from "../../api/Fields.ts"
 import type { LockView } from "../../api/Locks.ts"
 import { InvalidRequest, Overloaded, SessionExpired } from "../../api/Problems.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { ConversationVersion } from "../../api/rpc/Wire.ts"
+import type { StreamVersion } from "../../api/rpc/Wire.ts"
 import { isNotAllowed } from "../../api/VersionedProblems.ts"
 import { BriefMap } from "../../data/BriefMap.ts"
 import type { Mutable } from "../../data/BySchema.ts"
@@ -31,7 +31,7 @@ const inFlightMax = 2 * waitingMax
 const hashesMax = 1_024
 
 export interface ClientStreamOptions {
-  readonly version: ConversationVersion
+  readonly version: StreamVersion
   readonly caller: Caller
   readonly locks: Locks["Service"]
   /** Longer waits are shortened to this. A client that wants to wait longer retries. */

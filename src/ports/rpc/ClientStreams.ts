@@ -7,9 +7,9 @@
  */
 import { Context, Effect, FiberSet, Layer, Schema, type Scope } from "effect"
 import { Limits } from "../../api/Limits.ts"
-import * as Packed from "../../api/rpc/BatchCodec.ts"
+import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
-import type { ConversationVersion } from "../../api/rpc/Wire.ts"
+import type { StreamVersion } from "../../api/rpc/Wire.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import { Tracing } from "../../node/tracing/Tracing.ts"
 import { type Caller, CurrentCaller, internalCaller, noCredentials } from "../../server/access/Caller.ts"
@@ -25,7 +25,7 @@ export interface StreamConnection {
   /** Default: a caller without an access key. */
   readonly caller?: Caller
   /** Called with an encoded batch of outcomes. The bytes are valid only during the call. */
-  readonly tell: (outcomes: Uint8Array) => void
+  readonly send: (outcomes: Uint8Array) => void
   /** Called when the node shuts down. No outcome follows. */
   readonly ended: () => void
 }
@@ -33,18 +33,18 @@ export interface StreamConnection {
 /** Starts the operations of a batch. Bytes are decoded with `Batch` first; the call throws if they are malformed. */
 export type StartBatch = (batch: Uint8Array | ReadonlyArray<CheckedGroup>) => void
 
-export class Conversations extends Context.Service<Conversations, {
+export class ClientStreams extends Context.Service<ClientStreams, {
   /** The Schema for incoming batches, with this node's request limits. */
   readonly Batch: Schema.Codec<ReadonlyArray<CheckedGroup>, Uint8Array>
   /** Opens a stream, which lasts until the scope closes or the node shuts down. */
   readonly open: (
     connection: StreamConnection,
-    version?: ConversationVersion
+    version?: StreamVersion
   ) => Effect.Effect<StartBatch, never, Scope.Scope>
   /** Flushes the buffered outcomes and ends all streams. */
   readonly end: Effect.Effect<void>
-}>()("server/rpc/Conversations") {
-  static readonly layer = Layer.effect(Conversations, Effect.suspend(() => make))
+}>()("server/rpc/ClientStreams") {
+  static readonly layer = Layer.effect(ClientStreams, Effect.suspend(() => make))
 }
 
 const make = Effect.gen(function*() {
@@ -61,7 +61,7 @@ const make = Effect.gen(function*() {
   const leaderSubscribers = new Set<ClientStream>()
   const leaderAddress = yield* watchLeader(status, leaderSubscribers)
 
-  const open = Effect.fnUntraced(function*(connection: StreamConnection, version: ConversationVersion = 2) {
+  const open = Effect.fnUntraced(function*(connection: StreamConnection, version: StreamVersion = 2) {
     const { caller = noCredentials } = connection
     const { waitMillisMax } = limits
     const onOutcomes = () => scheduleFlush(stream)
@@ -91,7 +91,7 @@ const make = Effect.gen(function*() {
     for (const { ended } of streams.values()) ended()
     streams.clear()
   })
-  return Conversations.of({ Batch, open, end })
+  return ClientStreams.of({ Batch, open, end })
 })
 
 const traced = (locks: Locks["Service"], tracing: Tracing | null): Locks["Service"] =>
@@ -108,7 +108,7 @@ const makeFlusher = (
     unsubscribe()
     for (const stream of pending) {
       const connection = streams.get(stream)
-      for (const batch of splitOutcomes(stream.takeOutcomes())) connection?.tell(Packed.outcomes.encode(batch))
+      for (const batch of splitOutcomes(stream.takeOutcomes())) connection?.send(BatchCodec.outcomes.encode(batch))
     }
     pending.clear()
   }

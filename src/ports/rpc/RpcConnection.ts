@@ -8,13 +8,13 @@
 import { Data, Effect, Schema, type Scope, Stream } from "effect"
 import type { RpcMessage, RpcSerialization } from "effect/rpc"
 import type { Socket } from "node:net"
-import { type ConversationVersion, frameBodies, framed, keepAliveFrame } from "../../api/rpc/Wire.ts"
-import { end } from "../../net/ConnectionLimiter.ts"
+import { frameBodies, framed, keepAliveFrame, type StreamVersion } from "../../api/rpc/Wire.ts"
+import { closeGracefully } from "../../net/ConnectionLimiter.ts"
 import type { FramingError } from "../../net/Framing.ts"
-import { type Proven, provenBy } from "../../net/TlsIdentity.ts"
+import { identityOf, type TlsIdentity } from "../../net/TlsIdentity.ts"
 import { type Caller, callerOf, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
 import type { Traffic } from "../../server/metrics/Traffic.ts"
-import type { Conversations, StartBatch } from "./ClientStreams.ts"
+import type { ClientStreams, StartBatch } from "./ClientStreams.ts"
 import type { CheckedGroup } from "./OperationLimits.ts"
 
 export interface ConnectionLimits {
@@ -47,7 +47,7 @@ export class RpcConnection {
   readonly #net: Socket
   readonly #options: RpcConnectionOptions
   readonly #parser: RpcSerialization.Parser
-  readonly #identity: Proven
+  readonly #identity: TlsIdentity
   #keyHash: string | null = null
   #isUnauthorized = false
   #requestsInFlight = 0
@@ -62,19 +62,19 @@ export class RpcConnection {
     this.#net = net
     this.#options = options
     this.#parser = options.serialization.makeUnsafe()
-    this.#identity = provenBy(net)
+    this.#identity = identityOf(net)
   }
 
   /** Serves the stream protocol: Socket → Stream → Schema → lock service. Operations start as their bytes arrive. */
   serveStream<E>(
     bytes: Stream.Stream<Uint8Array, E>,
-    version: ConversationVersion,
-    { Batch, open }: Conversations["Service"]
+    version: StreamVersion,
+    { Batch, open }: ClientStreams["Service"]
   ): Effect.Effect<void, E | FramingError | Schema.SchemaError, Scope.Scope> {
-    const tell = (outcomes: Uint8Array) => this.#write(framed(outcomes))
+    const send = (outcomes: Uint8Array) => this.#write(framed(outcomes))
     const decode = Schema.decodeEffect(Batch)
     return Effect.flatMap(
-      open({ caller: this.caller, tell, ended: () => this.close() }, version),
+      open({ caller: this.caller, send, ended: () => this.close() }, version),
       (start) =>
         bytes.pipe(
           frameBodies(this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax),
@@ -122,7 +122,7 @@ export class RpcConnection {
 
   /** Closes the connection after its pending writes. */
   close(): void {
-    end(this.#net)
+    closeGracefully(this.#net)
   }
 
   get caller(): Caller {

@@ -8,15 +8,15 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import * as AccessKey from "../../access/AccessKey.ts"
 import { WatchEvent } from "../../api/Events.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
-import type { Places } from "../../net/ConnectionLimiter.ts"
-import * as Turns from "../../net/FairScheduler.ts"
+import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
+import * as FairScheduler from "../../net/FairScheduler.ts"
 import { FrameReader } from "../../net/Framing.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import { type Caller, noCredentials } from "../../server/access/Caller.ts"
 import { failWhenDenied, Guard } from "../../server/access/Guard.ts"
 import { Traffic } from "../../server/metrics/Traffic.ts"
 import * as Port from "../Port.ts"
-import { Conversations } from "./ClientStreams.ts"
+import { ClientStreams } from "./ClientStreams.ts"
 import { type ConnectionLimits, RpcConnection, type RpcConnectionOptions } from "./RpcConnection.ts"
 
 export interface Options extends Partial<ConnectionLimits> {
@@ -48,7 +48,7 @@ const defaultLimits: ConnectionLimits = {
 export const layer = (options: Options) =>
   Layer.effectContext(Effect.gen(function*() {
     const listener = yield* makeListener(options)
-    const { connections, places } = listener
+    const { connections, limiter } = listener
     const server = createServer()
     const protocol = yield* makeProtocol(listener, server)
     yield* Port.listen(server, "RPC", options)
@@ -56,7 +56,7 @@ export const layer = (options: Options) =>
     return Context.make(RpcServer.Protocol, protocol).pipe(Context.add(RpcPort, {
       port: (server.address() as AddressInfo).port,
       drain: Effect.andThen(
-        places.letGo(isIdle, options.drainMillisMax ?? 2000),
+        limiter.drain(isIdle, options.drainMillisMax ?? 2000),
         Effect.sync(() => connections.forEach((connection) => connection.close()))
       ),
       callerOf: (id) => connections.get(id)?.caller ?? noCredentials,
@@ -65,12 +65,12 @@ export const layer = (options: Options) =>
   }))
 
 interface Listener extends RpcConnectionOptions {
-  readonly streams: Conversations["Service"]
+  readonly streams: ClientStreams["Service"]
   readonly guard: Guard["Service"]
   /** The connections that are being served, or are still writing their last responses. */
   readonly connections: Map<number, RpcConnection>
   /** Also counts the connections that are still in the TLS handshake. */
-  readonly places: Places
+  readonly limiter: ConnectionLimiter
   readonly disconnects: Queue.Queue<number>
   nextId: number
 }
@@ -81,11 +81,15 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
     limits: { ...defaultLimits, ...options },
     traffic: yield* Traffic,
     serialization: yield* RpcSerialization.RpcSerialization,
-    streams: yield* Conversations,
+    streams: yield* ClientStreams,
     guard: yield* Guard,
     connections: new Map(),
-    places: yield* Port.makePlaces({ asksForKey: true, connectionsMax, entryMillisMax: handshakeMillisMax }),
-    turn: Turns.turn(yield* Turns.make),
+    limiter: yield* Port.makeLimiter({
+      alwaysRequestsCertificate: true,
+      connectionsMax,
+      detectionMillisMax: handshakeMillisMax
+    }),
+    turn: FairScheduler.turn(yield* FairScheduler.make),
     disconnects: yield* Queue.make<number>(),
     nextId: 0
   }
@@ -94,9 +98,9 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
 
 const makeProtocol = (listener: Listener, server: Server) =>
   RpcServer.Protocol.make(Effect.fnUntraced(function*(handle) {
-    const { connections, disconnects, places, serialization } = listener
+    const { connections, disconnects, limiter, serialization } = listener
     // Every failure is the client's, and only closes its connection.
-    yield* places.serve(server, (socket) => Effect.ignore(Effect.scoped(serve(listener, socket, handle))))
+    yield* limiter.serve(server, (socket) => Effect.ignore(Effect.scoped(serve(listener, socket, handle))))
     return {
       disconnects,
       send: (id, message) => Effect.sync(() => connections.get(id)?.respond(message)),
@@ -114,18 +118,18 @@ const makeProtocol = (listener: Listener, server: Server) =>
 type Handle = Parameters<Parameters<typeof RpcServer.Protocol.make>[0]>[0]
 
 const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handle: Handle) {
-  const { guard, places } = listener
+  const { guard, limiter } = listener
   const reader = new FrameReader(yield* readSocket(net))
   net.write(Wire.preamble)
   const { connection, id } = yield* register(listener, net)
   yield* Effect.forkScoped(connection.closeWhenIdle())
-  const key = Wire.decodeKey(yield* places.silent.during(net, reader.next(Wire.keyPreambleFormat)))
+  const key = Wire.decodeKey(yield* limiter.idle.during(net, reader.next(Wire.keyPreambleFormat)))
   if (key !== null) connection.setKeyHash(AccessKey.hashOf(yield* Effect.fromResult(AccessKey.parse(key))))
   const { caller } = connection
   yield* guard.catchUpFor(caller)
   const isUnauthorized = guard.authorize(caller, "whoAmI") !== null
   if (isUnauthorized) connection.markUnauthorized()
-  places.setStranger(net, isUnauthorized)
+  limiter.setUnauthorized(net, isUnauthorized)
   const streamVersion = Wire.decodeStreamVersion(yield* reader.next(Wire.streamPreambleFormat))
   if (streamVersion === null) yield* Effect.addFinalizer(() => Queue.offer(listener.disconnects, id))
   const served: Effect.Effect<void, unknown, Scope.Scope> = streamVersion === null

@@ -17,26 +17,26 @@ import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { Events, eventsIn } from "../../server/events/Events.ts"
 import { Locks } from "../../server/locks/Locks.ts"
-import { Conversations } from "./ClientStreams.ts"
+import { ClientStreams } from "./ClientStreams.ts"
 import { frameBytesMax } from "./RpcConnection.ts"
-import * as RpcTcp from "./RpcListener.ts"
+import * as RpcListener from "./RpcListener.ts"
 
-export const layer = (options: RpcTcp.Options) =>
+export const layer = (options: RpcListener.Options) =>
   gracefulShutdown.pipe(
     Layer.provide(
       RpcServer.layer(NodeRpcs, { disableTracing: true, disableFatalDefects: true }).pipe(
         Layer.provide([adminHandlers, readHandlers, watchHandlers, authentication])
       )
     ),
-    Layer.provideMerge(RpcTcp.layer(options)),
-    Layer.provide(Conversations.layer),
+    Layer.provideMerge(RpcListener.layer(options)),
+    Layer.provide(ClientStreams.layer),
     Layer.provide(layerSerialization(frameBytesMax))
   )
 
 /** Ends the streams that would never finish on their own, and lets all other requests complete. */
 const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
-  const port = yield* RpcTcp.RpcPort
-  const streams = yield* Conversations
+  const port = yield* RpcListener.RpcPort
+  const streams = yield* ClientStreams
   const events = yield* Events
   const locks = yield* Locks
   yield* Effect.addFinalizer(() => Effect.all([locks.drain, streams.end, events.drain, port.drain]))
@@ -46,7 +46,7 @@ const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
 const authentication = Layer.effect(
   RpcAuthentication,
   Effect.gen(function*() {
-    const { callerOf, disconnect } = yield* RpcTcp.RpcPort
+    const { callerOf, disconnect } = yield* RpcListener.RpcPort
     const forLegacyClient = makeLegacyRejection()
     return (handler, { client: { id }, headers, rpc: { _tag: operation } }) => {
       const caller = callerOf(id)

@@ -5,7 +5,7 @@
 import { Context, Effect } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { Tls } from "../../config/TlsSettings.ts"
-import type { Proven } from "../../net/TlsIdentity.ts"
+import type { TlsIdentity } from "../../net/TlsIdentity.ts"
 
 export interface Caller {
   /** The hash of the access key: see `AccessKey.hashOf`. Null if the caller has none. */
@@ -29,7 +29,7 @@ export const noCredentials: Caller = { key: null, isOperator: false, isPrivate: 
  * local proxy reports that it received the request in plaintext.
  */
 export const callerOf = (
-  { from, isEncrypted, isOperator }: Proven,
+  { from, isEncrypted, isOperator }: TlsIdentity,
   key: string | null,
   wasPlaintext = false
 ): Caller => ({ key, isOperator, isPrivate: isEncrypted || (isOnThisMachine(from) && !wasPlaintext), from })

@@ -5,11 +5,11 @@
 import { Context, Effect, Layer } from "effect"
 import type { HttpClient, HttpClientError, HttpClientRequest, HttpClientResponse } from "effect/http"
 import * as Request from "effect/http/HttpClientRequest"
-import { nameOf } from "../../net/ClientHello.ts"
+import { serverNameOf } from "../../net/ClientHello.ts"
 import type { ClusterKey } from "../../net/ClusterKey.ts"
 import { dialNode } from "../../net/Tls.ts"
-import { proves } from "../../net/TlsIdentity.ts"
-import * as ProvenHttp from "../../net/VerifiedHttpClient.ts"
+import { authenticates } from "../../net/TlsIdentity.ts"
+import * as VerifiedHttpClient from "../../net/VerifiedHttpClient.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 
@@ -25,11 +25,11 @@ export class PeerHttp extends Context.Service<PeerHttp, {
 const make = Effect.gen(function*() {
   const keys = (yield* ClusterKeys) ?? Effect.succeed([])
   const { access } = yield* RaftNode
-  const plain = yield* ProvenHttp.make()
+  const plain = yield* VerifiedHttpClient.make()
   const proven = new WeakMap<ClusterKey, HttpClient.HttpClient>()
 
   const clientOf = Effect.fnUntraced(function*(key: ClusterKey) {
-    const client = proven.get(key) ?? (yield* ProvenHttp.make(dialerWith(key)))
+    const client = proven.get(key) ?? (yield* VerifiedHttpClient.make(dialerWith(key)))
     proven.set(key, client)
     return client
   })
@@ -49,12 +49,12 @@ const make = Effect.gen(function*() {
 })
 
 /** The server name signals that the client has the key too, so the node requests a client certificate. */
-const dialerWith = (key: ClusterKey): ProvenHttp.Dial => (to) =>
+const dialerWith = (key: ClusterKey): VerifiedHttpClient.Dial => (to) =>
   dialNode(
     key,
-    { ...to, servername: nameOf(key.pin) },
+    { ...to, servername: serverNameOf(key.pin) },
     (tls) =>
-      proves(key, tls.getPeerX509Certificate(), tls.authorized, "peer")
+      authenticates(key, tls.getPeerX509Certificate(), tls.authorized, "peer")
         ? null
         : new Error("the node does not have this cluster key")
   )

@@ -10,7 +10,7 @@ import { readFile } from "node:fs/promises"
 import { pemOf } from "../../config/ConfigFile.ts"
 import { readFault } from "../../config/KeyFileErrors.ts"
 import { TransportError } from "../Transport.ts"
-import { makeComplaints } from "../WarningDedup.ts"
+import { makeWarningDedup } from "../WarningDedup.ts"
 
 /** The status of one set of files. */
 export interface FileState {
@@ -49,7 +49,7 @@ export interface Watched<A> {
 /** Fails if the files cannot be used now. */
 export const open = Effect.fnUntraced(
   function*<A>(options: Options<A>): Effect.fn.Return<Watched<A>, TransportError> {
-    const complaints = makeComplaints()
+    const warnings = makeWarningDedup()
     const state: FileState = { isRefused: false, endsAtMillis: null }
     let content = yield* read(options, null)
     const take = (next: Content<A>): A => {
@@ -64,13 +64,13 @@ export const open = Effect.fnUntraced(
     const look = Effect.matchEffect(Effect.suspend(() => read(options, content)), {
       onSuccess: (next) =>
         Effect.sync(() => {
-          complaints.forget()
+          warnings.reset()
           return take(next)
         }),
       onFailure: ({ message }) => {
         state.isRefused = true
         const log = Effect.annotateLogs(options.refused, { reason: message })
-        return Effect.as(complaints.about(options.what, message, log), content.value)
+        return Effect.as(warnings.logOnce(options.what, message, log), content.value)
       }
     })
     return { now: () => content.value, look }

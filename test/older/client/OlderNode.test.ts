@@ -5,15 +5,15 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { createServer, type Server } from "node:net"
-import * as Packed from "../../../src/api/rpc/BatchCodec.ts"
+import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
 import type { Acquire, Group, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
-import { conversationPreamble, frameBodies, framed, preamble } from "../../../src/api/rpc/Wire.ts"
+import { frameBodies, framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../../src/client/transport/RpcTransport.ts"
 import { readSocket } from "../../../src/net/SocketReader.ts"
 import { until } from "../../ports/http/RawHttp.ts"
 
-const leader = framed(Packed.outcomes.encode([{ _tag: "Leader", address: null }]))
+const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: null }]))
 
 /** Closes connections that do not start with the preamble of release 0.1.0. */
 const olderNode = Effect.gen(function*() {
@@ -23,10 +23,10 @@ const olderNode = Effect.gen(function*() {
       const server = createServer((socket) => {
         socket.write(preamble)
         socket.once("data", (first) => {
-          if (Buffer.compare(first.subarray(0, 8), conversationPreamble(1)) !== 0) return socket.destroySoon()
+          if (Buffer.compare(first.subarray(0, 8), streamPreamble(1)) !== 0) return socket.destroySoon()
           socket.write(leader)
           const bodies = frameBodies(1_000_000)(Stream.scoped(Stream.fromPull(readSocket(socket))))
-          const record = (body: Uint8Array) => Effect.sync(() => heard.push(...Packed.batch.decode(body)))
+          const record = (body: Uint8Array) => Effect.sync(() => heard.push(...BatchCodec.batch.decode(body)))
           Effect.runFork(Stream.runForEach(bodies, record))
         }).on("error", () => {})
       })

@@ -4,7 +4,7 @@ import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { TestClock } from "effect/testing"
 import { defaults } from "../../../src/api/Limits.ts"
-import * as Turns from "../../../src/net/FairScheduler.ts"
+import * as FairScheduler from "../../../src/net/FairScheduler.ts"
 import { makeBackend } from "../../../src/ports/etcd/Backend.ts"
 import type { Encodable } from "../../../src/ports/etcd/grpc/Message.ts"
 import * as Kv from "../../../src/ports/etcd/Kv.ts"
@@ -52,7 +52,7 @@ const port = Effect.fnUntraced(function*({ isMixed = false } = {}) {
     guard: yield* Guard,
     limits: defaults
   })
-  const context = { ...backend, hub: new WatchHub(backend, yield* Turns.make) }
+  const context = { ...backend, hub: new WatchHub(backend, yield* FairScheduler.make) }
   const clientOf = (caller: Caller) => {
     const client = { ...keylessClient, caller }
     const txn = (request: Encodable<typeof Messages.TxnRequest>) =>

@@ -5,11 +5,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { makeFields } from "../../../src/api/Fields.ts"
 import { defaults } from "../../../src/api/Limits.ts"
-import * as OperationCheck from "../../../src/ports/rpc/OperationLimits.ts"
+import * as OperationLimits from "../../../src/ports/rpc/OperationLimits.ts"
 
 const limits = { ...defaults, nameBytesMax: 8, ownerBytesMax: 4, valueBytesMax: 16 }
 const fields = makeFields(limits)
-const check = OperationCheck.make(limits)
+const check = OperationLimits.make(limits)
 
 const lengths = Array.from({ length: 20 }, (_, length) => length)
 const texts = [

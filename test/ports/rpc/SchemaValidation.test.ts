@@ -5,10 +5,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue, Redacted } from "effect"
 import { defaults } from "../../../src/api/Limits.ts"
-import * as Packed from "../../../src/api/rpc/BatchCodec.ts"
+import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
-import { conversationPreamble, framed, preamble } from "../../../src/api/rpc/Wire.ts"
-import * as ConversationLink from "../../../src/client/transport/StreamLink.ts"
+import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
+import * as StreamLink from "../../../src/client/transport/StreamLink.ts"
 import { listening } from "../../transport/Relay.ts"
 import { knownSession, makeRecorder, type Recorder } from "../http/FakeLocks.ts"
 import { open } from "./RawRpc.ts"
@@ -50,7 +50,7 @@ describe("a node", () => {
     return Effect.gen(function*() {
       const outcomes = yield* Queue.unbounded<Outcome>()
       const port = yield* RpcTestServer.port
-      const link = yield* ConversationLink.open({ host, port }, (all) => Queue.offerAllUnsafe(outcomes, all))
+      const link = yield* StreamLink.open({ host, port }, (all) => Queue.offerAllUnsafe(outcomes, all))
       assert.strictEqual((yield* Queue.take(outcomes))._tag, "Leader")
       yield* link.send([{ session, operations: [operation, release(2, "valid")] }])
       const rejected = yield* Queue.take(outcomes)
@@ -62,11 +62,12 @@ describe("a node", () => {
 
   it.effect("closes the connection at a malformed batch, and executes nothing from that batch or later ones", () => {
     const locks = makeRecorder()
-    const frameOf = (...operations: ReadonlyArray<Operation>) => framed(Packed.batch.encode([{ session, operations }]))
+    const frameOf = (...operations: ReadonlyArray<Operation>) =>
+      framed(BatchCodec.batch.encode([{ session, operations }]))
     return Effect.gen(function*() {
       const { socket } = yield* open(yield* RpcTestServer.port)
       const malformed = frameOf(release(2, "same batch"), release(-1, "negative ID"))
-      socket.write(Buffer.concat([conversationPreamble(2), frameOf(release(1, "valid")), malformed, frameOf(acquire)]))
+      socket.write(Buffer.concat([streamPreamble(2), frameOf(release(1, "valid")), malformed, frameOf(acquire)]))
       yield* Effect.callback<void>((resume) => void socket.once("close", () => resume(Effect.void)))
       assertOnlyValidCall(locks)
     }).pipe(Effect.scoped, Effect.provide(RpcTestServer.layer({ locks })))
@@ -77,13 +78,13 @@ describe("a client", () => {
   it.effect("ends the link at a malformed outcome, and delivers nothing from that batch or later ones", () =>
     Effect.gen(function*() {
       const frameOf = (...ids: ReadonlyArray<number>) =>
-        framed(Packed.outcomes.encode(ids.map((id) => ({ _tag: "Released", id }))))
+        framed(BatchCodec.outcomes.encode(ids.map((id) => ({ _tag: "Released", id }))))
       const server = yield* listening((socket) =>
         socket.on("error", () => {}).resume().write(Buffer.concat([preamble, frameOf(1), frameOf(2, -1), frameOf(3)]))
       )
       const delivered: Array<Outcome> = []
       const { port } = server.address() as { readonly port: number }
-      const link = yield* ConversationLink.open({ host, port }, (outcomes) => delivered.push(...outcomes))
+      const link = yield* StreamLink.open({ host, port }, (outcomes) => delivered.push(...outcomes))
       assert.strictEqual(yield* Effect.flip(link.ended), "does not support this release's RPC protocol")
       assert.deepStrictEqual(delivered, [{ _tag: "Released", id: 1 }])
     }))

@@ -5,7 +5,7 @@
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer } from "effect"
 import { TestClock } from "effect/testing"
-import { conversationPreamble, framed, preamble } from "../../../src/api/rpc/Wire.ts"
+import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import { AdminClient } from "../../../src/client/AdminClient.ts"
 import { until } from "../http/RawHttp.ts"
 import { open, openAsClient } from "./RawRpc.ts"
@@ -31,8 +31,8 @@ const violations: ReadonlyArray<readonly [what: string, bytes: Uint8Array]> = [
   ["another protocol version", Uint8Array.of(...preamble.subarray(0, 7), 99)],
   ["a malformed frame", Uint8Array.of(...preamble, ...Buffer.from("\x04nope"))],
   ["an oversized frame", Uint8Array.of(...preamble, ...endless)],
-  ["a malformed batch", Uint8Array.of(...conversationPreamble(1), ...framed(Buffer.from("nope")))],
-  ["an oversized batch", Uint8Array.of(...conversationPreamble(1), 0xff, 0xff, 0xff, 0x7f)],
+  ["a malformed batch", Uint8Array.of(...streamPreamble(1), ...framed(Buffer.from("nope")))],
+  ["an oversized batch", Uint8Array.of(...streamPreamble(1), 0xff, 0xff, 0xff, 0x7f)],
   ["random bytes", Uint8Array.from({ length: 4096 }, (_, i) => (i * 7919) % 251)]
 ]
 

@@ -1,18 +1,21 @@
 /** A request for each operation of the RPC stream protocol. A missing operation is a type error. */
 import { Deferred, Effect, Redacted } from "effect"
 import type { SessionId } from "../../../src/api/Fields.ts"
-import type * as Conversation from "../../../src/api/rpc/StreamProtocol.ts"
-import type { ConversationVersion } from "../../../src/api/rpc/Wire.ts"
+import type * as StreamProtocol from "../../../src/api/rpc/StreamProtocol.ts"
+import type { StreamVersion } from "../../../src/api/rpc/Wire.ts"
 import { open } from "../../../src/client/transport/StreamLink.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { type ClosedNode, type Probes, proofsBy, toResult } from "./SecuredNode.ts"
 
-type Case<Tag> = readonly [does: Operation | null, Omit<Extract<Conversation.Operation, { _tag: Tag }>, "_tag" | "id">]
+type Case<Tag> = readonly [
+  does: Operation | null,
+  Omit<Extract<StreamProtocol.Operation, { _tag: Tag }>, "_tag" | "id">
+]
 
 const lock = "jobs/a"
 const inSession = { lock, owner: "", seq: 1 }
 
-const operations: { readonly [Tag in Conversation.Operation["_tag"]]: Case<Tag> } = {
+const operations: { readonly [Tag in StreamProtocol.Operation["_tag"]]: Case<Tag> } = {
   Ping: [null, {}],
   OpenSession: ["OpenSession", { ttlMs: 5_000, label: "" }],
   RenewSession: ["RenewSession", {}],
@@ -24,13 +27,13 @@ const operations: { readonly [Tag in Conversation.Operation["_tag"]]: Case<Tag> 
   Free: ["free", { lock, token: 999, withinMs: 0, label: "", scope: "lock" }]
 }
 
-export const overConversations = (node: ClosedNode["Service"], version: ConversationVersion = 2): Probes =>
+export const overConversations = (node: ClosedNode["Service"], version: StreamVersion = 2): Probes =>
   Object.fromEntries(
     Object.entries(operations).map(([tag, [does, fields]]) => {
-      const operation = { _tag: tag, id: 1, ...fields } as Conversation.Operation
+      const operation = { _tag: tag, id: 1, ...fields } as StreamProtocol.Operation
       const asked = Effect.gen(function*() {
-        const heard: Array<Conversation.Outcome> = []
-        const answered = yield* Deferred.make<Conversation.Outcome>()
+        const heard: Array<StreamProtocol.Outcome> = []
+        const answered = yield* Deferred.make<StreamProtocol.Outcome>()
         const { ready, ended, send } = yield* open(node.rpc, (outcomes) => {
           heard.push(...outcomes)
           const answer = outcomes.find((outcome) => "id" in outcome)

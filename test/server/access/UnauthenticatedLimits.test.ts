@@ -1,7 +1,7 @@
 /** An unauthenticated client can use little memory, and cannot keep connection slots from others. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schedule } from "effect"
-import { conversationPreamble, framed, preamble } from "../../../src/api/rpc/Wire.ts"
+import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import { Unauthenticated } from "../../../src/api/VersionedProblems.ts"
 import { newKey } from "../../../src/cli/NewKey.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
@@ -37,7 +37,7 @@ describe("An unauthenticated client", () => {
       const port = yield* RpcTestServer.port
       const length = framed(new Uint8Array(100_000)).subarray(0, 5)
       for (
-        const bytes of [[...conversationPreamble(2), ...length], [...preamble, ...new Uint8Array(20_000).fill(1, 0, 1)]]
+        const bytes of [[...streamPreamble(2), ...length], [...preamble, ...new Uint8Array(20_000).fill(1, 0, 1)]]
       ) {
         const stranger = yield* openRpc(port)
         stranger.socket.write(Uint8Array.from(bytes))

@@ -3,8 +3,8 @@
  * stops, and may stall or drop responses. A client may also be partitioned from all nodes for a while.
  */
 import { type Cause, Clock, Deferred, Effect, Queue, Stream } from "effect"
-import * as Packed from "../../../src/api/rpc/BatchCodec.ts"
-import type * as Conversation from "../../../src/api/rpc/StreamProtocol.ts"
+import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
+import type * as StreamProtocol from "../../../src/api/rpc/StreamProtocol.ts"
 import { NoAnswer } from "../../../src/client/ClientErrors.ts"
 import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
 import { failWhenDenied } from "../../../src/server/access/Guard.ts"
@@ -98,7 +98,7 @@ export class ClientLinks {
     })
   }
 
-  #connect(client: ClientHost, address: string, onResponse: (outcomes: ReadonlyArray<Conversation.Outcome>) => void) {
+  #connect(client: ClientHost, address: string, onResponse: (outcomes: ReadonlyArray<StreamProtocol.Outcome>) => void) {
     return Effect.gen({ self: this }, function*() {
       const host = this.#cluster.hosts[Number(address.split(":")[1]) - portsFrom]
       const running = host?.running
@@ -121,11 +121,11 @@ export class ClientLinks {
       const responses = yield* Queue.unbounded<Uint8Array, Cause.Done>()
       const operate = yield* running.conversations.open({
         caller,
-        tell: (outcomes) => void Queue.offerUnsafe(responses, outcomes.slice()),
+        send: (outcomes) => void Queue.offerUnsafe(responses, outcomes.slice()),
         ended: () => void Queue.endUnsafe(responses)
       })
       yield* Stream.fromQueue(responses).pipe(
-        Stream.runForEach((bytes) => this.#deliver(connection, () => onResponse(Packed.outcomes.decode(bytes)))),
+        Stream.runForEach((bytes) => this.#deliver(connection, () => onResponse(BatchCodec.outcomes.decode(bytes)))),
         Effect.andThen(end),
         Effect.provideService(Clock.Clock, host.clock.clock),
         Effect.forkScoped({ startImmediately: true })
@@ -134,9 +134,9 @@ export class ClientLinks {
       if (guard !== null && guard.authorize(caller, "whoAmI") === null) {
         yield* Effect.forkScoped(Effect.andThen(Effect.exit(failWhenDenied(guard, caller, "whoAmI")), end))
       }
-      const send = (groups: ReadonlyArray<Conversation.Group>) => {
+      const send = (groups: ReadonlyArray<StreamProtocol.Group>) => {
         if (host.running !== running) return Effect.never
-        return this.#loses(connection) ? Effect.void : Effect.sync(() => operate(Packed.batch.encode(groups)))
+        return this.#loses(connection) ? Effect.void : Effect.sync(() => operate(BatchCodec.batch.encode(groups)))
       }
       const hasOtherKey = Effect.sync(() => callerOf(this.#keyring, client).key !== caller.key)
       return { address, send, ended: Deferred.await(ended), hasOtherKey }

@@ -8,7 +8,7 @@ import { hasAllStores, mayLose } from "../../../src/sim/DiskLoss.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import { drawRate, type Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
-import { Network } from "../../../src/transport/MemoryNetwork.ts"
+import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
 import { NodeDisk } from "./NodeDisk.ts"
 import { NodeHost, type Running } from "./NodeHost.ts"
 import type { NodeStats } from "./NodeStats.ts"
@@ -20,7 +20,7 @@ import type { ViolationLog } from "./ViolationLog.ts"
 
 export class NodeCluster {
   readonly hosts: ReadonlyArray<NodeHost>
-  readonly network: Network["Service"]
+  readonly network: MemoryNetwork["Service"]
   crashes = 0
   kills = 0
   brokenDisks = 0
@@ -43,7 +43,7 @@ export class NodeCluster {
 
   constructor(
     context: {
-      readonly network: Network["Service"]
+      readonly network: MemoryNetwork["Service"]
       readonly scenario: Scenario
       readonly oracle: Oracle
       readonly turnObserver: TurnObserver

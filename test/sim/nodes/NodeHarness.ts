@@ -10,7 +10,7 @@ import * as ReplicatedClock from "../../../src/sim/invariants/ReplicatedClock.ts
 import { Rng } from "../../../src/sim/Rng.ts"
 import { drawRate, isReliable, type Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
-import { Network } from "../../../src/transport/MemoryNetwork.ts"
+import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
 import { AccessOperator, accounts } from "./AccessOperator.ts"
 import { isSecure, type Keyring } from "./ClientAuth.ts"
 import { ClientLinks } from "./ClientLinks.ts"
@@ -40,7 +40,7 @@ export const setUp = Effect.fnUntraced(function*(scenario: Scenario, recorder: S
   const keyring: Keyring = new Map()
   const cluster = new NodeCluster({
     ...context,
-    network: yield* Network,
+    network: yield* MemoryNetwork,
     rng: rng.fork(),
     scope: yield* Effect.scope
   })

@@ -10,7 +10,7 @@ import { noTls } from "../../../src/config/TlsSettings.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import * as RenewalPacer from "../../../src/node/requests/RenewalPacer.ts"
-import { Conversations } from "../../../src/ports/rpc/ClientStreams.ts"
+import { ClientStreams } from "../../../src/ports/rpc/ClientStreams.ts"
 import type { Member, NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
@@ -21,7 +21,7 @@ import { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { ObservedNode } from "../../../src/sim/World.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
-import { Network } from "../../../src/transport/MemoryNetwork.ts"
+import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
 import * as TransportMemory from "../../../src/transport/TransportMemory.ts"
 import { ClientAuth, guarded, isSecure, open } from "./ClientAuth.ts"
 import type { NodeDisk } from "./NodeDisk.ts"
@@ -35,13 +35,13 @@ import type { ViolationLog } from "./ViolationLog.ts"
 export interface Running {
   readonly node: RaftNode["Service"]
   readonly locks: Locks["Service"]
-  readonly conversations: Conversations["Service"]
+  readonly conversations: ClientStreams["Service"]
   readonly auth: ClientAuth["Service"]
   readonly scope: Scope.Closeable
 }
 
 export interface HostContext {
-  readonly network: Network["Service"]
+  readonly network: MemoryNetwork["Service"]
   /** The current or last address of each node. A node reads this when it starts. */
   readonly peers: Map<NodeId, { readonly host: string; readonly port: number; readonly founds: boolean }>
   readonly oracle: Oracle
@@ -151,7 +151,7 @@ export class NodeHost implements ObservedNode {
       this.running = {
         node: of(RaftNode),
         locks: of(Locks),
-        conversations: of(Conversations),
+        conversations: of(ClientStreams),
         auth: of(ClientAuth),
         scope
       }
@@ -165,10 +165,10 @@ export class NodeHost implements ObservedNode {
     const secured = isSecure(scenario) ? { keys: this.keys === null ? Effect.succeed([]) : keys } : {}
     const transport = Layer.provide(
       TransportMemory.layer({ ...secured, listen: peers.get(this.id)! }),
-      Layer.succeed(Network, network)
+      Layer.succeed(MemoryNetwork, network)
     )
     const entry = isSecure(scenario) ? guarded({ id: this.id, oracle, violations, stats }) : open
-    return Conversations.layer.pipe(
+    return ClientStreams.layer.pipe(
       Layer.provide([
         ClusterStatus.layer,
         Layer.effect(Locks, Effect.map(ClientAuth, ({ locks }) => locks))

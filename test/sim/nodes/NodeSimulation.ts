@@ -9,7 +9,7 @@ import { TestClock } from "effect/testing"
 import { type Scenario, slowestRate } from "../../../src/sim/Scenario.ts"
 import { noRecorder, type SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
-import { Network } from "../../../src/transport/MemoryNetwork.ts"
+import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
 import { runMutex } from "./EtcdProgram.ts"
 import { runLibraryClient } from "./LibraryClient.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
@@ -29,7 +29,7 @@ export const simulateNodes = (
     Effect.catchCause((cause) =>
       Effect.fail(new Violation(scenario, time.millis, (cause.reasons[0] as { defect?: unknown })?.defect ?? cause))
     ),
-    Effect.provide(Network.layer),
+    Effect.provide(MemoryNetwork.layer),
     // Outermost, so that every part of the run uses this clock. It waits for the fibers that it wakes, even on a busy
     // machine; otherwise the run would not be deterministic.
     Effect.provide(TestClock.layer({ warningDelay: "20 seconds" })),

@@ -7,7 +7,7 @@ import { X509Certificate } from "node:crypto"
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net"
 import { newKey } from "../../../src/cli/NewKey.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
-import { proves } from "../../../src/net/TlsIdentity.ts"
+import { authenticates } from "../../../src/net/TlsIdentity.ts"
 import { authorityFiles } from "../../../src/transport/keys/CertificateAuthority.ts"
 import { startTls } from "../../../src/transport/TransportTcp.ts"
 import { a, authority, b, e, ended, files, foreign, intermediate, type Pair, web } from "./Pki.ts"
@@ -70,7 +70,7 @@ describe("Nodes with certificates from one CA", () => {
   it("match allowed names case-insensitively, and a wildcard certificate only literally", () => {
     const isNode = (listed: string, ...names: ReadonlyArray<string>) => {
       const key = { ...nodeWith(a), authority: { certificates: "", peerNames: [listed], operatorNames: [] } }
-      return proves(key, new X509Certificate(newKey(names).certificate), true, "peer")
+      return authenticates(key, new X509Certificate(newKey(names).certificate), true, "peer")
     }
     const cases: ReadonlyArray<readonly [string, string, boolean]> = [
       ["*.nodes.test", "*.nodes.test", true],
@@ -85,7 +85,7 @@ describe("Nodes with certificates from one CA", () => {
   it("match the rest of a URI exactly", () => {
     const operator = (listed: string) => {
       const key = { ...nodeWith(a), authority: { certificates: "", peerNames: [], operatorNames: [listed] } }
-      return proves(key, new X509Certificate(web.certificate), true, "operator")
+      return authenticates(key, new X509Certificate(web.certificate), true, "operator")
     }
     assert.deepStrictEqual(["SPIFFE://Test/ann", "spiffe://test/Ann"].map(operator), [true, false])
   })
@@ -94,7 +94,7 @@ describe("Nodes with certificates from one CA", () => {
     const key = nodeWith(a)
     const judged = (shown: Pair, isAuthorized: boolean) =>
       (["peer", "operator"] as const).map((who) =>
-        proves(key, new X509Certificate(shown.certificate), isAuthorized, who)
+        authenticates(key, new X509Certificate(shown.certificate), isAuthorized, who)
       )
     assert.deepStrictEqual([judged(b, true), judged(web, true), judged(b, false)], [
       [true, true],

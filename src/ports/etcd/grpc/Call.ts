@@ -5,7 +5,7 @@
  */
 import { Array as Arr, Cause, Effect, Pull, Result, Semaphore, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
-import * as Turns from "../../../net/FairScheduler.ts"
+import * as FairScheduler from "../../../net/FairScheduler.ts"
 import { type BytePull, type FrameFormat, FrameReader, FramingError, uint32At } from "../../../net/Framing.ts"
 import { Budget } from "./Budget.ts"
 import { GrpcError, statuses } from "./GrpcError.ts"
@@ -51,7 +51,7 @@ export interface CallOptions {
   /** The bytes of the call's connection. */
   readonly buffers: Budget
   readonly messageBytesMax: number
-  readonly takeTurn: Turns.TakeTurn
+  readonly takeTurn: FairScheduler.TakeTurn
 }
 
 export class Call {
@@ -95,7 +95,7 @@ export class Call {
         processedBytes = messages.reduce((sum, { length }) => sum + headerBytes + length, 0)
         return messages
       })
-      return processedBytes === 0 ? read : Effect.andThen(Turns.turn(this.#options.takeTurn), read)
+      return processedBytes === 0 ? read : Effect.andThen(FairScheduler.turn(this.#options.takeTurn), read)
     })
     return Stream.fromPull(Effect.succeed(next))
   }

@@ -2,7 +2,7 @@
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults } from "../../../../src/api/Limits.ts"
-import * as Turns from "../../../../src/net/FairScheduler.ts"
+import * as FairScheduler from "../../../../src/net/FairScheduler.ts"
 import { type Client, makeBackend } from "../../../../src/ports/etcd/Backend.ts"
 import type { Encodable } from "../../../../src/ports/etcd/grpc/Message.ts"
 import * as Kv from "../../../../src/ports/etcd/Kv.ts"
@@ -35,7 +35,7 @@ export const memoryPort = Effect.gen(function*() {
   const services = { locks: yield* Locks, node: yield* LocalNode, random: yield* SecureRandom.SecureRandom }
   const backend = makeBackend({ ...services, guard: null, limits: defaults })
   return {
-    context: { ...backend, hub: new WatchHub(backend, yield* Turns.make) },
+    context: { ...backend, hub: new WatchHub(backend, yield* FairScheduler.make) },
     lease: Effect.map(grantLease(backend, client, 600), ({ id }) => id),
     txn: (request: Encodable<typeof TxnRequest>) => Kv.txn(backend, client, TxnRequest.make(request)),
     range: (request: Encodable<typeof RangeRequest>) => Kv.range(backend, client, RangeRequest.make(request)),
