@@ -17,7 +17,7 @@ export class AccountUse {
   sessions = 0
   holds = 0
   waits = 0
-  /** Estimated memory of the account's sessions, and of its grants and waiters: see `Records`. */
+  /** Estimated memory of the account's sessions, and of its grants and waiters: see `RecordList`. */
   sessionBytes = 0
   claimBytes = 0
 

@@ -72,7 +72,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   // Infinity is stored as undefined: it is not a V8 small integer, so it would cost extra memory in every claim.
   #deadline: number | undefined = undefined
   slot = absent
-  /** Estimated memory: see `Records`. */
+  /** Estimated memory: see `RecordList`. */
   bytes = 0
   previous: Claim | undefined = undefined
   next: Claim | undefined = undefined

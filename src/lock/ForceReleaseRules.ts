@@ -4,7 +4,7 @@
  * If the client supports revocation notices, the holder keeps the lock until both the grace period and its last lease
  * have ended, so no other client gets a lock that the holder may still rely on. Otherwise its whole session is revoked
  * by rejecting renewals, which every client understands. Only `withinMs` 0 ends a grant immediately. Even then the
- * client is informed, by a notice or by session expiry: see `Losses`.
+ * client is informed, by a notice or by session expiry: see `LossNotifications`.
  *
  * A session without expiry is never renewed, and its holder relies on it indefinitely, so only the grace period
  * applies. No client relies on a lock that is kept only for its minimum hold, so such a lock ends immediately.

@@ -13,7 +13,7 @@ export const account = Schema.optionalKey(Schema.String)
 
 /**
  * Present if there is no expiry. Earlier releases require the accompanying times to be numbers, so they are set to
- * `endlessMs`: see `LockFacts`.
+ * `endlessMs`: see `ReplyFields`.
  */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 

@@ -108,7 +108,7 @@ export class LockState {
     this.sessions.add(hash, session)
   }
 
-  /** The first step of each request: see `RequestMemory`. */
+  /** The first step of each request: see `SessionDedup`. */
   recall(session: Session, request: Numbered): Recalled {
     if (request.seq === undefined && request.seqDone === undefined) return undefined
     return this.changing(session).recall(request)

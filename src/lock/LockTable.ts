@@ -16,7 +16,7 @@ import { keyEvents, touchedKeys } from "./keys/KeyEvents.ts"
 import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
 import { readKeys } from "./keys/KeyTxnRules.ts"
 import type { LockCommand } from "./LockCommand.ts"
-import * as LockInsight from "./LockDetails.ts"
+import * as LockDetails from "./LockDetails.ts"
 import type { LockExplained, LockPastAndPresent } from "./LockDetails.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import * as LockReader from "./LockReader.ts"
@@ -41,7 +41,7 @@ import { type NoRoom, noRoomFor } from "./MemoryQuota.ts"
 import type { FormatVersion, Part } from "./snapshot/Format.ts"
 import { Restoring } from "./snapshot/SnapshotDecoder.ts"
 import { Snapshotting } from "./snapshot/SnapshotEncoder.ts"
-import * as StateText from "./StateDigest.ts"
+import * as StateDigest from "./StateDigest.ts"
 import { lockKeys } from "./TransactRules.ts"
 
 export interface LockTable {
@@ -199,7 +199,7 @@ const tableOf = (initial: LockState): LockTable => {
     noRoomFor: (command, underway, bytesMax) => noRoomFor(state, command, state.records.bytes + underway, bytesMax),
     nextDeadline: () => nextDeadline(state),
     ...readsOf(() => state),
-    digest: () => [...StateText.lines(state)].join("\n"),
+    digest: () => [...StateDigest.lines(state)].join("\n"),
     snapshot: (blockBytes = blockBytesDefault, parts = noParts) => snapshotOf(state, blockBytes, parts),
     get format() {
       return state.format
@@ -219,8 +219,8 @@ const readsOf = (state: () => LockState) =>
     locks: (options, now) => LockReader.locks(state(), options, now),
     search: (query, now) => LockSearch.search(state(), query, now),
     sessions: (options, now) => LockReader.sessions(state(), options, now),
-    explain: (name, now) => LockInsight.explain(state(), name, now),
-    history: (name, now) => LockInsight.history(state(), name, now),
+    explain: (name, now) => LockDetails.explain(state(), name, now),
+    history: (name, now) => LockDetails.history(state(), name, now),
     holders: (name, now) => LockReader.holders(state(), name, now),
     claim: (name, session, owner) => LockReader.claim(state(), name, session, owner),
     session: (session, now) => LockReader.session(state(), session, now),

@@ -46,7 +46,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   takenBack: TakenBack | undefined = undefined
   /** Whether the client has finished and no longer relies on its locks. They stay taken until the session ends. */
   isLeft = false
-  /** Lost grants that the client has not acknowledged, oldest first: see `Losses`. */
+  /** Lost grants that the client has not acknowledged, oldest first: see `LossNotifications`. */
   lost: ReadonlyArray<Lost> = nothing
   holds = 0
   waits = 0
@@ -54,7 +54,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   lastClaim: Claim | undefined = undefined
   deadline = Infinity
   slot = absent
-  /** Estimated memory of the session itself and of its claims: see `Records`. */
+  /** Estimated memory of the session itself and of its claims: see `RecordList`. */
   bytes = 0
   claimBytes = 0
   older: Session | Lock | Claim | undefined = undefined

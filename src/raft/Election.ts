@@ -5,7 +5,7 @@
  * than its own.
  */
 import { Action } from "./Action.ts"
-import * as Founding from "./Bootstrap.ts"
+import * as Bootstrap from "./Bootstrap.ts"
 import { Term } from "./Entry.ts"
 import * as Leadership from "./Leadership.ts"
 import type { NodeId, StoreId } from "./Membership.ts"
@@ -77,7 +77,7 @@ const ownVote = (state: RaftState): Votes =>
 const decide = (state: RaftState): Step => {
   const { role } = state
   if (role._tag !== "PreCandidate" && role._tag !== "Candidate") return nothing(state)
-  if (role.votes.size < quorumOf(state) || Founding.awaited(state, role.votes).length > 0) return nothing(state)
+  if (role.votes.size < quorumOf(state) || Bootstrap.awaited(state, role.votes).length > 0) return nothing(state)
   return role._tag === "PreCandidate" ? campaign(state, "timeout") : Leadership.begin(state, role.votes)
 }
 
@@ -158,7 +158,7 @@ const answerVote = (state: RaftState, from: NodeId, message: RequestVote): Step 
  * the stores that its log records. A candidate with an empty log would bootstrap a cluster, which has stricter rules.
  */
 const mayWin = (state: RaftState, from: NodeId, { lastLogIndex, lastLogTerm }: RequestVote): boolean =>
-  RaftLog.isUpToDate(state.log, lastLogTerm, lastLogIndex) && (lastLogIndex > 0 || Founding.mayFound(state, from))
+  RaftLog.isUpToDate(state.log, lastLogTerm, lastLogIndex) && (lastLogIndex > 0 || Bootstrap.mayFound(state, from))
 
 export const onVote = (state: RaftState, from: NodeId, message: Vote): Step => {
   // Only a rejection carries the voter's own term. A granted pre-vote echoes the requested term, which no node has

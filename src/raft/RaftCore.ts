@@ -12,7 +12,7 @@ import * as Installation from "./Installation.ts"
 import * as Leadership from "./Leadership.ts"
 import * as Links from "./Links.ts"
 import type { NodeId } from "./Membership.ts"
-import * as Strangers from "./NonMemberMessages.ts"
+import * as NonMemberMessages from "./NonMemberMessages.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
 import { memberOf, type RaftState } from "./RaftState.ts"
 import * as ReadIndex from "./ReadIndex.ts"
@@ -81,7 +81,7 @@ const isOutdatedAcknowledgement = (state: RaftState, action: Action): boolean =>
 // A message from a non-member normally changes nothing, least of all the term. Otherwise a single removed node could
 // disrupt the whole cluster.
 const receive = (state: RaftState, from: NodeId, message: RaftMessage): Step => {
-  if (!memberOf(state, from) && !Strangers.isHeard(state, from, message)) return nothing(state)
+  if (!memberOf(state, from) && !NonMemberMessages.isHeard(state, from, message)) return nothing(state)
   switch (message._tag) {
     case "RequestVote":
       return Election.onRequestVote(state, from, message)

@@ -5,7 +5,7 @@
  * The node layer cannot import this module, so its part of the table is `node/tracing/PublicNames.ts`.
  */
 import type * as Problems from "../api/Problems.ts"
-import type * as LaterProblems from "../api/VersionedProblems.ts"
+import type * as VersionedProblems from "../api/VersionedProblems.ts"
 import type { NodeStatus } from "../node/NodeStatus.ts"
 import type { Operation, Requirement } from "./access/RequiredPermissions.ts"
 

@@ -105,7 +105,7 @@ export interface State {
   time: number
   /** A single counter for all locks. */
   lastToken: number
-  /** No lock is granted before this time: see `Restored`. */
+  /** No lock is granted before this time: see `StartupRecovery`. */
   readonly grantsAfter: number
   /** Whether changes other than grants draw from the counter too, and the latest deletion: see `Revisions.ts`. */
   hasRevisions?: true

@@ -7,7 +7,7 @@
 import { Cause, Effect, type Pull, type Scope, Stream } from "effect"
 import type { ClusterKey } from "../net/ClusterKey.ts"
 import * as Framing from "../net/Framing.ts"
-import * as Beat from "../time/CoalescedTimers.ts"
+import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import { decodeFrame, encodeFrame, Frame, frameFormat } from "./Frame.ts"
 import { ConnectionEnded, type EndReason, type OpenWire, type Side, type Wire } from "./Medium.ts"
 import { decodePreamble, preambleFormat, type Versions } from "./Preamble.ts"
@@ -121,7 +121,7 @@ export class Connection {
       let idleTicks = 0
       let readCount = 0
       while (idleTicks < idleTicksMax) {
-        yield* Beat.pause(keepAliveMillis)
+        yield* CoalescedTimers.pause(keepAliveMillis)
         idleTicks = this.#isReading && this.#readCount === readCount ? idleTicks + 1 : 0
         readCount = this.#readCount
         if (!this.#hasWritten && this.backlogBytes === 0) this.send(Frame.KeepAlive())

@@ -7,7 +7,7 @@
  */
 import { Effect, type Scope } from "effect"
 import type { NodeId } from "../raft/Membership.ts"
-import * as Beat from "../time/CoalescedTimers.ts"
+import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import type { Connection } from "./Connection.ts"
 import { bodyBytesMax, encodeFrame, frameHeaderBytes } from "./Frame.ts"
 import type { LinkOptions } from "./Handshake.ts"
@@ -40,7 +40,7 @@ export const openLinks = Effect.fnUntraced(function*(
 
 /** Closes the unencrypted links that were established before the cluster started to require its key. */
 const enforceEncryption = (peers: Peers, { needsKey }: LinkOptions): Effect.Effect<never> =>
-  Beat.pause(enforceMillis).pipe(
+  CoalescedTimers.pause(enforceMillis).pipe(
     Effect.map(() => needsKey() ? peers.disconnectUnencrypted() : undefined),
     Effect.forever
   )

@@ -14,7 +14,7 @@ import { restore as restoreBackup } from "../../src/node/backup/Restore.ts"
 import { LogIndex } from "../../src/raft/Entry.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
-import * as Unfinished from "../../src/storage/log/RestoreMarker.ts"
+import * as RestoreMarker from "../../src/storage/log/RestoreMarker.ts"
 import { LogStore, type LogStoreError } from "../../src/storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
@@ -226,7 +226,10 @@ describe("An interrupted restore", () => {
       const at = yield* place
       yield* restore(at)
       assert.match((yield* restore(at)).stderr, / already contains a node's data .* start that node, or choose/)
-      const error = Effect.try({ try: () => Unfinished.clear(at.dataDir), catch: (thrown) => thrown as LogStoreError })
+      const error = Effect.try({
+        try: () => RestoreMarker.clear(at.dataDir),
+        catch: (thrown) => thrown as LogStoreError
+      })
       assert.strictEqual((yield* Effect.flip(error)).reason, "in-use")
       assert.deepStrictEqual(readdirSync(at.dataDir).toSorted(), made)
     }))

@@ -6,7 +6,7 @@ import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber, Logger, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import type { LockClient } from "../../src/client/LockClient.ts"
-import * as InSession from "../../src/server/locks/SessionApi.ts"
+import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during } from "../cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 
@@ -208,7 +208,7 @@ describe("A lock", () => {
     const working = yield* fork(Effect.flip(one.withLock("a")(Effect.never)))
     yield* pass(100)
     const [session] = faults.sessions
-    yield* during(InSession.end(cluster.at((yield* cluster.leader)!).locks, session!))
+    yield* during(SessionApi.end(cluster.at((yield* cluster.leader)!).locks, session!))
     assert.isUndefined(working.pollUnsafe())
     yield* pass(2200)
     const lost = yield* Fiber.join(working)

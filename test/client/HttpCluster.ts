@@ -11,7 +11,7 @@ import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import * as InSession from "../../src/server/locks/SessionApi.ts"
+import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import type { makeCluster } from "../cluster/Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
@@ -46,16 +46,16 @@ const route = (locks: Locks, method: string, path: ReadonlyArray<string>, body: 
         ...rest
       }))
     case "POST sessions renew":
-      return InSession.renew(locks, sessionOf(name))
+      return SessionApi.renew(locks, sessionOf(name))
     case "DELETE sessions ":
-      return InSession.end(locks, sessionOf(name))
+      return SessionApi.end(locks, sessionOf(name))
     case "POST locks acquire":
       return Effect.map(
         locks.acquire(name, { owner: "", ...body, session: sessionOf(String(body["session"])) } as never),
         (grant) => ({ ...grant, session: Redacted.value(grant.session) })
       )
     case "POST locks release":
-      return InSession.release(locks, name, { ...body, session: sessionOf(String(body["session"])) } as never)
+      return SessionApi.release(locks, name, { ...body, session: sessionOf(String(body["session"])) } as never)
     default:
       return locks.get(name, "linearizable")
   }

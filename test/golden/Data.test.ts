@@ -11,7 +11,7 @@ import type { LockAnswer, LockQuery } from "../../src/lock/LockQuery.ts"
 import * as Backup from "../../src/node/backup/Backup.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
-import * as Restored from "../../src/node/snapshots/StartupRecovery.ts"
+import * as StartupRecovery from "../../src/node/snapshots/StartupRecovery.ts"
 import { NodeId, StoreId } from "../../src/raft/Membership.ts"
 import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
 import { LogStore } from "../../src/storage/LogStore.ts"
@@ -35,7 +35,7 @@ const start = Effect.gen(function*() {
   const log = LogStoreSqlite.layer({ dataDir, nodeId: NodeId.make("a") })
   const stores = Layer.provideMerge(SnapshotStoreFile.layer({ dataDir }), log)
   return yield* Effect.gen(function*() {
-    const { entries, snapshot } = yield* Restored.restore
+    const { entries, snapshot } = yield* StartupRecovery.restore
     const table = yield* LockStore
     const replayed = entries.filter(({ index }) => index > snapshot!.index)
     const replies = replayed.flatMap((entry) => table.apply(entry).settled.map(({ reply }) => reply._tag))

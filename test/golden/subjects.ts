@@ -9,7 +9,7 @@ import { NodeRpcs } from "../../src/api/rpc/NodeRpcs.ts"
 import { encodeKey, framed, layerSerialization, preamble, streamPreamble } from "../../src/api/rpc/Wire.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
-import * as FoundedClosed from "../../src/node/SecureBootstrap.ts"
+import * as SecureBootstrap from "../../src/node/SecureBootstrap.ts"
 import { latestWords } from "../../src/older/api/EnumOptIn.ts"
 import * as EtcdKeys from "../../src/older/ports/etcd/LegacyClaims.ts"
 import * as EtcdLeases from "../../src/ports/etcd/Leases.ts"
@@ -94,7 +94,7 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
   "session hash": (id, account) => SessionIds.hashOf(Redacted.make(id), account || null),
   "access key": (secret, pin) => AccessKey.format({ secret, pin: pin || null }),
   "access key hash": (key) => AccessKey.hashOf(Result.getOrThrow(AccessKey.parse(key))),
-  "id of a cluster bootstrapped with a key": (random) => FoundedClosed.mint(random, true),
+  "id of a cluster bootstrapped with a key": (random) => SecureBootstrap.mint(random, true),
   "lock value": (bytes) => encodeValue(Buffer.from(bytes, "hex")),
   "redis lock name": redisLockName,
   "redis session prefix": () => sessionPrefix,

@@ -4,14 +4,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as Beat from "../../src/time/CoalescedTimers.ts"
+import * as CoalescedTimers from "../../src/time/CoalescedTimers.ts"
 
 const endsAfter = (startMillis: number, millis: number, count: number) =>
   Effect.gen(function*() {
     const ends: Array<number> = []
     yield* Effect.sleep(startMillis)
     for (let pause = 0; pause < count; pause++) {
-      yield* Beat.pause(millis)
+      yield* CoalescedTimers.pause(millis)
       ends.push(yield* Clock.currentTimeMillis)
     }
     return ends

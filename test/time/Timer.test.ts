@@ -4,12 +4,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import * as Alarm from "../../src/time/Timer.ts"
+import * as Timer from "../../src/time/Timer.ts"
 
 /** A timer, and how many times it has fired. */
 const counted = Effect.gen(function*() {
   let rings = 0
-  const alarm = yield* Alarm.make(Effect.sync(() => {
+  const alarm = yield* Timer.make(Effect.sync(() => {
     rings += 1
   }))
   const after = (millis: number) => Effect.map(TestClock.adjust(millis), () => rings)

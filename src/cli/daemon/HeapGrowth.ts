@@ -7,7 +7,7 @@
  */
 import { Effect } from "effect"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
-import * as Beat from "../../time/CoalescedTimers.ts"
+import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 
 export interface Heap {
   readonly usedBytes: () => number
@@ -29,7 +29,7 @@ export const watch = (heap: Heap = processHeap): Effect.Effect<never> => {
     isLarge = heap.usedBytes() > (wasLarge ? smallBytes : largeBytes)
     if (isLarge !== wasLarge) heap.allow(isLarge ? largeGrowthPercent : 0)
   })
-  return Effect.forever(Effect.andThen(check, Beat.pause(pollMillis)))
+  return Effect.forever(Effect.andThen(check, CoalescedTimers.pause(pollMillis)))
 }
 
 /** The gap provides hysteresis, so that ordinary garbage does not toggle the setting. */

@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { closeSync, openSync } from "node:fs"
 import { devNull } from "node:os"
-import * as Beat from "../../time/CoalescedTimers.ts"
+import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 
 /** Opens a file. Returns the error code, or null on success. */
 const probe = (): string | null => {
@@ -34,5 +34,5 @@ export const watch = (attempt: () => string | null = probe): Effect.Effect<never
     seconds = 0
     return Effect.logInfo("File descriptors are available again: accepting new connections")
   })
-  return Effect.forever(Effect.andThen(check, Beat.pause(1_000)))
+  return Effect.forever(Effect.andThen(check, CoalescedTimers.pause(1_000)))
 }

@@ -17,7 +17,7 @@ import { ClusterId, type NodeId } from "../../raft/Membership.ts"
 import { attempt } from "../../storage/log/LogErrors.ts"
 import * as LogFile from "../../storage/log/LogFile.ts"
 import * as LogStoreSqlite from "../../storage/log/LogStoreSqlite.ts"
-import * as Unfinished from "../../storage/log/RestoreMarker.ts"
+import * as RestoreMarker from "../../storage/log/RestoreMarker.ts"
 import { LogStore } from "../../storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../storage/SnapshotStore.ts"
@@ -46,7 +46,7 @@ export const restore = Effect.fnUntraced(function*(backup: Backup, options: Opti
   yield* requireEmpty(dataDir)
   const facts = yield* renew(backup, { time: 0, tokensAbove, grantNow })
   const clusterId = yield* newClusterId
-  yield* attempt(dataDir, () => Unfinished.mark(dataDir))
+  yield* attempt(dataDir, () => RestoreMarker.mark(dataDir))
   yield* Effect.provide(write(backup, clusterId, options), storesIn(options))
   return { ...facts, clusterId, isClosed: backup.access.isClosed } satisfies Restored
 })
@@ -59,7 +59,7 @@ const requireEmpty = Effect.fnUntraced(function*(dataDir: string) {
     Effect.catchIf(({ reason }) => reason._tag === "NotFound", () => Effect.succeed(nothing)),
     Effect.mapError((error) => new BackupRefused({ message: `${dataDir} cannot be used: ${fileFault(error)}` }))
   )
-  if (names.includes(Unfinished.name)) return
+  if (names.includes(RestoreMarker.name)) return
   if (names.includes(basename(LogFile.pathIn(dataDir)))) {
     const message = `${dataDir} already contains a node's data and was not modified: start that node, or choose ` +
       "another directory."
@@ -80,7 +80,7 @@ const newClusterId = Effect.gen(function*() {
 const storesIn = ({ dataDir, nodeId }: Options) =>
   SnapshotStoreFile.layer({ dataDir }).pipe(
     Layer.provideMerge(
-      LogStoreSqlite.layer({ dataDir, nodeId, prepare: attempt(dataDir, () => Unfinished.clear(dataDir)) })
+      LogStoreSqlite.layer({ dataDir, nodeId, prepare: attempt(dataDir, () => RestoreMarker.clear(dataDir)) })
     )
   )
 
@@ -96,7 +96,7 @@ const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, 
   const snapshot = { ...position, configIndex: index, membership: { clusterId, members } }
   yield* snapshots.write(snapshot, blocksOf(table.snapshot(undefined, partsOf(access))))
   yield* log.write({ hardState: { term, votedFor: null }, reset: position, entries: [] })
-  yield* attempt(dataDir, () => Unfinished.unmark(dataDir))
+  yield* attempt(dataDir, () => RestoreMarker.unmark(dataDir))
 })
 
 const blocksOf = (reader: SnapshotReader) =>

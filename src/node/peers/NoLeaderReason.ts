@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import { formatAddress } from "../../config/PeerList.ts"
-import * as Founding from "../../raft/Bootstrap.ts"
+import * as Bootstrap from "../../raft/Bootstrap.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { leaderOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftState.ts"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
@@ -24,7 +24,7 @@ interface Dependencies {
 export const describe = (deps: Dependencies, state: RaftState): string | null => {
   if (leaderOf(state) !== null) return null
   if (state.log.lastIndex === 0 && deps.admission.wantsToJoin) return describeJoin(state)
-  const awaited = Founding.awaited(state, new Map())
+  const awaited = Bootstrap.awaited(state, new Map())
   if (state.log.lastIndex > 0) {
     if (awaited.length === 0) return describeQuorum(deps, state)
     return sentences.restored(awaited.map((id) => withAddress(deps, id)).join(", "))
@@ -98,7 +98,7 @@ const bootstrapObstacle = ({ peers }: Dependencies, state: RaftState, id: NodeId
   const link = state.links.get(id)
   const { rejection } = peers.get(id)
   if (link === undefined) return rejection === undefined ? "no connection" : `rejects this node: ${rejection.reason}`
-  return link.listed === null || Founding.isSameList(state, link.listed)
+  return link.listed === null || Bootstrap.isSameList(state, link.listed)
     ? null
     : `it lists different peers: ${link.listed.join(", ")}`
 }

@@ -16,7 +16,7 @@ import { type Caller, CurrentCaller, internalCaller, noCredentials } from "../..
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { aroundPerform } from "../../server/ServerSpans.ts"
-import * as Beat from "../../time/CoalescedTimers.ts"
+import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 import { ClientStream } from "./ClientStream.ts"
 import { batchSchema, type CheckedGroup } from "./OperationLimits.ts"
 
@@ -173,6 +173,6 @@ const watchLeader = Effect.fnUntraced(function*(
     address = current
     for (const stream of subscribers) stream.send({ _tag: "Leader", address })
   })
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Beat.pause(pollMillis), poll)))
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(CoalescedTimers.pause(pollMillis), poll)))
   return () => address
 })

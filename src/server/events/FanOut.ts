@@ -9,7 +9,7 @@
  */
 import { Clock, Context, Effect } from "effect"
 import { compare, type Position } from "../../node/EventLog.ts"
-import * as Alarm from "../../time/Timer.ts"
+import * as Timer from "../../time/Timer.ts"
 import { makeBatchReader } from "./BatchReader.ts"
 import type { Batch } from "./EventBatch.ts"
 import { cutOff, deadlineOf, firstBatch, type Log, nextBatch, type Watcher } from "./Watcher.ts"
@@ -116,8 +116,8 @@ export class FanOut {
 
 export const makeFanOut = Effect.fnUntraced(function*(log: Log) {
   const clock = yield* Clock.Clock
-  const now = () => Alarm.monotonicMillis(clock)
+  const now = () => Timer.monotonicMillis(clock)
   const fanOut: FanOut = new FanOut(log, now, yield* PaceMillis, (atMillis) => timer.set(atMillis))
-  const timer = yield* Alarm.make(fanOut.round)
+  const timer = yield* Timer.make(fanOut.round)
   return fanOut
 })

@@ -14,7 +14,7 @@ import * as DataDirectory from "./DataDirectory.ts"
 import { attempt, failure } from "./LogErrors.ts"
 import * as LogFile from "./LogFile.ts"
 import * as Recovery from "./Recovery.ts"
-import * as Unfinished from "./RestoreMarker.ts"
+import * as RestoreMarker from "./RestoreMarker.ts"
 import { makeSqliteDisk } from "./SqliteDisk.ts"
 import * as WalSync from "./WalSync.ts"
 import * as Watermark from "./Watermark.ts"
@@ -35,7 +35,7 @@ export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError, Se
 const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare }: Options) {
   yield* DataDirectory.acquire(dataDir)
   yield* warnIfUnsyncable(dataDir)
-  yield* prepare ?? attempt(dataDir, () => Unfinished.refuse(dataDir))
+  yield* prepare ?? attempt(dataDir, () => RestoreMarker.refuse(dataDir))
   yield* createOnce(dataDir, nodeId)
   const database = yield* open(dataDir)
   const storeId = yield* attempt(dataDir, () => Recovery.readStore(database, dataDir, nodeId))

@@ -6,7 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
-import * as Restored from "../../../src/node/snapshots/StartupRecovery.ts"
+import * as StartupRecovery from "../../../src/node/snapshots/StartupRecovery.ts"
 import type { HardState } from "../../../src/raft/Action.ts"
 import type { Entry, Position } from "../../../src/raft/Entry.ts"
 import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
@@ -28,7 +28,7 @@ const start = (log: Partial<Recovered>, snapshot: readonly [index: number, term:
     const restored = yield* Effect.gen(function*() {
       const pieces = piecesOf(makeLockTable().snapshot())
       yield* (yield* SnapshotStore).write(snapshotAt(...snapshot), Stream.fromIterable(pieces))
-      return yield* Restored.restore
+      return yield* StartupRecovery.restore
     }).pipe(
       Effect.provide([LockStore.layer, LogStoreMemory.layer({ nodeId: n1, disk }), SnapshotStoreMemory.layer()]),
       Effect.scoped
