@@ -94,7 +94,7 @@ export const LoginPage = ({ refresh, user }: Identity) => {
         </form>
         <p class="bad" role="alert">${failure}</p>
         <p class="quiet" id="about-key">An administrator creates a key with${" "}
-          <code>holdfast key new NAME --may see --may 'look:*'</code>. The login lasts twelve hours.</p>`
+          <code>holdfast key new NAME --allow see --allow 'look:*'</code>. The login lasts twelve hours.</p>`
       : html`<p class="bad" role="alert">This connection is not encrypted, so do not enter a key. Open the page
           with <code>https://</code>, or on the node's own machine.</p>`
   }

@@ -11,7 +11,7 @@ import type { Perform } from "./SessionOperations.ts"
 const rounded = (millis: number): string => Duration.format(Duration.seconds(Math.ceil(millis / 1000)))
 
 export const restoreMessage = (heldBackMillis: number): string =>
-  `The cluster was restored from a backup and grants no lock for another ${rounded(heldBackMillis)}, until the ` +
+  `The cluster was restored from a backup and grants no locks for another ${rounded(heldBackMillis)}, until the ` +
   "leases of the old cluster have expired."
 
 /** Names the restore in the `detail` of a failed acquire. The error type stays, because programs depend on it. */
