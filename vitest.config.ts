@@ -1,13 +1,13 @@
 /**
- * `unit` is everything that needs no `holdfast` process of its own and runs as wide as the machine is, with `heap`
- * beside it; `e2e` starts such processes, so it comes after and runs four files at a time.
+ * `npm test` runs the projects `unit`, `heap` and `smoke`. `npm run test:integration` runs `real-time`, the slow tests
+ * with sockets, disks or third-party servers, and then `e2e`, which starts `holdfast` processes.
  */
 import { availableParallelism } from "node:os"
 import { join } from "node:path"
 import { defineConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 
-// `.ci/run` counts tests in this report; nobody else asks for it.
+// `.ci/run` counts the tests in this report.
 const report = process.env["HOLDFAST_TEST_REPORT"]
 
 /** Tests that start the `holdfast` command, which is built once for all of them. */
@@ -18,12 +18,31 @@ const withProcesses = [
   "test/examples/**/*.test.ts"
 ]
 
-/** Tests that ask V8 how much memory something takes: what other tests leave in their process would count too. */
+/** One test of a real cluster, so that `npm test` shows that the product starts. */
+const smoke = ["test/e2e/Cluster.test.ts"]
+
+/** Slow tests that need the real clock. */
+const withRealTime = [
+  "test/launcher.test.ts",
+  "test/cli/{access,key,scripts,runningNode,restoredKeys,history,watch,dropOld}.test.ts",
+  "test/cli/{bench,run}/*.test.ts",
+  "test/cli/daemon/YoungGeneration.test.ts",
+  "test/client/{promise,AdminClient}.test.ts",
+  "test/deploy/*.test.ts",
+  "test/fencing/{PostgreSql,Redis}.test.ts",
+  "test/ports/{redis,etcd}/{Differential,Etcdctl,Programs}.test.ts",
+  "test/ports/http/fuzz.test.ts",
+  "test/server/access/{Ports,UnauthenticatedLimits}.test.ts",
+  "test/storage/*/{LogStoreSqlite,SnapshotStoreFile}*.test.ts",
+  "test/transport/Transport{Tcp,Tls}*.test.ts"
+]
+
+/** Tests that measure V8's heap, which must not contain the objects of other tests. */
 const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/HeapBudget.test.ts"]
 
 /**
- * What takes longest, in the order in which it begins. Begun last, each would keep one core busy and the other idle.
- * Those that mostly wait, for connections and leases, stand between those that compute.
+ * The slowest files, in the order in which they start. Started last, each would leave all other cores idle. Files that
+ * mostly wait alternate with files that compute.
  */
 const longest = [
   "transport/TransportTls",
@@ -40,7 +59,7 @@ const longest = [
   "cli/key",
   "cluster/Leases",
   "cli/run/Supervisor",
-  // With processes of `holdfast`.
+  // With `holdfast` processes.
   "cli/run/Run",
   "e2e/Dev",
   "e2e/Encrypted",
@@ -59,7 +78,7 @@ const longest = [
   "e2e/Operations"
 ].map((name) => join(import.meta.dirname, `test/${name}.test.ts`))
 
-/** Vitest knows how long each file took the last time, but in a new clone there was none. */
+/** Vitest sorts by the durations of the previous run, which a fresh clone lacks. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: Array<TestSpecification>): Promise<Array<TestSpecification>> {
     const rankOf = ({ moduleId }: TestSpecification) => {
@@ -71,60 +90,67 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+// No test needs more than a few seconds, but a busy machine may take a minute for them.
+const timeouts = { testTimeout: 120_000, hookTimeout: 120_000 }
+
+const inProcess = (name: string, include: Array<string>, exclude: Array<string>) => ({
+  resolve: {
+    alias: [
+      // The example test imports the package by name.
+      { find: /^holdfast\/(.+)$/, replacement: join(import.meta.dirname, "src/$1.ts") },
+      // Only `@effect/vitest` uses this import path.
+      { find: "effect/testing/TestClock", replacement: join(import.meta.dirname, "test/support/PatientClock.ts") }
+    ]
+  },
+  test: {
+    name,
+    include,
+    exclude: [...exclude, ...withProcesses, ...withOwnHeap, "test/deploy/containers/**"],
+    ...timeouts,
+    // Aliases apply only to inlined dependencies.
+    server: { deps: { inline: ["@effect/vitest"] } },
+    // One extra worker keeps the cores busy while a test waits.
+    maxWorkers: availableParallelism() + 1,
+    // Reloading Effect for each file would take longer than most files' tests. No test leaves state in a module.
+    isolate: false,
+    sequence: { groupOrder: 0 }
+  }
+})
+
+const withCluster = (name: string, include: Array<string>, exclude: Array<string>) => ({
+  test: {
+    name,
+    include,
+    exclude,
+    ...timeouts,
+    globalSetup: "test/e2e/harness/build.ts",
+    // Clusters mostly wait, so four files, with one test at a time each, keep two cores busy.
+    maxConcurrency: 1,
+    maxWorkers: 4,
+    isolate: false,
+    sequence: { groupOrder: 1 }
+  }
+})
+
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     reporters: report === undefined ? ["default"] : ["default", "json"],
     ...(report === undefined ? {} : { outputFile: { json: report } }),
     projects: [
-      {
-        resolve: {
-          alias: [
-            // The example of a test imports the package by its name.
-            { find: /^holdfast\/(.+)$/, replacement: join(import.meta.dirname, "src/$1.ts") },
-            // Only `@effect/vitest` imports it so.
-            { find: "effect/testing/TestClock", replacement: join(import.meta.dirname, "test/support/PatientClock.ts") }
-          ]
-        },
-        test: {
-          name: "unit",
-          // Or the second alias would not concern it.
-          server: { deps: { inline: ["@effect/vitest"] } },
-          include: ["test/**/*.test.ts", "examples/*.test.ts"],
-          exclude: [...withProcesses, ...withOwnHeap, "test/deploy/containers/**"],
-          // No test needs many seconds; a machine that is busy with other things may take a minute for them.
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-          // Some tests wait for real time to pass: one file more than there are cores keeps the cores busy meanwhile.
-          maxWorkers: availableParallelism() + 1,
-          // To load effect anew for each file costs more than most files' tests. No test leaves anything in a module.
-          isolate: false,
-          sequence: { groupOrder: 0 }
-        }
-      },
+      inProcess("unit", ["test/**/*.test.ts", "examples/*.test.ts"], withRealTime),
+      inProcess("real-time", withRealTime, []),
       {
         test: {
           name: "heap",
           include: withOwnHeap,
-          testTimeout: 120_000,
+          ...timeouts,
           maxWorkers: availableParallelism() + 1,
           sequence: { groupOrder: 0 }
         }
       },
-      {
-        test: {
-          name: "e2e",
-          include: withProcesses,
-          globalSetup: "test/e2e/harness/build.ts",
-          // Whole clusters wait for much of their time: four at a time keep two cores busy, one of each of four files.
-          maxConcurrency: 1,
-          maxWorkers: 4,
-          isolate: false,
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-          sequence: { groupOrder: 1 }
-        }
-      }
+      withCluster("smoke", smoke, []),
+      withCluster("e2e", withProcesses, smoke)
     ]
   }
 })
