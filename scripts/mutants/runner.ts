@@ -42,7 +42,9 @@ const runWithTest = async (mutant: Mutant, test: string): Promise<MutantResult> 
     await symlink(join(root, "node_modules"), join(copy, "node_modules"))
     await writeFile(join(copy, "src", mutant.file), mutatedFile(mutant))
     const vitest = join(root, "node_modules", "vitest", "vitest.mjs")
-    const message = await run(process.execPath, [vitest, "run", "--project", "unit", test], { cwd: copy }).then(
+    const message = await run(process.execPath, [vitest, "run", "--project=unit", "--project=real-time", test], {
+      cwd: copy
+    }).then(
       () => null,
       ({ stderr = "" }: { readonly stderr?: string }) => /AssertionError.*/.exec(stderr)?.[0] ?? null
     )
