@@ -40,7 +40,8 @@ const shapes: Readonly<Record<string, readonly [number, (at: number) => Readonly
   "long names and owners": [5_000, (at) => [held(at, { lock: long(500, at), owner: long(120, at) })]],
   "long values": [2_000, (at) => [held(at, { value: long(4_000, at) })]],
   "long values outside Latin-1": [2_000, (at) => [held(at, { value: "€".repeat(1_300) + at })]],
-  "one long queue": [10_000, (at) => [queue(`r${at}`, `s${at % 50}`, { owner: String(at) })]],
+  // Close to the upper bound, so this too needs enough iterations to make V8 overhead negligible.
+  "one long queue": [40_000, (at) => [queue(`node1/3f9a02bc11ef/${at}`, `s${at % 50}`, { owner: String(at) })]],
   "waiters that hold other locks": [
     5_000,
     (
