@@ -75,9 +75,8 @@ export class Chronicle {
     more?: Pick<LockEvent, "notice">
   ): void {
     const { lock, mode, owner, session, token = null } = claim
-    // An acquire that revokes a grant is in the queue before its own `queued` event, and may never get one.
-    const unreported = lock.last?.phase === "waiting" && !isTold(lock.last) ? 1 : 0
-    const queueLength = lock.waiting - unreported - (kind === "left" ? 1 : 0)
+    // This counts an acquire that revokes a grant even before its own `queued` event, as released entries always have.
+    const queueLength = kind === "left" ? lock.waiting - 1 : lock.waiting
     const { wallMillis } = this
     const { label } = session
     const event = { kind, lock: lock.name, label, owner, mode, token, reason, millis, queueLength, wallMillis }

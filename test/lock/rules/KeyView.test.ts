@@ -128,10 +128,10 @@ describe("A watch from a forgotten revision", () => {
   })
 })
 
-it("An acquire that revokes a grant is not counted in queueLength before it has a `queued` event", () => {
+it("An acquire that revokes a grant counts in the queueLength of the `expired` event that it causes", () => {
   const story = new Story({ ann: 1_000, bob: 1_000 })
   story.at(1, acquire("h", "ann"))
   story.at(2, queue("t", "bob", { takeBackMs: 0 }))
   const events = story.table.takeEvents().map(({ kind, queueLength }) => `${kind} ${queueLength}`)
-  assert.deepStrictEqual(events, ["expired 0", "granted 0"])
+  assert.deepStrictEqual(events, ["expired 1", "granted 0"])
 })
