@@ -150,6 +150,14 @@ describe("In a mixed cluster, an account that loses the permission to acquire", 
     return { view, release: keyless.remove(plainKey), deny: Effect.andThen(deny, TestClock.adjust("1 second")) }
   })
 
+  it.effect("keeps a grant whose reply has not arrived, because its client can read it at another node", () =>
+    Effect.gen(function*() {
+      const { deny, release, view } = yield* waiting
+      yield* release
+      yield* deny
+      assert.lengthOf((yield* view).holders, 1)
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("loses its waiter", () =>
     Effect.gen(function*() {
       const { deny, view } = yield* waiting
