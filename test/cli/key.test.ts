@@ -56,6 +56,27 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
       yield* asOperator("key", "revoke", "filed")
     }).pipe(Effect.scoped))
 
+  /** The worker already has its only session. */
+  const assertSessionLimit = Effect.fnUntraced(
+    function*(asWorker: (...args: Array<string>) => ReturnType<typeof call>) {
+      const why = "worker has reached its limit of sessions: 1. " +
+        "To raise it: holdfast key set-permissions worker PERMISSION… --sessions N"
+      for (
+        const [command, expected] of [[["acquire", "jobs/b", "--ttl=1m"], why], [
+          ["run", "jobs/b", "--wait=0", "--", "true"],
+          `"jobs/b" was not granted: ${why}`
+        ]] as const
+      ) {
+        const { code, stderr } = yield* asWorker(...command)
+        assert.deepStrictEqual([code, stderr], [75, expected])
+      }
+      // An account limit is not a conflict, so `-E` does not apply.
+      for (const wait of ["--wait=0", "--wait=500ms"]) {
+        assert.strictEqual((yield* asWorker("run", "jobs/b", wait, "-E", "0", "--", "true")).code, 75, wait)
+      }
+    }
+  )
+
   it.effect("creates, restricts and revokes a key, and the cluster enforces each change", () =>
     Effect.gen(function*() {
       const asOperator = (...args: ReadonlyArray<string>) =>
@@ -105,21 +126,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
         ""
       ])
       assert.match((yield* asWorker("key", "whoami")).stdout, /jobs\/\*, sessions 1, rate 100$/)
-      const why = "worker has reached its limit of sessions: 1. " +
-        "To raise it: holdfast key set-permissions worker PERMISSION… --sessions N"
-      for (
-        const [command, expected] of [[["acquire", "jobs/b", "--ttl=1m"], why], [
-          ["run", "jobs/b", "--wait=0", "--", "true"],
-          `"jobs/b" was not granted: ${why}`
-        ]] as const
-      ) {
-        const { code, stderr } = yield* asWorker(...command)
-        assert.deepStrictEqual([code, stderr], [75, expected])
-      }
-      // An account limit is not a conflict, so `-E` does not apply.
-      for (const wait of ["--wait=0", "--wait=500ms"]) {
-        assert.strictEqual((yield* asWorker("run", "jobs/b", wait, "-E", "0", "--", "true")).code, 75, wait)
-      }
+      yield* assertSessionLimit(asWorker)
       assert.match((yield* asOperator("locks")).stdout, /jobs\/a .* worker/)
       assert.strictEqual((yield* asOperator("key", "revoke", "worker", "--now")).stdout, "Revoked worker.")
       assert.match((yield* asOperator("locks")).stdout, /^No lock/)

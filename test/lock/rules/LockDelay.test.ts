@@ -1,5 +1,5 @@
 /**
- * Lock-delays and `maxHold`.
+ * The rules for lock-delays after an expired grant, and for `maxHold`.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, end, name, open, queue, release, renew } from "../support/commands.ts"
