@@ -76,7 +76,7 @@ type TagsOfClasses<Module> = {
   [Name in keyof Module]: Module[Name] extends new(...args: never) => { readonly _tag: infer Tag } ? Tag : never
 }[keyof Module]
 
-export type ProblemTag = TagsOfClasses<typeof Problems> | TagsOfClasses<typeof LaterProblems>
+export type ProblemTag = TagsOfClasses<typeof Problems> | TagsOfClasses<typeof VersionedProblems>
 
 /** The audit field `outcome` and the span attribute `holdfast.outcome` of a failed operation. */
 export const problemNames = {
