@@ -5,16 +5,16 @@
 import { Schema } from "effect"
 import { AccountLimits } from "./AccessState.ts"
 
-/** Changes only the limits that are present; 0 removes one. */
+/** Changes only the account limits that are present. A value of 0 removes that limit. */
 const limits = Schema.optionalKey(AccountLimits)
 
 /**
- * Whether the access log shows the limits. Older entries lack this field and older nodes skip it, which is safe because
- * it affects only what is displayed.
+ * Whether the access log entry includes the changed limits. Older log entries lack this field and older nodes ignore
+ * it, which is safe because the field affects only what is displayed.
  */
 const showsLimits = Schema.optionalKey(Schema.Boolean)
 
-/** The sender: an account, or `operator` for the cluster key, and its address. */
+/** The request ID, the sender's name (an account, or `operator` for the cluster key) and the sender's address. */
 const sender = { request: Schema.String, by: Schema.String, from: Schema.String }
 
 export const AccessCommand = Schema.TaggedUnion({
@@ -25,16 +25,16 @@ export const AccessCommand = Schema.TaggedUnion({
     may: Schema.NullOr(Schema.Array(Schema.String)),
     /** The hash of the key: see `AccessKey.hashOf`. */
     hash: Schema.String,
-    /** Wall-clock expiry; null means never. */
+    /** The wall-clock time at which the key expires, or null if the key never expires. */
     endsAt: Schema.NullOr(Schema.Number),
-    /** The pinned cluster key: see `AccessKey.pin`. */
+    /** The hash of the cluster key that this access key trusts: see `AccessKey.pin`. */
     pin: Schema.optionalKey(Schema.String),
     limits,
     showsLimits
   },
   /** Replaces an account's permissions. */
   SetRights: { ...sender, account: Schema.String, may: Schema.Array(Schema.String), limits, showsLimits },
-  /** Revokes one key, or the account with all its keys. With `now`, the account's locks end as well. */
+  /** Revokes one key, or an account with all its keys. With `now`, the account also loses its locks. */
   Revoke: {
     ...sender,
     account: Schema.String,
@@ -42,8 +42,8 @@ export const AccessCommand = Schema.TaggedUnion({
     now: Schema.optionalKey(Schema.Boolean)
   },
   /**
-   * Sets whether members accept only peers with the cluster key. This is the first phase of enabling authentication:
-   * once every member has stored it, none is a back door.
+   * Sets whether members accept only peers that have the cluster key. This is the first phase of enabling
+   * authentication: once every member has stored the setting, no member can be used to bypass authentication.
    */
   RequireKey: { ...sender, isRequired: Schema.Boolean },
   /** Enables authentication. Clients without a key get only the permissions that `anonymous` is given afterward. */
@@ -66,14 +66,14 @@ export const AccessRefusal = Schema.Literals([
 export type AccessRefusal = typeof AccessRefusal.Type
 
 export const AccessReply = Schema.TaggedUnion({
-  /** A node whose change count has reached `changes` has applied this change. */
+  /** The command succeeded. A node has applied the command once its count of access changes reaches `changes`. */
   AccessChanged: { changes: Schema.Number },
-  /** Nothing was done. */
+  /** The command was rejected and changed nothing. */
   AccessRefused: { reason: AccessRefusal }
 })
 export type AccessReply = typeof AccessReply.Type
 
-/** The leader's change count. A node that has reached it knows every key. */
+/** Queries the leader's count of access changes. A node that has applied that many changes knows every access key. */
 export const AccessQuery = Schema.TaggedUnion({ AccessChanges: {} })
 export type AccessQuery = typeof AccessQuery.Type
 

@@ -1,15 +1,19 @@
 /**
- * The text form of an access key: `hfk_` and 48 characters. It contains a secret that authenticates the client, the
- * first half of the pin that authenticates the cluster, and a checksum that catches typos before anything is sent.
+ * The text form of an access key: `hfk_` followed by 48 characters. The key contains a secret that authenticates the
+ * client, half of the cluster's pin (public key hash) that authenticates the cluster, and a checksum that catches typos
+ * before anything is sent.
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
 import { hash } from "node:crypto"
 
 export interface AccessKey {
-  /** Sixteen random bytes, in hex. The cluster knows only their hash. */
+  /** Sixteen random bytes, in hex. The cluster stores only their hash. */
   readonly secret: string
-  /** The first half of the cluster's pin, in hex. Null if the client verifies the certificate's chain and name. */
+  /**
+   * The first half of the cluster's pin (public key hash), in hex. Null if the client verifies the certificate's chain
+   * and name instead.
+   */
   readonly pin: string | null
 }
 
@@ -20,7 +24,7 @@ const partBytes = 16
 const checksumBytes = 4
 const noPin = "0".repeat(2 * partBytes)
 
-/** Builds a key from sixteen random bytes and the cluster's pin, which may be given in full. */
+/** Builds an access key from sixteen random bytes and the cluster's pin. A full pin is truncated to its first half. */
 export const make = (random: Uint8Array, pin: string | null): AccessKey => ({
   secret: Buffer.from(random).toString("hex"),
   pin: pin === null ? null : pin.slice(0, 2 * partBytes)
@@ -31,7 +35,7 @@ export const format = ({ pin, secret }: AccessKey): string => {
   return prefix + Buffer.concat([content, checksumOf(content)]).toString("base64url")
 }
 
-/** Ignores surrounding whitespace, as in a file. An error never contains any part of the input. */
+/** Parses an access key, ignoring surrounding whitespace. Error messages never quote the input. */
 export const parse = (text: string): Result.Result<AccessKey, string> => {
   const key = text.trim()
   if (!shape.test(key)) return Result.fail(`is not an access key: expected ${prefix} followed by 48 characters`)
@@ -44,7 +48,7 @@ export const parse = (text: string): Result.Result<AccessKey, string> => {
   return Result.succeed({ secret: content.toString("hex", 0, partBytes), pin: pin === noPin ? null : pin })
 }
 
-/** What the cluster stores: SHA-256 of the secret, in hex. A slow hash is not needed, because the secret is random. */
+/** The hash that the cluster stores: SHA-256 of the secret, in hex. The secret is random, so a fast hash is safe. */
 export const hashOf = ({ secret }: AccessKey): string => hash("sha256", Buffer.from(secret, "hex"), "hex")
 
 const checksumOf = (content: Buffer): Buffer =>

@@ -8,21 +8,21 @@ export const Key = Schema.Struct({
   hash: Schema.String,
   madeAt: Schema.Number,
   endsAt: Schema.NullOr(Schema.Number),
-  /** The pinned cluster key: see `AccessKey.pin`. */
+  /** The hash of the cluster key that this access key trusts: see `AccessKey.pin`. */
   pin: Schema.optionalKey(Schema.String)
 })
 export type Key = typeof Key.Type
 
-/** A short ID for display, long enough to distinguish the keys of one account. */
+/** A short key ID for display, long enough to distinguish the keys of one account. */
 export const idOf = ({ hash }: Pick<Key, "hash">): string => hash.slice(0, 8)
 
 /** An account's quotas. An absent field means no limit. */
 export const AccountLimits = Schema.Struct({
   sessions: Schema.optionalKey(Schema.Number),
-  /** Locks held or waited for. */
+  /** The maximum number of locks that the account holds or waits for. */
   locks: Schema.optionalKey(Schema.Number),
   waiters: Schema.optionalKey(Schema.Number),
-  /** Acquires per second, on each node. */
+  /** The maximum number of acquires per second on each node. */
   rate: Schema.optionalKey(Schema.Number)
 })
 export type AccountLimits = typeof AccountLimits.Type
@@ -46,7 +46,7 @@ export const Act = Schema.Struct({
   may: Schema.NullOr(Schema.Array(Schema.String)),
   /** The hashes of the keys that were created or revoked. */
   keys: Schema.Array(Schema.String),
-  /** The limits that changed; 0 means removed. */
+  /** The account limits that changed. A value of 0 means that the limit was removed. */
   limits: Schema.optionalKey(AccountLimits)
 })
 export type Act = typeof Act.Type
@@ -55,9 +55,9 @@ export type Act = typeof Act.Type
 export const AccessState = Schema.Struct({
   /** Whether authentication is enabled. */
   isClosed: Schema.Boolean,
-  /** Whether members accept only peers with the cluster key. It is set before `isClosed`. */
+  /** Whether members accept only peers that have the cluster key. This flag is set before authentication is enabled. */
   needsKey: Schema.Boolean,
-  /** How many commands have changed the table. */
+  /** The number of commands that have changed the access table. */
   changes: Schema.Number,
   accounts: Schema.Array(Account),
   /** The most recent entries of the access log, oldest first. */
@@ -70,7 +70,7 @@ export const empty: AccessState = { isClosed: false, needsKey: false, changes: 0
 /** The initial state of a cluster that was bootstrapped with a cluster key. */
 export const foundedClosed: AccessState = { ...empty, isClosed: true, needsKey: true }
 
-/** The account of all clients without a key. */
+/** The name of the account that applies to clients without an access key. */
 export const anonymous = "anonymous"
 
 export const accountsMax = 10_000

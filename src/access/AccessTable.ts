@@ -1,8 +1,8 @@
 /**
  * The access state machine: accounts with their keys and permissions, and whether authentication is enabled.
  *
- * It shares the log and the snapshots with the lock table. It reads no clock: its timestamps come from the entries.
- * Key expiry is decided by the node that receives a request, never by this table.
+ * The access table shares the Raft log and snapshots with the lock table. Its timestamps come from log entries, never
+ * from a clock. Key expiry is checked by the node that receives a request, not by this table.
  */
 import type { AccessCommand, AccessRefusal, AccessReply } from "./AccessCommand.ts"
 import {
@@ -46,7 +46,7 @@ export class AccessTable {
     for (const account of state.accounts) this.#put(account)
   }
 
-  /** A snapshot, which later changes do not affect. */
+  /** An immutable snapshot of the table. */
   get state(): AccessState {
     return {
       isClosed: this.#isClosed,
@@ -61,7 +61,7 @@ export class AccessTable {
     return this.#changes
   }
 
-  /** Whether the table must be persisted. Until then, it equals that of a cluster without keys. */
+  /** Whether the table differs from that of a cluster without keys, and must therefore be persisted. */
   get isKept(): boolean {
     return this.#changes > 0 || this.#isClosed
   }
@@ -82,7 +82,7 @@ export class AccessTable {
     return this.#holders.get(hash)
   }
 
-  /** The entry that revoked a key, if the access log still has it. */
+  /** The access log entry that revoked a key, if the log still contains that entry. */
   revocationOf(hash: string): Act | undefined {
     return this.#acts.findLast(({ does, keys }) => does === "revoke" && keys.includes(hash))
   }
@@ -95,7 +95,7 @@ export class AccessTable {
     return permissions
   }
 
-  /** `wallMillis` is the leader's wall clock. */
+  /** Applies one command. `wallMillis` is the leader's wall-clock time. */
   apply(command: AccessCommand, wallMillis: number): AccessReply {
     const rejection = this.#perform(command, wallMillis)
     if (rejection !== null) return { _tag: "AccessRefused", reason: rejection }
@@ -103,7 +103,10 @@ export class AccessTable {
     return { _tag: "AccessChanged", changes: this.#changes }
   }
 
-  /** Applies one entry's commands. `revoked` lists the accounts that lost their last key or must lose their locks. */
+  /**
+   * Applies the commands of one log entry. `revoked` lists the accounts that lost their last key or must lose their
+   * locks.
+   */
   applyAll(commands: ReadonlyArray<AccessCommand>, wallMillis: number) {
     const revoked: Array<{ readonly account: string; readonly by: string; readonly isNow: boolean }> = []
     const replies = commands.map((command) => {
@@ -117,7 +120,7 @@ export class AccessTable {
     return { replies, revoked }
   }
 
-  /** Two tables with the same digest behave identically. */
+  /** A canonical string of the table's state. Two tables with the same digest behave identically. */
   digest(): string {
     return JSON.stringify(this.state, inOrder)
   }
@@ -183,7 +186,7 @@ export class AccessTable {
     return null
   }
 
-  // The permissions of `anonymous` do not carry over from one mode to the other.
+  // The permissions of `anonymous` are reset whenever authentication is enabled or disabled.
   #setAuthentication(command: Of<"Close" | "Open">, now: number): null {
     this.#drop(this.#accounts.get(anonymous))
     this.#isClosed = command._tag === "Close"
@@ -216,7 +219,7 @@ const withLimits = ({ limits: before, ...account }: Account, changed: AccountLim
   return entries.length === 0 ? account : { ...account, limits: Object.fromEntries(entries) }
 }
 
-/** The fields of a restored record may be in another order. */
+/** A JSON replacer that sorts keys, because a record restored from a snapshot may have a different field order. */
 const inOrder = (_: string, value: unknown): unknown =>
   typeof value === "object" && value !== null && !Array.isArray(value)
     ? Object.fromEntries(Object.entries(value).toSorted(([left], [right]) => left < right ? -1 : 1))

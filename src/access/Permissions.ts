@@ -1,15 +1,15 @@
 /**
  * Parses and evaluates an account's permissions, such as `acquire:jobs/*`, `look:*` and `see`.
  *
- * Permissions are additive, so their order does not matter. Older nodes store `backup` but grant nothing for it.
+ * Permissions are additive, so their order does not matter. Older nodes store the `backup` permission but ignore it.
  */
 import { Result } from "effect"
 
-/** Lock permissions, which apply to a name or prefix. Each implies the preceding ones. */
+/** Lock permissions, which apply to a name or prefix. Each permission implies those listed before it. */
 export const lockPermissions = ["look", "acquire", "free"] as const
 export type LockPermission = (typeof lockPermissions)[number]
 
-/** Cluster permissions, each with those that it implies. `admin` also implies all lock permissions. */
+/** Maps each cluster permission to the permissions that it implies. `admin` also implies all lock permissions. */
 const clusterPermissions = {
   see: ["see"],
   backup: ["backup"],
@@ -22,12 +22,12 @@ export type ClusterPermission = keyof typeof clusterPermissions
 export const includes = (power: ClusterPermission, right: string): boolean =>
   clusterPermissions[power].some((one) => one === right)
 
-/** All permissions, for use in a message. */
+/** The list of valid permissions, as shown in messages. */
 export const words = "look:NAME, acquire:NAME, free:NAME, see, backup, operate or admin"
 
 export const permissionsMax = 64
 
-/** By default, a lock name has at most 512 bytes. */
+/** The maximum length of a permission. It leaves ample space for a lock name, which has up to 512 bytes by default. */
 const rightLengthMax = 1_024
 
 const isClusterPermission = (text: string): text is ClusterPermission => Object.hasOwn(clusterPermissions, text)
@@ -48,9 +48,9 @@ export const checked = (text: string): Result.Result<string, string> => {
 
 const notAPermission = (text: string): string => `${JSON.stringify(text)} is not a permission: use ${words}`
 
-/** Compiled once for each account, and shared by all its connections. */
+/** An account's permissions, compiled once and shared by all the account's connections. */
 export class Permissions {
-  /** The highest level allowed for each name, for each prefix, and (`#highest`) for any lock. */
+  /** The highest permission level for each lock name. `#prefixes` has the same for prefixes, `#highest` overall. */
   readonly #names = new Map<string, number>()
   readonly #prefixes: Array<readonly [prefix: string, level: number]> = []
   readonly #clusterPermissions: ReadonlySet<ClusterPermission>
@@ -94,8 +94,8 @@ export class Permissions {
   }
 
   /**
-   * The locks that start with `start` and for which the account has this permission, as disjoint names and prefixes
-   * (which end in `*`).
+   * Lists the locks under the prefix `start` for which the account has this permission. The result consists of
+   * non-overlapping names and prefixes; prefixes end in `*`.
    */
   within(kind: LockPermission, start: string): ReadonlyArray<string> {
     const level = lockPermissions.indexOf(kind)

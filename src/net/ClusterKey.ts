@@ -1,6 +1,6 @@
 /**
- * The cluster key file: PEM private keys, the current one first, each followed by its certificate. A key is identified
- * by its pin. The names, dates and chain in its certificate are ignored.
+ * Parses and formats the cluster key file: PEM private keys, each followed by its certificate, with the current key
+ * first. A key is identified by its pin (public key hash). The certificate's names, dates and chain are ignored.
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
@@ -9,18 +9,18 @@ import { createPrivateKey, hash, X509Certificate } from "node:crypto"
 export interface ClusterKey {
   /** SHA-256 of the public key, in hex. */
   readonly pin: string
-  /** In PEM, like the certificate. */
+  /** The private key in PEM format. `certificate` is also PEM. */
   readonly privateKey: string
   readonly certificate: string
-  /** Set if each node has its own certificate. The CA then verifies the remote side, and `pin` is the CA's pin. */
+  /** Set if each node has its own certificate. Peers are then verified against this CA, and `pin` is the CA's hash. */
   readonly authority?: Authority
 }
 
 /** The CA of a private PKI. */
 export interface Authority {
-  /** In PEM. */
+  /** The CA certificates in PEM format. */
   readonly certificates: string
-  /** From the settings. The certificate of a node or an operator must contain one name from the respective list. */
+  /** The configured peer names. A node's certificate must contain one; `operatorNames` does the same for operators. */
   readonly peerNames: ReadonlyArray<string>
   readonly operatorNames: ReadonlyArray<string>
 }
@@ -32,10 +32,10 @@ export interface Authority {
 export const pinOf = ({ publicKey }: X509Certificate): string =>
   hash("sha256", publicKey.export({ type: "spki", format: "der" }), "hex")
 
-/** A key rotation needs two keys. The higher limit allows for interrupted rotations. */
+/** The maximum number of keys in the file. A key rotation needs two; the rest allows for interrupted rotations. */
 const keysMax = 8
 
-/** The pin in the notation of curl and similar tools. */
+/** Formats a public key hash for `curl --pinnedpubkey` and similar tools. */
 export const curlPin = (pin: string): string => `sha256//${Buffer.from(pin, "hex").toString("base64")}`
 
 /** Parses a key file. Error messages never quote its contents. */

@@ -1,7 +1,7 @@
 /**
- * Limits and tracks the client connections of one port: it accepts them, runs TLS detection if the node has a key or a
- * certificate, and closes them on shutdown. Near the limit, it evicts connections that have sent nothing or have no
- * permissions.
+ * Limits and tracks the client connections of one port. The limiter accepts connections, runs TLS detection if the node
+ * has a key or a certificate, and closes the connections on shutdown. Near the limit, it evicts connections that have
+ * sent nothing or have no permissions.
  */
 import { type Clock, Effect, FiberSet, Schedule, type Scope } from "effect"
 import type { Server, Socket } from "node:net"
@@ -10,15 +10,15 @@ import type { Server, Socket } from "node:net"
 export type Negotiate = (net: Socket, idle: IdleConnections) => Effect.Effect<Socket | null>
 
 export interface Options {
-  /** Null if the node has no key or certificate. */
+  /** Negotiates TLS on each new connection. Null if the node has no key or certificate. */
   readonly enter: Negotiate | null
   /** Connections beyond this number are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
-  /** Called near the limit, so that the port can evict more connections of its own choice. */
+  /** Called when the port is near its connection limit, so that the protocol can evict additional connections. */
   readonly onNearLimit?: (() => void) | undefined
 }
 
-/** The fraction of the limit at which eviction starts. */
+/** The fraction of the connection limit at which eviction starts. */
 const evictionThreshold = 0.9
 
 const keepAliveMillis = 10_000
@@ -57,7 +57,7 @@ export class ConnectionLimiter {
     })
   }
 
-  /** Marks a connection whose credentials so far grant no permission. Such connections are evicted near the limit. */
+  /** Records whether a connection's client has no permissions. Such connections are evicted near the limit. */
   setUnauthorized(net: Socket, isUnauthorized: boolean): void {
     if (!isUnauthorized) this.#unauthorized.delete(net)
     else if (!this.#unauthorized.has(net)) {
@@ -65,7 +65,7 @@ export class ConnectionLimiter {
     }
   }
 
-  /** Stops accepting connections, and waits up to `millisMax` for `isDone`. */
+  /** Stops accepting connections, and waits up to `millisMax` for `isDone` to return true. */
   drain(isDone: () => boolean, millisMax: number): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.#stopAccepting()
@@ -125,10 +125,10 @@ export const closeGracefully = (socket: Socket): void => {
 
 const lingerMillisMax = 2000
 
-/** A client sends its first bytes immediately, but thousands of clients may connect at the same time. */
+/** The time that a new connection has to send its first bytes. Generous, because thousands may connect at once. */
 const graceNanos = 1_000_000_000n
 
-/** The connections on which no byte has arrived yet, the oldest first. */
+/** Tracks the connections that have not sent any bytes yet, oldest first. */
 export class IdleConnections {
   readonly #since = new Map<Socket, readonly [Clock.Clock, bigint]>()
 

@@ -5,10 +5,10 @@
  */
 import { Effect, FiberSet, type Scope } from "effect"
 
-/** Calls `resume` when it is the caller's turn. */
+/** Queues a client, and calls `resume` when the scheduler selects that client. */
 export type TakeTurn = (resume: () => void) => void
 
-/** One scheduler serves all clients of a port. */
+/** Creates a scheduler, which all clients of a port share. */
 export const make: Effect.Effect<TakeTurn, never, Scope.Scope> = Effect.gen(function*() {
   const fork = yield* FiberSet.makeRuntime()
   const waiting: Array<() => void> = []
@@ -31,13 +31,13 @@ export const make: Effect.Effect<TakeTurn, never, Scope.Scope> = Effect.gen(func
   }
 })
 
-/** Waits for a turn. */
+/** Suspends the fiber until the scheduler selects it. */
 export const turn = (takeTurn: TakeTurn): Effect.Effect<void> =>
   Effect.callback((resume) => takeTurn(() => resume(Effect.void)))
 
 /**
- * A scheduler for one client of a server that parses requests itself, so that reading cannot be paused. It starts
- * `perTurn` requests immediately, and that many more in each later turn.
+ * Creates a per-client scheduler for servers that parse requests themselves and cannot pause reading. It starts the
+ * first `perTurn` requests immediately, and up to `perTurn` more each time the shared scheduler selects the client.
  */
 export const perClient = (takeTurn: TakeTurn, perTurn: number): TakeTurn => {
   const waiting: Array<() => void> = []

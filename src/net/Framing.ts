@@ -1,26 +1,26 @@
 /**
- * Splits a stream of bytes into frames, wherever its chunks begin and end. Every binary protocol uses this module and
+ * Splits a stream of bytes into frames, regardless of chunk boundaries. Every binary protocol uses this module and
  * supplies only a `FrameFormat`.
  *
- * An invalid frame fails the stream as soon as its header shows it, after all earlier frames have been emitted. An
- * incomplete frame uses at most about twice the memory of the bytes received, whatever length it announces. Nothing is
- * pulled while a complete frame is buffered, so a slow consumer applies backpressure.
+ * An invalid frame header fails the stream immediately, after all earlier frames have been emitted. An incomplete frame
+ * uses at most about twice the memory of the bytes received, regardless of its declared length. No input is read while
+ * a complete frame is buffered, so a slow consumer applies backpressure.
  */
 import { Array as Arr, Cause, Data, Effect, Pull, Result, Stream } from "effect"
 
 /**
- * Returns the length of the first frame in `buffered`, including its header. While the header is incomplete, it
- * returns the number of bytes that it needs to decide.
+ * Returns the length of the first frame in `buffered`, including the header. If the header is incomplete, returns the
+ * number of bytes needed to determine the length.
  */
 export type FrameFormat<E> = (buffered: Uint8Array) => Result.Result<number, E>
 
-/** `truncated`: the input ended in the middle of a frame. */
+/** A frame exceeds the size limit (`too-long`), or the input ended in the middle of a frame (`truncated`). */
 export class FramingError extends Data.TaggedError("FramingError")<{ readonly reason: "too-long" | "truncated" }> {}
 
-/** A source of chunks. It ends with `Cause.Done`. */
+/** A source of byte chunks, which signals the end of input with `Cause.Done`. */
 export type BytePull<E> = Pull.Pull<Arr.NonEmptyReadonlyArray<Uint8Array>, E>
 
-/** Frames whose header has the length of the body as a big-endian 32-bit integer at `lengthOffset`. */
+/** A frame format whose header contains the body length as a big-endian 32-bit integer at `lengthOffset`. */
 export const lengthPrefixed = ({ bodyBytesMax, headerBytes, lengthOffset = 0 }: {
   readonly headerBytes: number
   readonly bodyBytesMax: number
@@ -52,12 +52,12 @@ export class FrameReader<E> {
     this.#pull = pull
   }
 
-  /** The next frame. Ends with `Cause.Done` if the input ends before the frame's first byte. */
+  /** Reads the next frame. Ends with `Cause.Done` if the input ends before the frame's first byte. */
   next<F>(format: FrameFormat<F>): Pull.Pull<Uint8Array, E | F | FramingError> {
     return Effect.map(this.read(format, 1), Arr.headNonEmpty)
   }
 
-  /** Waits for one frame, and returns up to `countMax` complete frames. */
+  /** Waits until at least one frame is complete, and returns up to `countMax` frames. */
   read<F>(format: FrameFormat<F>, countMax: number): BytePull<E | F | FramingError> {
     const buffer = this.#buffer
     const end = (): Effect.Effect<never, FramingError | Cause.Done> =>
@@ -95,10 +95,10 @@ export class FrameReader<E> {
 
 const noBytes: Uint8Array = new Uint8Array(0)
 
-/** A queue of bytes. Bytes that were taken are never overwritten, so frames can be views. */
+/** A FIFO byte buffer. Consumed bytes are never overwritten, so frames can refer to them without copying. */
 class ByteBuffer {
   bytes = noBytes
-  /** Writable capacity after `bytes`. It is 0 while `bytes` is a caller's chunk, which is read in place. */
+  /** The free capacity after `bytes`. Zero while `bytes` is a caller's chunk, which must not be written to. */
   #spare = 0
 
   append(chunk: Uint8Array): void {

@@ -9,7 +9,7 @@ import { Context, Deferred, Effect } from "effect"
 import { lookup } from "node:dns"
 import { isIP, isIPv6, type TcpNetConnectOpts } from "node:net"
 
-/** Calls back with all addresses of a host, at least one, or with an error. */
+/** Resolves a host name. The callback receives either an error or a non-empty list of addresses. */
 export type Resolve = (host: string, done: (error: Error | null, addresses: ReadonlyArray<string>) => void) => void
 
 const systemResolver: Resolve = (host, done) =>
@@ -18,17 +18,17 @@ const systemResolver: Resolve = (host, done) =>
 interface CacheEntry {
   /** The result of the last successful lookup. */
   addresses: ReadonlyArray<string>
-  /** The lookup in flight. Callers share it, because each lookup occupies a thread of the process. */
+  /** The DNS lookup in flight. Concurrent callers share it, because each lookup occupies a thread. */
   lookup: Deferred.Deferred<void, Error> | null
 }
 
-/** By default, the system resolver waits five seconds for each DNS server. */
+/** The timeout for a DNS lookup. By default, the system resolver waits five seconds for each DNS server. */
 const lookupMillisMax = 15_000
 
-/** The timeout for a name that has cached addresses. */
+/** The shorter DNS timeout for a name that already has cached addresses. */
 const cachedLookupMillisMax = 500
 
-/** Most names come from the settings. The limit bounds the names that other nodes announce. */
+/** The cache size limit. Most host names come from the configuration, but other nodes can announce more. */
 const namesMax = 256
 
 export class HostNames {
@@ -39,7 +39,7 @@ export class HostNames {
     this.#resolve = resolve
   }
 
-  /** All addresses of a host, at least one. */
+  /** Resolves a host name to a non-empty list of addresses. */
   find(host: string): Effect.Effect<ReadonlyArray<string>, Error> {
     if (isIP(host) !== 0) return Effect.succeed([host])
     return Effect.suspend(() => {
@@ -52,7 +52,7 @@ export class HostNames {
     })
   }
 
-  /** Waits for a lookup to complete, without using the cache. For callers whose own resolver cannot be replaced. */
+  /** Waits for a fresh DNS lookup, bypassing the cache. Used before calling an API that does its own resolution. */
   awaitLookup(host: string): Effect.Effect<void> {
     if (isIP(host) !== 0) return Effect.void
     return Effect.ignore(Effect.suspend(() => this.#lookUp(host, this.#entryOf(host), lookupMillisMax)))
@@ -88,12 +88,12 @@ export class HostNames {
 
 const processWide = new HostNames(systemResolver)
 
-/** The cache is shared by the whole process. Tests replace the resolver. */
+/** The host name cache, which the whole process shares. Tests provide a cache with a fake resolver. */
 export const CurrentHostNames = Context.Reference<HostNames>("net/HostNames", {
   defaultValue: () => processWide
 })
 
-/** All addresses of a host, at least one. */
+/** Resolves a host name to a non-empty list of addresses, using the shared cache. */
 export const find = (host: string): Effect.Effect<ReadonlyArray<string>, Error> =>
   Effect.flatMap(CurrentHostNames, (names) => names.find(host))
 

@@ -1,6 +1,6 @@
 /**
- * TLS secure contexts: the certificate that one side presents, and its minimum TLS version. Contexts are shared between
- * connections, because creating one costs more than a handshake. Session resumption is disabled, so every connection
+ * Creates TLS secure contexts, which specify a certificate and a minimum TLS version. Connections share contexts,
+ * because creating a context costs more than a handshake. Session resumption is disabled, so every connection
  * authenticates again.
  */
 import { constants } from "node:crypto"
@@ -30,7 +30,7 @@ export const optionsOf = ({ authority, certificate, privateKey }: ClusterKey): S
   ...authority && { ca: authority.certificates, allowPartialTrustChain: true }
 })
 
-/** For a public server certificate. Throws if the key or the chain is invalid, or if they do not match. */
+/** Creates the context for a public server certificate. Throws if the key and chain are invalid or do not match. */
 export const contextWith = (privateKey: string, chain: string, minVersion: MinVersion): SecureContext =>
   createSecureContext({
     key: privateKey,
@@ -41,7 +41,7 @@ export const contextWith = (privateKey: string, chain: string, minVersion: MinVe
 
 const anonymous = new Map<MinVersion, SecureContext>()
 
-/** For a client that has no certificate and uses the default trust store of Node.js. */
+/** Returns the context for a client that has no certificate and uses the default trust store of Node.js. */
 export const contextWithout = (minVersion: MinVersion): SecureContext => {
   const context = anonymous.get(minVersion) ?? createSecureContext({ minVersion: `TLSv${minVersion}` })
   anonymous.set(minVersion, context)

@@ -1,6 +1,6 @@
 /**
- * Reads a `node:net` socket through Effect's `Socket`. While nothing pulls, the socket buffers at most its high-water
- * mark, and then TCP slows the sender down.
+ * Reads a `node:net` socket through Effect's `Socket`. While the consumer is not reading, the socket buffers data up to
+ * its high-water mark, and then TCP flow control slows the sender down.
  *
  * Writes go to the `node:net` socket directly. `Socket.Writer` waits for the drain event and does not report the
  * backlog, but a node must never wait for a slow peer or client.
@@ -12,8 +12,8 @@ import type { Socket as NetSocket } from "node:net"
 import type { BytePull } from "./Framing.ts"
 
 /**
- * The pull ends after the last byte if the socket is closed normally, and fails if the connection breaks. Closing the
- * scope detaches the reader and leaves the socket open, so that TLS can take it over.
+ * Returns a reader that ends after the last byte if the socket closes normally, and fails if the connection breaks.
+ * Closing the scope detaches the reader but leaves the socket open, so that the socket can be upgraded to TLS.
  */
 export const readSocket = Effect.fnUntraced(function*(
   net: NetSocket
@@ -33,7 +33,7 @@ const endOrFail = (error: Socket.SocketError): Effect.Effect<never, Socket.Socke
 
 const normalClosure = 1000
 
-/** The Node.js error behind a failed read, if there is one. */
+/** Returns the underlying Node.js error of a failed read, if any. */
 export const causeOf = ({ reason }: Socket.SocketError): unknown => "cause" in reason ? reason.cause : undefined
 
 /** The operating system's or OpenSSL's name for an error, such as `ECONNREFUSED`. */

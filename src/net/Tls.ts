@@ -1,6 +1,6 @@
 /**
- * TLS handshakes for clients and servers. No other file starts TLS. The caller supplies its own certificate and a
- * function that verifies the remote one. It gets the socket only after that check, so no data reaches an impostor.
+ * All TLS handshakes, for both clients and servers. The caller supplies its own certificate and a function that
+ * verifies the remote certificate. The socket is returned only after verification, so no data reaches an impostor.
  *
  * | dialing side | presents | expects |
  * | --- | --- | --- |
@@ -27,14 +27,14 @@ import { contextOf, optionsOf, type SecureContext } from "./SecureContexts.ts"
 
 export type { ConnectionOptions, TLSSocket }
 
-/** Checks the remote certificate, and returns null to accept it. */
+/** Verifies the remote certificate. Returns null if the certificate is accepted. */
 export type Verify = (tls: TLSSocket) => Error | null
 
-/** Connects. The connection is closed if verification fails. */
+/** Opens a TLS connection, and closes it again if certificate verification fails. */
 export const dial = (options: ConnectionOptions, verify: Verify): Effect.Effect<TLSSocket, Error> =>
   verified(handshake(() => connect(options), "secureConnect"), verify)
 
-/** Connects to another node and presents `key`. Node names are not host names, so only `verify` checks them. */
+/** Connects to another node and presents `key`. The host name check is disabled: `verify` checks the node's name. */
 export const dialNode = (
   key: ClusterKey,
   options: ConnectionOptions,
@@ -56,10 +56,10 @@ export const namesOneOf = (...hosts: ReadonlyArray<string>) => (_: string, certi
 export interface AcceptOptions {
   /** The default certificate. */
   readonly context: SecureContext
-  /** The certificate for a client that sends a server name. */
+  /** Selects the certificate for a client that sends a server name (SNI). */
   readonly contextFor?: (name: string) => SecureContext
   readonly requestsCertificate: boolean
-  /** If this key has a CA, the client's certificate is verified against it. */
+  /** The node's cluster key. If the key has a CA, client certificates are verified against that CA. */
   readonly key: ClusterKey | undefined
   /** The ALPN protocol, for clients that require the server to confirm it (RFC 7301). */
   readonly protocol?: string | undefined
@@ -105,15 +105,15 @@ const ended = new Error("ended the connection")
 
 interface Verifier {
   readonly server: Server
-  /** Pending handshakes, keyed by the connection's two endpoints, which the TLS socket also reports. */
+  /** Pending handshakes, keyed by local and remote address, which are the same for the TCP and the TLS socket. */
   readonly pending: Map<string, (tls: TLSSocket) => void>
 }
 
 const verifiers = new WeakMap<ClusterKey, Verifier>()
 
 /**
- * Node.js verifies client certificates only in a `tls.Server`. Each key therefore has a server that never listens, and
- * connections are handed to it. The socket's `authorized` property has the result.
+ * Accepts a TLS connection and verifies the client certificate against the CA; the result is in `authorized`. Node.js
+ * does this only in a `tls.Server`, so the connection is passed to a per-key server that never listens.
  */
 const acceptWithCa = (net: Socket, key: ClusterKey): Effect.Effect<TLSSocket, Error> =>
   Effect.callback((resume) => {

@@ -15,16 +15,16 @@ import { plainHost, recordOperator } from "./TlsIdentity.ts"
 
 export interface Options {
   readonly keys: Effect.Effect<ReadonlyArray<ClusterKey>>
-  /** Presented to clients whose server name selects none of the keys. */
+  /** The certificate for clients whose server name (SNI) does not select a cluster key. */
   readonly certificate?: (() => { readonly context: SecureContext }) | null
   /**
-   * Whether to request a certificate from every client; a valid one identifies an operator. Browsers would prompt their
-   * users, so the HTTP port requests one only from clients whose ClientHello identifies them as Holdfast clients.
+   * Whether to request a certificate from every client. A valid certificate identifies an operator. The HTTP port
+   * requests certificates only from Holdfast clients, because browsers would prompt their users.
    */
   readonly alwaysRequestsCertificate: boolean
   /** The ALPN protocol, for clients that require the server to confirm it (RFC 7301). */
   readonly protocol?: "h2" | undefined
-  /** The timeout for the first byte and the TLS handshake together. Default: 10,000. */
+  /** The total timeout for receiving the first byte and completing the TLS handshake. Default: 10,000 ms. */
   readonly detectionMillisMax?: number | undefined
   /** Called with the address of a client whose TLS version is too old. */
   readonly onOldTlsVersion?: (from: string) => Effect.Effect<void>
@@ -53,7 +53,7 @@ export const make = (options: Options): Negotiate => {
     }
     net.allowHalfOpen = false
     const requestsCertificate = alwaysRequestsCertificate || isHoldfastClient(current, hello)
-    // Every client is accepted. A valid certificate only makes it an operator.
+    // Every client is accepted. A valid certificate additionally identifies the client as an operator.
     const verify = (tls: TLSSocket) => {
       recordOperator(tls, current)
       return null
@@ -102,8 +102,8 @@ const peek = (net: Socket): Effect.Effect<Uint8Array | null> =>
   })
 
 /**
- * The default key, for clients that trust a certificate file. During a key rotation, the oldest certificate is the one
- * that all clients and all nodes have.
+ * Returns the oldest cluster key, which is the default for clients that trust a certificate file. During a key
+ * rotation, only the oldest certificate is known to all clients and nodes.
  */
 const oldestOf = (keys: ReadonlyArray<ClusterKey>): ClusterKey => {
   const oldest = keys.at(-1)

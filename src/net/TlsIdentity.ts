@@ -1,6 +1,6 @@
 /**
- * The identity that TLS establishes for the remote side of a connection, independently of any message on it. The remote
- * side authenticates with the cluster key, or with a certificate from the cluster's CA that has a listed name.
+ * The identity of a connection's remote side, as established by the TLS handshake alone. The remote side authenticates
+ * with the cluster key, or with a certificate that the cluster's CA issued for an allowed name.
  */
 import type { X509Certificate } from "node:crypto"
 import type { Socket } from "node:net"
@@ -9,7 +9,7 @@ import { isEncrypted, type TLSSocket } from "./Tls.ts"
 
 export interface TlsIdentity {
   readonly isEncrypted: boolean
-  /** Whether the client authenticated with the cluster key, as nodes and operators can. */
+  /** Whether the client authenticated with the cluster key, which only nodes and operators have. */
   readonly isOperator: boolean
   /** The remote address, which belongs to a client or a proxy. */
   readonly from: string
@@ -17,7 +17,7 @@ export interface TlsIdentity {
 
 const operators = new WeakSet<Socket>()
 
-/** Call once after the handshake, which proves that the client holds the private key of its certificate. */
+/** Marks the socket as an operator's if its certificate is valid. Call once, after the handshake has completed. */
 export const recordOperator = (tls: TLSSocket, keys: ReadonlyArray<ClusterKey>): void => {
   const certificate = tls.getPeerX509Certificate()
   if (keys.some((key) => authenticates(key, certificate, tls.authorized, "operator"))) operators.add(tls)
@@ -33,8 +33,8 @@ export const identityOf = (socket: Socket): TlsIdentity => ({
 export const plainHost = (address = ""): string => address.replace(/^::ffff:(?=\d+\.)/, "")
 
 /**
- * Whether the certificate authenticates its holder in this role: it has the cluster key itself, or comes from the CA
- * and has a listed name. `isAuthorized` is the result of the usual TLS checks of dates and chain.
+ * Whether the certificate is valid for this role. The certificate must either contain the cluster key, or be issued by
+ * the CA for an allowed name. `isAuthorized` is the result of the standard TLS checks of dates and chain.
  */
 export const authenticates = (
   { authority, pin }: ClusterKey,
@@ -51,11 +51,11 @@ export const authenticates = (
 const hasName = (certificate: X509Certificate, listed: ReadonlyArray<string>): boolean =>
   namesOf(certificate).some((name) => listed.some((pattern) => matches(normalize(pattern), normalize(name))))
 
-/** DNS names are case-insensitive, and so are URIs up to the path (RFC 5280 §7). */
+/** Lowercases a DNS name, or the scheme and host of a URI. These parts are case-insensitive (RFC 5280 §7). */
 const normalize = (name: string): string =>
   name.replace(/^[^:]+$|^[^:]+:\/\/[^/?#]*/, (insensitive) => insensitive.toLowerCase())
 
-/** A leading `*.` in a pattern matches exactly one label, or the same wildcard in a certificate. */
+/** Matches a certificate name against a pattern. A leading `*.` matches exactly one DNS label, or a literal `*.`. */
 const matches = (pattern: string, name: string): boolean => {
   if (name === pattern) return true
   if (!pattern.startsWith("*.")) return false
@@ -63,7 +63,10 @@ const matches = (pattern: string, name: string): boolean => {
   return dot > 0 && name.slice(dot) === pattern.slice(1) && /^[\w-]+$/.test(name.slice(0, dot))
 }
 
-/** The DNS names and URIs. Node.js JSON-quotes a name with unusual characters, so that it cannot pass for two names. */
+/**
+ * Extracts the DNS names and URIs of a certificate. Node.js JSON-quotes a name that has unusual characters, so such a
+ * name cannot be mistaken for two names.
+ */
 const namesOf = ({ subjectAltName = "" }: X509Certificate): ReadonlyArray<string> =>
   [...subjectAltName.matchAll(/(?:^|, )(\w[\w ]*):("(?:[^"\\]|\\.)*"|[^,]*)/g)].flatMap(([, kind, text = ""]) =>
     kind === "DNS" || kind === "URI" ? [text.startsWith("\"") ? String(JSON.parse(text)) : text] : []

@@ -1,6 +1,6 @@
 /**
- * An HTTP client that authenticates the server on each new connection before it sends a request. `dial` returns a
- * socket only after it has verified the server. `fetch` has no such hook.
+ * An HTTP client that authenticates the server on each new connection before sending a request. `fetch` has no hook for
+ * this, so the client uses `node:https` with a `dial` function that returns only verified sockets.
  */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { type Context, Effect } from "effect"
@@ -12,7 +12,7 @@ import type { Duplex } from "node:stream"
 
 export type Dial = (to: { readonly host: string; readonly port: number }) => Effect.Effect<Socket, Error>
 
-/** The timeout closes only idle connections. A pending request may wait indefinitely. */
+/** HTTP agent options. The timeout closes only idle connections; a pending request may wait indefinitely. */
 const options = { keepAlive: true, timeout: 30_000 }
 
 class VerifyingAgent extends Agent {
@@ -34,7 +34,7 @@ class VerifyingAgent extends Agent {
   }
 }
 
-/** Without `dial`, HTTPS connections get only the default checks of Node.js. */
+/** Creates the HTTP client. Without `dial`, HTTPS connections get only the default checks of Node.js. */
 export const make = (dial?: Dial): Effect.Effect<HttpClient.HttpClient> =>
   Effect.contextWith((context: Context.Context<never>) =>
     Effect.provideService(NodeHttpClient.makeNodeHttp, NodeHttpClient.HttpAgent, {

@@ -1,6 +1,6 @@
 /**
- * Turns a hand-written byte layout into a Schema. The layout defines the bytes, and the Schema defines which values
- * are valid, so a decoder cannot let a value through that the Schema rejects.
+ * Combines a hand-written binary codec with a Schema. The codec defines the byte layout, and the Schema validates every
+ * decoded value.
  */
 import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
 import { SchemaJITCompiler } from "effect/schema"
@@ -14,7 +14,7 @@ export interface Layout<A> {
 /**
  * A Schema that parses bytes with `layout` and validates the result with `schema`.
  *
- * It runs for every frame, so its decoder is compiled on first use. Where code generation is disabled, Effect's
+ * Decoding runs for every frame, so the decoder is compiled on first use. If code generation is disabled, Effect's
  * interpreter runs instead.
  */
 export const fromBytes = <A, Parsed>(

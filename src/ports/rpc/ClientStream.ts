@@ -1,9 +1,9 @@
 /**
- * The node's side of one client's stream. Operations start as they arrive, and their outcomes are buffered until the
- * next flush.
+ * The server side of one client's RPC stream. Operations start as they arrive, and their outcomes are buffered until
+ * the next flush.
  *
- * Operations in flight continue after the stream ends. A waiter keeps its place in the queue, and a retry in the same
- * session finds it.
+ * Operations in flight continue after the stream ends. A waiter keeps its position in the lock's queue, so a retry in
+ * the same session resumes the wait.
  */
 import { Effect, Redacted } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
@@ -23,7 +23,10 @@ import type { SessionHashes } from "../../server/locks/SessionIds.ts"
 import type { SessionOperation } from "../../server/locks/SessionOperations.ts"
 import type { CheckedGroup, CheckedOperation } from "./OperationLimits.ts"
 
-/** The limit for waiting acquires per stream. Other operations get as many slots again, because they end the waits. */
+/**
+ * The maximum number of waiting acquires per stream. Other operations have twice this limit, so that a client at the
+ * limit can still release locks and cancel waits.
+ */
 const waitingMax = 131_072
 const inFlightMax = 2 * waitingMax
 
@@ -34,9 +37,9 @@ export interface ClientStreamOptions {
   readonly version: StreamVersion
   readonly caller: Caller
   readonly locks: Locks["Service"]
-  /** Longer waits are shortened to this. A client that wants to wait longer retries. */
+  /** The maximum wait of one acquire. Longer waits are shortened, and the client retries to keep waiting. */
   readonly waitMillisMax: number
-  /** Forks an effect in the node's scope, so that it outlives the stream. */
+  /** Forks an effect in the node's scope, so that the effect outlives the stream. */
   readonly fork: (effect: Effect.Effect<void>) => void
   /** Called when an outcome is added to an empty buffer. */
   readonly onOutcomes: () => void
@@ -69,7 +72,7 @@ export class ClientStream {
     return taken
   }
 
-  /** Prompts the client to renew, if it uses this session. */
+  /** Tells the client to renew immediately, if this stream has used the given session. */
   requestRenewal(session: SessionHash): void {
     for (const known of this.#hashes.values()) if (known.session === session) return this.send({ _tag: "RenewNow" })
   }
@@ -205,7 +208,7 @@ export const outcomeOf = (operation: Operation, reply: LockReply | Problem): Out
 
 type Renewed<A> = Extract<A, { readonly _tag: "SessionRenewed" }>
 
-/** Includes the effective TTL only if the renewal requested a TTL. */
+/** Builds the outcome of a renewal. The effective TTL is included only if the request specified a TTL. */
 const renewedOf = (operation: Operation, { notices, ttlMs }: Renewed<LockReply>): Outcome => {
   const renewed: Mutable<Renewed<Outcome>> = { _tag: "SessionRenewed", id: operation.id }
   if (notices !== undefined) renewed.notices = notices

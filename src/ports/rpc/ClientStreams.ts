@@ -1,9 +1,9 @@
 /**
  * The service that runs the stream protocol for all clients of a node, over TCP or in memory. When the leader changes,
- * it sends the new leader's address to every client.
+ * the service sends the new leader's address to every client.
  *
- * Outcomes are batched: a client gets the outcomes of one batch of operations, or of one turn of the node, in one
- * frame as soon as they are all known.
+ * Responses are batched. The outcomes of one batch of operations, or of one iteration of the node's main loop, are sent
+ * to a client in a single frame.
  */
 import { Context, Effect, FiberSet, Layer, Schema, type Scope } from "effect"
 import { Limits } from "../../api/Limits.ts"
@@ -22,15 +22,15 @@ import { batchSchema, type CheckedGroup } from "./OperationLimits.ts"
 
 /** The connection that carries a stream. */
 export interface StreamConnection {
-  /** Default: a caller without an access key. */
+  /** The authenticated caller. Defaults to a caller without an access key. */
   readonly caller?: Caller
   /** Called with an encoded batch of outcomes. The bytes are valid only during the call. */
   readonly send: (outcomes: Uint8Array) => void
-  /** Called when the node shuts down. No outcome follows. */
+  /** Called when the node shuts down. `send` is not called afterward. */
   readonly ended: () => void
 }
 
-/** Starts the operations of a batch. Bytes are decoded with `Batch` first; the call throws if they are malformed. */
+/** Starts a batch of operations. Raw bytes are decoded first, and the call throws if they are malformed. */
 export type StartBatch = (batch: Uint8Array | ReadonlyArray<CheckedGroup>) => void
 
 export class ClientStreams extends Context.Service<ClientStreams, {
@@ -97,7 +97,10 @@ const make = Effect.gen(function*() {
 const traced = (locks: Locks["Service"], tracing: Tracing | null): Locks["Service"] =>
   tracing === null ? locks : { ...locks, perform: aroundPerform(tracing, locks.perform) }
 
-/** A scheduled flush runs at the end of the node's turn or in the next microtask, whichever comes first. */
+/**
+ * Creates the functions that flush buffered outcomes. A scheduled flush runs at the end of the current iteration of the
+ * node's main loop or in the next microtask, whichever comes first.
+ */
 const makeFlusher = (
   streams: ReadonlyMap<ClientStream, StreamConnection>,
   locks: Pick<Locks["Service"], "onSettled">
@@ -124,12 +127,12 @@ const makeFlusher = (
 }
 
 /**
- * The size limit of a batch, in units of a typical outcome of a few dozen bytes. A batch has at most half a megabyte,
- * plus one outcome that lists holders.
+ * The size limit of a response batch, counted in typical outcomes of a few dozen bytes each. A batch is at most half a
+ * megabyte, plus one large outcome that lists lock holders.
  */
 const weightMax = 4_096
 
-/** A holder's label, owner and value together are far smaller than this many typical outcomes. */
+/** The estimated size of one lock holder (label, owner and value), counted in typical outcomes. A safe upper bound. */
 const holderWeight = 64
 
 /** Splits outcomes into batches that fit into a frame. An empty list yields no batch. */
@@ -149,7 +152,7 @@ const splitOutcomes = (outcomes: ReadonlyArray<Outcome>): ReadonlyArray<Readonly
   return batches
 }
 
-/** Only outcomes that list holders can be large. */
+/** Estimates the encoded size of an outcome. Only outcomes that list lock holders can be large. */
 const weightOf = (outcome: Outcome): number => {
   if (outcome._tag === "Seen") return 1 + outcome.lock.holders.length * holderWeight
   const isLockHeld = outcome._tag === "Failed" && outcome.problem._tag === "LockHeld"
@@ -158,7 +161,7 @@ const weightOf = (outcome: Outcome): number => {
 
 const pollMillis = 250
 
-/** One fiber polls the leader's address for all streams. Returns a getter for the latest address. */
+/** Starts one fiber that polls the leader's address for all streams. Returns a getter for the latest address. */
 const watchLeader = Effect.fnUntraced(function*(
   status: ClusterStatus["Service"]["status"],
   subscribers: ReadonlySet<ClientStream>

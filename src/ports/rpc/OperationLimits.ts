@@ -35,7 +35,7 @@ export const batchSchema = (limits: Limits): Schema.Codec<ReadonlyArray<CheckedG
   return fromBytes(Schema.Array(CheckedGroup), batchLayout)
 }
 
-/** `Operation`, with each limited field replaced by its Schema from the API. */
+/** The `Operation` Schema with the node's request limits applied, using the field Schemas of the HTTP API. */
 const withinLimits = (limits: Limits): Schema.Codec<Operation> => {
   const fields = makeFields(limits)
   const { label, name: lock, owner, token, ttlMs, waitMs, withinMs } = fields
@@ -61,7 +61,7 @@ const hasValidPermits = Schema.makeFilter(({ mode, permits = 1, take = 1 }: Acqu
   return take > permits ? { path: ["take"], issue: "exceeds permits" } : undefined
 })
 
-/** Returns the error for the first field of an operation that exceeds a limit, or null. */
+/** Creates a validator that returns an error for the first field that exceeds a limit, or null for valid input. */
 export const make = (limits: Limits): (operation: Operation) => InvalidRequest | null => {
   const validate = SchemaParser.decodeResult(withinLimits(limits))
   const sentences = makeSentences(limits)

@@ -1,9 +1,9 @@
 /**
- * One client connection on the RPC port. Its bytes flow through a Stream that decodes them with a Schema and passes the
- * operations to the lock service, or the requests to the `effect/rpc` server.
+ * One client connection on the RPC port. Incoming bytes flow through a Stream and are decoded with a Schema. Stream
+ * operations go to the lock service, and `effect/rpc` requests go to the RPC server.
  *
- * A client that violates the protocol, or exceeds the limit on unread responses, open requests or idle time, is
- * disconnected. Nothing else is affected, and nothing here waits for a client to read.
+ * A client is disconnected if it violates the protocol or exceeds the limit on unread responses, requests in flight or
+ * idle time. Other clients are not affected, and the node never waits for a client to read.
  */
 import { Data, Effect, Schema, type Scope, Stream } from "effect"
 import type { RpcMessage, RpcSerialization } from "effect/rpc"
@@ -20,7 +20,7 @@ import type { CheckedGroup } from "./OperationLimits.ts"
 export interface ConnectionLimits {
   /** The timeout for a client's first message. */
   readonly handshakeMillisMax: number
-  /** The timeout between later messages. An idle client sends pings. */
+  /** The maximum time between a client's messages. An idle client sends pings to stay connected. */
   readonly silenceMillisMax: number
   /** The limit on `effect/rpc` requests in flight. */
   readonly requestsMax: number
@@ -32,11 +32,11 @@ export interface RpcConnectionOptions {
   readonly limits: ConnectionLimits
   readonly serialization: RpcSerialization.RpcSerialization["Service"]
   readonly traffic: Traffic
-  /** Waits until the other busy clients have had their turn. */
+  /** Yields to the other clients that have pending requests. */
   readonly turn: Effect.Effect<void>
 }
 
-/** Far more than any batch or request needs, but small enough that many clients together cannot exhaust memory. */
+/** The frame size limit. It far exceeds any valid request, but keeps many clients together from exhausting memory. */
 export const frameBytesMax = 1024 * 1024
 
 class ProtocolViolation extends Data.TaggedError("ProtocolViolation") {}
@@ -53,7 +53,7 @@ export class RpcConnection {
   #requestsInFlight = 0
   /** Bytes received since the last complete `effect/rpc` message. */
   #partialBytes = 0
-  /** Requests or operations started since this client last yielded. */
+  /** The number of requests or operations started since this connection last yielded to other clients. */
   #startedInTurn = 0
   /** Whether a message has arrived since the last idle check. */
   #isActive = false
@@ -84,7 +84,7 @@ export class RpcConnection {
     )
   }
 
-  /** Serves `effect/rpc`. Its parser splits the frames, and its server decodes each payload with the RPC's Schema. */
+  /** Serves `effect/rpc` requests. The library splits the frames and decodes each payload with the RPC's Schema. */
   serveRequests<E>(
     bytes: Stream.Stream<Uint8Array, E>,
     handle: (message: Request) => Effect.Effect<void>
@@ -138,12 +138,12 @@ export class RpcConnection {
     this.#keyHash = keyHash
   }
 
-  /** Applies the lower limits for a caller without any permission. */
+  /** Marks the caller as having no permissions, which lowers the connection's frame size and scheduling limits. */
   markUnauthorized(): void {
     this.#isUnauthorized = true
   }
 
-  /** Records a stream frame as activity, and echoes it if it is a keep-alive. */
+  /** Returns whether a frame is a keep-alive, and echoes keep-alives. Every frame resets the idle timeout. */
   #isKeepAlive(body: Uint8Array): boolean {
     this.#isActive = true
     if (body.length === 0) this.#write(keepAliveFrame)
@@ -161,7 +161,7 @@ export class RpcConnection {
       : Effect.forEach(splitBatch(batch, this.#perTurn), startPart, { discard: true })
   }
 
-  /** How many requests or operations may start before the other clients get a turn. */
+  /** The number of requests or operations that this connection may start before yielding to other clients. */
   get #perTurn(): number {
     return this.#isUnauthorized ? 16 : 256
   }
@@ -185,7 +185,7 @@ export class RpcConnection {
     }
   }
 
-  /** Returns false if the request exceeds the limit on requests in flight. */
+  /** Counts a new request. Returns false if the connection now has too many requests in flight. */
   #countRequest(): boolean {
     this.#requestsInFlight += 1
     this.#options.traffic.rpcRequests += 1
@@ -204,7 +204,7 @@ const noOperations: Effect.Effect<ReadonlyArray<CheckedGroup>> = Effect.succeed(
 const operationCount = (groups: ReadonlyArray<CheckedGroup>): number =>
   groups.reduce((count, { operations }) => count + operations.length, 0)
 
-/** Splits a batch into parts that each have one group with at most `max` operations. */
+/** Splits a batch into smaller batches, each with one session's operations and at most `max` of them. */
 const splitBatch = (groups: ReadonlyArray<CheckedGroup>, max: number): ReadonlyArray<ReadonlyArray<CheckedGroup>> =>
   groups.flatMap((group) =>
     Array.from({ length: Math.ceil(group.operations.length / max) }, (_, at) => [

@@ -1,6 +1,6 @@
 /**
- * The TCP listener for client RPC. It accepts a bounded number of connections, authenticates each from its preambles,
- * and serves the protocol that the client selects. It shuts down in bounded time, even if clients do not respond.
+ * The TCP listener for client RPC. It accepts a bounded number of connections, authenticates each client, and serves
+ * the protocol that the client's preamble selects. Shutdown takes bounded time, even if clients do not respond.
  */
 import { Context, Effect, Layer, Queue, Schema, SchemaGetter, type Scope } from "effect"
 import { RpcSerialization, RpcServer } from "effect/rpc"
@@ -21,7 +21,7 @@ import { type ConnectionLimits, RpcConnection, type RpcConnectionOptions } from 
 
 export interface Options extends Partial<ConnectionLimits> {
   readonly host: string
-  /** 0 selects a free port, which `RpcPort` reports. */
+  /** The TCP port. 0 selects a free port, which is then available from `RpcPort`. */
   readonly port: number
   /** Connections beyond this number are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
@@ -69,7 +69,7 @@ interface Listener extends RpcConnectionOptions {
   readonly guard: Guard["Service"]
   /** The connections that are being served, or are still writing their last responses. */
   readonly connections: Map<number, RpcConnection>
-  /** Also counts the connections that are still in the TLS handshake. */
+  /** Enforces the connection limit, counting connections that are still in the TLS handshake. */
   readonly limiter: ConnectionLimiter
   readonly disconnects: Queue.Queue<number>
   nextId: number
@@ -99,7 +99,7 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
 const makeProtocol = (listener: Listener, server: Server) =>
   RpcServer.Protocol.make(Effect.fnUntraced(function*(handle) {
     const { connections, disconnects, limiter, serialization } = listener
-    // Every failure is the client's, and only closes its connection.
+    // Every failure here is caused by the client, and closes only that client's connection.
     yield* limiter.serve(server, (socket) => Effect.ignore(Effect.scoped(serve(listener, socket, handle))))
     return {
       disconnects,
@@ -135,11 +135,11 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   const served: Effect.Effect<void, unknown, Scope.Scope> = streamVersion === null
     ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
     : connection.serveStream(reader.remaining, streamVersion, listener.streams)
-  // A caller without any permission stays connected and gets an error for each call. It would reconnect immediately.
+  // A caller without permissions gets an error for each call. Disconnecting it would only cause a reconnect loop.
   yield* Effect.raceFirst(served, isUnauthorized ? Effect.never : failWhenDenied(guard, caller, "whoAmI"))
 })
 
-/** The connection is closed with the scope, and stays registered until its socket has closed. */
+/** Registers a connection until its socket closes. Closing the scope closes the connection. */
 const register = Effect.fnUntraced(function*(listener: Listener, net: Socket) {
   const { connections, traffic } = listener
   const id = listener.nextId++
@@ -158,7 +158,7 @@ const register = Effect.fnUntraced(function*(listener: Listener, net: Socket) {
 export const shareEventEncoding = (codecFor: RpcSerialization.CodecFor): RpcSerialization.CodecFor => (schema) =>
   "value" in schema && schema.value === WatchEvent ? memoized(codecFor(schema)) : codecFor(schema)
 
-/** Caches each list's encoding for as long as the list is referenced. Clients never send events, so it only encodes. */
+/** Wraps an encode-only codec for event lists, caching each list's encoding until the list is garbage-collected. */
 const memoized = <Codec extends Schema.Top>(codec: Codec): Codec => {
   const encode = Schema.encodeSync(codec as unknown as Schema.Codec<object, unknown>)
   const cache = new WeakMap<object, unknown>()

@@ -33,7 +33,7 @@ export const layer = (options: RpcListener.Options) =>
     Layer.provide(layerSerialization(frameBytesMax))
   )
 
-/** Ends the streams that would never finish on their own, and lets all other requests complete. */
+/** On shutdown, ends the long-lived streams and watches, and lets all other requests complete. */
 const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
   const port = yield* RpcListener.RpcPort
   const streams = yield* ClientStreams
@@ -42,7 +42,7 @@ const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
   yield* Effect.addFinalizer(() => Effect.all([locks.drain, streams.end, events.drain, port.drain]))
 }))
 
-/** Provides each handler with the caller that its connection authenticated. */
+/** Middleware that provides each RPC handler with the authenticated caller of its connection. */
 const authentication = Layer.effect(
   RpcAuthentication,
   Effect.gen(function*() {
@@ -87,7 +87,7 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
   })
 }))
 
-/** A client's watches end when it disconnects. */
+/** The handlers for watch requests. A client's watches end when the client disconnects. */
 const watchHandlers = WatchRpcs.toLayer(
   Effect.map(Events, (events) =>
     WatchRpcs.of({
