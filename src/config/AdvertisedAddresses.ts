@@ -14,7 +14,9 @@ interface Listening {
   readonly peers: Peers
 }
 
-/** A node that listens on all interfaces advertises the host by which its peers reach it. */
+/**
+ * Returns the advertised address for a port. A node that listens on all interfaces advertises its host from `peers`.
+ */
 const addressOf = ({ host, nodeId, peers }: Listening, port: number): string =>
   formatAddress({ host: isWildcard(host) ? peers.get(nodeId)?.host ?? host : host, port })
 
@@ -23,7 +25,7 @@ export const ownAddresses = (config: Listening) => ({
   rpc: addressOf(config, config.rpcPort)
 })
 
-/** The Redis and etcd ports, if they are open. */
+/** Returns the advertised addresses of the Redis and etcd ports, if those ports are enabled. */
 export const ownCompatAddresses = (
   config: Listening & DoorPorts
 ): { readonly redis?: string; readonly etcd?: string } => ({

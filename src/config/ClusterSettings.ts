@@ -1,6 +1,6 @@
 /**
- * Derives this node's identity and its peers from the settings. A node does not start without them, because a guess
- * could bootstrap a separate cluster.
+ * Derives this node's identity and its peers from the settings. Both are required, because guessing them could
+ * bootstrap a separate cluster.
  */
 import { Result } from "effect"
 import type { NodeId } from "../raft/Membership.ts"
@@ -16,7 +16,10 @@ export interface Cluster {
   readonly self: Address
 }
 
-/** If the node `joins`, `peers` must list at least one member, and need not list this node. */
+/**
+ * Derives the node's ID, address and peers. If the node joins an existing cluster, `peers` must list at least one
+ * member, and need not list this node.
+ */
 export const clusterOf = (parsed: ParsedSettings, joins: boolean): Result.Result<Cluster, ReadonlyArray<string>> => {
   const { describe, values: { nodeId, peers: written } } = parsed
   const missing = [...unset(parsed, "nodeId"), ...unset(parsed, "peers")]

@@ -1,5 +1,5 @@
 /**
- * The compatibility ports, which serve Redis and etcd clients. Each is open only if it is configured.
+ * The compatibility ports, which serve Redis and etcd clients. Each port is disabled unless it is configured.
  */
 import { formatAddress } from "./PeerList.ts"
 

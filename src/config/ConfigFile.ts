@@ -5,7 +5,7 @@
 import { Result } from "effect"
 import type { Buffer } from "node:buffer"
 
-/** The parsed value, or an error message that follows the file name. */
+/** Parses a configuration file. On failure, returns an error message to append to the file name. */
 export const parse = (bytes: Uint8Array): Result.Result<unknown, string> =>
   Result.flatMap(textOf(bytes), (text) => {
     if (text.trim() === "") {
@@ -17,7 +17,7 @@ export const parse = (bytes: Uint8Array): Result.Result<unknown, string> =>
     })
   })
 
-/** Decodes any encoding that editors and PowerShell use. */
+/** Decodes a text file in UTF-8 or UTF-16, the encodings that editors and PowerShell write. */
 export const textOf = (bytes: Uint8Array): Result.Result<string, string> => {
   const encoding = encodingOf(bytes)
   return Result.try({
@@ -30,7 +30,10 @@ export const textOf = (bytes: Uint8Array): Result.Result<string, string> => {
 /** Decodes a PEM file. Text between the blocks is ignored and may be in another encoding. */
 export const pemOf = (bytes: Buffer): string => Result.getOrElse(textOf(bytes), () => bytes.toString("latin1"))
 
-/** JSON starts with an ASCII character, which contains a zero byte in UTF-16. */
+/**
+ * Detects the encoding from the byte order mark or the first character. JSON starts with an ASCII character, which has
+ * a zero byte in UTF-16.
+ */
 const encodingOf = ([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" => {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le"
   return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? "utf-16be" : "utf-8"
@@ -47,6 +50,9 @@ const plainJson = (text: string): string =>
 
 const blank = (part: string): string => part.replace(/[^\r\n]/g, " ")
 
-/** Word processors and web pages replace straight quotes with typographic ones. */
+/**
+ * Returns a hint if the text contains typographic quotes, which word processors and web pages substitute for straight
+ * quotes.
+ */
 const quotesIn = (text: string): string =>
   /[“”„‘’«»]/.test(text.replace(/"(?:\\.|[^"\\\n])*"/g, "")) ? ". Use straight quotes (\") around keys and strings" : ""

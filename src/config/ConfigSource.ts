@@ -11,27 +11,30 @@ import { shown, unknownSetting, WrongSettings } from "./SettingsError.ts"
 
 export interface ConfigSource {
   readonly values: Readonly<Record<string, unknown>>
-  /** How this source names the setting, such as `HOLDFAST_HTTP_PORT`. */
+  /** Returns the setting's name in this source, such as `HOLDFAST_HTTP_PORT`. */
   readonly place: (key: string) => string
-  /** Names that look like settings but are not. */
+  /** The names in this source that match no known setting. */
   readonly unknownNames: ReadonlyArray<string>
 }
 
-/** Command-line flags, by setting key. */
+/** Creates a source from command-line flag values, keyed by setting. */
 export const flags = (values: Readonly<Record<string, string>>): ConfigSource => ({
   values,
   place: (key) => `--${flagName(key)}`,
   unknownNames: []
 })
 
-/** A named set of values. */
+/** Creates a source from a named set of fixed values, such as a profile. */
 export const preset = (name: string, values: Readonly<Record<string, unknown>>): ConfigSource => ({
   values,
   place: () => name,
   unknownNames: []
 })
 
-/** Variables with the same prefix that belong to clients, `holdfast run`, `holdfast dev` or the launcher. */
+/**
+ * `HOLDFAST_` variables that are not node settings. They belong to clients, `holdfast run`, `holdfast dev` or the
+ * launcher.
+ */
 const otherVariables = new Set([
   "HOLDFAST_NODES",
   "HOLDFAST_KEY",
@@ -48,8 +51,8 @@ const otherVariables = new Set([
 ])
 
 /**
- * Kubernetes sets these variables for any Service whose name starts with `holdfast`. For a Service named
- * `holdfast-http`, `HOLDFAST_HTTP_PORT` holds an address such as `tcp://10.0.0.1:8081`.
+ * Whether Kubernetes generated this variable for a Service whose name starts with `holdfast`. For example, a Service
+ * named `holdfast-http` sets `HOLDFAST_HTTP_PORT` to an address such as `tcp://10.0.0.1:8081`.
  */
 const isServiceLink = (name: string, value: string): boolean =>
   /_SERVICE_(HOST|PORT|PORT_\w+)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/.test(name) ||

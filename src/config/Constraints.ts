@@ -1,6 +1,6 @@
 /**
- * Constraints between settings. One is checked only if both values are valid, because an invalid value already has its
- * own error.
+ * Constraints between pairs of settings. A constraint is checked only if both values are valid, because an invalid
+ * value already has its own error.
  */
 import { doors } from "./CompatPorts.ts"
 import type { Values } from "./Settings.ts"
@@ -15,7 +15,7 @@ export type Derived = { readonly [K in NumberKey]?: number | null }
 interface Constraint {
   readonly of: NumberKey
   readonly to: NumberKey
-  /** The text between "must be" and the other setting's name. */
+  /** The relation as it appears in the error message, such as "at most". */
   readonly words: string
   readonly holds: (of: number, to: number) => boolean
 }

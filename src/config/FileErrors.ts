@@ -15,8 +15,9 @@ export const describeError = (thrown: Error): string =>
   isQuotaExceeded(thrown) ? "EDQUOT: disk quota exceeded" : thrown.message
 
 /**
- * Whether a sync failed because the file system cannot sync directories, like VirtualBox shared folders. Such a file
- * system persists names at its own pace. It is tolerated because there is no alternative.
+ * Whether an fsync failed because the file system cannot sync directories, as with VirtualBox shared folders. Such a
+ * file system decides by itself when directory entries become durable. The error is tolerated because there is no
+ * alternative.
  */
 export const isUnsyncable = (thrown: unknown): boolean =>
   ["EINVAL", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"].includes(String((thrown as NodeJS.ErrnoException).code))

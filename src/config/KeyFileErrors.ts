@@ -22,10 +22,15 @@ export const forbidden = (path: string, user: number): string => {
   return `permission denied for user ${user}. As root, run ${first}${remedy}`
 }
 
-/** The UID range of systemd's dynamic users. They exist only while the service runs, so they cannot own files. */
+/**
+ * The UID range of systemd's dynamic users. These users exist only while the service runs, so they cannot own files.
+ */
 const [dynamicUidMin, dynamicUidMax] = [61_184, 65_519]
 
-/** Changing the file's owner does not help if its directory is inaccessible, as certbot's is. */
+/**
+ * Whether this process can enter the file's directory. If not, as with certbot's directory, changing the file's owner
+ * does not help.
+ */
 const isTraversable = (path: string): boolean => {
   try {
     accessSync(dirname(path), constants.X_OK)
@@ -35,7 +40,10 @@ const isTraversable = (path: string): boolean => {
   }
 }
 
-/** Uses the UID because a name could refer to a different user outside the container. */
+/**
+ * Returns the UID of this process. Messages use the UID because a user name could refer to a different user outside the
+ * container.
+ */
 const ownUid = (): number => {
   try {
     return userInfo().uid

@@ -1,6 +1,6 @@
 /**
  * The configuration of one node: its identity, its cluster and its limits. All values in a `NodeConfig` are valid and
- * consistent with each other. None is secret.
+ * consistent with each other. It contains no secrets.
  */
 import { Context, Effect, Layer, Result, Struct } from "effect"
 import { defaultLimits, type Limits } from "../lock/Limits.ts"
@@ -19,8 +19,8 @@ import { unknownNames, warningsOf } from "./Warnings.ts"
 export type Timings = { readonly [Key in keyof typeof timings]: number }
 
 /**
- * A node takes a snapshot when its log has grown by `entries` entries, or by `bytesMin` bytes or the size of the latest
- * snapshot, whichever is larger.
+ * The thresholds for taking a snapshot. A node takes one when its log has grown by `entries` entries, or by the larger
+ * of `bytesMin` and the size of the latest snapshot.
  */
 export interface SnapshotPolicy {
   readonly entries: number
@@ -38,7 +38,7 @@ export interface Logging {
 export interface Loaded {
   readonly config: NodeConfig["Service"]
   readonly logging: Logging
-  /** Valid settings that may still be a mistake. */
+  /** Warnings about settings that are valid but may be a mistake. */
   readonly warnings: ReadonlyArray<string>
 }
 
@@ -58,7 +58,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   /** How long an HTTP connection may be idle. */
   readonly keepAliveMillis: number
   readonly dataDir: string
-  /** Only the path; the code that needs the key reads the file. */
+  /** The path of the cluster key file. The key itself is not part of the configuration. */
   readonly clusterKeyFile: string | null
   readonly tls: Tls
   /** The Raft addresses of all members, including this node. A joining node may list only some of them. */
@@ -104,7 +104,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
       }
     })
 
-  /** Like `load`, as a layer that logs the warnings. */
+  /** A layer that loads the configuration from the sources and logs any warnings. */
   static readonly layer = (sources: ReadonlyArray<ConfigSource>): Layer.Layer<NodeConfig, WrongSettings> =>
     Layer.effect(
       NodeConfig,

@@ -21,7 +21,7 @@ const duplicates = (values: ReadonlyArray<string>): ReadonlyArray<string> => [
   ...new Set(values.filter((value, index) => values.indexOf(value) !== index))
 ]
 
-/** Returns the peers, or every error in the list. */
+/** Parses the peer list. Returns the peers, or all errors in the list. */
 export const parsePeers = (peers: ReadonlyArray<string>): Result.Result<Peers, ReadonlyArray<string>> => {
   const parsed = peers.map((peer) => ({ peer, entry: parsePeer(peer.trim()) }))
   const malformed = parsed.flatMap(({ entry, peer }) => Option.isNone(entry) ? [peer] : [])

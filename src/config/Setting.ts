@@ -5,12 +5,15 @@
 import { Config, Schema, SchemaGetter } from "effect"
 
 export interface Setting<out A, out Fallback extends A | null = A | null> {
-  /** `httpPort` in a file, `HOLDFAST_HTTP_PORT` in the environment, `--http-port` on the command line. */
+  /**
+   * The setting's name in a config file, such as `httpPort`. `HOLDFAST_HTTP_PORT` and `--http-port` are derived from
+   * it.
+   */
   readonly key: string
   readonly about: string
-  /** Completes the phrase "must be …" in an error message. */
+  /** A description of the valid values, which follows "must be" in an error message. */
   readonly allowed: string
-  /** The default; null if the node derives the value or the user must provide it. */
+  /** The default value. Null if the node derives the value or the user must provide it. */
   readonly fallback: Fallback
   readonly config: Config.Config<A>
 }
@@ -21,7 +24,7 @@ export const variableName = (key: string): string => `HOLDFAST_${spelled(key, "_
 
 export const flagName = (key: string): string => spelled(key, "-").toLowerCase()
 
-/** An integer within a range. `unit` describes it in error messages. */
+/** Defines an integer setting with a valid range. `unit` is used in error messages. */
 const integer = <F extends number | null>(
   key: string,
   range: { readonly minimum: number; readonly maximum: number; readonly unit: string },
@@ -56,7 +59,7 @@ export const count = (
   about: string
 ): Setting<number, number> => integer(key, { minimum: 1, maximum, unit }, fallback, about)
 
-/** A string that matches the schema. */
+/** Defines a string setting that is validated by a schema. */
 export const text = <A extends string, F extends A | null>(
   key: string,
   schema: Schema.Codec<A, string>,
@@ -65,7 +68,7 @@ export const text = <A extends string, F extends A | null>(
   about: string
 ): Setting<A, F> => ({ key, about, allowed, fallback, config: Config.schema(schema, key) })
 
-/** One of a fixed set of values, case-insensitive. */
+/** Defines a setting that accepts one of a fixed set of values, ignoring case. */
 export const choice = <const A extends ReadonlyArray<string>>(
   key: string,
   choices: A,
@@ -86,7 +89,7 @@ export const choice = <const A extends ReadonlyArray<string>>(
   )
 })
 
-/** A list of strings: comma-separated, or an array in sources that support arrays. */
+/** Defines a list setting. Its value is a comma-separated string, or an array in a config file. */
 export const list = (
   key: string,
   allowed: string,

@@ -9,7 +9,7 @@ import { choice, count, list, millis, port, type Setting, text } from "./Setting
 
 const HostName = Schema.String.check(Schema.isPattern(/^[A-Za-z0-9:._%-]+$/))
 
-/** As browsers send it: lowercase, and without the scheme's default port. */
+/** An HTTP origin in the form that browsers send: lowercase, and without the scheme's default port. */
 const Origin = Schema.String.check(
   Schema.makeFilter((text: string) => /^https?:/.test(text) && URL.canParse(text) && new URL(text).origin === text)
 )
@@ -259,7 +259,7 @@ export const sections: Readonly<Record<string, Readonly<Record<string, Setting<u
 
 type Settings = typeof settings
 
-/** A valid value for each setting; null if it is unset and has no fixed default. */
+/** The validated value of each setting. A value is null if the setting is unset and has no fixed default. */
 export type Values = {
   readonly [Key in keyof Settings]: Settings[Key] extends Setting<infer A, infer F> ? A | Extract<F, null> : never
 }

@@ -11,12 +11,15 @@ import { shown } from "./SettingsError.ts"
 export type Key = keyof Values
 
 export interface ParsedSettings {
-  /** A value is null if it is unset or invalid. */
+  /** The value of each setting, or null if it is unset or invalid. */
   readonly values: { readonly [K in Key]: Values[K] | null }
   readonly errors: ReadonlyArray<string>
   /** Whether any source has the setting, even with an invalid value. */
   readonly isGiven: (key: Key) => boolean
-  /** For example, `is 99 (from HOLDFAST_HTTP_PORT)`. Shows `value` if no source has the setting. */
+  /**
+   * Describes a setting's value and source for a message, such as `is 99 (from HOLDFAST_HTTP_PORT)`. Uses `value` if no
+   * source has the setting.
+   */
   readonly describe: (key: Key, value: unknown) => string
 }
 

@@ -1,5 +1,5 @@
 /**
- * Suggests the known name that a misspelled one probably stands for.
+ * Suggests the closest known name for a misspelled name.
  */
 export const nearestOf = (name: string, known: ReadonlyArray<string>): string | undefined =>
   known.find((key) => distance(key, name) <= 2 || bare(key) === bare(name))

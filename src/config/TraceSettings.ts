@@ -1,6 +1,6 @@
 /**
- * Reads the trace exporter's configuration from the OpenTelemetry environment variables. They are often set for other
- * programs on the machine, so they never stop a node or a command. An invalid value is ignored with a warning, as the
+ * Reads the trace exporter's configuration from the OpenTelemetry environment variables. These variables are often set
+ * for other programs, so an invalid value never stops a node or a command. It is ignored with a warning, as the
  * OpenTelemetry Environment Variable Specification requires for Boolean, Numeric and Enum values.
  */
 import { shown } from "./SettingsError.ts"
@@ -25,9 +25,9 @@ export interface TraceSettings {
 type Variables = Readonly<Record<string, string | undefined>>
 
 export interface ParsedTraceSettings {
-  /** Null if tracing is off. */
+  /** The exporter's settings, or null if tracing is disabled. */
   readonly settings: TraceSettings | null
-  /** One warning for each ignored value; none if tracing is off or has no endpoint. */
+  /** One warning for each ignored value. Empty if tracing is turned off or no endpoint is set. */
   readonly warnings: ReadonlyArray<string>
 }
 
@@ -77,7 +77,7 @@ const ratioOf = (sampler: typeof samplers[number], reader: VariableReader): numb
 /** Standard exporters that Holdfast does not implement. If only these are selected, no spans are exported. */
 const otherExporters = new Set(["none", "console", "logging", "zipkin", "jaeger"])
 
-/** The trace-specific variable overrides the one for all signals. */
+/** Returns the names of an OTLP variable in order of precedence: the trace-specific name, then the general name. */
 const ofTraces = (name: string) => [`OTEL_EXPORTER_OTLP_TRACES_${name}`, `OTEL_EXPORTER_OTLP_${name}`]
 
 class VariableReader {
@@ -88,7 +88,7 @@ class VariableReader {
     this.#variables = variables
   }
 
-  /** An empty variable counts as unset. */
+  /** Returns a variable's trimmed value, or null if it is unset or empty. */
   value(name: string): string | null {
     return this.#variables[name]?.trim() || null
   }
@@ -99,7 +99,9 @@ class VariableReader {
     return exporters.length > 0 && exporters.every((name) => otherExporters.has(name))
   }
 
-  /** The trace endpoint unchanged, or the general endpoint with the trace path appended. */
+  /**
+   * Returns the collector URL: the trace-specific endpoint as is, or the general endpoint with `/v1/traces` appended.
+   */
   url(): string | null {
     const [own, common] = ofTraces("ENDPOINT") as [string, string]
     const name = this.value(own) === null ? common : own
@@ -120,7 +122,9 @@ class VariableReader {
     return url.href
   }
 
-  /** A gRPC endpoint does not accept OTLP over HTTP. */
+  /**
+   * Returns false, with a warning, if the configured protocol is gRPC. A gRPC endpoint does not accept OTLP over HTTP.
+   */
   usesHttp(): boolean {
     const [name, value] = this.#first(ofTraces("PROTOCOL"))
     if (value?.toLowerCase() !== "grpc") return true
@@ -152,7 +156,7 @@ class VariableReader {
     return number >= 0 && number <= 1 ? number : this.#ignore(name, value, "a number from 0 to 1")
   }
 
-  /** Percent-encoded `key=value,…` pairs. One invalid pair discards them all. */
+  /** Parses a list of percent-encoded `key=value` pairs. If any pair is invalid, the whole list is ignored. */
   pairs(names: ReadonlyArray<string>): Readonly<Record<string, string>> {
     const [name, value] = this.#first(names)
     const pairs: Record<string, string> = {}

@@ -1,12 +1,12 @@
 /**
- * The control endpoint of the `holdfast dev` process that runs this node. Null for any other node.
+ * The control endpoint of the `holdfast dev` process that started this node. Null if the node was started another way.
  */
 import { Context } from "effect"
 
 export interface DevControl {
-  /** A local `host:port`. */
+  /** The loopback `host:port` of the control endpoint. */
   readonly address: string
-  /** Authenticates the node to that process. */
+  /** The token that authenticates the node to the `holdfast dev` process. */
   readonly token: string
 }
 

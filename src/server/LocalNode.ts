@@ -1,6 +1,6 @@
 /**
- * What the Redis and etcd ports may read from the node in this process, besides the lock service. Nothing here changes
- * state or checks permissions, so a port must consult the guard before it shows any of it to a client.
+ * Read-only access to the local node's state for the Redis and etcd ports. This service does not check permissions, so
+ * a port must call `Guard` before it returns any of this state to a client.
  */
 import { Context, Effect, Layer } from "effect"
 import type { Unreadable } from "../api/Problems.ts"
@@ -14,7 +14,7 @@ export class LocalNode extends Context.Service<
   Pick<RaftNode["Service"], "compatPorts" | "events" | "heldBackMillis" | "queryStale" | "status"> & {
     /** The caller's account name, or `operator`; null for a caller without a key. */
     readonly accountOf: (caller: Caller) => string | null
-    /** The account that a new session of this caller records, if any. */
+    /** Returns the account to record in a new session of this caller, if any. */
     readonly sessionAccount: (caller: Caller) => { readonly account: string } | undefined
     /** Succeeds after a linearizable round trip to the leader. */
     readonly confirmLeader: Effect.Effect<void, Unreadable>

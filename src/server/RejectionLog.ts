@@ -1,12 +1,12 @@
 /**
- * Makes the rejections of the Redis and etcd ports visible. Some client libraries report an error as "the lock is held"
- * or discard it, so the node counts every rejection and logs it at a limited rate.
+ * Counts and logs the requests that the Redis and etcd ports reject. Some client libraries discard errors or report
+ * them as "the lock is held", so the node's rate-limited log may be the only place that shows the cause.
  */
 import { Clock, Effect, FiberSet } from "effect"
 import { countRefusal } from "./metrics/Traffic.ts"
 
 export interface Rejection {
-  /** The command or call, such as `SET`. It becomes a metric label. */
+  /** The name of the rejected command or call, such as `SET`. Used as a metric label. */
   readonly request: string
   /** A short, fixed name for the cause, such as `ttl`. */
   readonly reason: string
@@ -18,12 +18,15 @@ export interface Rejection {
 
 const windowMillis = 60_000
 
-/** Clients choose request names, so the number of lines in one window needs its own limit. */
+/** The maximum number of log lines per minute. Needed because clients can send arbitrary request names. */
 const linesPerWindowMax = 20
 
 const loggedLengthMax = 400
 
-/** Logs each request and reason once a minute. `suppressed` counts the rejections since the previous line. */
+/**
+ * Returns a function that logs each combination of request name and reason at most once per minute. The `suppressed`
+ * field counts the rejections since the previous log line.
+ */
 export const makeRejectionLog = Effect.fnUntraced(function*(port: "Redis" | "etcd", counts: Map<string, number>) {
   const clock = yield* Clock.Clock
   const run = yield* FiberSet.makeRuntime()
@@ -52,6 +55,9 @@ export const makeRejectionLog = Effect.fnUntraced(function*(port: "Redis" | "etc
 
 const printable = (text: string): string => text.slice(0, loggedLengthMax).replaceAll(/\p{Cc}/gu, "?")
 
-/** Describes a problem for clients of these ports, which have no `seq` to retry with. */
+/**
+ * Returns the error message for a Redis or etcd client. These clients cannot retry with a sequence number, so
+ * `OutcomeUnknown` gets different advice.
+ */
 export const portMessage = ({ _tag, detail }: { readonly _tag: string; readonly detail: string }): string =>
   _tag === "OutcomeUnknown" ? "The request may or may not have taken effect. Read the lock to find out." : detail

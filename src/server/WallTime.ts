@@ -3,12 +3,12 @@
  */
 import { DateTime } from "effect"
 
-/** ISO 8601 in UTC; null for 0, which means unknown. */
+/** Formats a Unix time in milliseconds as ISO 8601 in UTC. Returns null for 0, which means that the time is unknown. */
 export const wallTime = (millis: number): string | null => {
   if (millis === 0) return null
   if (millis !== latest.millis) latest = { millis, text: DateTime.formatIso(DateTime.makeUnsafe(millis)) }
   return latest.text
 }
 
-/** Under load, many consecutive events have the same timestamp. */
+/** Caches the last formatted timestamp, because under load many consecutive events have the same timestamp. */
 let latest = { millis: 0, text: "" }

@@ -1,6 +1,6 @@
 /**
- * Administration of accounts and keys, for HTTP and RPC. Each change is a command in the log, and this node has applied
- * it by the time it responds.
+ * Administration of accounts and access keys, for HTTP and RPC. Each change is a Raft log entry, which this node
+ * applies before it responds.
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -35,18 +35,21 @@ export class AccessAdmin extends Context.Service<AccessAdmin, {
   /** The current caller's permissions, according to this node. */
   readonly whoAmI: Effect.Effect<WhoAmI>
   readonly accounts: Effect.Effect<Accounts>
-  /** Only the response contains the key; the cluster stores its hash. A new account needs permissions. */
+  /**
+   * Creates an access key. The key appears only in the response; the cluster stores its hash. For a new account, the
+   * request must specify permissions.
+   */
   readonly makeKey: (key: NewKey) => Effect.Effect<KeyMade, AccessRefused | NodeTooOld | Unavailable>
   readonly setRights: (
     permissions: RightsSet
   ) => Effect.Effect<RightsSet, AccessRefused | NotFound | NodeTooOld | Unavailable>
-  /** Revokes one key by its ID, or the account with all its keys. With `now`, the account's locks end as well. */
+  /** Revokes one key by its ID, or an account with all its keys. With `now`, the account also loses its locks. */
   readonly revoke: (
     account: string,
     key: string | null,
     now: boolean
   ) => Effect.Effect<void, NotFound | NodeTooOld | Unavailable>
-  /** Whether authentication is enabled, and the unauthenticated clients of this node. */
+  /** Reports whether authentication is enabled, and lists the unauthenticated clients of this node. */
   readonly strangers: Effect.Effect<AccessView>
   readonly acts: Effect.Effect<ActsView>
   /** Enables authentication: clients without a key get only the permissions of `anonymous`. */
@@ -57,7 +60,7 @@ export class AccessAdmin extends Context.Service<AccessAdmin, {
   static readonly layer = Layer.effect(AccessAdmin, Effect.suspend(() => make))
 }
 
-/** A command without the fields that all commands have. */
+/** An access command without its common fields (`by`, `from` and `request`). */
 type Change = {
   [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request">
 }[
@@ -67,8 +70,8 @@ type Change = {
 const keyBytes = 16
 
 /**
- * The tolerated skew between this node's clock and the leader's. Beyond it, a key would expire long before or after the
- * requested time, so it is reissued using the leader's clock.
+ * The maximum clock skew between this node and the leader when issuing a key. With more skew, the key would expire too
+ * early or too late, so it is reissued using the leader's clock.
  */
 const clockSkewMillisMax = 60_000
 const defaultPermissions = ["free:*", "operate"]
@@ -76,7 +79,7 @@ const anonymousIsUnrestricted =
   "anonymous stands for all clients without a key. While authentication is disabled, they may do everything except " +
   "administer keys. Enable it first: holdfast auth enable"
 
-/** Account lists and the access log use these names for callers without an account. */
+/** Reserved names, which account lists and the access log use for callers without an account. */
 const reservedNames = ["operator", anonymous]
 const confusableName = (account: string, reserved: string): string =>
   `${account} could be mistaken for ${reserved}, which stands for ${
@@ -85,7 +88,10 @@ const confusableName = (account: string, reserved: string): string =>
 
 const noKeys = Effect.succeed<ReadonlyArray<ClusterKey>>([])
 
-/** An access key pins the cluster key, unless the nodes have CA-issued certificates, which clients verify instead. */
+/**
+ * Returns the cluster key fingerprint (pin) to embed in a new access key. Returns null if the nodes have CA-issued
+ * certificates, which clients verify instead.
+ */
 const pinFor = (key: ClusterKey | undefined) => key === undefined || key.authority !== undefined ? null : key.pin
 
 const make = Effect.gen(function*() {
@@ -142,7 +148,7 @@ const make = Effect.gen(function*() {
   })
 })
 
-/** Issues keys, whose expiry must be correct by the leader's clock. */
+/** Returns a function that issues access keys, with expiry times based on the leader's clock. */
 const makeKeyIssuer = Effect.fnUntraced(function*<E>(
   node: RaftNode["Service"],
   keys: Effect.Effect<ReadonlyArray<ClusterKey>>,
@@ -228,7 +234,7 @@ const toProblem = (reason: AccessRefusal, command: Change): AccessRefused | NotF
   return new AccessRefused({ reason, detail: details[reason](account) })
 }
 
-/** For the commands that cannot fail with `NotFound`. */
+/** Removes `NotFound` from the error type of a command that cannot fail with that error. */
 const withoutNotFound = <A, E, R>(effect: Effect.Effect<A, E | NotFound, R>) =>
   Effect.catchTag(effect as Effect.Effect<A, NotFound, R>, "NotFound", Effect.die) as Effect.Effect<
     A,

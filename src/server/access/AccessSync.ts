@@ -1,6 +1,6 @@
 /**
- * Waits until this node's access table is as recent as the leader's was when a request arrived. All waiting requests
- * share one query to the leader, at most ten times per second, so invalid keys cannot be used to flood it.
+ * Waits until this node's access table has caught up with the leader's. All waiting requests share one query to the
+ * leader, sent at most ten times per second, so requests with invalid keys cannot flood the leader.
  */
 import { Clock, Deferred, Effect, FiberSet } from "effect"
 import { NoLeader, type Overloaded } from "../../api/Problems.ts"
@@ -12,7 +12,7 @@ const queryIntervalMillis = 100
 const pollMillis = 10
 const pollsMax = 200
 
-/** Waits until this node has applied this many access changes, for at most two seconds. */
+/** Waits up to two seconds until this node has applied the given number of access changes. */
 export const awaitAccessChanges = (
   node: Pick<RaftNode["Service"], "access">,
   changes: number,
@@ -22,7 +22,7 @@ export const awaitAccessChanges = (
     ? Effect.void
     : Effect.flatMap(Effect.sleep(pollMillis), () => awaitAccessChanges(node, changes, pollsLeft - 1))
 
-/** Returns an effect that reports whether the node has caught up in time. */
+/** Creates an effect that waits for this node to catch up with the leader, and returns false on timeout. */
 const makeCatchUp = Effect.gen(function*() {
   const node = yield* RaftNode
   const fork = yield* FiberSet.makeRuntime()
@@ -54,8 +54,9 @@ const makeCatchUp = Effect.gen(function*() {
 })
 
 /**
- * A lagging node may not know that authentication is enabled, so it admits no caller without a key until it has caught
- * up with the leader once. A node without a cluster key relies on its stored state instead.
+ * Delays callers until this node's access table is recent enough to authorize them. A lagging node may not know that
+ * authentication is enabled, so unauthenticated callers wait until it has caught up with the leader once. A node
+ * without a cluster key relies on its stored state instead.
  */
 export const makeAccessSync = Effect.fnUntraced(function*(hasKey: boolean) {
   const { access, status } = yield* RaftNode

@@ -14,7 +14,9 @@ import { operationNames, permissionNames, problemNames, type ProblemTag } from "
 import { type Caller, CurrentCaller } from "./Caller.ts"
 import { type Operation, required, type Requirement } from "./RequiredPermissions.ts"
 
-/** `begun` is for an operation whose result comes later, such as a download. */
+/**
+ * The outcome of a successful audited operation. `begun` marks an operation that completes later, such as a download.
+ */
 type Success = "done" | "begun"
 
 export interface AuditEntry {
@@ -29,7 +31,7 @@ type Target = Readonly<Record<string, unknown>>
 
 interface CallerFields {
   readonly account: string
-  /** The id of the access key. */
+  /** The ID of the caller's access key. */
   readonly key?: string
   readonly from: string
 }
@@ -55,7 +57,7 @@ export const callerFields = (access: AccessTable, { from, isOperator, key }: Cal
   return { account, key: idOf({ hash: key }), from }
 }
 
-/** Logs at every log level except `none`. */
+/** Emits the log message regardless of the configured log level, unless that level is `none`. */
 const logAlways = (log: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.flatMap(
     References.MinimumLogLevel,
@@ -90,7 +92,10 @@ export const audited = <A, E, R>(
           guard.audit(caller, { does, to: targetOf(Exit.isSuccess(exit) ? exit.value : undefined), ...outcome })
         })))
 
-/** An interrupted operation may still take effect, so its outcome is unknown. */
+/**
+ * Returns the audit outcome of a failed operation. An interrupted operation may still take effect, so its outcome is
+ * unknown.
+ */
 const failureOf = (exit: Exit.Failure<unknown, unknown>): Pick<AuditEntry, "outcome" | "reason"> => {
   const failure = exit.cause.reasons.find((reason) => reason._tag === "Fail")
   return failure === undefined ? { outcome: "OutcomeUnknown" } : problemIn(failure.error)
@@ -107,8 +112,8 @@ const isProblemTag = (tag: string): tag is ProblemTag => Object.hasOwn(problemNa
 const minuteMillis = 60_000
 
 /**
- * Counts denials by permission and reason, and logs one per minute for each account and permission, so that no caller
- * can fill the memory or the disk.
+ * Returns a function that counts denied requests by permission and reason. It logs at most one denial per minute for
+ * each account and permission, so that a caller cannot exhaust memory or disk space.
  */
 export const makeDenialLog = Effect.fnUntraced(function*(access: () => AccessTable) {
   const traffic = yield* Traffic

@@ -1,6 +1,6 @@
 /**
- * A caller's credentials, independent of the port. Each operation resolves them to an account and its permissions in
- * the current state, so revoking a key takes effect immediately.
+ * A caller's credentials, independent of the protocol. Every operation looks up the account and its permissions again,
+ * so revoking a key takes effect immediately.
  */
 import { Context, Effect } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
@@ -8,7 +8,7 @@ import type { Tls } from "../../config/TlsSettings.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
 
 export interface Caller {
-  /** The hash of the access key: see `AccessKey.hashOf`. Null if the caller has none. */
+  /** The hash of the caller's access key (see `AccessKey.hashOf`), or null if the caller sent no key. */
   readonly key: string | null
   /** Whether the caller has authenticated with the cluster key. */
   readonly isOperator: boolean
@@ -18,15 +18,15 @@ export interface Caller {
   readonly from: string
   /** The error message for a missing key. The default explains how to configure Holdfast's own clients. */
   readonly needsKey?: string | undefined
-  /** The error message for a missing administrator key, if it differs. */
+  /** The error message for a missing administrator key. Defaults to `needsKey`. */
   readonly needsAdminKey?: string | undefined
 }
 
 export const noCredentials: Caller = { key: null, isOperator: false, isPrivate: false, from: "" }
 
 /**
- * Combines a connection's identity with the key that it carried. A loopback connection counts as private, unless a
- * local proxy reports that it received the request in plaintext.
+ * Builds a `Caller` from a connection's TLS identity and the access key that the client sent. A loopback connection
+ * counts as private, unless a local proxy reports that it received the request in plaintext.
  */
 export const callerOf = (
   { from, isEncrypted, isOperator }: TlsIdentity,
@@ -36,7 +36,7 @@ export const callerOf = (
 
 export const isOnThisMachine = (from: string): boolean => /^(::1|(::ffff:)?127\.\d+\.\d+\.\d+)$/.test(from)
 
-/** The account that owns this caller's sessions, or `operator`; null for a caller without a key. */
+/** Returns the account that owns the caller's sessions: its account name, `operator`, or null if it has no key. */
 export const accountOf = (access: AccessTable, { isOperator, key }: Caller): string | null => {
   if (isOperator) return "operator"
   // A key that this node does not know yet maps to the empty account name, which has no sessions.
@@ -46,16 +46,19 @@ export const accountOf = (access: AccessTable, { isOperator, key }: Caller): str
 /** The `plainHttp` setting: which clients may send access keys without TLS. */
 export class PlainHttp extends Context.Service<PlainHttp, Tls["plainHttp"]>()("server/access/PlainHttp") {}
 
-/** `callerOf` for the ports that may be behind a TLS-terminating proxy. */
+/** Creates a variant of `callerOf` that treats every connection as private if `plainHttp` is `proxied`. */
 export const makeCallerOf = Effect.map(PlainHttp, (plainHttp): typeof callerOf => (...credentials) => {
   const caller = callerOf(...credentials)
   return plainHttp === "proxied" ? { ...caller, isPrivate: true } : caller
 })
 
-/** The caller for the node's own requests. */
+/** The identity that the node uses for its own internal requests. */
 export const internalCaller: Caller = { key: null, isOperator: true, isPrivate: true, from: "" }
 
-/** The size limit for a message or body from a caller without permissions. It suffices to get an error response. */
+/**
+ * The maximum message or body size for a caller without permissions. Large enough for a normal request, so that the
+ * caller gets a proper error response.
+ */
 export const unauthenticatedBytesMax = 16_384
 
 /** The caller of the current request. The default has no credentials. */

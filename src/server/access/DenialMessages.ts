@@ -11,18 +11,18 @@ const newKeyCommand = "holdfast key new NAME --allow 'acquire:jobs/*'"
 export const noKey = "the cluster requires a key: set HOLDFAST_KEY or HOLDFAST_KEY_FILE. An operator can create one " +
   `with: ${newKeyCommand}`
 
-/** For HTTP requests without a key. */
+/** The error message for an HTTP request without an access key. */
 export const noHeader = "the cluster requires a key: send it in the header `Authorization: Bearer KEY`, or set " +
   `HOLDFAST_KEY for Holdfast's own client. An operator can create one with: ${newKeyCommand}`
 
 export const noAdminHeader = "only an administrator may do this, even while authentication is disabled: send a key " +
   "with the admin permission in the header `Authorization: Bearer KEY`"
 
-/** For etcd clients. */
+/** The error message for an etcd client that sent no credentials. */
 export const noUser = "the cluster requires a key: set the user and password, as in --user NAME:KEY. An operator can " +
   `create the key with: ${newKeyCommand}`
 
-/** For an HTTP request with a valid key in a malformed header. */
+/** The error message for an HTTP request that has a valid key in a malformed header. */
 export const misplacedKey = "the access key of this request is in the wrong format: send it in the header " +
   "`Authorization: Bearer KEY`, without quotes"
 
@@ -59,14 +59,20 @@ const clusterActions: Readonly<Record<ClusterPermission, string>> = {
   admin: "administer the cluster"
 }
 
-/** A permission for a lock or prefix, permission to acquire some lock, a cluster permission, or the cluster key. */
+/**
+ * The permission that a denied caller lacks: one for a lock or prefix, permission to acquire at least one lock, a
+ * cluster permission, or the cluster key.
+ */
 export type MissingPermission =
   | { readonly kind: LockPermission; readonly name: string }
   | "some acquire"
   | ClusterPermission
   | "cluster key"
 
-/** The message must end with the suggested permission: released clients replace it (see `forLock`). */
+/**
+ * Builds the message of a `Forbidden` error. The message must end with the suggested permission, because released
+ * clients rewrite that part (see `forLock`).
+ */
 export const forbidden = (account: string, may: ReadonlyArray<string>, missing: MissingPermission): string => {
   if (missing === "cluster key") return needsClusterKey
   const [action, permission] = describe(missing)

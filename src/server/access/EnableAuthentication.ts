@@ -1,6 +1,7 @@
 /**
  * Enables authentication on a running cluster in two phases. First, every member durably records that it accepts only
- * peers with the cluster key. Only then do clients need a key. A member that was offline is thus never a back door.
+ * peers with the cluster key. Then the cluster starts requiring keys from clients. This order ensures that a member
+ * that was offline cannot be used to bypass authentication.
  */
 import { Effect } from "effect"
 import { AccessRefused } from "../../api/VersionedProblems.ts"
@@ -9,7 +10,7 @@ import type { RaftNode } from "../../node/RaftNode.ts"
 
 type Step = { readonly _tag: "RequireKey"; readonly isRequired: boolean } | { readonly _tag: "Close" }
 
-/** `change` runs one command, and completes when this node has applied it. */
+/** Enables authentication in two phases. `change` must run one command and wait until this node has applied it. */
 export const enableAuthentication = Effect.fnUntraced(function*<E>(
   node: Pick<RaftNode["Service"], "access" | "keyHolders" | "status">,
   hasKey: boolean,
@@ -48,7 +49,10 @@ const obstacleOf = ({ hasKey, isLinked, isOld, nodeId }: KeyHolder): string | nu
   return hasKey ? null : `${nodeId} ${noKey}`
 }
 
-/** Waits until all members have stored the log up to this index. Returns a message for each one that is late. */
+/**
+ * Waits until all members have stored the log up to `index`. Returns an error message for each member that has not done
+ * so in time.
+ */
 const awaitReplication = Effect.fnUntraced(function*(node: Pick<RaftNode["Service"], "keyHolders">, index: number) {
   for (let left = pollsMax;; left--) {
     const late = node.keyHolders().flatMap((member) =>

@@ -15,8 +15,8 @@ export interface Expiry {
 const dayMillis = 86_400_000
 
 /**
- * An account expires with its last key. Short-lived keys are omitted, because they are meant to expire, and so are keys
- * that expired more than a week ago.
+ * Lists the expiry times of certificates and accounts. An account expires when its last key does. Short-lived keys are
+ * omitted because they are meant to expire. Keys that expired more than a week ago are also omitted.
  */
 export const expiriesOf = (
   files: ReadonlyMap<string, FileState>,
@@ -35,7 +35,7 @@ export const expiriesOf = (
   return expiries
 }
 
-/** The days before an expiry at which one warning is logged. */
+/** The numbers of days before an expiry at which a warning is logged. */
 const stages = [0, 1, 7, 30]
 
 export const layer = Layer.effectDiscard(Effect.gen(function*() {

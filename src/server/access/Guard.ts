@@ -1,6 +1,7 @@
 /**
- * Authorization: decides whether a caller may perform an operation. The node that receives a request decides before it
- * proposes anything. Log entries are never checked again, so members of different releases reach the same state.
+ * Authorization: decides whether a caller may perform an operation. The node that receives a request authorizes it
+ * before proposing a command. Log entries are not checked again when applied, so members that run different releases
+ * reach the same state.
  *
  * A node that does not know a key first catches up with the leader, because the key may be new.
  */
@@ -26,13 +27,16 @@ export class Guard extends Context.Service<Guard, {
   /** Returns the denial, or null if the operation is allowed. `name` is a lock name, or a prefix that ends in `*`. */
   readonly authorize: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null
   /**
-   * Whether the caller needs no checks, now or later, except to administer access. This applies to callers without a
-   * key on a node without a cluster key, because authentication cannot be enabled until that node has one.
+   * Whether permission checks can be skipped for this caller, except for access administration. True for an
+   * unauthenticated caller on a node without a cluster key, because authentication cannot be enabled until the node
+   * restarts with a cluster key.
    */
   readonly isExempt: (caller: Caller) => boolean
-  /** The caller's lock permissions; null if they are unrestricted. */
+  /** Returns the caller's lock permissions, or null if the caller is unrestricted. */
   readonly permissionsOf: (caller: Caller) => Permissions | null
-  /** Counts an acquire against the caller's rate limit. Returns the error if it exceeds the limit, or null. */
+  /**
+   * Counts an acquire against the caller's rate limit. Returns an error if the limit is exceeded, and otherwise null.
+   */
   readonly checkRate: (caller: Caller) => Overloaded | null
   /** Calls `onDenied` once, when the operation is no longer allowed. Returns a function that stops watching. */
   readonly watchPermission: (
@@ -45,9 +49,12 @@ export class Guard extends Context.Service<Guard, {
   readonly lastUseOf: (key: string) => number | null
   /** Writes an entry to the audit log: see `Audit.ts`. */
   readonly audit: (caller: Caller, entry: AuditEntry) => void
-  /** The callers without a key. Null on a node without a cluster key, which has no other callers. */
+  /**
+   * Returns the unauthenticated callers that this node has seen. Returns null on a node without a cluster key, where
+   * all callers are unauthenticated.
+   */
   readonly strangers: () => UnauthenticatedCallers | null
-  /** If this node does not know the caller's key, waits until it knows all keys issued so far. */
+  /** If the caller's key is unknown to this node, waits until the node has learned of all keys issued so far. */
   readonly catchUpFor: (caller: Caller) => Effect.Effect<void, NoLeader | Overloaded>
 }>()("server/access/Guard") {
   static readonly layer = Layer.effect(Guard, Effect.suspend(() => make))
@@ -136,8 +143,8 @@ const denialFor = (
 }
 
 /**
- * Runs the effect if the current caller may perform the operation, and interrupts it if the permission is lost. Every
- * endpoint declares the resulting errors, so they do not appear in the type.
+ * Runs the effect if the current caller may perform the operation, and interrupts it if the caller loses the
+ * permission. Authorization errors are omitted from the type because every endpoint already declares them.
  */
 export const allowed = <A, E, R>(
   guard: Guard["Service"],
@@ -152,7 +159,10 @@ export const allowed = <A, E, R>(
     return Effect.raceFirst(effect, failWhenDenied(guard, caller, operation, name) as Effect.Effect<never>)
   })
 
-/** Like `allowed`, and also fails the stream when the permission is lost. */
+/**
+ * Opens a stream if the current caller may perform the operation, and fails the stream if the caller loses the
+ * permission.
+ */
 export const allowedStream = <A, E, R, Failure>(
   guard: Guard["Service"],
   operation: Operation,
@@ -164,7 +174,7 @@ export const allowedStream = <A, E, R, Failure>(
     return allowed(guard, operation, name, Effect.map(opened, Stream.interruptWhen(denied)))
   })
 
-/** Fails shortly after the caller loses the permission. */
+/** Returns an effect that fails shortly after the caller loses permission for the operation. */
 export const failWhenDenied = (
   guard: Guard["Service"],
   caller: Caller,
@@ -178,5 +188,8 @@ export const failWhenDenied = (
     () => Effect.sleep(graceMillis)
   )
 
-/** Lets a caller that has revoked its own permission receive the response to that request. */
+/**
+ * The delay before a denied operation is interrupted, so that a caller that revokes its own permission still receives
+ * the response.
+ */
 const graceMillis = 100

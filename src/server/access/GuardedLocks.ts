@@ -1,6 +1,6 @@
 /**
- * The lock service that every port uses: `Locks` behind the guard. Each operation requires its permission. In results
- * that name several locks, the caller sees only the names that it may read.
+ * Wraps the `Locks` service with permission checks; every port uses this wrapper. Results that mention several locks
+ * are redacted, so the caller sees only the names that it may read.
  */
 import { Effect, FiberSet } from "effect"
 import type { Permissions } from "../../access/Permissions.ts"
@@ -75,7 +75,7 @@ const guardPerform = (
   )
 }
 
-/** Each `Take` in a transaction counts as an acquire. */
+/** Checks the permission and rate limit for each `Take` change in a transaction, as for an acquire. */
 const checkTakes = (guard: Guard["Service"], caller: Caller, changes: ReadonlyArray<LockChange>) => {
   for (const { _tag, lock } of changes) {
     const error = _tag === "Take" ? guard.authorize(caller, "Acquire", lock) ?? guard.checkRate(caller) : null
@@ -85,8 +85,8 @@ const checkTakes = (guard: Guard["Service"], caller: Caller, changes: ReadonlyAr
 }
 
 /**
- * The callback form of `allowed`, for an acquire. Even a non-blocking acquire may wait for a leader. An acquire
- * outlives its connection, so its permissions are watched until it completes.
+ * Runs a callback-style acquire, and cancels it if the caller loses permission. Permissions are watched until the
+ * acquire completes, because it can outlive its connection, and even a non-blocking acquire may wait for a leader.
  */
 const whilePermitted = (
   watchPermissions: (onDenied: (denial: NotAllowed) => void) => () => void,
@@ -117,8 +117,8 @@ const whilePermitted = (
 }
 
 /**
- * Removes a denied caller from the queue. The node that queued it has normally done so already. If that node crashed,
- * however, the caller would be granted the lock without ever learning of it.
+ * Removes a caller that has lost its permission from the lock's wait queue. Normally the node that queued the caller
+ * has already done so. If that node crashed, the caller would otherwise be granted the lock without knowing it.
  */
 const leaveQueue = Effect.fnUntraced(
   function*(locks: LockPrimitives, denied: AcquireOperation, inSession: SessionContext) {
@@ -145,7 +145,10 @@ const guardFree = (guard: Guard["Service"], locks: LockPrimitives): LockPrimitiv
     return Effect.map(allowed(guard, "free", name, logged), (freed) => redactFreed(guard.permissionsOf(caller), freed))
   })
 
-/** Only the state machine knows which other locks a force-release ends, so the command carries the permissions. */
+/**
+ * Returns the locks that the caller may force-release, for inclusion in the command. Only the state machine knows which
+ * other locks a force-release affects, so it has to make that check.
+ */
 const mayEndOf = (guard: Guard["Service"], caller: Caller): MayEnd => {
   const permissions = guard.permissionsOf(caller)
   return permissions === null ? {} : { mayEnd: permissions.within("free", "") }
@@ -215,7 +218,7 @@ const listWithin = (list: LockPrimitives["list"], scopes: ReadonlyArray<string>)
 const isVisible = (permissions: Permissions, name: string | null): boolean =>
   name !== null && permissions.allows("look", name)
 
-/** Steps at locks that the caller may not read stay in the wait-for cycle, without their name and label. */
+/** Removes the name and label from each step of a wait-for cycle whose lock the caller may not read. */
 const redactCycle = (permissions: Permissions, cycle: Deadlock["circle"]): Deadlock["circle"] =>
   cycle.map((step) => isVisible(permissions, step.name) ? step : { ...step, name: null, label: null })
 

@@ -1,6 +1,6 @@
 /**
- * Wraps the node's services with the guard and the audit log. The ports get their services only from this layer,
- * so no request bypasses either.
+ * Wraps the node's services with permission checks and audit logging. The ports get their services only from this
+ * layer, so no request can bypass either.
  */
 import { Context, Effect, Layer } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
@@ -22,7 +22,7 @@ import { allowed, allowedStream, failWhenDenied, Guard } from "./Guard.ts"
 import * as GuardedLocks from "./GuardedLocks.ts"
 import { type Operation, required } from "./RequiredPermissions.ts"
 
-/** The methods of a service that callers can request. The others are internal, or go through `perform`. */
+/** The service methods that require a permission. The excluded methods are internal, or are checked in `perform`. */
 type OperationsOf<Service> = Service extends unknown ? Exclude<keyof Service, Unguarded> : never
 
 type Unguarded =
@@ -44,7 +44,7 @@ required satisfies Record<OperationsOf<Services> | SessionOperation["_tag"], unk
 
 export const layer = Layer.effectContext(Effect.gen(function*() {
   const guard = yield* Guard
-  /** For operations that involve no lock. */
+  /** Adds the permission check and audit logging to an operation that does not involve a lock. */
   const protect: Protect = (operation, effect, targetOf) =>
     allowed(guard, operation, undefined, audited(guard, operation, effect, targetOf))
   return Context.make(Locks, yield* GuardedLocks.make).pipe(
@@ -86,7 +86,10 @@ const guardAdmin = (
   )
 })
 
-/** `unready` is public, because supervisors have no key. So is `age`, which is only part of other responses. */
+/**
+ * Adds permission checks to `ClusterStatus`. `unready` is not checked, because health probes have no key. `age` is not
+ * checked, because it appears only inside other responses.
+ */
 const guardStatus = (protect: Protect, status: ClusterStatus["Service"]): ClusterStatus["Service"] => ({
   ...status,
   status: protect("status", status.status),
@@ -114,7 +117,7 @@ const guardAccess = (protect: Protect, access: AccessAdmin["Service"]): AccessAd
   openAccess: protect("openAccess", access.openAccess)
 })
 
-/** Each watcher receives only the events of locks that it may read. */
+/** Adds permission checks to `Events`, so that each watcher receives events only for the locks that it may read. */
 export const guardEvents = (
   guard: Guard["Service"],
   access: () => AccessTable,
@@ -132,7 +135,10 @@ export const guardEvents = (
     })
 })
 
-/** Permissions may change while a stream is open. */
+/**
+ * Returns a function that yields the lock names and prefixes that the caller may currently watch. Permissions can
+ * change while a stream is open.
+ */
 const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): Audience["scopes"] => {
   const scopesBy = (permissions: Permissions | null) => permissions?.within("look", prefix) ?? [`${prefix}*`]
   let permissions = guard.permissionsOf(caller)
@@ -145,8 +151,9 @@ const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): Audi
 }
 
 /**
- * While authentication is disabled, callers without a key cannot be distinguished. Their addresses do not help, because
- * many programs share the address of a proxy or container host. Among them, only local callers may use the reserve.
+ * Determines which watcher limits apply to a caller. While authentication is disabled, unauthenticated callers have no
+ * per-account limit, and only local ones may use the reserved slots. They cannot be limited by address, because many
+ * programs share the address of a proxy or container host.
  */
 const quotaOf = (access: AccessTable, caller: Caller): WatcherQuota => {
   const name = accountOf(access, caller)

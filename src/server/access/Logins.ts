@@ -1,9 +1,11 @@
 /**
- * Browser logins. A browser cannot add headers to some requests, so it gets a cookie that stands in for an access key
- * for twelve hours. The cookie names the account and the key, which each request looks up, so it ends with the key.
+ * Browser logins. A browser cannot add headers to some requests, so it gets a cookie that replaces the access key for
+ * twelve hours. The cookie identifies the account and the key. Every request looks up that key, so revoking the key
+ * invalidates the cookie.
  *
- * The cookie is signed with the key's hash, which is in the replicated state, and the cluster key, which is not. Every
- * node can thus verify it without storing anything, and a stolen backup is not enough to forge one.
+ * The cookie is signed with two secrets: the access key's hash, which is in the replicated state, and the cluster key,
+ * which is not. Every node can therefore verify a cookie without storing it, and a stolen backup is not enough to forge
+ * one.
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { Buffer } from "node:buffer"
@@ -15,15 +17,15 @@ import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 export const loginMillis = 12 * 60 * 60 * 1_000
 
 export class Logins extends Context.Service<Logins, {
-  /** Issues a cookie for the key with this hash. Null if the key is unknown. */
+  /** Issues a login cookie for the access key with the given hash. Returns null if the key is unknown. */
   readonly begin: (key: string) => Effect.Effect<string | null>
-  /** The hash of the cookie's key. Null if the cookie has expired or is invalid. */
+  /** Returns the hash of the access key that a login cookie represents, or null if the cookie is expired or invalid. */
   readonly keyOf: (cookie: string) => Effect.Effect<string | null>
 }>()("server/access/Logins") {
   static readonly layer = Layer.effect(Logins, Effect.suspend(() => make))
 }
 
-/** A node without a cluster key has no secret outside the replicated state. */
+/** The signing secret of a node without a cluster key is empty, so its cookies depend only on the replicated state. */
 const noSecrets = Effect.succeed([""])
 
 const make = Effect.gen(function*() {

@@ -1,6 +1,7 @@
 /**
- * Warns when authentication is disabled and this node listens on a non-loopback address. A cluster key alone does not
- * enable authentication, so this checks the replicated state. The settings warn about a node without a cluster key.
+ * Warns when authentication is disabled and this node listens on a non-loopback address. Having a cluster key does not
+ * imply that authentication is enabled, so this module checks the replicated state. For a node without a cluster key,
+ * `config/Warnings.ts` issues the warning.
  */
 import { Effect, Layer } from "effect"
 import { NodeConfig } from "../../config/NodeConfig.ts"
@@ -9,7 +10,7 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 import { ClusterStatus } from "../cluster/ClusterStatus.ts"
 
-/** Warns once, and again each time authentication is disabled. */
+/** Logs the warning once at startup if authentication is disabled, and again whenever it is disabled later. */
 export const layer = Layer.effectDiscard(Effect.gen(function*() {
   const { host } = yield* NodeConfig
   if (isLoopback(host) || (yield* ClusterKeys) === null) return

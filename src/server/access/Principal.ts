@@ -55,7 +55,7 @@ const operator: Principal = { _tag: "Operator" }
 const guest: Principal = { _tag: "Guest" }
 const invalidKey = (detail: string): Principal => ({ _tag: "InvalidKey", detail })
 
-/** The principal's lock permissions; null if they are unrestricted. */
+/** Returns the principal's lock permissions, or null if the principal is unrestricted. */
 export const permissionsOf = (principal: Principal, table: AccessTable): Permissions | null => {
   if (principal._tag === "Operator" || principal._tag === "Guest") return null
   const account = principal._tag === "InvalidKey" ? undefined : principal.account

@@ -1,5 +1,5 @@
 /**
- * Enforces the acquire rate limit of accounts on this node, with a token bucket that holds one second's worth.
+ * Enforces each account's acquire rate limit on this node, using a token bucket that allows a burst of one second.
  */
 import { type Account, accountsMax } from "../../access/AccessState.ts"
 import { Overloaded } from "../../api/Problems.ts"
@@ -13,12 +13,14 @@ export class RateLimiter {
   readonly #byAccount = new Map<string, Bucket>()
   readonly #now: () => number
 
-  /** `now` is in milliseconds. */
+  /** `now` returns the current time in milliseconds. */
   constructor(now: () => number) {
     this.#now = now
   }
 
-  /** Counts one acquire. Returns the error if it exceeds the limit, or null. */
+  /**
+   * Counts one acquire against the account's rate limit. Returns an error if the limit is exceeded, and otherwise null.
+   */
   take({ limits, name }: Account): Overloaded | null {
     const max = limits?.rate
     if (max === undefined) return null

@@ -24,7 +24,7 @@ export const required = {
   Acquire: "acquire",
   Release: "own",
   SetValue: "own",
-  // Each `Take` also needs what an acquire needs.
+  // Each `Take` change also requires the permission for an acquire.
   Transact: "own",
   // The locks of a key range are known only to the state machine: see `etcd/KeyPermissions.ts`.
   KeyTxn: "own",
@@ -69,13 +69,13 @@ export const required = {
   openAccess: "cluster key"
 } as const satisfies Record<string, Requirement>
 
-/** Whether the operation administers access. It then needs a key even while authentication is optional. */
+/** Whether the operation administers access. Such an operation requires a key even while authentication is disabled. */
 export const isForAdministrators = (operation: Operation): boolean => {
   const right = required[operation]
   return right === "admin" || right === "cluster key"
 }
 
-/** The permission that `permissions` lacks for this requirement; null if it is satisfied. */
+/** Returns the permission that the caller lacks for a requirement, or null if the requirement is satisfied. */
 export const missingPermission = (
   permissions: Permissions,
   right: Requirement,

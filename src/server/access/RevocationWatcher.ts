@@ -19,7 +19,10 @@ interface Watch {
 
 const intervalMillis = 400
 
-/** One fiber checks all operations, and runs only while there are any. */
+/**
+ * Returns a function that watches the permission of a long-running operation. One fiber rechecks all watched
+ * operations, and it stops when none remain.
+ */
 export const makeRevocationWatcher = Effect.fnUntraced(function*(
   access: () => AccessTable,
   check: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null

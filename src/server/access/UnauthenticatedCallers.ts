@@ -6,18 +6,18 @@ import { permissionFor } from "../../access/PermissionHints.ts"
 import { type Operation, required } from "./RequiredPermissions.ts"
 
 interface Seen {
-  /** In the syntax of `key new --allow`. */
+  /** The permissions that the caller has used, in the syntax of `key new --allow`. */
   readonly permissions: Set<string>
   lastMillis: number
 }
 
-/** There may be very many callers and lock names. */
+/** The maximum number of callers recorded. Together with the limit on permissions per caller, it bounds memory use. */
 const callersMax = 1_000
 const rightsMax = 64
 const pauseMillis = 1_000
 
 export class UnauthenticatedCallers {
-  /** By address, with the most recent caller last. */
+  /** The recorded callers, keyed by address, with the most recent caller last. */
   readonly #seen = new Map<string, Seen>()
   readonly #now: () => number
   readonly sinceMillis: number
@@ -55,7 +55,10 @@ export class UnauthenticatedCallers {
   }
 }
 
-/** Null for what any key may do, for what an acquire implies, and for `admin`, which is never suggested. */
+/**
+ * Returns the permission to suggest for a caller that performed this operation. Returns null if any key allows the
+ * operation or the acquire permission implies it. `admin` is never suggested.
+ */
 const permissionUsed = (operation: Operation, name: string | undefined): string | null => {
   const right = required[operation]
   switch (right) {

@@ -29,19 +29,19 @@ import { ClusterStatus } from "./ClusterStatus.ts"
 export class ClusterAdmin extends Context.Service<ClusterAdmin, {
   readonly members: Effect.Effect<Members>
   /**
-   * Succeeds once the node is a learner; it is promoted to voter automatically. Also succeeds if the node is already a
-   * member at this address. Fails with `already-member` if it has another address, and with `address-in-use` if another
-   * member has this one.
+   * Adds a node as a learner, which is later promoted to voter automatically. Succeeds without effect if the node is
+   * already a member at this address. Fails with `already-member` if the node is a member at another address, and with
+   * `address-in-use` if another member has this address.
    */
   readonly addMember: (member: NewMember) => Effect.Effect<void, ChangeInProgress | ChangeRefused | Unavailable>
-  /** Fails with `NotFound` if there is no such member. The last voter cannot be removed (`last-voter`). */
+  /** Removes a member. Fails with `NotFound` if there is no such member, and with `last-voter` for the last voter. */
   readonly removeMember: (
     id: NodeId
   ) => Effect.Effect<void, NotFound | ChangeInProgress | ChangeRefused | Unavailable>
   /**
-   * Returns the new leader. Succeeds without effect if the target is already the leader. Fails with `not-a-voter` or
-   * `unreachable`. Without a target, `unreachable` means that no other voter can take over. Nodes of the first release
-   * do not support transfers, and count as `unreachable`.
+   * Transfers leadership and returns the new leader. Succeeds without effect if the target is already the leader. Fails
+   * with `not-a-voter` if the target is a learner, and with `unreachable` if the target (or, without a target, every
+   * other voter) cannot take over. Nodes of the first release do not support transfers, and count as `unreachable`.
    */
   readonly transferLeadership: (
     transfer: Transfer
@@ -128,7 +128,7 @@ const details: Record<RefusalReason, (target: string) => string> = {
 
 const snapshotFailed = ({ message }: SnapshotStoreError | SnapshotRefused) => new SnapshotFailed({ detail: message })
 
-/** Adding a member cannot fail with `NotFound`. */
+/** Removes `NotFound` from the error type, because adding a member cannot fail with that error. */
 const orDieOfNotFound = <A, E>(effect: Effect.Effect<A, E | NotFound>) =>
   Effect.catchTag(effect as Effect.Effect<A, NotFound>, "NotFound", Effect.die) as Effect.Effect<
     A,

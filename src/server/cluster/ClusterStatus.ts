@@ -1,5 +1,6 @@
 /**
- * This node's view of its cluster. It contacts no other node, so it is cheap, works without a leader, and may be stale.
+ * Reports the cluster status as this node sees it. No other node is contacted, so the status is cheap to read and
+ * available without a leader, but may be stale.
  */
 import { Context, Effect, Layer } from "effect"
 import { oldestReleaseFor, type Status } from "../../api/Cluster.ts"
@@ -9,7 +10,7 @@ import { RaftNode } from "../../node/RaftNode.ts"
 
 export class ClusterStatus extends Context.Service<ClusterStatus, {
   readonly status: Effect.Effect<Status>
-  /** Null if there is a leader and this node has applied its committed entries; otherwise the reason. */
+  /** The reason why this node is not ready, or null if it has a leader and has applied the committed entries. */
   readonly unready: Effect.Effect<string | null>
   /** How stale this node's state may be, in milliseconds; 0 while it has a leader. */
   readonly age: Effect.Effect<number>

@@ -15,7 +15,10 @@ import { PeerHttp } from "./PeerHttp.ts"
 
 export class ClusterView extends Context.Service<ClusterView, {
   readonly view: Effect.Effect<NodeView>
-  /** Queries every member, at the address that it advertised. A member that does not respond in time has no view. */
+  /**
+   * Queries the state of every member at its advertised address. The view is null for a member that does not respond in
+   * time.
+   */
   readonly overview: Effect.Effect<Overview>
   /** The samples of the last 15 minutes, for this node and for all members. */
   readonly viewPast: Effect.Effect<NodePast>
@@ -65,7 +68,7 @@ const make = Effect.gen(function*() {
   return ClusterView.of({ view, overview: forEachMember(overviewOf), viewPast, overviewPast: forEachMember(samplesOf) })
 })
 
-/** Far longer than a healthy node needs, and short enough for a live page. */
+/** The timeout for querying a peer: far longer than a healthy node needs, but short enough for a live dashboard. */
 const peerTimeoutMillis = 800
 
 const viewOf = (
@@ -116,7 +119,10 @@ const sum = <K>(counts: ReadonlyMap<K, number>, keys: ReadonlyArray<K>): number 
 const sampleIntervalMillis = 5000
 const samplesMax = 180
 
-/** Samples a value while the scope is open, in memory only. Returns an effect for the samples, oldest first. */
+/**
+ * Samples a value periodically until the scope closes, and keeps the samples in memory. Returns an effect that reads
+ * the samples, oldest first.
+ */
 export const sample = Effect.fnUntraced(function*<A extends object>(read: Effect.Effect<A>) {
   const samples: Array<{ readonly at: number; readonly value: A }> = []
   const takeSample = Effect.gen(function*() {

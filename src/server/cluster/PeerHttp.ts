@@ -1,6 +1,6 @@
 /**
- * An HTTP client for requests to other nodes. With a cluster key, both sides authenticate over TLS first. A cluster
- * that requires authentication thus serves its own nodes, and no outsider can impersonate one.
+ * An HTTP client for requests to other nodes. With a cluster key, it uses mutual TLS, so the requests succeed when
+ * authentication is required and an outsider cannot impersonate a node.
  */
 import { Context, Effect, Layer } from "effect"
 import type { HttpClient, HttpClientError, HttpClientRequest, HttpClientResponse } from "effect/http"
@@ -16,7 +16,7 @@ import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 type Response = Effect.Effect<HttpClientResponse.HttpClientResponse, HttpClientError.HttpClientError>
 
 export class PeerHttp extends Context.Service<PeerHttp, {
-  /** Sends a request, whose URL is a path, to the node at `host:port`. */
+  /** Sends a request to the node at `host:port`. The request's URL must be only a path. */
   readonly send: (http: string, request: HttpClientRequest.HttpClientRequest) => Response
 }>()("server/PeerHttp") {
   static readonly layer = Layer.effect(PeerHttp, Effect.suspend(() => make))
@@ -48,7 +48,10 @@ const make = Effect.gen(function*() {
   })
 })
 
-/** The server name signals that the client has the key too, so the node requests a client certificate. */
+/**
+ * Connects to a peer using the cluster key. The TLS server name (SNI) signals that the client also has the key, so the
+ * peer requests a client certificate.
+ */
 const dialerWith = (key: ClusterKey): VerifiedHttpClient.Dial => (to) =>
   dialNode(
     key,

@@ -1,20 +1,20 @@
 /**
- * Reads the event log for many watchers. Watchers with the same view and position get the same batch, so it is filtered
- * and encoded only once.
+ * Reads the event log on behalf of many watchers. Watchers with the same filter (`View`) and position share one batch,
+ * which is filtered and encoded only once.
  */
 import type { EventLog, Happening, Missing, Position, Read } from "../../node/EventLog.ts"
 import { Batch, idOf, SharedEvent, toWatchEvent } from "./EventBatch.ts"
 
-/** The events that a watcher receives: those of these locks, in the format that it supports. */
+/** A watcher's event filter: the lock names and prefixes that it receives, and the event format that it supports. */
 export interface View {
-  /** Equal exactly for equal views. */
+  /** A cache key. Two views have the same key if and only if they are equal. */
   readonly key: string
   readonly isLegacy: boolean
   readonly names: ReadonlySet<string>
   readonly prefixes: ReadonlyArray<string>
 }
 
-/** `scopes` are names, and prefixes that end in `*`. */
+/** Creates a watcher's event filter. Each scope is a lock name, or a prefix that ends in `*`. */
 export const makeView = (scopes: ReadonlyArray<string>, isLegacy: boolean): View => {
   const isPrefix = (scope: string) => scope.endsWith("*")
   return {
@@ -25,7 +25,7 @@ export const makeView = (scopes: ReadonlyArray<string>, isLegacy: boolean): View
   }
 }
 
-/** Every watcher receives leader changes, and none receives value changes. */
+/** Whether an event passes a watcher's filter. Leader changes always pass, and changes of a lock's value never do. */
 const matches = ({ names, prefixes }: View, event: Happening): boolean => {
   if (event.kind === "leader") return true
   const { kind, lock } = event
@@ -34,9 +34,9 @@ const matches = ({ names, prefixes }: View, event: Happening): boolean => {
 
 interface ReadResult {
   readonly batch: Batch
-  /** Why events before the batch are missing; null if none are. */
+  /** The reason why events before this batch are missing, or null if there is no gap. */
   readonly missing: Missing | null
-  /** If events are missing: the position before the oldest event that the node still has. */
+  /** The end of the gap, if events are missing: the position just before the oldest event that the node still has. */
   readonly gapEnd: Position
   /** The position for the next read. */
   readonly upTo: Position
@@ -44,10 +44,10 @@ interface ReadResult {
 
 export type BatchReader = (view: View, after: Position) => ReadResult
 
-/** The most events that a slow watcher keeps in the node's memory. */
+/** The maximum number of events per read, which bounds the memory that a slow watcher can retain. */
 const readMax = 1024
 
-/** A reader caches all its results, so use it for one round only. */
+/** Creates a batch reader. The reader caches all its results, so use it for only one delivery round. */
 export const makeBatchReader = (log: Pick<EventLog, "read">): BatchReader => {
   const reads = new Map<string, SharedRead>()
   const results = new Map<string, ReadResult>()
@@ -66,7 +66,7 @@ export const makeBatchReader = (log: Pick<EventLog, "read">): BatchReader => {
 
 interface SharedRead {
   readonly read: Read
-  /** The events that have matched some view, by index. */
+  /** The API form of each event that has matched a watcher's filter, indexed like the events that were read. */
   readonly converted: Array<SharedEvent>
 }
 

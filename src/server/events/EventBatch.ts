@@ -8,7 +8,7 @@ import type { Numbered, Position } from "../../node/EventLog.ts"
 import { toLegacyEvent } from "../../older/server/LegacyEvents.ts"
 import { wallTime } from "../WallTime.ts"
 
-/** One event with its cached encodings. Watchers with different views may share it. */
+/** An event with its cached encodings, shared by all watchers that receive it. */
 export class SharedEvent {
   readonly event: WatchEvent
   #serverSent: string | undefined
@@ -18,13 +18,13 @@ export class SharedEvent {
     this.event = event
   }
 
-  /** As `text/event-stream`. The JSON contains no line breaks. */
+  /** The event encoded as `text/event-stream`. One `data` line suffices, because the JSON contains no line breaks. */
   get serverSent(): string {
     const { data, event, id } = this.event
     return this.#serverSent ??= `id: ${id}\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`
   }
 
-  /** The event for a client of the first release; null if it has no equivalent. */
+  /** The event in the format of the first release, or null if that format has no equivalent. */
   get legacy(): SharedEvent | null {
     if (this.#legacy !== undefined) return this.#legacy
     const [event] = toLegacyEvent(this.event)
@@ -32,7 +32,7 @@ export class SharedEvent {
   }
 }
 
-/** The events that one or more watchers receive at a time. */
+/** A group of events that is delivered at once to one or more watchers. */
 export class Batch {
   readonly #shared: ReadonlyArray<SharedEvent>
   #events: ReadonlyArray<WatchEvent> | undefined
@@ -46,7 +46,7 @@ export class Batch {
     return this.#shared.length
   }
 
-  /** Always returns the same array. */
+  /** The events of the batch. The array is cached, so every call returns the same instance. */
   get events(): ReadonlyArray<WatchEvent> {
     return this.#events ??= this.#shared.map(({ event }) => event)
   }
@@ -64,13 +64,16 @@ export const batchOf = (event: WatchEvent): Batch => new Batch([new SharedEvent(
 
 export const idOf = ({ index, n }: Position): string => `${index}.${n}`
 
-/** The ID must have passed the API's schema. */
+/** Parses an event ID into a position. The ID must already have been validated by the API's schema. */
 export const positionOf = (id: string): Position => {
   const [index = 0, n = 0] = id.split(".").map(Number)
   return { index, n }
 }
 
-/** The fields follow the order of the API's schemas, so the JSON is the same with and without a schema. */
+/**
+ * Converts a node event to an API event. The fields are in the order of the API's schemas, so `JSON.stringify` produces
+ * the same output as schema encoding.
+ */
 export const toWatchEvent = ({ happening, position }: Numbered): WatchEvent => {
   const id = idOf(position)
   if (happening.kind === "leader") {

@@ -1,9 +1,9 @@
 /**
  * Streams lock events to any number of watchers, as this node applies them.
  *
- * A stream has every event after its start, in order and exactly once, or reports a gap. Each watcher reads the node's
- * ring buffer at its own pace, and nothing is buffered per watcher. A watcher that falls behind the buffer is
- * disconnected, with that reason. Watchers with the same view share their batches.
+ * A stream delivers every event after its starting position, in order and exactly once, or reports a gap. Each watcher
+ * reads the node's ring buffer at its own pace, and nothing is buffered per watcher. A watcher that falls behind the
+ * buffer is disconnected with the reason `too-slow`. Watchers with the same filter share their batches.
  */
 import { type Array, Cause, Context, Effect, Layer, type Pull, Stream } from "effect"
 import type { WatchEvent, WatchOptions } from "../../api/Events.ts"
@@ -15,19 +15,19 @@ import { type FanOut, makeFanOut } from "./FanOut.ts"
 import { type Log, makeWatcher, type Watcher } from "./Watcher.ts"
 import { WatcherLimits, type WatcherQuota } from "./WatcherLimits.ts"
 
-/** A watcher's permissions, as the guard supplies them. */
+/** A watcher's permissions and quota, as determined by the authorization layer. */
 export interface Audience {
   /** The names and prefixes (ending in `*`) that the watcher may read. Called again for each batch. */
   readonly scopes: () => ReadonlyArray<string>
-  /** Fails when the watcher loses its permission, which fails the stream. */
+  /** An effect that fails when the watcher loses its permission. The event stream then fails too. */
   readonly untilDenied: Effect.Effect<never>
   readonly quota: WatcherQuota
 }
 
 export class Events extends Context.Service<Events, {
   /**
-   * The stream reports its starting position first, and its current position periodically. Without an audience, it has
-   * all events for the prefix.
+   * Opens an event stream. The stream first reports its starting position, and later reports its current position
+   * periodically. Without `audience`, it includes all events for the prefix.
    */
   readonly watch: (
     options: WatchOptions,
@@ -68,7 +68,7 @@ const unrestricted = ({ prefix }: WatchOptions): Audience => {
   return { scopes: () => scopes, untilDenied: Effect.never, quota: { account: null, mayUseReserve: false } }
 }
 
-/** Rebuilds the view only when the scopes change. */
+/** Returns a function that yields the watcher's event filter, rebuilding it only when the watcher's scopes change. */
 const viewOf = ({ words }: WatchOptions, { scopes }: Audience): () => View => {
   let known = scopes()
   let view = makeView(known, words !== 2)
@@ -79,7 +79,10 @@ const viewOf = ({ words }: WatchOptions, { scopes }: Audience): () => View => {
   }
 }
 
-/** One fiber per stream waits for the denial, because racing it against every batch would be expensive. */
+/**
+ * Creates the effect that pulls a watcher's next batch. One fiber per stream waits for loss of permission, because
+ * racing every batch against it would be expensive.
+ */
 const pullOf = Effect.fnUntraced(function*(fanOut: FanOut, watcher: Watcher, { untilDenied }: Audience) {
   let denial: Effect.Effect<never> | null = null
   let onDenied = () => {}

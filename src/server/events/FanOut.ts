@@ -1,11 +1,11 @@
 /**
- * Delivers events to all watchers of a node in rounds, between the turns that serve requests.
+ * Delivers events to all watchers of a node. Delivery happens in rounds, interleaved with request processing.
  *
  * Watchers at the same position are served in the same round, so they share one batch. A round starts with the first
  * event after an idle period, but no sooner than `paceMillis` after the previous one, which coalesces bursts. It yields
  * after every few watchers.
  *
- * A watcher that has not requested a batch takes part in no round and costs nothing.
+ * A watcher that has not requested its next batch is skipped, and costs nothing.
  */
 import { Clock, Context, Effect } from "effect"
 import { compare, type Position } from "../../node/EventLog.ts"
@@ -14,10 +14,10 @@ import { makeBatchReader } from "./BatchReader.ts"
 import type { Batch } from "./EventBatch.ts"
 import { cutOff, deadlineOf, firstBatch, type Log, nextBatch, type Watcher } from "./Watcher.ts"
 
-/** The minimum interval between rounds. With 0, every event is delivered immediately. */
+/** The minimum interval between delivery rounds, in milliseconds. With 0, every event is delivered immediately. */
 export const PaceMillis = Context.Reference<number>("server/events/PaceMillis", { defaultValue: () => 50 })
 
-/** How many watchers get a batch before the round yields. */
+/** The number of watchers that a delivery round serves before it yields to other fibers. */
 const groupSize = 8
 
 type OnBatch = (batch: Batch) => void
@@ -26,7 +26,7 @@ export class FanOut {
   readonly #log: Log
   readonly #now: () => number
   readonly #paceMillis: number
-  /** Sets the time of the next round. */
+  /** Schedules the next delivery round. */
   readonly #set: (atMillis: number) => void
   readonly #waiting = new Map<Watcher, OnBatch>()
   #dueAt = Infinity
@@ -61,7 +61,7 @@ export class FanOut {
   }
 
   readonly round: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    // Let the turn that applied the events finish first.
+    // Let the node finish processing the batch that produced the events.
     yield* Effect.yieldNow
     this.#dueAt = Infinity
     this.#release()

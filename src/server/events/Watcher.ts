@@ -12,9 +12,12 @@ import { type Batch, batchOf, idOf } from "./EventBatch.ts"
 export type Log = Pick<EventLog, "read" | "end" | "listen">
 
 export interface Watcher {
-  /** The current view, which follows the watcher's permissions. */
+  /** Returns the watcher's current event filter, which changes with its permissions. */
   readonly view: () => View
-  /** In `new` and `resuming`, nothing has been read yet. `resuming` means that the client sent an event ID. */
+  /**
+   * The watcher's lifecycle state. In `new` and `resuming`, no event has been read yet. `resuming` means that the
+   * client supplied an event ID to resume from.
+   */
   phase: "new" | "resuming" | "following" | "ended"
   position: Position
   readonly isResumed: boolean
@@ -22,10 +25,12 @@ export interface Watcher {
   requestedAt: number
 }
 
-/** Well within the idle timeouts of proxies. */
+/** The longest time between messages to an idle watcher. Well below the idle timeouts of common proxies. */
 const idleMillisMax = 15_000
 
-/** Far longer than a follower normally lags. */
+/**
+ * How long a watcher that is ahead of this node waits for the node to catch up. Far longer than normal follower lag.
+ */
 const aheadMillisMax = 5_000
 
 export const makeWatcher = (log: Log, view: () => View, after: Position | undefined): Watcher => ({
@@ -36,11 +41,11 @@ export const makeWatcher = (log: Log, view: () => View, after: Position | undefi
   requestedAt: 0
 })
 
-/** When the watcher gets a batch even if there is no event. */
+/** Returns the time at which the watcher must be sent a batch even if there are no new events. */
 export const deadlineOf = ({ position, requestedAt }: Watcher, log: Log): number =>
   requestedAt + (compare(position, log.end) > 0 ? aheadMillisMax : idleMillisMax)
 
-/** Reports the starting position. */
+/** Returns a watcher's first batch, which reports its starting position. */
 export const firstBatch = (watcher: Watcher): Batch => {
   watcher.phase = watcher.isResumed ? "resuming" : "following"
   return batchOf(at(watcher.position))
@@ -67,8 +72,8 @@ export const cutOff = (watcher: Watcher, reason: "too-slow" | "stopping"): Batch
 }
 
 /**
- * The watcher is still ahead of this node, which would have caught up with another member by now. Its position must
- * come from another cluster, or from before a restore, so what it missed is unknown.
+ * Moves a watcher that has stayed ahead of this node to the end of the event log, and reports a gap. The node would
+ * have caught up with any other member by now, so the position must come from another cluster or from before a restore.
  */
 const resetToEnd = (watcher: Watcher, { end }: Log): Batch => {
   const { position } = watcher
@@ -79,7 +84,7 @@ const resetToEnd = (watcher: Watcher, { end }: Log): Batch => {
 
 const at = (position: Position): WatchEvent => ({ id: idOf(position), event: "at", data: {} })
 
-/** The stream continues with the first event after `end`. */
+/** Builds a `gap` event, which reports missing events. The stream continues with the first event after `end`. */
 const gap = (end: Position, after: Position, reason: "forgotten" | "snapshot" | "unknown"): WatchEvent => ({
   id: idOf(end),
   event: "gap",

@@ -5,7 +5,7 @@
  * taken.
  */
 export interface WatcherQuota {
-  /** Null for callers that cannot be distinguished. The per-account limit does not apply to them. */
+  /** The watcher's account. Null for anonymous callers, to which the per-account limit does not apply. */
   readonly account: string | null
   readonly mayUseReserve: boolean
 }
@@ -51,7 +51,7 @@ export class WatcherLimits {
     return this.#general.hasCapacity(account) || (mayUseReserve && this.#reserve.hasCapacity(account))
   }
 
-  /** Returns a function that releases the slot. */
+  /** Takes a watcher slot, and returns a function that releases it. */
   take({ account, mayUseReserve }: WatcherQuota): () => void {
     const pool = mayUseReserve && !this.#general.hasCapacity(account) ? this.#reserve : this.#general
     return pool.take(account)

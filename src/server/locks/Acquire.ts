@@ -1,12 +1,13 @@
 /**
- * An acquire that is tied to one request, as over HTTP: if the client disconnects, the attempt is withdrawn. It adds
- * two features to the `Acquire` operation.
+ * An acquire that is tied to one request, as over HTTP: if the client disconnects, the attempt is withdrawn. This
+ * module adds two features to the `Acquire` operation.
  *
  * Implicit sessions: the node opens a session for a client that has none, and renews it while the client waits.
  *
- * Long polling (`pollMs`): the client repeats the same request, so that no connection is idle for long. Each request
- * is one attempt, and `waitMs` counts from the first. Only the last request lets the cluster time out the wait. Earlier
- * ones keep the queue position beyond the deadline, because a timeout between two requests would reach nobody.
+ * Long polling (`pollMs`): the client repeats the same request, so that no connection is idle for long. Each request is
+ * one attempt, and `waitMs` counts from the first. Only the last request lets the wait time out in the cluster. Earlier
+ * requests keep the queue position beyond the deadline, because a timeout between two requests could not be reported to
+ * the client.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
@@ -33,11 +34,14 @@ export interface AcquirePrimitives {
    * operation. All other ports use `execute`.
    */
   readonly perform: Perform
-  /** Generates a session ID for this caller. It does not open the session. */
+  /** Generates a session ID for the caller, without opening the session. */
   readonly newSession: NewSession
   /** The hashes under which the cluster may store a session of this caller. */
   readonly sessionOf: SessionOf
-  /** An owner's position in a lock's queue according to this node's state, or null if it is not waiting. */
+  /**
+   * Returns an owner's position in a lock's wait queue according to this node's state, or null if the owner is not
+   * waiting.
+   */
   readonly queuePosition: (name: string, session: SessionHash, owner: string) => Effect.Effect<Place | null>
 }
 
@@ -85,7 +89,10 @@ const toOperation = (lock: string, request: Acquire, waitMs: number): SessionOpe
 
 type Position = Effect.Effect<Place | null>
 
-/** A node that has not yet applied the session's creation does not know which of the two hashes it has. */
+/**
+ * Looks up the queue position under both possible session hashes. A node that has not yet applied the session's
+ * creation cannot know which hash is in use.
+ */
 const findPosition = (positionOf: (session: SessionHash) => Position, { former, session }: SessionContext): Position =>
   former === undefined
     ? positionOf(session)
@@ -93,7 +100,10 @@ const findPosition = (positionOf: (session: SessionHash) => Position, { former, 
 
 const positionPollMillis = 100
 
-/** Waits until the waiter appears in this node's state. It may be new, or the node may be behind. */
+/**
+ * Polls until the waiter appears in this node's state. The acquire may not be committed yet, or the node may be
+ * lagging.
+ */
 const awaitPosition = (position: Position): Effect.Effect<Place> =>
   Effect.flatMap(position, (found) =>
     found === null
@@ -101,8 +111,8 @@ const awaitPosition = (position: Position): Effect.Effect<Place> =>
       : Effect.succeed(found))
 
 /**
- * Renews an implicit session while its client waits. `ttlMillis` is null if an earlier request opened the session.
- * Nothing renews it between two requests, so such a request starts with a renewal.
+ * Renews an implicit session while its client waits. `ttlMillis` is null if an earlier long-poll request opened the
+ * session. In that case the session is renewed immediately, because nothing renews it between requests.
  */
 const keepAlive = (
   perform: Perform,
@@ -123,14 +133,20 @@ const keepAlive = (
 interface Poll {
   /** How long the cluster keeps the queue position, from now. */
   readonly waitMs: number
-  /** When to respond that the client is still waiting. Null for the last request, which ends with the wait. */
+  /**
+   * The delay before responding that the client is still waiting. Null for the last long-poll request, which lasts
+   * until the wait ends.
+   */
   readonly respondInMillis: number | null
 }
 
-/** A client that sends no request for longer than this loses its queue position, even if its session is alive. */
+/**
+ * The longest pause allowed between long-poll requests. After that, the client loses its queue position even if its
+ * session is alive.
+ */
 const absenceMillisMax = 3_600_000
 
-/** How long after the deadline the next request can still learn that the wait has timed out. */
+/** How long a waiter stays queued after its deadline, so that the next long-poll request can report the timeout. */
 const graceMillis = 60_000
 
 const planPoll = (waitMs: number, pollMs: number, position: Place | null): Poll => {
@@ -139,7 +155,7 @@ const planPoll = (waitMs: number, pollMs: number, position: Place | null): Poll 
   return { waitMs: Math.min(remaining, absenceMillisMax) + pollMs + graceMillis, respondInMillis: pollMs }
 }
 
-/** Fails with `Waiting` after the delay, as soon as this node knows the queue position. */
+/** Ends a long-poll request: fails with `Waiting` once the delay has passed and this node knows the queue position. */
 const endPoll = (millis: number, session: SessionId, owner: string, queued: Position): Effect.Effect<never, Waiting> =>
   Effect.sleep(millis).pipe(
     Effect.andThen(awaitPosition(queued)),

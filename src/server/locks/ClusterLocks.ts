@@ -1,6 +1,6 @@
 /**
- * `Locks` on the Raft node in this process, without a guard. Requests become commands and queries, and their results
- * become API responses.
+ * Implements the `Locks` service on the local Raft node, without permission checks. It turns requests into commands and
+ * queries, and their results into API responses.
  */
 import { Effect, Layer, Schema } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -40,7 +40,9 @@ export const layer = Layer.effect(
   })
 )
 
-/** Uses the same field schemas and error messages as the HTTP API. */
+/**
+ * Creates the limit check for the Redis and etcd ports, with the same field schemas and error messages as the HTTP API.
+ */
 const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
   const [fields, sentences] = [makeFields(limits), makeSentences(limits)]
   const [isName, isValue, isTtl] = [Schema.is(fields.name), Schema.is(fields.value), Schema.is(fields.ttlMs)]
@@ -79,6 +81,9 @@ const freeCommand =
     ...(scope === "session" ? { wholeSession: true } : undefined)
   })
 
-/** The default detail of `NotHolder` describes a release in the caller's session, which does not apply here. */
+/**
+ * The `NotHolder` error for a force-release. The default message refers to the caller's own session, which does not
+ * apply here.
+ */
 const notHeld = (): NotHolder =>
   new NotHolder({ detail: "The lock has no holder, or none with this token. Nothing was released." })

@@ -1,8 +1,8 @@
 /**
- * Fails all pending requests when the node shuts down. A command in flight has an unknown outcome. Reads and later
- * requests have no effect.
+ * Fails all pending requests when the node shuts down. Commands in flight fail with `OutcomeUnknown`. Reads and later
+ * requests fail with `NoLeader`, and have no effect.
  *
- * Each pending command costs one callback, and each pending read one fiber.
+ * Tracking costs one callback per pending command and one fiber per pending read.
  */
 import { Effect } from "effect"
 import { NoLeader, OutcomeUnknown } from "../../api/Problems.ts"
@@ -12,7 +12,7 @@ export class Draining {
   readonly #waiting = new BriefMap<() => void, true>()
   isDone = false
 
-  /** Fails the pending requests and all later ones. */
+  /** Fails all pending requests, and rejects all later requests. */
   readonly drain = Effect.sync(() => {
     this.isDone = true
     for (const onDrain of this.#waiting.keys()) onDrain()

@@ -25,7 +25,10 @@ export const unavailable = {
   "outcome-unknown": () => new Problems.OutcomeUnknown({})
 } as const
 
-/** A read changes nothing, so its outcome is never unknown and its errors omit "Nothing was done". */
+/**
+ * Maps the failure of a read to an API error. A read changes nothing, so it never fails with `OutcomeUnknown`, and its
+ * messages omit "Nothing was done".
+ */
 export const orUnreadable = <A, R>(
   effect: Effect.Effect<A, RequestFailed, R>
 ): Effect.Effect<A, Problems.Unreadable, R> =>
@@ -69,7 +72,7 @@ const liveSessionDetails = {
   "taken-back": "This session has been revoked and can no longer be renewed. Its remaining locks expire with its TTL."
 } as const
 
-/** Null if the command took effect. */
+/** Returns the API error for a state machine reply, or null if the command succeeded. */
 export const problemOf = (reply: LockReply): Problem | NotAllowed | null => {
   switch (reply._tag) {
     case "LockHeld": {

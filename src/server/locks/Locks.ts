@@ -2,7 +2,8 @@
  * The lock service: all operations on locks and sessions, for every port.
  *
  * An implementation supplies `LockPrimitives`, in which every session operation goes through `perform`. `makeLocks`
- * builds the remaining operations on that function, so a wrapper such as the guard has only one function to intercept.
+ * builds the remaining operations on that function, so a wrapper such as `GuardedLocks` has only one function to
+ * intercept.
  *
  * An operation takes effect, fails with a reason, or fails with `OutcomeUnknown`. Its input is already within the
  * limits: HTTP and RPC check them while decoding, and the other ports call `checkLimits`. Session IDs stay `Redacted`
@@ -37,13 +38,13 @@ export interface LockPrimitives extends AcquirePrimitives {
   /** Returns the error for the first value that exceeds this node's limits, or null. */
   readonly checkLimits: (input: LockInput) => InvalidRequest | null
   /**
-   * Calls the listener after each round of replies, so that a port can send them in one batch. Returns a function that
-   * removes the listener.
+   * Registers a listener that is called after each batch of replies, so that a port can send them in one write. Returns
+   * a function that removes the listener.
    */
   readonly onSettled: (listener: () => void) => () => void
   /**
-   * Calls the listener for each session, of any client, that should renew immediately. The reply to that renewal has
-   * the revocation notices. Returns a function that removes the listener.
+   * Registers a listener that is called when any session has a pending revocation notice. The session should renew
+   * immediately, because the renewal's reply carries the notices. Returns a function that removes the listener.
    */
   readonly onNotice: (listener: (session: SessionHash) => void) => () => void
   /** Force-releases a lock. */
@@ -52,30 +53,30 @@ export interface LockPrimitives extends AcquirePrimitives {
     request: Free & MayEnd
   ) => Effect.Effect<Freed, NotHolder | InvalidRequest | NodeTooOld | Unavailable>
   /**
-   * The holders with their session hashes, for ports whose clients have no session IDs. A hash is enough to renew and
-   * release, so it must never reach a client.
+   * Returns a lock's holders with their session hashes, for the Redis and etcd ports, whose clients have no session
+   * IDs. A hash is enough to renew and release, so it must never be sent to a client.
    */
   readonly holders: (
     name: string,
     consistency: Consistency
   ) => Effect.Effect<ReadonlyArray<HolderInside>, NodeTooOld | Unreadable>
-  /** The grant or queue position of one owner in a session, or null. For the same ports. */
+  /** Returns the grant or queue position of one owner in a session, or null. Used by the Redis and etcd ports. */
   readonly claim: (
     name: string,
     session: SessionHash,
     owner: string,
     consistency: Consistency
   ) => Effect.Effect<OwnClaim | null, NodeTooOld | Unreadable>
-  /** The session with this hash, or null. For the same ports. */
+  /** Returns the session with the given hash, or null. Used by the Redis and etcd ports. */
   readonly session: (session: SessionHash) => Effect.Effect<SessionInside | null, NodeTooOld | Unreadable>
-  /** The first holders of several locks, read atomically, as the basis for a `Transact`. */
+  /** Atomically reads the first holder of each of several locks, to prepare a `Transact` command. */
   readonly keys: (
     names: ReadonlyArray<string>,
     consistency: Consistency
   ) => Effect.Effect<LockKeys, NodeTooOld | Unreadable>
-  /** A read-only etcd transaction. Each of its ranges specifies which locks the caller may read. */
+  /** Runs a read-only etcd transaction. Each range in the transaction specifies which locks the caller may read. */
   readonly readKeys: (txn: KeyTxn) => Effect.Effect<KeyOutcome, NodeTooOld | Unreadable>
-  /** Whether a current holder has this token. Always linearizable. */
+  /** Checks whether a current holder of the lock has the given fencing token. The read is always linearizable. */
   readonly check: (name: string, token: number) => Effect.Effect<boolean, Unreadable>
   readonly get: (name: string, consistency: Consistency) => Effect.Effect<LockView, Unreadable>
   readonly explain: (name: string, consistency: Consistency) => Effect.Effect<Explanation, Unreadable>
@@ -90,15 +91,19 @@ export interface LockPrimitives extends AcquirePrimitives {
   ) => Effect.Effect<LockPage, NodeTooOld | Unreadable>
   readonly sessions: (options: SessionPageOptions) => Effect.Effect<SessionPage, Unreadable>
   /**
-   * Stops serving: pending requests fail immediately with `NoLeader` or `OutcomeUnknown`, and later ones with
-   * `NoLeader`. A waiter in its client's own session keeps its queue position, where a retry on another node finds it.
+   * Stops serving requests. Pending requests fail immediately with `NoLeader` or `OutcomeUnknown`, and later requests
+   * fail with `NoLeader`. A waiter with an explicit session keeps its queue position, so the client can resume on
+   * another node.
    */
   readonly drain: Effect.Effect<void>
 }
 
 export interface ExecuteOptions extends SessionHashes {
   readonly seqDone?: number | undefined
-  /** The client can learn of a grant by a read or a retry, so an unknown outcome must not withdraw the acquire. */
+  /**
+   * If set, an acquire with an unknown outcome is not withdrawn, because the client can discover the grant by a read or
+   * a retry.
+   */
   readonly keepsGrant?: true
 }
 

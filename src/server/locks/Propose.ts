@@ -20,12 +20,12 @@ export type Proposer = Pick<RaftNode["Service"], "propose">
 
 export type ReplyOf<Tag extends LockReply["_tag"]> = Extract<LockReply, { readonly _tag: Tag }>
 
-/** Called once, with the reply or the error. */
+/** A callback that is called once with a command's reply or error. */
 export type Settle = (result: LockReply | Problem | NotAllowed) => void
 
 /**
- * Waits for the request timeout plus `waitMs`. It allocates no fiber and no promise, because it is on the hot path.
- * Returns a function that stops the wait.
+ * Proposes a command, and waits for its reply for up to the request timeout plus `waitMs`. This is the hot path, so no
+ * fiber or promise is allocated. Returns a function that stops waiting.
  */
 export const propose = (
   node: Proposer,

@@ -17,7 +17,7 @@ import { nodeTooOld, orUnreadable, withDiagnosis } from "./ErrorMapping.ts"
 import type { LockPrimitives } from "./Locks.ts"
 import type { ReplyOf } from "./Propose.ts"
 
-/** Runs a query. Its result has the same tag. */
+/** A function that runs a lock query. The result has the same `_tag` as the query. */
 type Run<E> = <Query extends LockQuery>(
   query: Query,
   consistency: Consistency

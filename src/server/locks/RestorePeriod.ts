@@ -14,7 +14,10 @@ export const restoreMessage = (heldBackMillis: number): string =>
   `The cluster was restored from a backup and grants no locks for another ${rounded(heldBackMillis)}, until the ` +
   "leases of the old cluster have expired."
 
-/** Names the restore in the `detail` of a failed acquire. The error type stays, because programs depend on it. */
+/**
+ * Adds an explanation to the `detail` of an acquire that fails during the waiting period after a restore. The error
+ * type is unchanged, because programs depend on it.
+ */
 export const explainRestore =
   (node: Pick<RaftNode["Service"], "heldBackMillis">, perform: Perform): Perform => (operation, inSession, settle) => {
     if (operation._tag !== "Acquire" || node.heldBackMillis() === 0) return perform(operation, inSession, settle)
@@ -34,10 +37,13 @@ const explained = (answer: Answer, heldBackMillis: number): Answer => {
 
 const reminderMillis = 600_000
 
-/** A node that joins later learns of the restore from a snapshot, so one check at startup is not enough. */
+/**
+ * The interval between checks for a restore. One check at startup is not enough, because a node that joins later learns
+ * of the restore from a snapshot.
+ */
 const checkMillis = 5_000
 
-/** Logs a warning every ten minutes during the period. */
+/** Logs a warning every ten minutes while the cluster grants no locks after a restore. */
 export const layer = Layer.effectDiscard(Effect.gen(function*() {
   const node = yield* RaftNode
   const check = Effect.suspend(() => {

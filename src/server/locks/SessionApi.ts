@@ -1,5 +1,6 @@
 /**
- * Renew, end and release by session ID, with the requests and responses of the HTTP API.
+ * Renews sessions, ends sessions and releases locks by session ID, using the request and response types of the HTTP
+ * API.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
@@ -16,11 +17,14 @@ type Service = Pick<Locks["Service"], "execute" | "sessionOf">
 
 export const renew = (locks: Service, session: SessionId) => renewWith(locks, session, { _tag: "RenewSession" })
 
-/** A renewal that may also change the TTL or leave the session. The response has the effective TTL. */
+/**
+ * Renews a session, and optionally changes its TTL or marks it as left by its client. The response has the effective
+ * TTL.
+ */
 export const renewAs = (locks: Service, { seqDone, session, ...changes }: Renewal) =>
   renewWith<SessionExpired | NodeTooOld>(locks, session, { _tag: "RenewSession", ...changes }, seqDone)
 
-/** Also succeeds if the session has already ended. */
+/** Ends a session. Also succeeds if the session has already ended. */
 export const end = (locks: Service, session: SessionId) =>
   Effect.asVoid(run<"SessionEnded">(locks, { _tag: "EndSession" }, session))
 

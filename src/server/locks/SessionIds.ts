@@ -15,8 +15,8 @@ import { accountOf, type Caller } from "../access/Caller.ts"
 const idBytes = 16
 
 /**
- * Accepts any string, because a malformed ID simply matches no session. Without an account, it hashes the ID alone, as
- * releases without accounts did.
+ * Hashes a session ID together with its account. Any string is accepted, because a malformed ID simply matches no
+ * session. Without an account, the ID is hashed alone, as in releases that had no accounts.
  */
 export const hashOf = (id: SessionId, account: string | null): SessionHash => {
   const text = Redacted.value(id)
@@ -29,19 +29,19 @@ export const hashOf = (id: SessionId, account: string | null): SessionHash => {
 export interface SessionHashes {
   readonly session: SessionHash
   /**
-   * The hash of the same ID without an account, so that a program that gets a key while it runs keeps its session.
-   * Absent if this node knows which hash is right.
+   * The hash of the session ID without an account, tried as a fallback. It lets a running program keep its session
+   * after it obtains an access key. Absent if this node knows which hash is in use.
    */
   readonly former?: SessionHash
-  /** The account that adopts the session at its next renewal, if it was opened without a key. */
+  /** The account that takes ownership of the session at its next renewal, if the session was opened without a key. */
   readonly heir?: string
 }
 
 export type NewSession = (caller: Caller) => Effect.Effect<{ readonly id: SessionId; readonly hashes: SessionHashes }>
 
 /**
- * A command line would parse an ID that starts with a dash as a flag. The last of the 22 characters encodes only two
- * bits and is always a letter, so it is moved to the front.
+ * Returns a generator of session IDs. An ID must not start with a dash, which a command line would parse as a flag. The
+ * last of the 22 base64url characters is always a letter, so it is moved to the front.
  */
 export const makeNewSession =
   (node: Pick<RaftNode["Service"], "access">, random: SecureRandom.SecureRandom["Service"]): NewSession => (caller) =>
@@ -63,8 +63,8 @@ export const makeSessionOf = (node: Pick<RaftNode["Service"], "access" | "hasSes
 }
 
 /**
- * The account that a new session records. There is none while the cluster has no keys, so that every release can read
- * the entry. Callers without a key share the account `anonymous` if it has limits.
+ * Returns the account to record in a new session. No account is recorded while the cluster has no keys, so that older
+ * releases can read the log entry. Unauthenticated callers share the account `anonymous` if that account has limits.
  */
 const recorded = (
   node: Pick<RaftNode["Service"], "access">,
@@ -78,6 +78,9 @@ const recorded = (
 export const sessionAccountOf = (node: Pick<RaftNode["Service"], "access">, caller: Caller) =>
   recorded(node, accountOf(node.access(), caller))
 
-/** Whether the account `own` may use a session of `account`. A client may have obtained a key since it opened one. */
+/**
+ * Whether a caller with the account `own` may use a session of `account`. Anonymous sessions are usable by anyone,
+ * because a client may obtain a key after opening its session.
+ */
 export const isUsableBy = (account: string | undefined, own: string | undefined): boolean =>
   account === undefined || account === anonymous || account === own

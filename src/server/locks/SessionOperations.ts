@@ -1,6 +1,6 @@
 /**
- * Turns session operations from every port into commands, and withdraws acquires that no client waits for. Permissions
- * have been checked before: see `GuardedLocks.ts`.
+ * Turns session operations from every port into commands, and withdraws acquires that no client is waiting for.
+ * `GuardedLocks.ts` has already checked the permissions.
  *
  * An operation proceeds after its client disconnects, and a waiter keeps its queue position as long as its session is
  * alive. Optional fields are assigned rather than spread, because this is the hot path.
@@ -40,13 +40,16 @@ export interface AcquireOperation extends Said, MayEnd {
   readonly owner: string
   readonly waitMs: number
   readonly seq?: number
-  /** Opens an implicit session in the same log entry. That session is valid for this lock only. */
+  /** If set, opens an implicit session in the same log entry. The session is valid only for this lock. */
   readonly mint?: SessionSettings
   /** The client's W3C Trace Context. */
   readonly traceparent?: string
 }
 
-/** The reply has the effective TTL: see `renewSession` in the lock table. `seq` applies to `ttlMs` and `leaves`. */
+/**
+ * A session renewal. The reply has the effective TTL (see `renewSession` in the lock table). The sequence number `seq`
+ * orders the optional changes `ttlMs` and `leaves`.
+ */
 interface RenewOperation {
   readonly _tag: "RenewSession"
   readonly ttlMs?: number
@@ -63,7 +66,7 @@ interface ReleaseOperation {
 }
 
 export type SessionOperation =
-  /** The session belongs to the caller's account. The port chooses its hash, which must be unguessable. */
+  /** Opens a session for the caller's account. The port chooses the session hash, which must be unguessable. */
   | SessionSettings & { readonly _tag: "OpenSession"; readonly notices?: boolean }
   | { readonly _tag: "EndSession" }
   | RenewOperation
@@ -71,7 +74,9 @@ export type SessionOperation =
   | ReleaseOperation
   /** Changes the value of one of the session's grants. The reply is `ValueSet`. */
   | { readonly _tag: "SetValue"; readonly lock: string; readonly token: number; readonly value: string }
-  /** The two transactions name their own sessions, and are never withdrawn. The node adds the account. */
+  /**
+   * `Transact` and `KeyTxn` specify their own sessions, and are never withdrawn. The node adds the caller's account.
+   */
   | {
     readonly _tag: "Transact"
     readonly expect: ReadonlyArray<Expectation>
@@ -81,9 +86,12 @@ export type SessionOperation =
 
 export interface SessionContext extends SessionHashes {
   readonly seqDone: number | undefined
-  /** Default: a caller without a key. */
+  /** The caller of the operation. Defaults to an unauthenticated caller. */
   readonly caller?: Caller
-  /** The client can learn of a grant by a read or a retry, so an unknown outcome must not withdraw the acquire. */
+  /**
+   * If set, an acquire with an unknown outcome is not withdrawn, because the client can discover the grant by a read or
+   * a retry.
+   */
   readonly keepsGrant?: true
   /** The parent of the spans that the node records. */
   readonly parent?: Tracer.AnySpan | undefined
@@ -107,8 +115,9 @@ type Node = Proposer & Pick<RaftNode["Service"], "access">
 type Withdraw = (attempt: Acquire) => void
 
 /**
- * Withdraws one attempt, but no later one, in the node's scope. Without a leader it retries 30 times, and then leaves
- * the attempt to the session's TTL. For a session without a TTL, it retries until there is a leader.
+ * Returns a function that withdraws one acquire attempt in the background, leaving later attempts unaffected. Without a
+ * leader, it retries 30 times and then relies on the session's TTL. For a session without a TTL, it retries until there
+ * is a leader.
  */
 export const makeWithdraw = (node: Pick<RaftNode["Service"], "nextRequest" | "submit">) =>
   Effect.map(FiberSet.makeRuntime(), (run): Withdraw => ({ lock, mint, owner, request: attempt, session }) => {
@@ -148,7 +157,10 @@ export const makePerform =
     }
   }
 
-/** A client that never learns the ID of its implicit session cannot retry in it, so no claim may remain there. */
+/**
+ * Starts an acquire that opens an implicit session, and withdraws it if the outcome is unknown. The client never learns
+ * the session ID in that case, so it could neither retry nor release.
+ */
 const startInImplicitSession = (
   start: (session: SessionHash, settle: Settle) => Unsubscribe,
   session: SessionHash,
@@ -164,7 +176,10 @@ const startInImplicitSession = (
   return (then) => unsubscribe(then)
 }
 
-/** The replies that may mean that the session has the other hash. Ending an unknown session succeeds without effect. */
+/**
+ * The replies that can mean that the session is stored under the fallback hash. `SessionEnded` is included because
+ * ending an unknown session succeeds without effect.
+ */
 const unknownSessionReplies: ReadonlySet<string> = new Set(["SessionExpired", "NotHolder", "SessionEnded"])
 
 const commandOf = (

@@ -8,11 +8,14 @@ import type { Histogram } from "../../node/metrics/Histogram.ts"
 
 type Labels = Readonly<Record<string, string>>
 
-/** Names follow the conventions of Prometheus: base units, and `_total` at the end of counters. */
+/**
+ * A set of metric samples for one scrape. Names follow the Prometheus conventions: base units, and a `_total` suffix
+ * for counters.
+ */
 export class Exposition {
   readonly #context = Context.make(Metric.MetricRegistry, new Map())
 
-  /** A value that never decreases while the process runs. */
+  /** Adds a counter: a value that never decreases while the process runs. */
   counter(name: string, description: string, value: number, attributes: Labels = {}): void {
     const metric = Metric.counter(name, { description, attributes, incremental: true })
     Metric.registerUnsafe(metric, this.#context, constant({ count: value, incremental: true }))
@@ -37,5 +40,5 @@ export class Exposition {
 
 const noop = () => {}
 
-/** The state is read once and never updated. */
+/** Creates metric hooks that return a fixed state and ignore updates. */
 const constant = <State>(state: State) => ({ get: () => state, update: noop, modify: noop })

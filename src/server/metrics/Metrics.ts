@@ -13,7 +13,7 @@ import { RuntimeProbe } from "./RuntimeProbe.ts"
 import { Traffic } from "./Traffic.ts"
 
 export class Metrics extends Context.Service<Metrics, {
-  /** The current values. It contacts no other node. */
+  /** Renders the current metric values without contacting any other node. */
   readonly scrape: Effect.Effect<string>
 }>()("server/Metrics") {
   static readonly layer = Layer.effect(Metrics, Effect.suspend(() => make))

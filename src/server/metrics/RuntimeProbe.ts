@@ -1,6 +1,6 @@
 /**
- * Measurements of the process. They exist only when the CLI runs the node, because an embedded node does not own its
- * process.
+ * Process-level measurements (CPU, memory and event loop lag). Available only when the CLI runs the node, because an
+ * embedded node does not own its process.
  */
 import { Context } from "effect"
 
@@ -12,7 +12,7 @@ export interface RuntimeReading {
   readonly heapTotalBytes: number
   readonly heapLimitBytes: number
   readonly externalBytes: number
-  /** Event loop lag over the last one to two minutes. Reading does not reset it. */
+  /** Event loop lag over the last one to two minutes. Reading the value does not reset it. */
   readonly lagSeconds: { readonly p50: number; readonly p99: number; readonly max: number }
 }
 

@@ -14,7 +14,7 @@ export interface RouteTraffic {
   readonly statuses: Map<number, number>
 }
 
-/** The caller has no key, an invalid key, or a key whose account lacks the permission. */
+/** The reason for a denied request: no key, an invalid key, or a key whose account lacks the permission. */
 export type RefusalReason = "no-key" | "bad-key" | "no-right"
 
 interface Refusals {
@@ -37,7 +37,7 @@ export interface Traffic {
   httpRequestsOpen: number
   /** When this node last sent a complete backup, in Unix time; null if it never has. */
   backupMillis: number | null
-  /** Keyed by method and route, so the number of routes bounds its size. */
+  /** HTTP statistics, keyed by method and route template. The number of routes bounds the map's size. */
   readonly http: Map<string, RouteTraffic>
   /** Denied requests, keyed by required permission and reason. */
   readonly refusals: Map<string, Refusals>
@@ -65,7 +65,7 @@ export const countDenial = ({ refusals }: Traffic, right: Requirement, reason: R
   refusals.set(key, counts)
 }
 
-/** Clients choose the command names, so the number of label values needs a limit. */
+/** The maximum number of distinct command labels. Needed because clients can send arbitrary command names. */
 const commandsMax = 100
 
 export const countRefusal = (refusals: Map<string, number>, command: string): void => {
@@ -74,12 +74,15 @@ export const countRefusal = (refusals: Map<string, number>, command: string): vo
   refusals.set(name, (refusals.get(name) ?? 0) + 1)
 }
 
-/** The counters of one node. */
+/** The service that holds a node's traffic counters. */
 export const Traffic = Context.Service<Traffic>("server/metrics/Traffic")
 
 export const layerTraffic = Layer.sync(Traffic, makeTraffic)
 
-/** The duration of an acquire includes its wait, so the buckets reach one hour. */
+/**
+ * The histogram buckets for HTTP request duration, in seconds. They reach one hour, because an acquire's duration
+ * includes its wait.
+ */
 const bounds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 60, 600, 3600]
 
 export const countResponse = (
