@@ -1,10 +1,9 @@
 /**
  * A `Map` for short-lived entries, which periodically replaces itself with a copy.
  *
- * When V8 grows or compacts a `Map`, the old table keeps a pointer to the new one. If the old table is long-lived, only
- * a rare full collection discovers that it is garbage. Until then, everything that later tables reference also counts
- * as live: every entry ever added survives, and the program pauses while V8 copies it. A copy has fresh tables that no
- * old table points to.
+ * When V8 grows or compacts a `Map`, the old hash table keeps a pointer to the new table. If the old table is in the
+ * old generation, only a rare full collection frees it. Until then, it keeps all later tables and their entries alive,
+ * and the program pauses while V8 copies them. A copy of the map has fresh tables that no old table points to.
  */
 export class BriefMap<K, V> {
   #map = new Map<K, V>()
@@ -32,7 +31,7 @@ export class BriefMap<K, V> {
     this.#map.set(key, value)
   }
 
-  /** Returns whether the key existed. */
+  /** Deletes an entry, and returns whether the key existed. */
   delete(key: K): boolean {
     return this.#map.delete(key)
   }
@@ -56,5 +55,7 @@ export class BriefMap<K, V> {
   }
 }
 
-/** Keeps the amortized cost of copying negligible. */
+/**
+ * The minimum number of insertions between two copies of the map, which keeps the amortized cost of copying negligible.
+ */
 const addedMin = 32

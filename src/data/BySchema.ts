@@ -9,12 +9,12 @@ import type { ByteWriter } from "./ByteWriter.ts"
 
 export const kindBySchema = 0
 
-/** A value whose fields are assigned during decoding. */
+/** Makes the fields of a type writable, so that a decoder can assign them one by one. */
 export type Mutable<A> = { -readonly [Key in keyof A]: A[Key] }
 
 /**
- * `write` includes the kind byte, whereas `read` expects that it has already been consumed. Both throw if the value
- * does not match the schema.
+ * Creates a writer and a reader for a schema-encoded value. `write` includes the kind byte, whereas `read` expects that
+ * byte to have been consumed. Both throw if the value does not match the schema.
  */
 export const bySchema = <A, E>(schema: Schema.Codec<A, E>) => {
   const codec = SchemaBinary.toCodec(schema)

@@ -38,7 +38,7 @@ export class ByteReader {
     return this.#long(first - longMark)
   }
 
-  /** A non-negative integer, such as a count, a length or an order. */
+  /** Reads a non-negative integer, such as a count, a length or a sequence number. */
   count(): number {
     const value = this.number()
     if (!Number.isSafeInteger(value) || value < 0) throw new MalformedSnapshot(`${value} where a count should be`)
@@ -101,7 +101,7 @@ export class ByteReader {
   }
 }
 
-/** 2^53 fits in seven bytes. */
+/** The maximum length of an encoded integer. Every safe integer (below 2^53) fits in seven bytes. */
 const longBytesMax = 7
 
 // V8 stores a string built by repeated concatenation as a rope, so code units are converted in bulk, using reusable

@@ -58,7 +58,7 @@ export class ByteWriter {
     this.length += bytes.length
   }
 
-  /** The bytes from `start` on, as a view. Later writes do not change it, until `take`. */
+  /** Returns a view of the bytes written from offset `start`. The view stays valid until `take` resets the writer. */
   since(start: number): Uint8Array<ArrayBuffer> {
     return this.#bytes.subarray(start, this.length)
   }
@@ -97,7 +97,10 @@ export class ByteWriter {
   }
 }
 
-/** A first byte of this value or higher gives the number of bytes that follow, or marks a float. */
+/**
+ * Integers below this value are encoded in one byte. A first byte of this value or higher is a length prefix, or marks
+ * a float.
+ */
 export const shortMax = 240
 export const longMark = shortMax - 1
 export const floatMark = 0xff

@@ -28,7 +28,10 @@ const remainderOf = (byte: number): number => {
   return rest
 }
 
-/** Index 256 n + b holds the remainder of byte b followed by n zero bytes. */
+/**
+ * The lookup tables for slicing-by-8. Index `256 * n + b` holds the CRC remainder of byte `b` followed by `n` zero
+ * bytes.
+ */
 const slices = new Int32Array(0x800)
 for (let byte = 0; byte < 0x100; byte++) slices[byte] = remainderOf(byte)
 for (let at = 0x100; at < 0x800; at++) {

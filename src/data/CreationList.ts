@@ -2,8 +2,8 @@
  * An intrusive doubly linked list of records of any kind, in creation order.
  *
  * A record is appended when it is created and removed when it ends, both in O(1). Locks and sessions are created before
- * their claims, so a forward scan never encounters a reference to a later record. The claim lists of locks and sessions
- * have the same order.
+ * their holders and waiters, so a forward scan never encounters a reference to a later record. The lists within each
+ * lock and session have the same order.
  */
 export interface Created<T> {
   /** The creation sequence number, which is unique. */

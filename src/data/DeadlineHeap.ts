@@ -6,11 +6,11 @@
  * order.
  */
 export interface Due {
-  /** `Infinity` if there is none. Only the heap sets it. */
+  /** The item's deadline, or `Infinity` if it is not scheduled. Only the heap may set this field. */
   deadline: number
   /** The creation sequence number, which is unique. */
   readonly order: number
-  /** The index in the heap, or `absent`. Only the heap sets it. */
+  /** The item's index in the heap, or `absent`. Only the heap may set this field. */
   slot: number
 }
 
@@ -32,7 +32,7 @@ export class DeadlineHeap<T extends Due> {
     return this.#items[0]
   }
 
-  /** Sets the item's deadline, whether or not it had one. */
+  /** Schedules an item, or moves its existing deadline. */
   schedule(item: T, deadline: number): void {
     item.deadline = deadline
     if (item.slot === absent) {

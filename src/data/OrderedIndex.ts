@@ -11,7 +11,7 @@ export class OrderedIndex<K, T> {
   readonly #keyOf: (item: T) => K
   readonly #compare: (left: K, right: K) => number
   #root: Node<K, T> = { items: [] }
-  /** Items that are not in the tree yet. */
+  /** Recently added items, buffered until they are inserted into the tree. */
   readonly #fresh = new BriefMap<K, T>()
 
   constructor(keyOf: (item: T) => K, compare: (left: K, right: K) => number) {
@@ -96,7 +96,7 @@ export class OrderedIndex<K, T> {
     return { key: this.#keyOf(right[0]!), node: { items: right } }
   }
 
-  /** Returns whether the node is empty now. */
+  /** Deletes a key from a subtree, and returns whether the subtree is now empty. */
   #delete(node: Node<K, T>, key: K): boolean {
     if (!isBranch(node)) {
       const at = this.#itemAt(node, key)
@@ -127,7 +127,7 @@ export class OrderedIndex<K, T> {
     return low
   }
 
-  /** The last child that begins at or before the key. The first child has no lower bound. */
+  /** Returns the index of the child whose range contains the key. The first child has no lower bound. */
   #childAt(branch: Branch<K, T>, key: K): number {
     let low = 0
     let high = branch.keys.length - 1
@@ -142,14 +142,14 @@ export class OrderedIndex<K, T> {
 
 const nodeSizeMax = 64
 
-/** Flushing this many items takes less than a millisecond. */
+/** The maximum number of buffered items. Inserting this many into the tree takes less than a millisecond. */
 const freshMax = 1_024
 
 interface Leaf<T> {
   readonly items: Array<T>
 }
 
-/** Child i has the keys from `keys[i]` up to `keys[i + 1]`. */
+/** An interior node of the B+ tree. Child `i` holds the keys from `keys[i]` up to, but excluding, `keys[i + 1]`. */
 interface Branch<K, T> {
   readonly keys: Array<K>
   readonly children: Array<Node<K, T>>

@@ -7,7 +7,7 @@
 import { BriefMap } from "./BriefMap.ts"
 
 export class ShardedMap<K extends string, T> {
-  /** Initially one shard; `shardCount` once that shard is full. */
+  /** The shards. A small map has a single shard, which is split into `shardCount` shards when it is full. */
   #shards: ReadonlyArray<BriefMap<K, T>> = [new BriefMap()]
   #size = 0
 
@@ -28,7 +28,7 @@ export class ShardedMap<K extends string, T> {
     this.#size += shard.size
   }
 
-  /** Returns whether the key existed. */
+  /** Deletes an entry, and returns whether the key existed. */
   delete(key: K): boolean {
     const isFound = this.#shardOf(key).delete(key)
     if (isFound) this.#size--
@@ -46,10 +46,10 @@ export class ShardedMap<K extends string, T> {
   }
 }
 
-/** Copying this many keys takes a fraction of a millisecond. */
+/** The size at which the map is split into shards. Copying this many keys takes a fraction of a millisecond. */
 const unshardedMax = 4_096
 
-/** A power of two. With a million keys, each shard has about 4,000. */
+/** The number of shards, which must be a power of two. With a million keys, each shard has about 4,000. */
 const shardCount = 256
 
 // FNV-1a over the last characters, which is where numbered names differ.

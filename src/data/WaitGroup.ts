@@ -15,7 +15,10 @@ export class WaitGroup {
     }
   }
 
-  /** Calls `onIdle` when all operations have ended. Returns false, and never calls it, if none is in flight. */
+  /**
+   * Calls `onIdle` when all operations have ended. If no operation is in flight, returns false without calling
+   * `onIdle`.
+   */
   wait(onIdle: () => void): boolean {
     if (this.#count === 0) return false
     this.#callbacks.push(onIdle)

@@ -1,6 +1,6 @@
 /**
- * Account rules: the limits on an account's sessions taken together, and what happens to those sessions when the
- * account's keys are revoked.
+ * Enforces per-account limits on sessions, locks and waiters, and handles an account's sessions when its keys are
+ * revoked.
  *
  * Releases, renewals and session ends are never limited, because rejecting them would lose locks.
  */
@@ -23,7 +23,7 @@ export const noMoreSessions = (state: LockState, account: string): Reached | und
   return limits && reached(account, "sessions", state.accounts.of(account)?.sessions ?? 0, limits.sessions)
 }
 
-/** Returns `LimitReached` if the account may not add another claim. */
+/** Returns `LimitReached` if another grant or waiter would exceed the account's limits. */
 export const noMoreClaims = (
   state: LockState,
   use: AccountUse,
@@ -50,16 +50,19 @@ export const giveTo = (state: LockState, session: Session, account: string): voi
   state.uses(3)
 }
 
-/** An account that has no keys left. */
+/** Describes an account whose last access key has been revoked. */
 export interface Revoked {
   readonly account: string
   /** The caller that revoked the keys. */
   readonly by: string
-  /** Ends the account's grants immediately. Only the fencing token then protects the locked resources. */
+  /** Whether to end the account's grants immediately. If so, only fencing tokens protect the locked resources. */
   readonly isNow: boolean
 }
 
-/** Removes the account's waiters and stops renewing its sessions. Their grants end when the sessions do. */
+/**
+ * Removes a revoked account's waiters and rejects further renewals of its sessions. Its grants end when the sessions
+ * expire.
+ */
 export const revoke = (state: LockState, { account, by, isNow }: Revoked): void => {
   if (state.accounts.of(account) === undefined) return
   const sessions = [...state.sessionOrder.from(0)].filter((session) => session.account === account)

@@ -1,15 +1,18 @@
 /**
- * Resource usage per account. It is derived from the sessions and claims, so snapshots omit it.
+ * Resource usage per account. Usage is derived from the sessions and their grants and waiters, so snapshots omit it.
  */
-/** An absent field means unlimited. */
+/** The resource limits of an account. An absent field means unlimited. */
 export interface AccountLimits {
   readonly sessions?: number
-  /** Counts both grants and waiters, so that granting a waiter cannot exceed the limit. */
+  /** The maximum number of grants plus waiters. Waiters count so that granting a lock can never exceed the limit. */
   readonly locks?: number
   readonly waiters?: number
 }
 
-/** Returns undefined for a caller that is not an account, such as an operator using the cluster key. */
+/**
+ * Looks up an account's limits. Returns undefined for a caller without an account, such as an operator using the
+ * cluster key.
+ */
 export type LimitsOf = (account: string) => AccountLimits | undefined
 
 export class AccountUse {
@@ -17,7 +20,7 @@ export class AccountUse {
   sessions = 0
   holds = 0
   waits = 0
-  /** Estimated memory of the account's sessions, and of its grants and waiters: see `RecordList`. */
+  /** The estimated memory in bytes of the account's sessions, and of its grants and waiters (see `RecordList`). */
   sessionBytes = 0
   claimBytes = 0
 
@@ -35,7 +38,7 @@ export class AccountUses {
     return this.#byName.get(name)
   }
 
-  /** Counts a new session of the account. */
+  /** Counts a new session of the account, and returns the account's usage record. */
   enter(name: string): AccountUse {
     const use = this.#byName.get(name) ?? new AccountUse(name)
     this.#byName.set(name, use)
@@ -43,7 +46,10 @@ export class AccountUses {
     return use
   }
 
-  /** Counts the end of a session. Its claims still reference the usage record until they have been removed. */
+  /**
+   * Counts the end of a session. The session's grants and waiters keep referencing the usage record until they are
+   * removed.
+   */
   leave(use: AccountUse): void {
     if (--use.sessions === 0) this.#byName.delete(use.name)
   }

@@ -1,13 +1,13 @@
 /**
  * The parameters of an acquire, apart from the caller's identity and the wait time.
  *
- * They travel as one value from the client's request to the claim in the lock table. To add a field, change this
+ * The parameters are passed as one value from the client's request to the lock table. To add a field, change this
  * module, the rules that use the field, and the places where clients set it.
  */
 import { Schema } from "effect"
 import { Count, LockMode, Ms, msNamed } from "./Identifiers.ts"
 
-/** The fields that the short byte layouts support. */
+/** The acquire parameters of the first release. Only these fit the compact binary encoding. */
 const first = {
   mode: LockMode,
   /** The permit limit of the lock. */
@@ -20,17 +20,20 @@ const first = {
   value: Schema.optionalKey(Schema.String)
 }
 
-/** A lock that the caller keeps while its acquire waits. */
+/** Identifies a lock that the caller continues to hold while its acquire waits. Used for deadlock detection. */
 const Kept = Schema.Struct({ name: Schema.String, token: Schema.Number })
 type Kept = typeof Kept.Type
 
-/** Fields added after the first release. All are optional, and omitting them preserves the original behavior. */
+/**
+ * The acquire parameters added after the first release. All are optional, and omitting them preserves the original
+ * behavior.
+ */
 export const later = {
   /** How many permits the grant takes; 1 by default. */
   take: Schema.optionalKey(Count),
-  /** Makes `permits` the limit of a lock that is in use. */
+  /** If true, `permits` replaces the permit limit of a lock that is already in use. */
   resize: Schema.optionalKey(Schema.Boolean),
-  /** Force-releases the lock. Its holders have this long to release it. */
+  /** If set, the acquire force-releases the lock, and gives its holders this long to release it themselves. */
   takeBackMs: Schema.optionalKey(Ms),
   holding: Schema.optionalKey(Schema.Array(Kept))
 }
@@ -38,10 +41,14 @@ export const later = {
 export const Wish = Schema.Struct({ ...first, ...later })
 export type Wish = typeof Wish.Type
 
-/** The parameters of nearly all acquires. Claims share this object to save memory. */
+/**
+ * The default acquire parameters, which nearly all acquires use. Grants and waiters share this object to save memory.
+ */
 export const plain: Wish = { mode: "exclusive", permits: 1, lockDelayMs: 0 }
 
-/** The parameters as clients and encodings supply them: mixed with other fields, and defaulting to `plain`. */
+/**
+ * Acquire parameters as supplied by a client or a decoder: possibly mixed with other fields, and with defaults omitted.
+ */
 export type Said = { readonly [Key in keyof Wish]?: Wish[Key] | undefined }
 
 const fields = Object.keys(Wish.fields) as ReadonlyArray<keyof Wish>
@@ -56,9 +63,9 @@ const isPlain = (said: Said): boolean =>
 const nothing: ReadonlyArray<Kept> = []
 
 /**
- * Drops `takeBackMs` 0, which programs send when they have not set the field. Only `free` releases a lock immediately.
- * In logs of earlier releases, an acquire with 0 does force-release the lock and must do so in every replay, so the
- * field is dropped before the acquire is logged.
+ * Removes a `takeBackMs` of 0 from an acquire before it is logged, because programs send 0 when they have not set the
+ * field. The state machine cannot ignore the 0 itself: in logs of earlier releases, it force-releases the lock and must
+ * do so in every replay. To force-release a lock immediately, clients use `free`.
  */
 export const asMeant = <Asked extends Said>(asked: Asked): Asked => {
   if (asked.takeBackMs !== 0) return asked
@@ -78,7 +85,7 @@ export const wishOf = (said: Said): Wish => {
 }
 
 /**
- * Whether the parameters fit the short byte layouts. Parameters with later fields are encoded by their schema, in a
- * form that the first release rejects.
+ * Whether the parameters fit the compact binary encoding. Parameters with newer fields are encoded by their schema, in
+ * a form that the first release rejects.
  */
 export const isShort = (wish: Wish): boolean => wish === plain || Object.keys(wish).every((field) => field in first)

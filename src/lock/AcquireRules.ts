@@ -1,6 +1,6 @@
 /**
- * Rules for `Acquire`. The command is a duplicate, a retry, a conflict or a new claim, and is granted, queued or
- * rejected (see `docs/semantics.md`).
+ * Rules for the `Acquire` command. An acquire is a duplicate, a retry, a conflict or a new claim (a request to hold the
+ * lock), and is granted, queued or rejected (see `docs/semantics.md`).
  *
  * A new claim always joins the queue. Claims are then granted from the head of the queue while they fit, and a
  * non-blocking claim that was not granted is removed again. Locks are therefore granted in only one place, and no claim
@@ -41,13 +41,16 @@ export const acquire = (state: LockState, command: Acquire): void => {
   if (command.mint !== undefined && session.firstClaim === undefined) state.endSession(session, "closed")
 }
 
-/** An implicit session is valid only for the lock it was created for. */
+/** Returns the command's session, unless it is an implicit session that was created for a different lock. */
 const usableSession = (state: LockState, command: Acquire): Session | undefined => {
   const session = state.sessions.get(command.session)
   return session?.boundTo === undefined || session.boundTo === command.lock ? session : undefined
 }
 
-/** Creates the implicit session. A duplicate may only join the original command's claim, never create another. */
+/**
+ * Creates the implicit session of an acquire. If the session already exists, the command is a duplicate, and may use
+ * the session only while the original command's grant or waiter exists.
+ */
 const mintedSession = (state: LockState, command: Acquire, mint: Mint): Session | undefined => {
   const session = state.sessions.get(command.session)
   if (session === undefined) return state.openSession(command.session, mint, command)
@@ -79,7 +82,7 @@ const acquireIn = (state: LockState, session: Session, command: Acquire): void =
   enter(state, session, command)
 }
 
-/** Changes the permit limit. Waiters whose `take` exceeds the new limit are rejected immediately. */
+/** Changes a semaphore's permit limit. Waiters that need more permits than the new limit are rejected immediately. */
 const resize = (state: LockState, lock: Lock, permits: number): void => {
   if (permits === 1) return
   state.changing(lock).resize(permits)
@@ -95,7 +98,10 @@ const resize = (state: LockState, lock: Lock, permits: number): void => {
   state.wake()
 }
 
-/** A repeated `seq` gets its original outcome. While the grant is still held, it is handled as an ordinary retry. */
+/**
+ * Replies to a duplicate acquire (same sequence number) with its original outcome. If the original grant is still held,
+ * the duplicate is handled as an ordinary retry.
+ */
 const replay = (
   state: LockState,
   session: Session,
@@ -124,7 +130,10 @@ const replyOf = (state: LockState, session: Session, outcome: AcquireOutcome): L
   }
 }
 
-/** The claim keeps its queue position and original parameters. Only the attempt, deadline and `holding` change. */
+/**
+ * Handles an acquire by an owner that already holds or waits for the lock. The queue position and original parameters
+ * are kept; only the attempt ID, the deadline and `holding` change.
+ */
 const retry = (state: LockState, claim: Claim, command: Acquire): void => {
   // A duplicate of the current attempt, resent to a new leader, does not supersede it.
   if (claim.attempt !== command.request) state.adopt(claim, command)
@@ -166,7 +175,10 @@ const waitOrLeave = (state: LockState, claim: Claim, command: Acquire): void => 
   state.reply(command.request, reply)
 }
 
-/** `shared` mode has no permit limit. It counts as a limit of 1, like a lock with a single writer. */
+/**
+ * Returns the permit limit that an acquire requests. `shared` mode has no limit of its own, and counts as 1, like a
+ * lock with a single writer.
+ */
 const permitsOf = ({ wish }: Acquire): number => wish.mode === "shared" ? 1 : wish.permits
 
 /**
@@ -182,7 +194,7 @@ const limitFor = (lock: Lock | undefined, claim: Claim | undefined, command: Acq
   return lock.isResized ? lock.permits : undefined
 }
 
-/** The mode and permits of the lock or claim, if they conflict with the command. */
+/** Returns the current mode and permit limit if they conflict with the acquire, and otherwise undefined. */
 const conflictOf = (
   lock: Lock | undefined,
   claim: Claim | undefined,

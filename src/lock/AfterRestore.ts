@@ -1,11 +1,11 @@
 /**
  * The lock state of a new cluster restored from a backup.
  *
- * The old cluster kept running after the backup, and may still be running. In the new cluster, all sessions have
- * therefore ended and all locks are free, except for grants that outlast the old cluster. Tokens start above any that
- * the old cluster can have issued since. No lock is granted until every holder in the backup must have noticed that its
- * lease expired. That delay has fully elapsed at its last millisecond, because the new cluster's clock starts at a
- * whole millisecond.
+ * The old cluster kept running after the backup, and may still be running. The new cluster therefore ends all sessions
+ * and frees all locks, except for the grants described in `RestoredGrants.ts`. Its fencing tokens start above any that
+ * the old cluster can have issued. It grants no lock until every holder in the backup must have noticed that its lease
+ * expired. Unlike other deadlines, that delay needs no extra millisecond for rounding, because the new cluster's clock
+ * starts at a whole millisecond.
  */
 import type { Lock } from "./Lock.ts"
 import { LockState } from "./LockState.ts"
@@ -14,9 +14,12 @@ import { keepOutlasting, outlasts } from "./RestoredGrants.ts"
 export interface RestoreOptions {
   /** The start time of the new cluster's clock, unless the backup's clock is later. */
   readonly time: number
-  /** A token that the old cluster is known to have reached; 0 if none is known. */
+  /** The highest fencing token that the old cluster is known to have issued, or 0 if unknown. */
   readonly tokensAbove: number
-  /** Whether the old cluster is known to have stopped long ago, so that no holder can still rely on a lock. */
+  /**
+   * Whether to grant locks immediately. Safe only if the old cluster stopped so long ago that no holder still relies on
+   * a lock.
+   */
   readonly grantNow: boolean
 }
 
@@ -24,10 +27,10 @@ export interface RestoreOptions {
 export interface AfterRestore {
   readonly sessionsEnded: number
   readonly locksFreed: number
-  /** Locks that are held without expiry, or kept for their minimum hold. */
+  /** The number of locks that survive the restore: those held without expiry, and those in their minimum hold. */
   readonly locksKept: number
   readonly tokensBefore: number
-  /** The first grant gets the token after this one. */
+  /** The token counter of the new cluster. The first grant gets the next higher token. */
   readonly tokensFrom: number
   /** How long grants are withheld, measured on the replicated clock from the start of the new cluster. */
   readonly grantsAfterMillis: number
@@ -37,7 +40,7 @@ export const afterRestore = (backup: LockState, options: RestoreOptions): readon
   const state = new LockState()
   state.time = Math.max(backup.time, options.time)
   state.created = backup.created
-  // Its history may contain what an older release does not know.
+  // The history may contain values that an older release cannot read.
   state.format = backup.format
   state.chronicle.wallMillis = backup.chronicle.wallMillis
   state.chronicle.history = backup.chronicle.history
@@ -72,8 +75,8 @@ const longestTtl = (backup: LockState): number => {
 }
 
 /**
- * Collects the locks that are waiting for `grantsAfter` after a snapshot is loaded. `locks` lists all locks in creation
- * order.
+ * After a snapshot is loaded, rebuilds the set of locks whose waiters are blocked only by the post-restore delay
+ * (`grantsAfter`). `locks` lists all locks in creation order.
  */
 export const holdBack = (state: LockState, locks: ReadonlyArray<Lock>): void => {
   if (state.grantsAfter === 0) return
@@ -81,8 +84,8 @@ export const holdBack = (state: LockState, locks: ReadonlyArray<Lock>): void => 
 }
 
 /**
- * Grants the locks that were blocked only by `grantsAfter`, in the order they were first requested. There may be very
- * many, so each entry grants one batch.
+ * Once the post-restore delay has passed, grants the locks that it blocked, in the order they were first requested.
+ * There may be very many, so each log entry grants one batch.
  */
 export const serveHeldBack = (state: LockState): void => {
   if (state.time < state.grantsAfter) return
@@ -91,5 +94,5 @@ export const serveHeldBack = (state: LockState): void => {
   }
 }
 
-/** The batch size per entry. A full batch takes a few milliseconds. */
+/** The number of delayed locks that one log entry grants after a restore. A full batch takes a few milliseconds. */
 const servedMax = 1_000

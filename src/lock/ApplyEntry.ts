@@ -63,7 +63,7 @@ const endWhatIsDue = (state: LockState): void => {
   if (state.heldBack.first !== undefined) serveHeldBack(state)
 }
 
-/** The next time at which the state changes without a command. */
+/** Returns the next time at which the lock state changes without a command, such as a session expiry. */
 export const nextDeadline = ({ deadlines, grantsAfter, heldBack, time }: LockState): number | undefined => {
   const ends = deadlines.first && overAt(deadlines.first.deadline)
   return heldBack.first === undefined ? ends : Math.min(ends ?? Infinity, Math.max(grantsAfter, time + 1))

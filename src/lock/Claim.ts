@@ -1,6 +1,6 @@
 /**
- * The claim of one (session, owner) pair on one lock. It is waiting for the lock, holding it, or expired and still
- * blocking it for the lock-delay.
+ * A claim is the record of one (session, owner) pair on one lock. A claim is waiting for the lock, holding it, or
+ * expired but still blocking the lock during the lock-delay.
  *
  * A claim moves from waiting to held to delayed, never backward. It is linked into its lock's list and, until it is
  * delayed, into its session's list. The meaning of its deadline depends on the phase. Only `LockState` mutates this
@@ -16,7 +16,7 @@ import type { Session } from "./Session.ts"
 
 export type Phase = "waiting" | "held" | "delayed"
 
-/** The fields of an acquire that a claim stores. */
+/** The fields of an acquire command that are stored with its grant or waiter. */
 export interface Asked {
   readonly request: RequestId
   readonly owner: Owner
@@ -28,14 +28,17 @@ export interface Asked {
 export interface Notice {
   readonly by: string
   readonly reason?: string | undefined
-  /** Repeat the notice until the client acknowledges it, even after the grant has ended: see `LockCommand`. */
+  /**
+   * If true, the notice is repeated until the client acknowledges it, even after the grant has ended (see
+   * `LockCommand`).
+   */
   readonly tells?: boolean | undefined
 }
 
-/** The human-readable fields of a notice. */
+/** Returns only the human-readable fields of a revocation notice. */
 export const noticeOf = ({ by, reason }: Notice): Notice => reason === undefined ? { by } : { by, reason }
 
-/** Fields that few claims use. */
+/** Rarely used fields of a `Claim`, kept in a separate object to save memory. */
 class Rarities {
   notice: Notice | undefined = undefined
   key: ClaimKey | undefined = undefined
@@ -43,7 +46,7 @@ class Rarities {
   olderSeqs: Array<number> | undefined = undefined
 }
 
-/** Shared by most claims, and never mutated. */
+/** The default values of the rarely used fields. Most claims share this object, so it must never be mutated. */
 const noRarities: Readonly<Rarities> = new Rarities()
 
 export class Claim implements Due, Created<Session | Lock | Claim> {
@@ -64,7 +67,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   since: number
   /** The grant time on the leader's wall clock, or 0 if unknown. For display only. */
   grantedWall = 0
-  /** The latest acquire for this claim, and its `seq`. */
+  /** The request ID and sequence number of the latest acquire attempt for this claim. */
   attempt: RequestId
   seq: number | undefined
   #rarities: Readonly<Rarities> = noRarities
@@ -72,7 +75,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   // Infinity is stored as undefined: it is not a V8 small integer, so it would cost extra memory in every claim.
   #deadline: number | undefined = undefined
   slot = absent
-  /** Estimated memory: see `RecordList`. */
+  /** The estimated memory of this claim in bytes (see `RecordList`). */
   bytes = 0
   previous: Claim | undefined = undefined
   next: Claim | undefined = undefined
@@ -101,7 +104,10 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     return this.wish.take ?? 1
   }
 
-  /** Waiting: the end of the wait. Held: the end of the hold, or Infinity. Delayed: the end of the lock-delay. */
+  /**
+   * The time at which the claim's current phase ends: the wait timeout, the maximum hold (or Infinity), or the end of
+   * the lock-delay.
+   */
   get deadline(): number {
     return this.#deadline ?? Infinity
   }
@@ -110,7 +116,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     this.#deadline = deadline === Infinity ? undefined : deadline
   }
 
-  /** Set if the grant is being force-released. The grant then ends at the deadline, for this reason. */
+  /** The revocation notice, if the grant is being force-released. The grant then ends at its deadline. */
   get notice(): Notice | undefined {
     return this.#rarities.notice
   }
@@ -119,7 +125,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     if (notice !== this.notice) this.#own().notice = notice
   }
 
-  /** The claim's state in the etcd key view. */
+  /** The data needed to present this claim as an etcd key. */
   get key(): ClaimKey | undefined {
     return this.#rarities.key
   }
@@ -128,7 +134,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     if (key !== this.key) this.#own().key = key
   }
 
-  /** Earlier attempts that were also answered with this grant. Almost always absent. */
+  /** The request IDs of earlier acquire attempts that also received this grant. Almost always absent. */
   get olderTold(): Array<RequestId> | undefined {
     return this.#rarities.olderTold
   }
@@ -137,7 +143,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     if (olderTold !== this.olderTold) this.#own().olderTold = olderTold
   }
 
-  /** The `seq` of each earlier attempt. */
+  /** The sequence numbers of the earlier acquire attempts for this claim. */
   get olderSeqs(): Array<number> | undefined {
     return this.#rarities.olderSeqs
   }
@@ -156,13 +162,13 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     return this.session.mintedBy === this.attempt
   }
 
-  /** The `seq` of each acquire for this claim, if it had one. */
+  /** The sequence numbers of all acquire attempts for this claim. Attempts without a sequence number are omitted. */
   get seqs(): ReadonlyArray<number> {
     const older = this.olderSeqs ?? noSeqs
     return this.seq === undefined ? older : [...older, this.seq]
   }
 
-  /** Records that another attempt was answered with this grant, in addition to the earlier ones. */
+  /** Records that another acquire attempt has received this grant. */
   tell(attempt: RequestId): void {
     const told = (this.olderTold ?? []).filter((older) => older !== attempt)
     told.push(this.attempt)
@@ -170,7 +176,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     this.attempt = attempt
   }
 
-  /** Withdraws an attempt, and returns whether it was the last one. A waiter has only one attempt. */
+  /** Withdraws an acquire attempt, and returns true if no other attempt remains. A waiter has only one attempt. */
   untell(attempt: RequestId): boolean {
     if (this.attempt !== attempt) {
       this.olderTold = this.olderTold?.filter((older) => older !== attempt)
@@ -185,8 +191,13 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
 
 const noSeqs: ReadonlyArray<number> = []
 
-/** Bounds the memory used by a client that retries an acquire endlessly. */
+/**
+ * The maximum number of earlier attempts recorded per grant. Bounds the memory used by a client that retries endlessly.
+ */
 const toldMax = 8
 
-/** A placeholder for attempts whose IDs were dropped. No attempt has this ID, so it is never withdrawn. */
+/**
+ * A placeholder request ID for attempts whose IDs were dropped. No real attempt has this ID, so the placeholder can
+ * never be withdrawn.
+ */
 const unnamed = "" as RequestId

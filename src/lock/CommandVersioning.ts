@@ -12,7 +12,10 @@ import type { LockState } from "./LockState.ts"
 import { isDisowned } from "./LossNotifications.ts"
 import { accountOf } from "./MemoryQuota.ts"
 
-/** With authentication enabled, no account may interfere with another's locks. Otherwise nothing is restricted. */
+/**
+ * Rewrites a command into the form that the leader logs. With authentication enabled, it also prevents an account from
+ * interfering with the locks of other accounts.
+ */
 export const addressed = (state: LockState, command: LockCommand, isClosed: boolean): LockCommand => {
   switch (command._tag) {
     case "RenewSession":
@@ -29,14 +32,18 @@ export const addressed = (state: LockState, command: LockCommand, isClosed: bool
 }
 
 /**
- * If a client can learn of a lost lock only through session expiry, its renewal gets a hash that matches no session.
+ * Makes a renewal fail if session expiry is the only way to notify its client of a lost lock. The renewal's session
+ * hash is replaced with one that matches no session.
  */
 const renewalOf = (state: LockState, command: RenewSession): RenewSession => {
   const session = state.sessions.get(command.session)
   return session !== undefined && isDisowned(session) ? { ...command, session: "" as SessionHash } : command
 }
 
-/** Normalizes `takeBackMs`, because nodes of other releases forward it as their clients sent it. */
+/**
+ * Normalizes the `takeBackMs` of an acquire, because nodes of other releases forward the field exactly as the client
+ * sent it.
+ */
 const acquireOf = (state: LockState, command: Acquire): Acquire => {
   const { takeBackMs } = command.wish
   if (takeBackMs === undefined) return command
@@ -46,8 +53,9 @@ const acquireOf = (state: LockState, command: Acquire): Acquire => {
 }
 
 /**
- * Restricts `holding` to grants of the caller's own account. Otherwise a caller could make other holders appear
- * deadlocked, and acquires waiting for them would fail. All unauthenticated callers count as one account.
+ * Restricts an acquire's `holding` list to grants of the caller's own account. Otherwise a caller could make other
+ * holders appear deadlocked, and acquires that wait for those holders would fail. All unauthenticated callers count as
+ * one account.
  */
 const keepingOwn = (state: LockState, command: Acquire): Acquire => {
   const { holding } = command.wish
@@ -62,7 +70,10 @@ const keepingOwn = (state: LockState, command: Acquire): Acquire => {
     : { ...command, wish: wishOf({ ...command.wish, holding: holding.filter(isOwn) }) }
 }
 
-/** Adds the token if exactly one holder matches, so that a duplicate cannot force-release the next holder. */
+/**
+ * Adds the holder's token to a force-release if exactly one holder matches, so that a duplicate of the command cannot
+ * release the next holder.
+ */
 const freeOf = (state: LockState, command: Free): Free => {
   const holders = holdersOf(state, command)
   const told = toldOf(holders)
@@ -77,7 +88,10 @@ const freeOf = (state: LockState, command: Free): Free => {
   return isRefused ? { ...addressed, withinMs: 1 } : addressed
 }
 
-/** Resolves `ownToken`. If that grant ends before this entry applies, a later grant of the same owner is unaffected. */
+/**
+ * Replaces the `ownToken` placeholder in a release with the token of the current grant. If that grant ends before the
+ * entry is applied, a later grant of the same owner is not released by mistake.
+ */
 const releaseOf = (state: LockState, command: Release): Release => {
   const token = claim(state, command.lock, command.session, command.owner ?? "")?.token ?? null
   return token === null ? command : { ...command, token }
@@ -89,8 +103,8 @@ const holdersOf = (state: LockState, { lock }: Acquire | Free): ReadonlyArray<Cl
 }
 
 /**
- * Lists the holders that, to the leader's knowledge, support revocation notices. `tells` repeats each notice until the
- * client acknowledges it.
+ * Returns the command fields that control revocation notices. `hearing` lists the holders that support notices, as far
+ * as the leader knows. `tells` makes each notice repeat until the client acknowledges it.
  */
 const toldOf = (holders: ReadonlyArray<Claim>): { readonly hearing: Array<FencingToken>; readonly tells: true } => ({
   hearing: holders.filter(({ session }) => session.hears).map(({ token }) => token!),

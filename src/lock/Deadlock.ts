@@ -11,7 +11,7 @@
 import type { Claim } from "./Claim.ts"
 import type { InCircle } from "./LockReply.ts"
 
-/** Returns the waiting acquires whose callers keep this grant. */
+/** Returns the waiting acquires whose callers hold the given grant while they wait. */
 type KeptBy = (holder: Claim) => ReadonlyArray<Claim>
 
 /** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
@@ -34,10 +34,10 @@ const reachable = (waiter: Claim, keptBy: KeptBy): Set<Claim> | undefined => {
   return found
 }
 
-/** Bounds the cost of one acquire. If more claims than this are reachable, no deadlock is reported. */
+/** The maximum number of waiters that one deadlock check examines. If more are reachable, no deadlock is reported. */
 const lookedAtMax = 1_000
 
-/** Grants that are not being force-released, and so do not end on their own. */
+/** Yields the grants that are not being force-released, and so last until their holders release them. */
 function* endless(first: Claim | undefined, end: Claim | undefined): Generator<Claim> {
   for (let claim = first; claim !== end && claim !== undefined; claim = claim.next) {
     if (claim.phase === "held" && claim.notice === undefined && claim.session.takenBack === undefined) yield claim
@@ -45,12 +45,15 @@ function* endless(first: Claim | undefined, end: Claim | undefined): Generator<C
 }
 
 interface Obstacle {
-  /** The waiter itself, or one ahead of it in the queue. */
+  /** The waiter that cannot be granted: the one being checked, or a waiter ahead of it in the queue. */
   readonly blocked: Claim
   readonly holder: Claim
 }
 
-/** What permanently blocks a waiter, assuming that exactly the claims in `stuck` are stuck. */
+/**
+ * Finds the holder that permanently blocks a waiter, assuming that the waiters in `stuck` can never proceed and all
+ * others can.
+ */
 const obstacle = (waiter: Claim, keptBy: KeptBy, stuck: ReadonlySet<Claim>): Obstacle | undefined => {
   const { lock } = waiter
   const holders = [...endless(lock.first, lock.firstWaiting)].filter((holder) => isStuck(holder, keptBy, stuck))

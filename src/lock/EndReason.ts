@@ -5,19 +5,21 @@
  * - `freed`: the lock was force-released. Clients that do not support `freed` receive `max-hold` instead.
  */
 
-/** The grant ended before its holder released it. */
+/** The reasons why a grant can end before its holder releases it. */
 export const losses = ["session-expired", "max-hold", "freed"] as const
 
-/** The client gave up the grant voluntarily. */
+/** The reasons for a grant that its client gave up voluntarily. */
 export const returns = ["released", "session-ended", "withdrawn"] as const
 
-/** A wait ended without a grant. */
+/** The reasons why a wait can end without a grant. */
 export const departures = ["timeout", "withdrawn", "session-ended", "session-expired"] as const
 
 export type Loss = (typeof losses)[number]
 export type EndReason = Loss | (typeof returns)[number] | (typeof departures)[number]
 
-/** Snapshots store the index into this list, so append new reasons at the end. */
+/**
+ * All reasons why a grant or wait can end. Snapshots store an index into this list, so add new reasons only at the end.
+ */
 export const endReasons = [
   "released",
   "session-ended",

@@ -1,7 +1,8 @@
 /**
  * Records lock activity: events for the entry being applied, and history for grants that have ended.
  *
- * It only reads claims, and changes nothing that the rules depend on. An event is recorded before its claim is removed.
+ * The recorder only reads the lock state, and changes nothing that the locking rules depend on. An event is recorded
+ * before its grant or waiter is removed.
  */
 import type { Claim, Notice } from "./Claim.ts"
 import { type EndReason, losses } from "./EndReason.ts"
@@ -9,16 +10,16 @@ import type { LockEvent } from "./LockEvent.ts"
 import { LockHistory } from "./LockHistory.ts"
 import { provenBy } from "./ReplyFields.ts"
 
-/** Metadata that the leader adds to an entry's commands. No rule depends on it. */
+/** Metadata that the leader adds to a log entry for events and history. It never affects who holds a lock. */
 export interface Note {
-  /** The wall-clock time in Unix milliseconds. It is not monotonic. */
+  /** The leader's wall-clock time in Unix milliseconds. Not monotonic. */
   readonly wallMillis: number
   /** The total number of ended grants to keep in the history. */
   readonly historyMax: number
 }
 
 export class Chronicle {
-  /** Taken from the latest entry that had a note; initially 0. */
+  /** The leader's wall-clock time from the latest log entry that had one. Initially 0. */
   wallMillis = 0
   history = new LockHistory()
   #events: Array<LockEvent> = []
@@ -28,20 +29,20 @@ export class Chronicle {
     this.history.keep(historyMax)
   }
 
-  /** The events of one entry, in order. */
+  /** Returns the events of the current log entry in order, and clears them. */
   takeEvents(): ReadonlyArray<LockEvent> {
     const events = this.#events
     if (events.length > 0) this.#events = []
     return events
   }
 
-  /** Records the grant of a claim that started waiting at `since`. */
+  /** Records a grant to a waiter that started waiting at `since`. */
   granted(claim: Claim, since: number): void {
     claim.grantedWall = this.wallMillis
     this.#tell("granted", claim, null, claim.since - since)
   }
 
-  /** Records that a claim is waiting and its acquire is still unanswered. */
+  /** Records that an acquire has started waiting in the lock's queue. */
   queued(claim: Claim): void {
     this.#tell("queued", claim, null, 0)
   }
@@ -56,7 +57,7 @@ export class Chronicle {
     this.#tell("changed", claim, null, 0)
   }
 
-  /** Records that a claim is about to end. Emits an event only if an earlier event reported the claim. */
+  /** Records the end of a grant or a wait. The end of a wait produces an event only if its start did. */
   ended(claim: Claim, reason: EndReason, time: number): void {
     const millis = time - claim.since
     if (claim.phase !== "held") {
@@ -96,5 +97,8 @@ export class Chronicle {
 
 const lost: ReadonlySet<EndReason> = new Set(losses)
 
-/** Every new claim passes through the queue. Only a claim that actually waits has a deadline and is reported. */
+/**
+ * Whether a `queued` event has been emitted for this claim. Every new claim passes through the queue, but only one that
+ * actually waits gets a deadline and an event.
+ */
 export const isTold = (claim: Claim): boolean => claim.phase === "waiting" && claim.deadline !== Infinity

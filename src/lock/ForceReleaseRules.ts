@@ -32,11 +32,14 @@ export const free = (state: LockState, command: Free): void => {
   state.reply(request, { _tag: "Freed", ...outcome })
 }
 
-/** A client that has left needs no grace period and no notice, so no other lock has to end with this one. */
+/**
+ * Adjusts a force-release for a holder whose client has left (minimum hold). Such a client needs no grace period or
+ * notice, so the session's other locks are unaffected.
+ */
 const takingOf = (holder: Claim, taking: Taking): Taking =>
   holder.session.isLeft ? { ...taking, withinMs: 0, tells: false } : taking
 
-/** Dry run: which locks the command would end, and when. */
+/** Performs a dry run of a force-release: returns when the grant would end, and which other locks would end with it. */
 const foresee = (state: LockState, holder: Claim, taking: Taking) => {
   const { withinMs } = taking
   const { deadline, lock, session } = holder
@@ -53,7 +56,7 @@ const foresee = (state: LockState, holder: Claim, taking: Taking) => {
 const endsAlone = (holder: Claim, taking: Taking): boolean =>
   taking.wholeSession !== true && (endsUntold(taking) || hears(holder, taking))
 
-/** Whether the grant ends immediately and without a notice, as in entries of earlier releases. */
+/** Whether a force-release ends the grant immediately and without a notice, as in log entries of earlier releases. */
 const endsUntold = ({ tells, withinMs }: Taking): boolean => withinMs === 0 && tells !== true
 
 /** Whether the caller may also force-release the other locks that would end with this grant. */
@@ -79,8 +82,8 @@ export const grantsOf = (lock: Lock): Array<Claim> => {
 }
 
 /**
- * Force-releases the grants that block a waiter. A non-blocking acquire with a grace period releases none. Returns
- * false and does nothing if this would end another lock that the caller may not force-release.
+ * Force-releases the grants that block a waiter. A non-blocking acquire with a grace period releases nothing. Returns
+ * false, without effect, if another lock would also end and the caller may not force-release that lock.
  */
 export const takeBackFor = (
   state: LockState,
@@ -97,7 +100,7 @@ export const takeBackFor = (
   return true
 }
 
-/** The oldest grants, as many as must end for the waiter to fit. */
+/** Returns the oldest grants that must end to free enough permits for the waiter. */
 const blockersOf = ({ lock, mode, take }: Claim): ReadonlyArray<Claim> => {
   const blocking: Array<Claim> = []
   let needed = lock.mode !== mode ? Infinity : lock.permitsTaken + take - lock.permits
@@ -113,11 +116,11 @@ interface Taking extends Notice {
   readonly withinMs: number
   readonly wholeSession?: boolean
   /**
-   * The tokens of the grants whose clients support notices, as recorded by the leader. If absent, the session's state
-   * decides.
+   * The tokens of the grants whose clients support revocation notices, as recorded by the leader. If absent, each
+   * session's own flag is used.
    */
   readonly hearing?: ReadonlyArray<FencingToken> | undefined
-  /** The other locks that may end as a side effect. If absent, any lock may. */
+  /** The other locks that the force-release may end as a side effect. If absent, there is no restriction. */
   readonly mayEnd?: ReadonlyArray<string> | undefined
 }
 
@@ -139,7 +142,10 @@ const takeAtOnce = (state: LockState, holder: Claim, taking: Taking) => {
 const toldBy = (taking: Taking): Notice =>
   taking.tells === true ? { ...noticeOf(taking), tells: true } : noticeOf(taking)
 
-/** A later notice can move the end of the grant earlier, but never later. */
+/**
+ * Sends a revocation notice for one grant and schedules its end. A later notice can shorten the remaining time, but
+ * never extend it.
+ */
 const takeGrant = (state: LockState, holder: Claim, taking: Taking) => {
   const ends = Math.max(state.time + taking.withinMs, leaseEndOf(holder.session))
   if (ends < holder.deadline) {
@@ -177,10 +183,10 @@ const giveEnd = (state: LockState, session: Session, ttlMs: number): void => {
   state.restartTtl(session)
 }
 
-/** The time until which the holder was promised the lock. */
+/** Returns the time until which the holder may rely on its lease, or 0 for a session without expiry. */
 const leaseEndOf = ({ deadline, isEndless }: Session): number => isEndless ? 0 : deadline
 
-/** The latest possible end of a revoked session, whose last renewal may come at the very end of the grace period. */
+/** Returns the latest time at which a revoked session can expire: one TTL after the end of its grace period. */
 const lastEndOf = ({ deadline, takenBack, ttlMs }: Session): number =>
   takenBack === undefined ? Infinity : Math.max(deadline, takenBack.until + ttlMs)
 
@@ -193,8 +199,8 @@ const otherLocksOf = (session: Session, name: LockName): ReadonlyArray<LockName>
 const listedMax = 1_000
 
 /**
- * The notices to include in a session's renewal reply. Most sessions have none. In a revoked session, an individual
- * grant may still end earlier than the session. Grants already lost come last, with `endsInMs` 0.
+ * Returns the revocation notices for a session's renewal reply; most sessions have none. In a revoked session, an
+ * individual grant may end before the session does. Grants that are already lost come last, with an `endsInMs` of 0.
  */
 export const noticesTo = (
   state: LockState,
@@ -212,7 +218,7 @@ export const noticesTo = (
   return { notices: [...ending, ...over] }
 }
 
-/** The grants of a lock that are being force-released, with the latest end of each. */
+/** Returns a lock's grants that are being force-released, each with the latest time at which it will end. */
 export const noticesOn = (lock: Lock, now: number): ReadonlyArray<Told> =>
   grantsOf(lock).flatMap((claim) => {
     const notice = claim.notice ?? claim.session.takenBack

@@ -1,8 +1,9 @@
 /**
  * Branded types for the names and numbers in the lock state machine.
  *
- * They are validated once, at the API boundary. Here they are plain strings and numbers, because validating each field
- * again would double the time to decode a log entry. Session IDs never reach this layer, only their hashes.
+ * The values are validated once, at the API boundary. In this layer they are plain strings and numbers, because
+ * validating each field again would double the time to decode a log entry. This layer sees only the hashes of session
+ * IDs.
  */
 import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"
@@ -16,8 +17,8 @@ export const SessionHash = Schema.String.pipe(Schema.brand("lock/SessionHash"))
 export type SessionHash = typeof SessionHash.Type
 
 /**
- * A permanently unique request ID, such as `node1/3f9a/17`: node, boot, counter. For an acquire, it identifies the
- * attempt.
+ * A request ID that is never reused, such as `node1/3f9a/17` (node, boot ID, counter). For an acquire, it identifies
+ * one attempt.
  */
 export const RequestId = Schema.String.pipe(Schema.brand("lock/RequestId"))
 export type RequestId = typeof RequestId.Type
@@ -32,11 +33,14 @@ export type FencingToken = typeof FencingToken.Type
  */
 export const ownToken = FencingToken.make(0)
 
-/** Distinguishes holders within one session. Defaults to `""`. */
+/** The owner ID, which distinguishes holders within one session. Defaults to `""`. */
 export const Owner = Schema.String
 export type Owner = typeof Owner.Type
 
-/** `shared` holders exclude only exclusive ones. A semaphore is an exclusive lock with more than one permit. */
+/**
+ * The mode of a lock. `shared` holders exclude only exclusive holders. A semaphore is an exclusive lock with more than
+ * one permit.
+ */
 export const LockMode = Schema.Literals(["exclusive", "shared"])
 export type LockMode = typeof LockMode.Type
 

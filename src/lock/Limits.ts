@@ -1,6 +1,6 @@
 /**
- * Limits on the durations, sizes and counts in one request. Each is a setting of the node that receives the request. No
- * limit is checked again after that, so nodes with different limits still reach the same state.
+ * Limits on the durations, sizes and counts in one request. Each limit is a setting of the node that receives the
+ * request. The state machine does not check them again, so nodes with different limits still reach the same state.
  */
 
 export interface Limits {

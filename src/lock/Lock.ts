@@ -1,29 +1,33 @@
 /**
  * A lock that is in use: its holders, its waiters and its permit limit.
  *
- * All claims are in one list: first the held and delayed claims in grant order, then the waiters in arrival order. A
- * grant only moves the boundary between the two, so no claim overtakes another. Lookup by (session, owner) or by token
- * is O(1): a short list is scanned, and a long one is indexed. Only `LockState` mutates this record (see `changing`).
+ * All claims (holders, lock-delays and waiters) are in one list: first the held and delayed claims in grant order, then
+ * the waiters in arrival order. A grant only moves the boundary between the two parts, so no claim overtakes another.
+ * Lookup by (session, owner) or by token is O(1): a short list is scanned, and a long list is indexed. Only `LockState`
+ * mutates this record (see `changing`).
  */
 import type { Created } from "../data/CreationList.ts"
 import type { Claim } from "./Claim.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 import type { Session } from "./Session.ts"
 
-/** Lists up to this length are scanned. Most locks have one claim, for which a Map would cost more. */
+/**
+ * The longest list of holders and waiters that is scanned instead of indexed. Most locks have a single holder, for
+ * which a `Map` would cost more.
+ */
 const walkedMax = 8
 
-/** Fields that few locks use. */
+/** Rarely used fields of a `Lock`, kept in a separate object to save memory. */
 class Rarities {
   delayed = 0
   delayEnds = 0
   isResized = false
-  /** Permits taken in excess of one per grant. */
+  /** The number of permits taken beyond the first permit of each grant. */
   more = 0
   index: Map<FencingToken | string, Claim> | undefined = undefined
 }
 
-/** Shared by most locks, and never mutated. */
+/** The default values of the rarely used fields. Most locks share this object, so it must never be mutated. */
 const noRarities: Readonly<Rarities> = new Rarities()
 
 export class Lock implements Created<Session | Lock | Claim> {
@@ -34,7 +38,7 @@ export class Lock implements Created<Session | Lock | Claim> {
   first: Claim | undefined = undefined
   last: Claim | undefined = undefined
   firstWaiting: Claim | undefined = undefined
-  /** The number of claims before `firstWaiting`: held and delayed. */
+  /** The number of holders plus the number of active lock-delays. They precede `firstWaiting` in the list. */
   taken = 0
   waiting = 0
   lastToken: FencingToken | undefined = undefined
@@ -57,7 +61,10 @@ export class Lock implements Created<Session | Lock | Claim> {
     return this.#rarities.delayEnds
   }
 
-  /** Whether the limit was changed while in use. If so, acquires with another limit get the current one until idle. */
+  /**
+   * Whether the permit limit was changed while the lock was in use. If so, an acquire that specifies a different limit
+   * uses the current limit, until the lock becomes idle.
+   */
   get isResized(): boolean {
     return this.#rarities.isResized
   }
@@ -71,7 +78,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     return this.first === undefined
   }
 
-  /** The mode shared by all held and delayed claims. */
+  /** The mode of the current holders and lock-delays, or undefined if there are none. */
   get mode(): LockMode | undefined {
     return this.taken === 0 ? undefined : this.first!.mode
   }
@@ -81,7 +88,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     return this.taken + this.#rarities.more
   }
 
-  /** Whether the claim is compatible with the current holders. */
+  /** Whether a request with this mode and permit count is compatible with the current holders. */
   admits({ mode, take }: Pick<Claim, "mode" | "take">): boolean {
     if (this.taken === 0) return true
     return this.mode === mode && (mode === "shared" || this.permitsTaken + take <= this.permits)
@@ -92,7 +99,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     return this.firstWaiting !== undefined && this.admits(this.firstWaiting)
   }
 
-  /** The claim of this session and owner, waiting or held. */
+  /** Returns the grant or waiter of the given session and owner. */
   find(session: Session, owner: Owner): Claim | undefined {
     const { index } = this.#rarities
     if (index !== undefined) return index.get(ownerKey(session, owner))
@@ -112,7 +119,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     return undefined
   }
 
-  /** Appends a new claim, or a claim of any phase read from a snapshot. */
+  /** Appends a claim to the lock's list: a new waiter, or any claim read from a snapshot. */
   append(claim: Claim): void {
     claim.previous = this.last
     if (this.last === undefined) this.first = claim
@@ -140,21 +147,21 @@ export class Lock implements Created<Session | Lock | Claim> {
     return claim
   }
 
-  /** Turns a holder into a lock-delay, keeping its position in the list. */
+  /** Starts the lock-delay of an expired grant. The grant keeps its position in the lock's list. */
   delay(claim: Claim, ends: number): void {
     this.#unindex(claim)
     claim.phase = "delayed"
     this.noteDelay(ends)
   }
 
-  /** Counts one more lock-delay. */
+  /** Counts a new lock-delay that lasts until `ends`. */
   noteDelay(ends: number): void {
     const own = this.#own()
     own.delayed++
     own.delayEnds = Math.max(own.delayEnds, ends)
   }
 
-  /** Removes a claim of any phase. */
+  /** Removes a holder, waiter or lock-delay from the lock. */
   remove(claim: Claim): void {
     if (claim.phase === "delayed") this.#own().delayed--
     else this.#unindex(claim)

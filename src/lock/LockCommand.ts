@@ -10,7 +10,10 @@ import { FencingToken, LockName, Ms, msNamed, Owner, RequestId, Seq, SessionHash
 import { KeyTxn } from "./keys/KeySchema.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
 
-/** The session's account, if its client is authenticated. No key is logged until all members support this field. */
+/**
+ * The session's account, if its client is authenticated. The cluster issues no access key until all members support
+ * this field.
+ */
 const account = Schema.optionalKey(Schema.String)
 
 /** The implicit session that an acquire creates: see `mint` in `Acquire`. A TTL of Infinity means no expiry. */
@@ -18,8 +21,8 @@ export const Mint = Schema.Struct({ ttlMs: msNamed("ttlMillis"), label: Schema.S
 export type Mint = typeof Mint.Type
 
 /**
- * The tokens of the holders whose clients support revocation notices. The leader records them, because a node that ran
- * an older release for a while may lack this information, and all nodes must apply the command identically.
+ * The tokens of the holders whose clients support revocation notices. The leader records them in the command so that
+ * all nodes apply it identically, because a node that once ran an older release may lack this information.
  */
 const hearing = Schema.optionalKey(Schema.Array(FencingToken))
 
@@ -30,15 +33,16 @@ const hearing = Schema.optionalKey(Schema.Array(FencingToken))
 const mayEnd = Schema.optionalKey(Schema.Array(Schema.String))
 
 /**
- * Set by the leader: a client that loses a grant to this command is notified with each renewal until it acknowledges
- * the loss. Entries of earlier releases lack the field, and still end grants silently. Nodes of those releases can skip
- * it, because it affects only notifications, never who holds a lock.
+ * Set by the leader to repeat the revocation notice with each renewal until the client acknowledges the loss. Log
+ * entries of earlier releases lack this field, and still end grants without a notice. Nodes of those releases can
+ * ignore the field, because it never affects who holds a lock.
  */
 const tells = Schema.optionalKey(Schema.Boolean)
 
 /**
- * A condition of a transaction: the session of the lock's first holder, or no holder if `session` is absent. `deadline`
- * is when that session ends on the replicated clock. `busy` is whether the lock has a holder, lock-delay or waiter.
+ * A precondition of a transaction. `session` is the expected session of the lock's first holder; if it is absent, the
+ * lock must have no holder. `deadline` is the expected expiry of that session on the replicated clock. `busy` is
+ * whether the lock must have a holder, lock-delay or waiter.
  */
 const Expectation = Schema.Struct({
   lock: LockName,
@@ -51,7 +55,10 @@ export type Expectation = typeof Expectation.Type
 const LockChange = Schema.TaggedUnion({
   /** Acquires a free lock in a new session. */
   Take: { lock: LockName, session: SessionHash, ttlMs: Ms, label: Schema.String, value: Schema.String, account },
-  /** `ttlMs` renews the session. With `newSession`, requests that were based on the old value no longer find it. */
+  /**
+   * Updates a held lock. `ttlMs` renews its session. `newSession` replaces the session's hash, so requests that are
+   * based on the lock's old value no longer match.
+   */
   Update: {
     lock: LockName,
     session: SessionHash,
@@ -77,10 +84,10 @@ export const FlatCommand = Schema.TaggedUnion({
     account
   },
   /**
-   * Restarts the TTL of a live session. A session without an account is assigned to `account`. `ttlMs` changes the TTL
-   * (see `ttlFor`), and Infinity removes the expiry. `leaves` starts a minimum hold: the client has finished and no
-   * longer relies on its locks, which stay taken until the TTL elapses. A delayed duplicate, recognized by its `seq`,
-   * applies neither `ttlMs` nor `leaves`.
+   * Restarts the TTL of a live session. If the session has no account, it is assigned to `account`. `ttlMs` changes the
+   * TTL (see `ttlFor`), and Infinity removes the expiry. `leaves` starts a minimum hold: the client has finished, but
+   * its locks stay taken until the TTL elapses. A delayed duplicate, recognized by its sequence number, applies neither
+   * `ttlMs` nor `leaves`.
    */
   RenewSession: {
     request: RequestId,
@@ -91,7 +98,7 @@ export const FlatCommand = Schema.TaggedUnion({
     seq: Schema.optionalKey(Seq),
     seqDone: Schema.optionalKey(Seq)
   },
-  /** Releases all locks of the session, withdraws its waiters, and ends it. */
+  /** Ends a session, releasing all its locks and withdrawing its waiters. */
   EndSession: { request: RequestId, session: SessionHash },
   /**
    * Requests a lock. `request` identifies this attempt. With `waitMs` 0 the request is non-blocking. With `mint` it
@@ -121,12 +128,11 @@ export const FlatCommand = Schema.TaggedUnion({
     seq: Schema.optionalKey(Seq),
     seqDone: Schema.optionalKey(Seq)
   },
-  /** Changes the value of a grant. Only the grant's session may do so. */
+  /** Changes the value stored with a grant. Only the session that holds the grant may change it. */
   SetValue: { request: RequestId, lock: LockName, session: SessionHash, token: FencingToken, value: Schema.String },
   /**
-   * Withdraws `attempt`. A waiter leaves the queue if this is the latest attempt of its (lock, session, owner). A grant
-   * ends if no other attempt was answered with it. Otherwise nothing happens, because the client has the reply to
-   * another attempt.
+   * Withdraws one acquire attempt. A waiter leaves the queue if this is its latest attempt. A grant ends unless another
+   * attempt also received it, because the client may have that other reply.
    */
   Abandon: { request: RequestId, lock: LockName, session: SessionHash, owner: Owner, attempt: RequestId },
   /**
@@ -138,10 +144,10 @@ export const FlatCommand = Schema.TaggedUnion({
     lock: LockName,
     token: Schema.optionalKey(FencingToken),
     withinMs: Ms,
-    /** The caller's name and reason, for display. */
+    /** The name of the caller that requested the force-release, and its reason. For display only. */
     by: Schema.String,
     reason: Schema.optionalKey(Schema.String),
-    /** Revokes the whole session, even if its client supports notices. */
+    /** If true, revokes the holder's whole session, even if its client supports revocation notices. */
     wholeSession: Schema.optionalKey(Schema.Boolean),
     /** Reports what the command would do, without doing it. */
     dryRun: Schema.optionalKey(Schema.Boolean),
@@ -149,11 +155,11 @@ export const FlatCommand = Schema.TaggedUnion({
     mayEnd,
     tells
   },
-  /** Changes distinct locks atomically if all expectations hold: see TransactRules. */
+  /** Atomically changes several distinct locks if all preconditions hold (see `TransactRules`). */
   Transact: { request: RequestId, expect: Schema.Array(Expectation), changes: Schema.Array(LockChange) },
   /** A transaction of an etcd client: see `keys/`. */
   KeyTxn: { request: RequestId, txn: KeyTxn },
-  /** Only advances time, as every entry does. It has no reply. */
+  /** A no-op command that only advances the replicated clock. It has no reply. */
   Tick: {}
 })
 export type FlatCommand = typeof FlatCommand.Type
@@ -188,8 +194,8 @@ export const gatherAcquire = (flat: FlatAcquire): Acquire => {
 }
 
 /**
- * The snapshot format introduced with the features that the command uses. A node that does not support this format
- * would also misread the command.
+ * Returns the oldest snapshot format that supports the features that the command uses. A node that does not support
+ * that format would also misread the command.
  */
 export const formatFor = (command: LockCommand): FormatVersion => {
   switch (command._tag) {

@@ -25,7 +25,7 @@ const Waiter = Schema.Struct({
   waitedMs: msNamed("waitedMillis"),
   /** The time until the wait times out. */
   waitEndsInMs: msNamed("waitEndsInMillis"),
-  /** The estimated time until the grant; null if there is no estimate. */
+  /** The estimated time until the waiter is granted the lock, or null if there is no estimate. */
   estimatedWaitMs: Schema.NullOr(Ms).pipe(namedInBytes("estimateMillis")),
   account
 })
@@ -34,10 +34,10 @@ export const LockExplained = Schema.Struct({
   view: LockView,
   /** The first 1,000 waiters, in queue order. */
   queue: Schema.Array(Waiter),
-  /** The median of the recorded holds (null if there are none), and their number. */
+  /** The median duration of the lock's past grants (null if there are none), and the number of those grants. */
   typicalHoldMs: Schema.NullOr(Ms).pipe(namedInBytes("typicalHoldMillis")),
   holdsSeen: Count,
-  /** For a new exclusive acquire: the estimated wait and its upper bound. */
+  /** The estimated wait of a new exclusive acquire, and an upper bound on that wait. */
   waitMs: Schema.NullOr(Ms).pipe(namedInBytes("estimateMillis")),
   atMostMs: Schema.NullOr(Ms).pipe(namedInBytes("atMostMillis")),
   /** The grants that are being force-released; absent if there are none. */
@@ -74,7 +74,7 @@ const PastHold = Schema.Struct({
 export const LockPastAndPresent = Schema.Struct({
   /** The first 100 holders, in grant order. */
   present: Schema.Array(PresentHold),
-  /** Most recently ended first. */
+  /** The lock's past grants, most recently ended first. */
   past: Schema.Array(PastHold)
 })
 export type LockPastAndPresent = typeof LockPastAndPresent.Type

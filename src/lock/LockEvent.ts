@@ -1,5 +1,5 @@
 /**
- * Lock events: grants, ends of grants, and claims that start or stop waiting.
+ * Lock events: a lock is granted, a grant ends, or an acquire starts or stops waiting.
  *
  * An entry produces the same events in the same order on every node and in every replay. Events do not identify
  * sessions, and no rule depends on them, so the caller that applies an entry may ignore them.
@@ -9,7 +9,10 @@ import type { EndReason } from "./EndReason.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 
 export interface LockEvent {
-  /** `changed` reports a new value. It is internal to the node, which uses it to notify observers of the lock. */
+  /**
+   * The event type. `changed` reports a new lock value, and is used only inside the node, to notify observers of the
+   * lock.
+   */
   readonly kind: "granted" | "released" | "expired" | "queued" | "left" | "notice" | "changed"
   readonly lock: LockName
   readonly label: string
@@ -17,11 +20,11 @@ export interface LockEvent {
   readonly mode: LockMode
   /** The token of the grant; null for a waiter. */
   readonly token: FencingToken | null
-  /** Null when a grant or a wait begins. */
+  /** The reason why the grant or wait ended. Null for all other events. */
   readonly reason: EndReason | null
   /**
-   * Depending on the kind: how long the claim waited, how long the grant was held, or how much time the holder has left
-   * after a notice.
+   * A duration that depends on the event type: how long the acquire waited, how long the lock was held, or how much
+   * time the holder has left after a revocation notice.
    */
   readonly millis: number
   /** The number of waiters after this event. */

@@ -1,16 +1,16 @@
 /**
  * The most recent ended grants of each lock, which show who held a lock and how each hold ended.
  *
- * The history is replicated state: it is identical on every node and included in every snapshot. No rule depends on it.
- * It has two bounds. Each lock keeps only its latest few grants, and when the total is exceeded, the locks whose last
- * grant ended longest ago are evicted first. The total comes from the leader's settings, through the log.
+ * The history is replicated state: it is identical on every node and included in every snapshot. It never affects who
+ * holds a lock. Each lock keeps only its latest few grants. When the total limit is exceeded, the locks whose last
+ * grant ended longest ago are evicted first. The total limit is a setting of the leader, replicated through the log.
  */
 import { type Created, CreationList } from "../data/CreationList.ts"
 import { ShardedMap } from "../data/ShardedMap.ts"
 import type { EndReason } from "./EndReason.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 
-/** An ended grant. Immutable. */
+/** An immutable record of a grant that has ended. */
 export interface PastHold {
   readonly token: FencingToken
   readonly label: string
@@ -19,7 +19,7 @@ export interface PastHold {
   /** The grant time on the leader's wall clock in Unix milliseconds, or 0 if unknown. For display only. */
   readonly grantedWall: number
   readonly endedWall: number
-  /** Measured on the replicated clock. */
+  /** How long the lock was held, measured on the replicated clock. */
   readonly heldMs: number
   readonly reason: EndReason
   /** The client's authenticated account, if any. */
@@ -33,7 +33,7 @@ export class LockPast implements Created<LockPast> {
   readonly name: LockName
   readonly order = 0
   holds: ReadonlyArray<PastHold> = none
-  /** Whether `holds` may be shared, for example with a snapshot. If so, it is copied on write. */
+  /** Whether the `holds` array may be shared, for example with a snapshot. A shared array is copied on write. */
   isShared = true
   older: LockPast | undefined = undefined
   newer: LockPast | undefined = undefined
@@ -45,12 +45,12 @@ export class LockPast implements Created<LockPast> {
 
 export class LockHistory {
   readonly #byName = new ShardedMap<LockName, LockPast>()
-  /** Ordered by the end of their latest grants. */
+  /** The history of each lock, ordered by the end time of its latest grant. */
   readonly #pasts = new CreationList<LockPast>()
   #count = 0
   #max = 0
 
-  /** The total number of grants to keep; 0 until an entry sets it. */
+  /** The total number of past grants to keep. 0 until a log entry sets the limit. */
   get max(): number {
     return this.#max
   }
@@ -86,7 +86,10 @@ export class LockHistory {
     return contents
   }
 
-  /** Adds a lock from a snapshot, in the order of `contents`. Returns false if the lock already exists. */
+  /**
+   * Adds a lock's history from a snapshot. Call it in the order that `contents` returned. Returns false if the lock
+   * already has a history.
+   */
   restore(name: LockName, holds: ReadonlyArray<PastHold>): boolean {
     if (this.#byName.get(name) !== undefined) return false
     this.#enter(name).holds = holds
@@ -110,7 +113,10 @@ export class LockHistory {
   }
 }
 
-/** Copies only a shared list. Copying on every grant costs a busy node a seventh of its time in the lock table. */
+/**
+ * Returns a lock's history as a mutable array, copying it only if it is shared. Copying on every grant would take a
+ * seventh of a busy node's time in the lock table.
+ */
 const ownHolds = (past: LockPast): Array<PastHold> => {
   if (past.isShared) {
     past.holds = [...past.holds]
@@ -119,5 +125,7 @@ const ownHolds = (past: LockPast): Array<PastHold> => {
   return past.holds as Array<PastHold>
 }
 
-/** Prevents a lock that is acquired a thousand times per second from evicting all others. */
+/**
+ * The maximum number of past grants kept per lock, so that one very busy lock cannot evict the history of all others.
+ */
 export const perLockMax = 32

@@ -15,25 +15,28 @@ export const LockQuery = Schema.TaggedUnion({
   Sessions: { limit: Count, cursor: Schema.NullOr(Count) },
   /** Checks whether the token belongs to a current holder. */
   Check: { lock: LockName, token: FencingToken },
-  /** The holders with their sessions. Not supported by nodes of earlier releases. */
+  /** Returns a lock's holders with their session hashes. Not supported by nodes of earlier releases. */
   Holders: { lock: LockName },
-  /** The grant or waiter of this session and owner. Not supported by nodes of earlier releases. */
+  /** Returns the grant or waiter of the given session and owner. Not supported by nodes of earlier releases. */
   Claim: { lock: LockName, session: SessionHash, owner: Owner },
-  /** One session. Not supported by nodes of earlier releases. */
+  /** Returns the session with the given hash. Not supported by nodes of earlier releases. */
   Session: { session: SessionHash },
-  /** One step of a search. Not supported by nodes of earlier releases. */
+  /** Scans one chunk of locks for a search. Not supported by nodes of earlier releases. */
   Search: SearchQuery,
   /** The lock, its queue, and wait estimates. */
   Explain: { lock: LockName },
   /** The current and past holders of the lock. */
   History: { lock: LockName },
-  /** Several locks in one state. This query and the next need peer protocol 5. */
+  /** Reads several locks atomically. `Keys` and `KeyRead` require peer protocol 5. */
   Keys: { locks: Schema.Array(LockName) },
   /** A read-only transaction of an etcd client. */
   KeyRead: { txn: KeyTxn },
-  /** This query and the next read the node's own log of revisions, and are never forwarded. */
+  /**
+   * Reads the events for an etcd watch. `KeyEvents` and `TouchedKeys` use the node's own revision log, and are never
+   * forwarded.
+   */
   KeyEvents: KeyEventsQuery.fields,
-  /** Without `after`, only the current revision. */
+  /** Lists the etcd keys that changed after a revision. If `after` is null, returns only the current revision. */
   TouchedKeys: { after: Schema.NullOr(Schema.Number) }
 })
 export type LockQuery = typeof LockQuery.Type

@@ -1,8 +1,8 @@
 /**
  * Reads of the lock tables: a single lock, pages of locks and sessions, and token checks.
  *
- * A read returns a copy, changes nothing, and costs time proportional to its result. Only `holders` exposes session
- * hashes, and none exposes session IDs: a reader must not be able to impersonate a listed session.
+ * A read returns a copy, changes nothing, and takes time proportional to its result. Only `holders` exposes session
+ * hashes, and no read exposes session IDs, so a reader cannot impersonate a listed session.
  */
 import { compareUtf8 } from "../data/Utf8Order.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
@@ -70,7 +70,7 @@ export const claim = (state: LockState, name: LockName, hash: SessionHash, owner
   return value === undefined ? { token } : { token, value }
 }
 
-/** Null if there is no such session. */
+/** Returns the session with the given hash, or null if it does not exist. */
 export const session = (state: LockState, hash: SessionHash, now: number): SessionInside | null => {
   const found = state.sessions.get(hash)
   if (found === undefined) return null
@@ -82,7 +82,10 @@ export const session = (state: LockState, hash: SessionHash, now: number): Sessi
   return { ...lease(found, now), claims }
 }
 
-/** The queue position of this session and owner; null if it is not waiting. The cost is linear in the position. */
+/**
+ * Returns the queue position of a session and owner, or null if that owner is not waiting. The cost is linear in the
+ * position.
+ */
 export const place = (
   state: LockState,
   name: LockName,
@@ -104,7 +107,7 @@ export const place = (
   }
 }
 
-/** An idle lock is not stored, so all idle locks have the same view. */
+/** Returns the view of a lock that is not in use. Idle locks are not stored, so their views differ only in the name. */
 const idleView = (state: LockState, name: LockName, now: number): LockView => ({
   name,
   mode: null,

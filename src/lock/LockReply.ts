@@ -8,17 +8,17 @@ import { Schema } from "effect"
 import { Count, FencingToken, LockMode, LockName, Ms, msNamed, Owner, RequestId } from "./Identifiers.ts"
 import { KeyOutcome } from "./keys/KeySchema.ts"
 
-/** The client's authenticated account; absent if it presented no key. */
+/** The client's authenticated account. Absent if the client presented no key. */
 export const account = Schema.optionalKey(Schema.String)
 
 /**
- * Present if there is no expiry. Earlier releases require the accompanying times to be numbers, so they are set to
- * `endlessMs`: see `ReplyFields`.
+ * Marks a session or grant that never expires. Earlier releases require the accompanying durations to be numbers, so
+ * those are set to `endlessMs` (see `ReplyFields`).
  */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 
 /**
- * Present during a minimum hold: the client has finished, and the lock stays taken for `expiresInMs`. Absent while a
+ * Marks a lock in its minimum hold: the client has finished, but the lock stays taken for `expiresInMs`. Absent while a
  * client relies on the lock.
  */
 export const kept = Schema.optionalKey(Schema.Literal(true))
@@ -33,7 +33,7 @@ export const Holder = Schema.Struct({
   /** The time until the session expires unless renewed, or until the hold ends, whichever is sooner. */
   expiresInMs: msNamed("expiresInMillis"),
   expires,
-  /** Present if the holder requested a `maxHoldMs`. */
+  /** The time until the maximum hold ends. Present only if the holder specified `maxHoldMs`. */
   holdEndsInMs: Schema.optionalKey(msNamed("holdEndsInMillis")),
   value: Schema.optionalKey(Schema.String),
   /** The number of permits held; absent if 1. */
@@ -76,14 +76,14 @@ export const LockReply = Schema.TaggedUnion({
     notices: Schema.optionalKey(Schema.Array(Notice))
   },
   /**
-   * Also sent to every waiting acquire of a session when that session ends. If the session still exists, `lives` gives
-   * the reason for the rejection: it is bound to another lock, or it was revoked and can no longer be renewed.
+   * The session has ended or cannot be used. Also sent to every waiting acquire when its session ends. If the session
+   * still exists, `lives` gives the reason: the session is bound to another lock, or has been revoked.
    */
   SessionExpired: { lives: Schema.optionalKey(Schema.Literals(["for-another-lock", "taken-back"])) },
   SessionEnded: {},
   /**
-   * The grant, for an original or a retried request. `expiresInMs` is 0 if the grant of a repeated `seq` has already
-   * ended.
+   * The lock was granted, to an original or a retried request. For a duplicate request whose grant has already ended,
+   * `expiresInMs` is 0.
    */
   Granted: {
     mode: LockMode,
@@ -94,46 +94,61 @@ export const LockReply = Schema.TaggedUnion({
     expires,
     holdEndsInMs: Schema.optionalKey(msNamed("holdEndsInMillis"))
   },
-  /** A non-blocking acquire failed. Lists the oldest `holdersListedMax` grants. */
+  /**
+   * A non-blocking acquire failed because the lock is taken. The reply lists up to `holdersListedMax` holders, oldest
+   * first.
+   */
   LockHeld: { holders: Schema.Array(Holder), queueLength: Count, lockDelayLeftMs: msNamed("lockDelayLeftMillis") },
   WaitTimedOut: {},
-  /** The current mode and permits of the lock, or those that this (session, owner) has already requested. */
+  /**
+   * The acquire conflicts with the lock's current mode or permit limit, or with an earlier acquire by the same session
+   * and owner. The reply has the values in effect.
+   */
   ModeConflict: { mode: LockMode, permits: Count },
   /** A newer attempt of the same (session, owner) has replaced this one and will receive the outcome. */
   Superseded: {},
   /**
-   * `ended` is true if this request ended the grant, and false if an earlier one did. It is absent in the reply to a
-   * duplicate, and in replies from nodes of earlier releases.
+   * The lock is released. `ended` is true if this request ended the grant, and false if an earlier request did. `ended`
+   * is absent in the reply to a duplicate, and in replies from nodes of earlier releases.
    */
   Released: { ended: Schema.optionalKey(Schema.Boolean) },
   ValueSet: {},
-  /** The token of each `Take`, in order. */
+  /** The transaction succeeded. `tokens` has the fencing token of each `Take` change, in order. */
   Transacted: { tokens: Schema.Array(Schema.Number) },
   /** A condition of the transaction does not hold. Nothing was done. */
   Conflict: {},
   KeyTxnDone: { outcome: KeyOutcome },
   NotHolder: {},
-  /** The `seq` is at or below a `seqDone`, or belongs to another request. Nothing was changed. */
+  /**
+   * The request's sequence number has already been acknowledged (`seqDone`), or belongs to a different request. Nothing
+   * was changed.
+   */
   RequestStale: {},
-  /** The session has 4,096 outcomes that no `seqDone` covers. Nothing was changed. */
+  /**
+   * The session has reached its limit of 4,096 stored outcomes that the client has not acknowledged (`seqDone`).
+   * Nothing was changed.
+   */
   TooManyOutcomes: {},
   /**
-   * In reply to `Abandon`: whether the waiter left or the grant ended. A withdrawn attempt that was still waiting also
-   * gets this reply, with true.
+   * The reply to `Abandon`. `withdrawn` is true if a waiter was removed or a grant ended. A waiting acquire that is
+   * withdrawn also gets this reply.
    */
   Abandoned: { withdrawn: Schema.Boolean },
-  /** The grant ends after `endsInMs`, together with the listed locks of the same session. */
+  /**
+   * The force-release succeeded. The grant ends after `endsInMs`, together with the listed locks of the same session.
+   */
   Freed: { endsInMs: Ms, alsoEnds: Schema.Array(LockName) },
-  /** Other locks would also end, and the caller may not force-release all of them. Nothing was changed. */
+  /** The force-release would also end other locks that the caller may not force-release. Nothing was changed. */
   EndsOthers: {},
-  /** Several clients hold the lock, and the request has no token. */
+  /** The force-release needs a token, because the lock has several holders. */
   TokenNeeded: { holders: Count },
   /** The acquire is deadlocked: it cannot be granted unless a wait times out. */
   Deadlock: { circle: Schema.Array(InCircle) },
   /** The account has reached a limit. Nothing was changed. */
   LimitReached: { account: Schema.String, limit: Schema.Literals(["sessions", "locks", "waiters"]), max: Count },
   /**
-   * This member cannot read the command from its log or, if `unheard`, is not known to be able to. Nothing was changed.
+   * The named member runs a release that cannot apply the command. If `unheard` is set, the member's release is
+   * unknown. Nothing was changed.
    */
   NodeTooOld: { node: Schema.String, unheard: Schema.optionalKey(Schema.Boolean) }
 })

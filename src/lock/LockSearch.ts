@@ -21,9 +21,9 @@ export type LockOrder = typeof LockOrder.Type
 const Place = Schema.Union([LockName, Count])
 
 export const SearchQuery = {
-  /** Lock names, or prefixes ending in `*`. */
+  /** The scope of the search: lock names, or prefixes ending in `*`. */
   within: Schema.Array(Schema.String),
-  /** Lowercase substrings of the name and of the holder. */
+  /** Lowercase substrings that the lock's name and its holder must contain. */
   contains: Schema.String,
   holder: Schema.String,
   order: LockOrder,
@@ -53,7 +53,9 @@ export const SearchAnswer = {
 const Answer = Schema.Struct(SearchAnswer)
 export type SearchAnswer = typeof Answer.Type
 
-/** Whether the scan already yields this order, so that a search can stop as soon as it has enough matches. */
+/**
+ * Whether locks are scanned in the requested sort order, so that a search can stop as soon as it has enough matches.
+ */
 export const isSorted = (order: LockOrder): boolean => order === "name" || order === "waited"
 
 export const first = <A extends Pick<Ranked, "rank">>(found: ReadonlyArray<A>, limit: number): ReadonlyArray<A> =>
@@ -82,19 +84,19 @@ interface Match {
   readonly lock: Lock
 }
 
-/** Scanning this many locks takes about a millisecond. */
+/** The maximum number of locks that one search query scans. Scanning this many takes about a millisecond. */
 const lookedAtMax = 4_000
 
 type Places = Iterable<readonly [place: LockName | number, lock: Lock]>
 
-/** These orders include only locks that have waiters. */
+/** Whether the sort order includes only locks that have waiters. */
 const isOfQueues = (order: LockOrder): boolean => order === "waiting" || order === "waited"
 
 function* queues({ fronts }: LockState, { after }: SearchQuery): Places {
   for (const { lock, order } of fronts.from(typeof after === "number" ? after + 1 : 0)) yield [order, lock]
 }
 
-/** The locks that match `within`, in name order. */
+/** Yields the locks in the search's scope, in name order. */
 function* names({ lockOrder }: LockState, { after, within }: SearchQuery): Places {
   for (const scope of within.toSorted((left, right) => compareUtf8(beginningOf(left), beginningOf(right)))) {
     const begins = beginningOf(scope)
@@ -120,7 +122,7 @@ const ranks: Readonly<Record<LockOrder, (lock: Lock) => number | string>> = {
   holder: ({ first, taken }) => taken === 0 ? last : `${first!.session.label}/${first!.owner}`.toLowerCase()
 }
 
-/** Sorts locks without a holder last. */
+/** The sort key for locks without a holder, which places them last. */
 const last = "\uffff"
 
 const matches = (lock: Lock, { contains, holder, order, within }: SearchQuery): boolean =>
@@ -138,7 +140,7 @@ const isHeldBy = ({ first, firstWaiting }: Lock, part: string): boolean => {
   return false
 }
 
-/** Bounds the scan, because a lock may have very many holders. */
+/** The maximum number of holders that a search examines per lock, because a lock may have very many. */
 const holdersMax = 100
 
 const viewOf = (state: LockState, lock: Lock, now: number): Ranked["lock"] => {

@@ -2,8 +2,8 @@
  * The tables of the lock state machine, and the primitive transitions from which all rules are built.
  *
  * Each transition keeps the tables consistent. The rules (`AcquireRules`, `ReleaseRules`, `LockTable`) choose
- * transitions and never mutate a record themselves. After a claim leaves a lock, the next claim is granted only in
- * `wake`, so claims that end together all end before any of their locks is granted again.
+ * transitions and never mutate a record themselves. After a claim (a holder or waiter) leaves a lock, the next waiter
+ * is granted only in `wake`. Claims that end together therefore all end before any of their locks is granted again.
  *
  * A snapshot may be in progress, so every change or removal of a record starts with `changing`.
  */
@@ -48,10 +48,10 @@ export class LockState {
   readonly records = new Records()
   readonly sessions = new ShardedMap<SessionHash, Session>()
   readonly sessionOrder = new OrderedIndex<number, Session>((session) => session.order, (left, right) => left - right)
-  /** Only the locks that are in use. */
+  /** The locks that are in use, by name. Idle locks are not stored. */
   readonly locks = new ShardedMap<LockName, Lock>()
   readonly lockOrder = new OrderedIndex<string, Lock>((lock) => lock.name, compareUtf8)
-  /** Locks whose first waiter fits but is blocked by `grantsAfter`. */
+  /** The locks whose first waiter is blocked only by the delay after a restore (`grantsAfter`). */
   readonly heldBack = new OrderedIndex<number, Lock>((lock) => lock.order, (left, right) => left - right)
   readonly deadlines = new DeadlineHeap<Session | Claim>()
   readonly chronicle = new Chronicle()
@@ -71,7 +71,7 @@ export class LockState {
     this.#settled.push({ request, reply })
   }
 
-  /** The replies since the last call. */
+  /** Returns the replies produced since the last call, and clears them. */
   takeSettled(): ReadonlyArray<Settled> {
     const settled = this.#settled
     this.#settled = []
@@ -83,7 +83,7 @@ export class LockState {
     if (format > this.format) this.format = format
   }
 
-  /** Call before mutating a record, to preserve its current content for the snapshot. */
+  /** Must be called before mutating a record, so that a snapshot in progress can copy the record's current content. */
   changing<R extends Session | Lock | Claim>(record: R): R {
     this.snapshot?.keep(record)
     return record
@@ -101,20 +101,23 @@ export class LockState {
     else this.deadlines.schedule(this.changing(session), this.time + session.ttlMs)
   }
 
-  /** Requests that name the old hash no longer find the session. */
+  /** Changes a session's hash. Requests that use the old hash no longer find the session. */
   renameSession(session: Session, hash: SessionHash): void {
     this.sessions.delete(session.hash)
     this.changing(session).hash = hash
     this.sessions.add(hash, session)
   }
 
-  /** The first step of each request: see `SessionDedup`. */
+  /**
+   * Checks whether a request is a duplicate, by its sequence number. This is the first step of each request (see
+   * `SessionDedup`).
+   */
   recall(session: Session, request: Numbered): Recalled {
     if (request.seq === undefined && request.seqDone === undefined) return undefined
     return this.changing(session).recall(request)
   }
 
-  /** Associates the `seq`, if any, with a waiting claim or an outcome. */
+  /** Associates a request's sequence number, if it has one, with its waiter or its outcome. */
   note(session: Session, seq: number | undefined, what: Claim | Outcome): void {
     if (seq !== undefined) this.records.growSession(session, this.changing(session).note(seq, what))
   }
@@ -138,7 +141,7 @@ export class LockState {
     }
   }
 
-  /** Appends a new claim to the lock's queue. If the lock was idle, the claim sets its permit limit. */
+  /** Appends a new waiter to the lock's queue. If the lock was idle, this acquire sets the lock's permit limit. */
   enqueue(session: Session, command: Acquire, permits: number): Claim {
     const lock = this.locks.get(command.lock) ?? this.#newLock(command.lock, permits)
     const claim = new Claim(lock, session, command, ++this.created, this.time)
@@ -147,7 +150,7 @@ export class LockState {
     return claim
   }
 
-  /** Sets the deadline of the claim's wait. */
+  /** Sets the time at which a waiter times out. */
   waitUntil(claim: Claim, deadline: number): void {
     const isNew = !isTold(claim)
     this.deadlines.schedule(this.changing(claim), deadline)
@@ -156,7 +159,10 @@ export class LockState {
     this.chronicle.queued(claim)
   }
 
-  /** Attaches a newer attempt to the claim. It supersedes a waiter's attempt, or shares an existing grant. */
+  /**
+   * Attaches a newer acquire attempt to an existing waiter or grant. For a waiter, the new attempt supersedes the
+   * previous attempt. For a grant, both attempts share the grant.
+   */
   adopt(claim: Claim, command: Acquire): void {
     this.changing(claim).olderSeqs = claim.session.memory?.seqsOf(claim, command.seq)
     claim.seq = command.seq
@@ -184,9 +190,9 @@ export class LockState {
   }
 
   /**
-   * Withdraws an attempt whose client disconnected. A waiter leaves if this is its latest attempt. A grant ends only if
-   * no other attempt was answered with it, because the client may have received that reply over another connection.
-   * Returns whether the claim was removed, as if it had never existed.
+   * Withdraws an acquire attempt whose client disconnected. A waiter is removed if this is its latest attempt. A grant
+   * ends unless another attempt also received it, because the client may have that reply from another connection.
+   * Returns true if the waiter or grant was removed, as if it had never existed.
    */
   abandon(claim: Claim, attempt: RequestId): boolean {
     if (!this.changing(claim).untell(attempt)) return false
@@ -196,7 +202,10 @@ export class LockState {
     return true
   }
 
-  /** Ends a grant that its client did not release. The lock-delay gives work that relies on it time to notice. */
+  /**
+   * Ends a grant that its client did not release, and starts the lock-delay, which gives the former holder time to stop
+   * its work.
+   */
   expire(claim: Claim, reason: EndReason): void {
     lose(this, claim)
     const { lockDelayMs } = claim.wish
@@ -214,7 +223,7 @@ export class LockState {
     this.free(claim)
   }
 
-  /** Removes a claim of any phase. */
+  /** Removes a holder, waiter or lock-delay from the tables. */
   free(claim: Claim): void {
     this.revisions.removing(claim)
     this.records.remove(this.changing(claim))
@@ -226,7 +235,10 @@ export class LockState {
     this.#left.push(claim.lock)
   }
 
-  /** Grants eligible waiters on the locks that claims have left, and removes locks that are now idle. */
+  /**
+   * Grants the lock to eligible waiters wherever a holder or waiter has been removed, and deletes locks that are now
+   * idle.
+   */
   wake(): void {
     if (this.#left.length === 0) return
     for (const lock of this.#left) {
@@ -236,7 +248,10 @@ export class LockState {
     this.#left.length = 0
   }
 
-  /** Grants the lock from the head of the queue, as long as the first waiter fits. No claim overtakes another. */
+  /**
+   * Grants the lock to waiters in queue order, until a waiter is incompatible with the holders. No waiter overtakes
+   * another.
+   */
   grantWaiters(lock: Lock): void {
     this.#letGo(lock)
     if (this.time < this.grantsAfter) {
@@ -291,7 +306,7 @@ export class LockState {
     }
   }
 
-  /** Updates the counters when a claim starts or stops waiting or holding. */
+  /** Updates the counters of grants and waiters, for the table and for the session. */
   count(session: Session, phase: "waiting" | "held", by: 1 | -1): void {
     this[phase] += by
     session.count(phase === "waiting" ? "waits" : "holds", by)

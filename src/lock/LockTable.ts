@@ -49,8 +49,8 @@ export interface LockTable {
    * Applies one log entry with the timestamp `time`, in whole milliseconds of the replicated clock. First, everything
    * with an earlier deadline expires, in deadline order, and eligible waiters are granted. Next, accounts whose keys
    * this entry revoked lose their waiters. Then the commands run in order. A deadline equal to `time` may not have
-   * fully elapsed, so it expires with a later entry. Time never decreases: an older timestamp counts as the latest one.
-   * The note affects only the history.
+   * fully elapsed, so it expires with a later entry. Time never decreases: an older timestamp is treated as the latest
+   * one seen. `note` affects only the history.
    *
    * Returns the replies to all requests that settle now, including waiting requests from earlier entries. A waiting
    * acquire has no reply until it settles.
@@ -61,9 +61,9 @@ export interface LockTable {
     note?: Note,
     revoked?: ReadonlyArray<Revoked>
   ) => ReadonlyArray<Settled>
-  /** Sets the source of account limits. The function must be driven by the same log. */
+  /** Sets the function that looks up account limits. Its results must be derived from the same replicated log. */
   readonly limit: (limitsOf: LimitsOf) => void
-  /** The events of the latest entry, in order. A second call returns none. */
+  /** Returns the events of the latest log entry in order, and clears them. */
   readonly takeEvents: () => ReadonlyArray<LockEvent>
   /** The sessions whose clients should renew immediately, because the reply will contain a revocation notice. */
   readonly takeToTell: () => ReadonlyArray<SessionHash>
@@ -75,9 +75,12 @@ export interface LockTable {
   readonly hasSession: (session: SessionHash) => boolean
   /** How much longer grants are withheld after a restore. Until then, the leader must keep advancing time. */
   readonly heldBackMillis: number
-  /** The numbers of locks, sessions, grants and waiters. */
+  /** Returns the number of locks, sessions, grants and waiters. */
   readonly totals: () => Totals
-  /** The estimated memory of sessions and claims. The history has its own limit. */
+  /**
+   * Returns the estimated memory of sessions, grants and waiters in bytes. The history is excluded, because it has its
+   * own limit.
+   */
   readonly bytes: () => number
   /**
    * Checks whether the command would make the state exceed `bytesMax`, or its account exceed its share. `underway` is
@@ -86,13 +89,13 @@ export interface LockTable {
   readonly noRoomFor: (command: LockCommand, underway: number, bytesMax: number) => NoRoom | undefined
   /** The earliest time at which even an empty entry would expire something. */
   readonly nextDeadline: () => number | undefined
-  /** An idle or unknown name is reported as a free lock. */
+  /** Returns the state of one lock. An idle or unknown lock is reported as free. */
   readonly lock: (name: LockName, now: number) => LockView
   /** The locks that are held, waited for or in lock-delay, ordered by the UTF-8 bytes of their names. */
   readonly locks: (options: LockPageOptions, now: number) => LockPage
-  /** One step of a search, with its top matches in the requested order: see `LockSearch`. */
+  /** Scans one chunk of locks for a search, and returns its top matches in the requested order (see `LockSearch`). */
   readonly search: (query: SearchQuery, now: number) => SearchAnswer
-  /** In creation order. */
+  /** Returns a page of sessions, in creation order. */
   readonly sessions: (options: SessionPageOptions, now: number) => SessionPage
   /** The lock with its queue and wait estimates. */
   readonly explain: (name: LockName, now: number) => LockExplained
@@ -100,9 +103,9 @@ export interface LockTable {
   readonly history: (name: LockName, now: number) => LockPastAndPresent
   /** The current holders with their session hashes. */
   readonly holders: (name: LockName, now: number) => ReadonlyArray<HolderInside>
-  /** The first holders of several locks. */
+  /** Returns the first holder of each of the named locks. */
   readonly keys: (names: ReadonlyArray<LockName>, now: number) => LockKeys
-  /** The key view of etcd clients: see `keys/`. */
+  /** Runs a read-only etcd transaction against the locks (see `keys/`). */
   readonly readKeys: (txn: KeyTxn) => KeyOutcome
   readonly keyEvents: (query: KeyEventsQuery) => KeyEventPage
   readonly touchedKeys: (after: number | null) => TouchedKeys
@@ -111,15 +114,14 @@ export interface LockTable {
   /** The grant or waiter of this session and owner; null if there is none. */
   readonly claim: (name: LockName, session: SessionHash, owner: Owner) => OwnClaim | null
   readonly session: (session: SessionHash, now: number) => SessionInside | null
-  /** The queue position of this session and owner; null if it is not waiting. */
+  /** Returns the queue position of a session and owner, or null if that owner is not waiting. */
   readonly place: (name: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   /** The whole state as text. Two tables with equal digests behave identically. */
   readonly digest: () => string
   /**
-   * Starts a snapshot of the current state, which is cheap. The snapshot is read while later entries are applied;
-   * records not yet read are copied on write. Only one snapshot can be in progress. Blocks are about `blockBytes` long.
-   * The snapshot also stores `parts` verbatim: the data of other state machines driven by the same log.
-   * `TableRestoring` returns them.
+   * Starts a snapshot of the current state. Starting is cheap: the snapshot is read while later entries are applied,
+   * and unread records are copied on write. Only one snapshot can be in progress. Blocks are about `blockBytes` long.
+   * `parts` is the data of other state machines driven by the same log; it is stored verbatim, and returned on restore.
    */
   readonly snapshot: (blockBytes?: number, parts?: ReadonlyArray<Part>) => SnapshotReader
   /**
@@ -133,15 +135,15 @@ export interface LockTable {
 
 export interface SnapshotReader {
   /**
-   * The next chunk, or null at the end. A chunk takes one or two milliseconds and is at most 256 KiB. Its buffer is
-   * overwritten by the next call.
+   * Returns the next chunk of the snapshot, or null at the end. A chunk is at most 256 KiB and takes one or two
+   * milliseconds to produce. The next call overwrites its buffer.
    */
   readonly next: () => Uint8Array | null
   /** Ends the snapshot, whether or not it was fully read. Idempotent. */
   readonly end: () => void
 }
 
-/** A table that is restored chunk by chunk, separately from the one in use. */
+/** Restores a lock table from a snapshot chunk by chunk, without affecting the table in use. */
 export interface TableRestoring {
   /** Accepts the chunks of a snapshot in order, split at any offset. Throws if a chunk is malformed. */
   readonly add: (piece: Uint8Array) => void
@@ -151,7 +153,7 @@ export interface TableRestoring {
   readonly parts: () => ReadonlyArray<Part>
 }
 
-/** An empty table at time 0. */
+/** Creates an empty lock table with its clock at 0. */
 export const makeLockTable = (): LockTable => tableOf(new LockState())
 
 export const restoreLockTable = (): TableRestoring => {
@@ -232,7 +234,7 @@ const readsOf = (state: () => LockState) =>
     touchedKeys: (after) => touchedKeys(state(), after)
   }) satisfies Partial<LockTable>
 
-/** Writing a block of this size takes about a millisecond. */
+/** The default size of a snapshot block. Writing one block takes about a millisecond. */
 const blockBytesDefault = 65_536
 
 const noSessions: ReadonlyArray<SessionHash> = []

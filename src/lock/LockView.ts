@@ -1,8 +1,8 @@
 /**
  * Read-only views of the lock table. Views are copies, so mutating one does not affect the table.
  *
- * Times are non-negative durations in milliseconds, relative to the reader's `now`. A read expires nothing: a claim
- * past its deadline shows 0 until a log entry ends it.
+ * Times are non-negative durations in milliseconds, relative to the reader's `now`. A read expires nothing: a grant or
+ * waiter past its deadline shows 0 until a log entry ends it.
  */
 import { Schema } from "effect"
 import { Count, FencingToken, LockMode, LockName, Ms, msNamed, Owner, SessionHash } from "./Identifiers.ts"
@@ -10,10 +10,10 @@ import { account, expires, Holder, kept } from "./LockReply.ts"
 
 export const LockView = Schema.Struct({
   name: LockName,
-  /** The mode of its holders or lock-delays; null if there are none. */
+  /** The mode of the lock's holders or lock-delays, or null if there are none. */
   mode: Schema.NullOr(LockMode),
   permits: Count,
-  /** In grant order. */
+  /** The lock's current holders, in grant order. */
   holders: Schema.Array(Holder),
   queueLength: Count,
   /** The time until the lock's last lock-delay ends. */
@@ -27,12 +27,15 @@ export type LockView = typeof LockView.Type
 export const HolderInside = Schema.Struct({ ...Holder.fields, session: SessionHash })
 export type HolderInside = typeof HolderInside.Type
 
-/** Several locks in one state, for callers inside the server that base a `Transact` on it. */
+/** An atomic read of several locks, which the server uses to prepare a `Transact` command. */
 export const LockKeys = Schema.Struct({
   /** How much longer grants are withheld after a restore. */
   heldBackMs: Ms,
   keys: Schema.Array(Schema.Struct({
-    /** The first holder. `deadline` is when its session ends on the replicated clock; absent if it never does. */
+    /**
+     * The lock's first holder. `deadline` is the expiry of its session on the replicated clock, and is absent if the
+     * session never expires.
+     */
     holder: Schema.NullOr(Schema.Struct({ ...HolderInside.fields, deadline: Schema.optionalKey(Schema.Number) })),
     /** Whether the lock has a holder, a lock-delay or a waiter. */
     busy: Schema.Boolean,
@@ -44,9 +47,9 @@ export const LockKeys = Schema.Struct({
 })
 export type LockKeys = typeof LockKeys.Type
 
-/** The claim of one session and owner on a lock. Internal to the server. */
+/** The grant or waiter of one session and owner on a lock. Internal to the server. */
 export const OwnClaim = Schema.Struct({
-  /** Null while waiting. */
+  /** The fencing token of the grant, or null while the acquire is still waiting. */
   token: Schema.NullOr(FencingToken),
   value: Schema.optionalKey(Schema.String)
 })
@@ -62,7 +65,7 @@ export type SessionInside = typeof SessionInside.Type
 
 /** A waiter's queue position, for the node that serves its client. */
 export interface Place {
-  /** 1 is the head of the queue. */
+  /** The position in the lock's wait queue, starting at 1. */
   readonly position: number
   readonly waitedMs: number
   readonly ttlMs: number
@@ -74,7 +77,7 @@ export interface Place {
 
 export interface LockPage {
   readonly locks: ReadonlyArray<LockView>
-  /** Where the next page starts; null if this is the last one. */
+  /** The cursor for the next page, or null if this is the last page. */
   readonly cursor: LockName | null
 }
 
@@ -84,7 +87,7 @@ export interface LockPageOptions {
   readonly cursor?: LockName | undefined
 }
 
-/** Table-wide counts, maintained incrementally. */
+/** Counts for the whole lock table, maintained incrementally. */
 export interface Totals {
   readonly sessions: number
   /** The locks that are in use. */
@@ -96,7 +99,7 @@ export interface Totals {
   readonly waitingSince?: number
 }
 
-/** A session without its ID and hash, either of which other clients could misuse. */
+/** The public view of a session. It omits the session's ID and hash, which other clients could misuse. */
 export const SessionView = Schema.Struct({
   label: Schema.String,
   ttlMs: msNamed("ttlMillis"),
@@ -111,7 +114,10 @@ export type SessionView = typeof SessionView.Type
 
 export interface SessionPage {
   readonly sessions: ReadonlyArray<SessionView>
-  /** A creation sequence number, which reveals nothing about the sessions. */
+  /**
+   * The cursor for the next page, or null on the last page. It is a creation sequence number, which reveals no session
+   * ID.
+   */
   readonly cursor: number | null
 }
 

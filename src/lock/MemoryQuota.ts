@@ -1,9 +1,9 @@
 /**
  * The memory quota: checks whether the nodes have capacity for what a command adds to the state.
  *
- * The leader checks before logging the command, so an entry has the same effect on all nodes regardless of their
- * memory. Only commands that create a session or claim, or set a value, can be rejected; all others free memory or
- * leave it unchanged. A duplicate request adds nothing, and gets its reply.
+ * The leader checks the quota before logging a command, so a log entry has the same effect on all nodes regardless of
+ * their memory. Only commands that create a session, grant or waiter, or set a value, can be rejected; all others free
+ * memory or leave it unchanged. A duplicate request adds nothing, so it is never rejected.
  */
 import { plain } from "./AcquireParams.ts"
 import type { KeyOperation } from "./keys/KeySchema.ts"
@@ -12,7 +12,10 @@ import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { bytesOfClaim, bytesOfKey, bytesOfSession, bytesOfWish } from "./RecordList.ts"
 
-/** `full` if the whole quota is exhausted, or the reply to send if only this account's share is. */
+/**
+ * The result of a failed quota check: `full` if the whole quota is exhausted, or a `LimitReached` reply if only the
+ * account's share is exhausted.
+ */
 export type NoRoom = "full" | Extract<LockReply, { readonly _tag: "LimitReached" }>
 
 /** An upper bound on the bytes that the command adds. */
@@ -39,7 +42,10 @@ const bytesOfPut = (operation: KeyOperation): number => {
   return bytesOfClaim(start, { owner: lease?.owner ?? "", wish: { ...plain, value } }) + bytesOfKey({ name: start })
 }
 
-/** `bytes` is the size of the state plus all in-flight commands, including this one. */
+/**
+ * Checks a command against the memory quota, and returns undefined if it fits. `bytes` is the size of the state plus
+ * all in-flight commands, including this command.
+ */
 export const noRoomFor = (
   state: LockState,
   command: LockCommand,
@@ -52,7 +58,10 @@ export const noRoomFor = (
   return bytes > bytesMax ? "full" : beyondShare(state, accountOf(state, command), share)
 }
 
-/** Whether the command adds to the state. An acquire for an unknown session does not: it gets `SessionExpired`. */
+/**
+ * Whether the command adds data to the state. An acquire for an unknown session adds nothing, because it fails with
+ * `SessionExpired`.
+ */
 const isNew = (state: LockState, command: LockCommand): boolean => {
   if (command._tag === "SetValue") return true
   if (command._tag === "Transact" || command._tag === "KeyTxn") return bytesAskedBy(command) > 0
@@ -76,7 +85,10 @@ export const accountOf = (state: LockState, command: LockCommand): string | unde
   return command.mint === undefined ? state.sessions.get(command.session)?.account : command.mint.account
 }
 
-/** Resources with an explicit account limit do not count toward the share: that limit applies instead. */
+/**
+ * Checks whether an account exceeds its share of the memory quota. Sessions or locks for which the account has an
+ * explicit limit do not count toward the share.
+ */
 const beyondShare = (state: LockState, account: string | undefined, share: number): NoRoom | undefined => {
   const use = account === undefined ? undefined : state.accounts.of(account)
   const limits = use && state.accounts.limitsOf(use.name)

@@ -1,6 +1,6 @@
 /**
- * Pending force-releases, indexed by session so that a renewal finds its notices without a scan. The index is derived
- * from the claims, so snapshots omit it.
+ * Pending force-releases, indexed by session so that a renewal finds its revocation notices without a scan. The index
+ * is derived from the grants, so snapshots omit it.
  */
 import type { Claim } from "./Claim.ts"
 import type { Session } from "./Session.ts"

@@ -1,9 +1,9 @@
 /**
- * An index of the first waiter in each queue, which finds the longest wait overall without a scan. It is derived from
- * the claims, so snapshots omit it.
+ * An index of the first waiter in each lock's queue, which finds the longest wait overall without a scan. The index is
+ * derived from the waiters, so snapshots omit it.
  *
- * Every new claim passes through the queue, but only a claim that actually waits has a deadline and is indexed. An
- * immediate grant therefore costs nothing here.
+ * Every new acquire passes through the queue, but only an acquire that actually waits is indexed. An immediate grant
+ * therefore costs nothing here.
  */
 import { OrderedIndex } from "../data/OrderedIndex.ts"
 import type { Claim } from "./Claim.ts"
@@ -11,12 +11,12 @@ import type { Claim } from "./Claim.ts"
 export class Fronts {
   readonly #claims = new OrderedIndex<number, Claim>((claim) => claim.order, (left, right) => left - right)
 
-  /** Call when a claim gets its wait deadline. */
+  /** Indexes a new waiter if it is first in its queue. Call it when the waiter gets its deadline. */
   begin(claim: Claim): void {
     if (claim.lock.firstWaiting === claim) this.#claims.add(claim)
   }
 
-  /** Call when a claim of this lock was granted or removed. `before` is the previous first waiter. */
+  /** Updates the index after a waiter of this lock was granted or removed. `before` is the previous first waiter. */
   move(before: Claim | undefined, { firstWaiting }: Claim["lock"]): void {
     if (before === firstWaiting) return
     if (before !== undefined && waits(before)) this.#claims.remove(before.order)
@@ -29,7 +29,7 @@ export class Fronts {
     return longest && { waitingSince: longest.since }
   }
 
-  /** Iterates from the longest wait to the shortest. */
+  /** Iterates over the first waiter of each queue, from the longest wait to the shortest. */
   from(order: number): Iterable<Claim> {
     return this.#claims.from(order)
   }

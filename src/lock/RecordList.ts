@@ -1,5 +1,6 @@
 /**
- * All records of the state in creation order, with an estimate of their memory use.
+ * The list of all sessions, locks and claims (holders and waiters) in creation order, with an estimate of their memory
+ * use.
  *
  * The estimate is a running sum, so it never requires a scan. Each claim includes the cost of its lock, because most
  * locks have one claim; long queues are overestimated. No rule depends on the estimate: the leader checks it before

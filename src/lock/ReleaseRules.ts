@@ -1,9 +1,10 @@
 /**
- * Rules for a client's operations on its own grant: setting the value and giving up the lock. A lock is given up by a
- * release, which is remembered, or by withdrawing an attempt whose client disconnected, which leaves no trace (see
+ * Rules for a client's operations on its own grant: setting the value, releasing, and withdrawing. A release is
+ * recorded for deduplication. A withdrawal, which cancels an acquire whose client disconnected, leaves no record (see
  * `docs/semantics.md`).
  *
- * Neither starts a lock-delay. Both end a grant only on an exact match: by session, token, and owner or attempt.
+ * Neither a release nor a withdrawal starts a lock-delay. Both end a grant only on an exact match: by session, token,
+ * and owner or attempt.
  */
 import { Claim } from "./Claim.ts"
 import { ownToken } from "./Identifiers.ts"
@@ -41,7 +42,10 @@ const releaseIn = (state: LockState, session: Session, command: Release): LockRe
   return kind === "Released" ? { _tag: kind, ended: isTheirs } : nothingFor(command)
 }
 
-/** A release without a token does not claim to hold the lock, so it succeeds instead of returning `NotHolder`. */
+/**
+ * Returns the reply to a release that matches no grant. A release without a token succeeds, because it does not assert
+ * that the lock is held. Any other release gets `NotHolder`.
+ */
 const nothingFor = ({ token }: Release): LockReply =>
   token === ownToken ? { _tag: "Released", ended: false } : { _tag: "NotHolder" }
 

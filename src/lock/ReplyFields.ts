@@ -1,7 +1,7 @@
 /**
- * Derives the fields of replies and views from the current claims, locks and sessions.
+ * Builds the fields of replies and views from the current locks, sessions, grants and waiters.
  *
- * Remaining times are never negative: a claim past its deadline shows 0 until a log entry ends it.
+ * Remaining times are never negative: a grant or waiter past its deadline shows 0 until a log entry ends it.
  */
 import type { Claim } from "./Claim.ts"
 import type { LockName, SessionHash } from "./Identifiers.ts"
@@ -37,14 +37,17 @@ export const ttlOf = ({ isEndless, ttlMs }: Session): number => isEndless ? endl
 /** A session's TTL and remaining time. */
 export const lease = (session: Session, now: number) => ({ ttlMs: ttlOf(session), ...endOf(session.deadline, now) })
 
-/** The reply when a request has no usable session. A session that still exists is revoked or bound to another lock. */
+/**
+ * Returns the `SessionExpired` reply for a request without a usable session. If the session still exists, the reply
+ * states whether it is revoked or bound to another lock.
+ */
 export const expiredReply = ({ sessions, time }: LockState, hash: SessionHash): LockReply => {
   const living = sessions.get(hash)
   if (living === undefined || living.isLeft) return { _tag: "SessionExpired" }
   return { _tag: "SessionExpired", lives: living.isOver(time) ? "taken-back" : "for-another-lock" }
 }
 
-/** The reply to an acquire whose claim holds the lock. */
+/** Builds the `Granted` reply to a successful acquire. */
 export const grantedReply = (claim: Claim, now: number): Granted => ({
   _tag: "Granted",
   mode: claim.mode,
@@ -54,7 +57,7 @@ export const grantedReply = (claim: Claim, now: number): Granted => ({
   ...holdLeft(claim, now)
 })
 
-/** The outcome stored for a grant's `seq`. It contains no times. */
+/** Builds the outcome of a grant that is stored for deduplication. It omits all times. */
 export const grantOutcome = (claim: Claim): AcquireOutcome => ({
   kind: "Granted",
   lock: claim.lock.name,
@@ -63,7 +66,10 @@ export const grantOutcome = (claim: Claim): AcquireOutcome => ({
   token: claim.token!
 })
 
-/** The outcome stored for a wait that ended without a grant. The field order matches the snapshot's. */
+/**
+ * Builds the deduplication outcome of a wait that ended without a grant. The field order matches that of an outcome
+ * read from a snapshot.
+ */
 export const departureOutcome = ({ kind, ...facts }: Departure, { lock, owner }: Claim): AcquireOutcome =>
   ({ kind, lock: lock.name, owner, ...facts }) as AcquireOutcome
 
@@ -77,11 +83,14 @@ export const lockHeldReply = (state: LockState, name: LockName): LockHeld => {
   }
 }
 
-/** The time left of the lock's own lock-delays, or of the delay that applies to all locks after a restore. */
+/**
+ * Returns the time until the lock can be granted: the remaining lock-delay, or the delay that applies to all locks
+ * after a restore.
+ */
 export const lockDelayLeft = (state: LockState, lock: Lock | undefined, now: number): number =>
   millisLeft(Math.max(state.grantsAfter, lock === undefined || lock.delayed === 0 ? 0 : lock.delayEnds), now)
 
-/** The current holders in grant order. Claims in lock-delay are not holders. */
+/** Returns a lock's current holders in grant order. Expired grants in their lock-delay are excluded. */
 export const holdersOf = (lock: Lock, now: number, countMax = Infinity): Array<Holder> => {
   const holders: Array<Holder> = []
   for (let claim = lock.first; claim !== lock.firstWaiting && holders.length < countMax; claim = claim!.next) {

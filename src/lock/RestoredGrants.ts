@@ -1,9 +1,9 @@
 /**
  * The grants that survive a restore from a backup. The rest of the old state is discarded.
  *
- * The holder of a grant without expiry never learns that the old cluster is gone, so it may rely on its lock forever. A
- * lock in its minimum hold has no client relying on it: it stays taken for its remaining time, without delaying other
- * locks.
+ * Two kinds of grant survive. A grant without expiry survives because its holder never learns that the old cluster is
+ * gone, and may rely on the lock forever. A lock in its minimum hold has no client relying on it, so it stays taken for
+ * its remaining time without delaying other locks.
  */
 import { Claim } from "./Claim.ts"
 import { Lock } from "./Lock.ts"
@@ -11,7 +11,7 @@ import type { LockState } from "./LockState.ts"
 import { addClaim, addLock, addSession } from "./RecordInsertion.ts"
 import { Session } from "./Session.ts"
 
-/** Copies the surviving records, preserving their creation order. */
+/** Copies the sessions, locks and grants that survive a restore to the new state, in creation order. */
 export const keepOutlasting = (from: LockState, to: LockState): void => {
   for (let record = from.records.first; record !== undefined; record = record.newer) {
     if (record instanceof Claim) keepClaim(to, record)
@@ -20,7 +20,7 @@ export const keepOutlasting = (from: LockState, to: LockState): void => {
   }
 }
 
-/** Whether the session's grants survive, so that the new cluster need not wait for them to expire. */
+/** Whether the session's grants survive a restore, so that the new cluster need not wait for them to expire. */
 export const outlasts = ({ isEndless, isLeft }: Session): boolean => isEndless || isLeft
 
 const isKept = ({ phase, session }: Claim): boolean => phase === "held" && outlasts(session)

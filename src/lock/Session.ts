@@ -1,5 +1,6 @@
 /**
- * A client's lease, and everything that ends with it: its grants, its waiters and its deduplication state.
+ * A session: a client's lease, together with its grants, its waiters and its deduplication state, which all end with
+ * it.
  *
  * An implicit (minted) session is created by an acquire without a session, and is valid only for that lock. While the
  * creating attempt is the latest one, the client does not know the session ID. Only `LockState` mutates this record
@@ -15,7 +16,10 @@ import type { Lock } from "./Lock.ts"
 import type { Lost } from "./LossNotifications.ts"
 import { type Numbered, type Outcome, type Recalled, type ReleaseOutcome, RequestMemory } from "./SessionDedup.ts"
 
-/** A revocation of the whole session: renewals are accepted up to `until`, and it ends when its TTL elapses. */
+/**
+ * The revocation of a whole session. Renewals are accepted up to the time `until`, and the session ends when its TTL
+ * elapses after that.
+ */
 export interface TakenBack extends Notice {
   readonly until: number
 }
@@ -29,9 +33,12 @@ export interface Minting {
 }
 
 export class Session implements Due, Created<Session | Lock | Claim> {
-  /** Only a transaction changes it: see `newSession`. */
+  /** The hash of the session ID. Only a transaction can change it (see `newSession`). */
   hash: SessionHash
-  /** A renewal can change the TTL. With Infinity, the session lasts until its lock is released or force-released. */
+  /**
+   * The session's TTL, which a renewal can change. With Infinity, the session lasts until its lock is released or
+   * force-released.
+   */
   ttlMs: number
   readonly label: string
   readonly order: number
@@ -54,7 +61,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   lastClaim: Claim | undefined = undefined
   deadline = Infinity
   slot = absent
-  /** Estimated memory of the session itself and of its claims: see `RecordList`. */
+  /** The estimated memory in bytes of the session itself, and of its grants and waiters (see `RecordList`). */
   bytes = 0
   claimBytes = 0
   older: Session | Lock | Claim | undefined = undefined
@@ -99,12 +106,12 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     return this.#memory
   }
 
-  /** See `RequestMemory`, which most sessions never allocate. */
+  /** Looks up a request in the session's deduplication state, which is allocated on first use. */
   recall(request: Numbered): Recalled {
     return this.#remember().recall(request)
   }
 
-  /** Like `noteRelease`, returns the growth in bytes since the last call. */
+  /** Stores the waiter or outcome for a sequence number. Returns the growth of the deduplication state in bytes. */
   note(seq: number, what: Claim | Outcome): number {
     return this.#remember().note(seq, what)
   }
@@ -117,7 +124,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     return this.#remember().noteRelease(release)
   }
 
-  /** Drops the deduplication state. A lock-delay may keep an ended session reachable, and does not need it. */
+  /** Frees the deduplication state of an ended session, which a lock-delay may still reference. */
   forgetAll(): void {
     this.#memory = undefined
   }

@@ -1,9 +1,10 @@
 /**
  * Per-session request deduplication: a duplicate gets the original outcome and is not applied again.
  *
- * The outcome of a request with a `seq` is stored in compact form until a `seqDone` covers it. Recent releases are
- * stored even without a `seq`. Both are bounded: beyond `outcomesMax` requests are rejected, and beyond `releasesMax`
- * the oldest release is evicted. Time-dependent fields, such as the time left, are recomputed rather than stored.
+ * The outcome of a request with a sequence number (`seq`) is stored in compact form until the client acknowledges it
+ * (`seqDone`). Recent releases are stored even without a sequence number. Both are bounded: beyond `outcomesMax`
+ * requests are rejected, and beyond `releasesMax` the oldest release is evicted. Time-dependent fields, such as the
+ * time left, are recomputed rather than stored.
  */
 import { BriefMap } from "../data/BriefMap.ts"
 import { bytesOf } from "../data/StringSize.ts"
@@ -39,7 +40,7 @@ export type AcquireOutcome =
 
 type Goes<O> = O extends { readonly kind: "Granted" } ? never : Omit<O, "lock" | "owner">
 
-/** How a waiter leaves without a grant. */
+/** The outcome of a wait that ends without a grant. */
 export type Departure = Goes<AcquireOutcome>
 
 export interface ReleaseOutcome {
@@ -58,21 +59,30 @@ export interface Numbered {
   readonly seqDone?: number
 }
 
-/** The result of looking up a `seq`: its waiting claim, its outcome, or the reason for rejecting the request. */
+/**
+ * The result of looking up a request's sequence number: its waiter, its stored outcome, a reason to reject the request,
+ * or undefined for a new request.
+ */
 export type Recalled = Claim | Outcome | "Stale" | "Full" | undefined
 
 export class RequestMemory {
-  /** The highest `seqDone` so far; initially below any valid `seq`. */
+  /** The highest sequence number that the client has acknowledged. Initially below any valid sequence number. */
   #seqDone = -1
   readonly #outcomes = new BriefMap<number, Claim | Outcome>()
   readonly #releases: Array<ReleaseOutcome> = []
   #releaseCount = 0
   #releasesBytes = 0
-  /** The size of the largest stored outcome. All are counted at this size; there are usually only one or two. */
+  /**
+   * The size in bytes of the largest stored outcome. The memory estimate counts every outcome at this size; a session
+   * usually has only one or two.
+   */
   #largestBytes = 0
   #bytes = 0
 
-  /** The first step of each request. Applies its `seqDone`, unless the request itself is stale. */
+  /**
+   * Looks up a request by its sequence number, and discards the outcomes that it acknowledges (`seqDone`). A stale
+   * request discards nothing.
+   */
   recall({ seq, seqDone = -1 }: Numbered): Recalled {
     if (seq !== undefined && seq <= Math.max(this.#seqDone, seqDone)) return "Stale"
     if (seqDone > this.#seqDone) this.#forgetThrough(seqDone)
@@ -84,19 +94,19 @@ export class RequestMemory {
     return seq !== undefined && this.#outcomes.has(seq)
   }
 
-  /** Associates the `seq` with a waiting claim, and later with its outcome. */
+  /** Associates a sequence number with a waiter, or later with its outcome. */
   note(seq: number, what: Claim | Outcome): number {
     if (seq > this.#seqDone) this.#outcomes.set(seq, what)
     if ("kind" in what) this.#largestBytes = Math.max(this.#largestBytes, bytesOfOutcome(what))
     return this.#growth()
   }
 
-  /** Forgets the `seq`, as if no request had used it. */
+  /** Deletes the entry for a sequence number, as if no request had used it. */
   forget(seq: number): void {
     this.#outcomes.delete(seq)
   }
 
-  /** The `seq` values waiting on this claim, except for the newest. */
+  /** Returns the unacknowledged sequence numbers of a claim's acquire attempts, except for `newest`. */
   seqsOf({ seq, olderSeqs = [] }: Claim, newest: number | undefined): Array<number> | undefined {
     const waiting = seq === undefined ? olderSeqs : [...olderSeqs, seq]
     const others = waiting.filter((other) => other !== newest && other > this.#seqDone)
@@ -117,7 +127,7 @@ export class RequestMemory {
     )
   }
 
-  /** The growth in bytes since the last call. */
+  /** Returns the growth in estimated memory since the last call, in bytes. */
   #growth(): number {
     const before = this.#bytes
     this.#bytes = this.#releasesBytes + this.#outcomes.size * this.#largestBytes
@@ -157,5 +167,5 @@ const bytesOfOutcome = (outcome: Outcome): number => {
 
 const nobody: Deadlock["circle"] = []
 
-/** Includes the table entry and string headers. */
+/** The fixed memory overhead of a stored outcome, including its table entry and string headers. */
 const outcomeBytes = 120

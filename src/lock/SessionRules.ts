@@ -23,7 +23,7 @@ export const openSession = (state: LockState, command: OpenSession): void => {
 export const renewSession = (state: LockState, command: RenewSession): void => {
   const { account, leaves = false, request, session } = command
   const living = state.sessions.get(session)
-  // Only a copy of the renewal that started the minimum hold is accepted after the client has left.
+  // After the client has left, only a duplicate of the renewal that started the minimum hold is accepted.
   if (living === undefined || living.isOver(state.time) || (living.isLeft && !leaves)) {
     return state.reply(request, expiredReply(state, session))
   }
@@ -34,7 +34,10 @@ export const renewSession = (state: LockState, command: RenewSession): void => {
   state.reply(request, { _tag: "SessionRenewed", ...lease(living, state.time), ...noticesTo(state, living) })
 }
 
-/** Once its client has left, a session exists only for its grants. Removes its waiters, and ends it if it has none. */
+/**
+ * Removes the waiters of a session whose client has left, and ends the session if it holds no locks. Returns whether
+ * the session still exists.
+ */
 const keepsAnything = (state: LockState, session: Session): boolean => {
   leaveQueues(state, session)
   if (session.firstClaim === undefined) state.endSession(session, "closed")
@@ -52,9 +55,9 @@ const prolong = (state: LockState, session: Session, command: RenewSession): voi
 }
 
 /**
- * The effective TTL for a requested one, as reported in the reply. Only a session with at most one claim can shorten
- * its TTL, because its other locks keep the time they were promised. A revoked session cannot extend its TTL, because
- * the revoking caller was given an upper bound.
+ * Returns the effective TTL for a renewal that requests a new TTL. A session with more than one grant or waiter cannot
+ * shorten its TTL, because its other locks rely on the original TTL. A revoked session cannot extend its TTL, because
+ * the revoking caller was told when the session ends at the latest.
  */
 export const ttlFor = ({ firstClaim, lastClaim, takenBack, ttlMs }: Session, asked: number): number => {
   // A session without locks must keep an expiry.

@@ -1,6 +1,6 @@
 /**
- * Conditional changes of several locks at once, for Redis transactions and scripts, and the read on which they are
- * based. Every condition is checked before the first change, so a transaction takes effect completely or not at all.
+ * Atomic conditional changes to several locks, for Redis transactions and scripts, and the read that prepares them.
+ * Every condition is checked before the first change, so a transaction takes effect completely or not at all.
  */
 import { wishOf } from "./AcquireParams.ts"
 import { acquire } from "./AcquireRules.ts"
@@ -53,7 +53,10 @@ const isMet = (state: LockState, { busy, deadline, lock, session }: Expectation)
     (busy === undefined || busy === (state.locks.get(lock) !== undefined))
 }
 
-/** No change may depend on an earlier one of the same transaction. */
+/**
+ * Whether all changes affect different locks and sessions, so that no change depends on an earlier change in the same
+ * transaction.
+ */
 const areDistinct = (changes: ReadonlyArray<LockChange>): boolean => {
   const sessions = changes.flatMap((one) =>
     one._tag === "Update" && one.newSession !== undefined ? [one.session, one.newSession] : [one.session]
@@ -71,7 +74,10 @@ const isPossible = (state: LockState, change: LockChange): boolean => {
     (newSession === undefined || sessions.get(newSession) === undefined)
 }
 
-/** Each `Take` adds one session and one lock to its account. */
+/**
+ * Returns `LimitReached` if the transaction would exceed an account's limits. Each `Take` adds one session and one
+ * lock.
+ */
 const limitReached = ({ accounts }: LockState, changes: ReadonlyArray<LockChange>): LockReply | undefined => {
   const taken = new Map<string, number>()
   for (const change of changes) {
@@ -88,7 +94,10 @@ const limitReached = ({ accounts }: LockState, changes: ReadonlyArray<LockChange
   return undefined
 }
 
-/** A session that is being revoked does not get the requested TTL. */
+/**
+ * Returns `SessionExpired` if the transaction renews a session that is being revoked and so cannot get the requested
+ * TTL.
+ */
 const takenBack = (state: LockState, changes: ReadonlyArray<LockChange>): LockReply | undefined => {
   const isRevoked = changes.some((change) => {
     if (change._tag !== "Update" || change.ttlMs === undefined) return false
@@ -99,7 +108,7 @@ const takenBack = (state: LockState, changes: ReadonlyArray<LockChange>): LockRe
   return isRevoked ? { _tag: "SessionExpired", lives: "taken-back" } : undefined
 }
 
-/** Returns the token of a `Take`. */
+/** Applies one change of a transaction. Returns the new fencing token for a `Take`, and otherwise an empty list. */
 const apply = (state: LockState, change: LockChange, request: RequestId): ReadonlyArray<number> => {
   if (change._tag === "Take") {
     const { _tag, lock, session, value, ...mint } = change

@@ -16,15 +16,16 @@ import type { PastHold } from "./LockHistory.ts"
 export const lengthsOf = (past: ReadonlyArray<PastHold>): ReadonlyArray<number> =>
   past.filter(({ reason }) => reason !== "withdrawn").map(({ heldMs }) => heldMs).toSorted(byLess)
 
-/** Returns null for an empty list. */
+/** Returns the median of a sorted list, or null if the list is empty. */
 export const medianOf = (lengths: ReadonlyArray<number>): number | null => lengths[lengths.length >> 1] ?? null
 
-/** The remaining duration of a grant, or the full duration for a waiter; Infinity if unknown. */
+/** Estimates how much longer a holder will keep the lock, or how long a waiter will hold it. Infinity means unknown. */
 type HoldOf = (claim: Claim) => number
 
 /**
- * A waiter is assumed to hold the lock for the median of past holds. For a current holder, only past holds longer than
- * its hold so far count; if there are none, there is no estimate. The end of a minimum hold is known exactly.
+ * Estimates hold durations from the lock's history. A waiter is assumed to hold the lock for the median of past holds.
+ * For a current holder, the median covers only past holds longer than the time it has already held; without any, there
+ * is no estimate. The end of a minimum hold is known exactly.
  */
 export const typically = (lengths: ReadonlyArray<number>, now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
@@ -41,7 +42,10 @@ const left = (deadline: number, now: number): number => Math.max(0, overAt(deadl
 
 const untilEnd = ({ deadline, session }: Claim, now: number): number => left(Math.min(deadline, session.deadline), now)
 
-/** The worst case: each claim takes its maximum hold plus its lock-delay. Infinity if it has no `maxHold`. */
+/**
+ * Computes worst-case hold durations: the maximum hold plus the lock-delay, or Infinity for an acquire without
+ * `maxHold`.
+ */
 export const atMost = (now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
   if (claim.session.isLeft) return untilEnd(claim, now)
@@ -49,15 +53,15 @@ export const atMost = (now: number): HoldOf => (claim) => {
   return claim.wish.lockDelayMs === 0 ? hold : hold + overAt(claim.wish.lockDelayMs)
 }
 
-/** The time from now until each waiter is granted the lock, and until a new acquire would be. */
+/** The estimated time until each waiter is granted the lock, and the same estimate for a new acquire. */
 export interface Schedule {
   readonly waiters: ReadonlyArray<number>
   readonly newcomer: number
 }
 
 /**
- * Simulates the queue: no claim overtakes another, and a waiter leaves when its wait times out. No lock is granted
- * before `earliest`.
+ * Simulates the lock's queue to estimate grant times. Waiters are granted in order, and leave when their wait times
+ * out. No lock is granted before `earliest`.
  */
 export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: number, countMax: number): Schedule => {
   const ends: Array<number> = []
@@ -74,7 +78,10 @@ export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: numb
   return { waiters, newcomer: claim === undefined ? play.startOf("exclusive") : Infinity }
 }
 
-/** A client that waits longer than one request allows requests the maximum and repeats it, so it never times out. */
+/**
+ * Whether a waiter is assumed never to time out. A client that wants to wait longer than one request allows sends the
+ * maximum wait repeatedly.
+ */
 const isOpenEnded = ({ deadline, since }: Claim): boolean => deadline - since >= defaultLimits.waitMillisMax
 
 class Play {

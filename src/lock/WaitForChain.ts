@@ -1,8 +1,9 @@
 /**
  * Follows the wait-for chain from a lock's holder to the client that ultimately blocks it.
  *
- * An acquire may declare which locks its caller keeps. If none does, a waiting acquire of the same session is used,
- * unless the session has so many claims that it must be shared by unrelated jobs.
+ * An acquire may declare which locks its caller holds while it waits. Without such a declaration, the chain follows a
+ * waiting acquire of the holder's session, unless the session has so many grants and waiters that unrelated jobs must
+ * be sharing it.
  */
 import { Schema } from "effect"
 import type { Claim } from "./Claim.ts"
@@ -10,18 +11,21 @@ import { Count, LockName, Owner } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import type { LockState } from "./LockState.ts"
 
-/** The previous holder in the chain waits for this lock, which the named client holds. */
+/** One step of a wait-for chain: the lock that the previous holder is waiting for, and that lock's holder. */
 export const WaitingStep = Schema.Struct({
   name: LockName,
-  /** The waiter's queue position; absent if it is far back. */
+  /** The waiter's queue position. Absent if the position is beyond 1,000. */
   position: Schema.optionalKey(Count),
-  /** Both are absent while the lock has no holder. */
+  /** The label and owner of the lock's holder. Both are absent if the lock has no holder. */
   label: Schema.optionalKey(Schema.String),
   owner: Schema.optionalKey(Owner)
 })
 export type WaitingStep = typeof WaitingStep.Type
 
-/** Returns an empty list if the holder is not waiting. A cycle is traversed once. */
+/**
+ * Returns the chain of locks that a lock's holder is waiting for, or an empty list if it is not waiting. A cycle is
+ * traversed once.
+ */
 export const waitingOn = (state: LockState, from: Lock): ReadonlyArray<WaitingStep> => {
   const steps: Array<WaitingStep> = []
   const seen = new Set([from])
@@ -35,7 +39,10 @@ export const waitingOn = (state: LockState, from: Lock): ReadonlyArray<WaitingSt
   return steps
 }
 
-/** Ignores semaphores, which become available as soon as any holder releases a permit. */
+/**
+ * Returns a waiting acquire that delays one of the lock's holders. Semaphores are ignored, because they become
+ * available as soon as any holder releases a permit.
+ */
 const heldUpBy = (state: LockState, { first, firstWaiting, permits }: Lock): Claim | undefined => {
   if (permits > 1) return undefined
   let looked = 0

@@ -1,13 +1,13 @@
 /**
- * The wait-for index: maps a grant to the acquires whose callers keep that grant while waiting. It is derived from the
- * claims, so snapshots omit it.
+ * The wait-for index for deadlock detection. It maps a grant to the waiting acquires whose callers hold that grant. The
+ * index is derived from the waiters, so snapshots omit it.
  */
 import type { Claim } from "./Claim.ts"
 
 export class Keeping {
   readonly #byToken = new Map<number, ReadonlyArray<Claim>>()
 
-  /** Call when a claim starts waiting, or when its caller has updated `holding`. */
+  /** Indexes a waiter. Call it when the acquire starts waiting, or after its `holding` list has changed. */
   add(claim: Claim): void {
     for (const { token } of claim.wish.holding ?? nothing) {
       const others = this.#byToken.get(token) ?? nobody
@@ -15,7 +15,7 @@ export class Keeping {
     }
   }
 
-  /** Call when the claim stops waiting. */
+  /** Removes a waiter from the index. Call it when the acquire stops waiting. */
   remove(claim: Claim): void {
     for (const { token } of claim.wish.holding ?? nothing) {
       const others = this.#byToken.get(token)?.filter((other) => other !== claim) ?? nobody
@@ -24,7 +24,7 @@ export class Keeping {
     }
   }
 
-  /** The waiting acquires whose callers keep this grant, in creation order. */
+  /** Returns the waiting acquires whose callers hold the given grant, in creation order. */
   of({ lock, token }: Claim): ReadonlyArray<Claim> {
     const waiting = this.#byToken.get(token!)
     if (waiting === undefined) return nobody

@@ -13,7 +13,7 @@ interface Parting {
   readonly departure: Departure
 }
 
-/** `waiters` must not be mutated while the claims are removed. */
+/** Removes the given waiters, and replies to each. `waiters` must be a copy that the removals do not change. */
 export const leaveAll = (
   state: LockState,
   waiters: ReadonlyArray<Claim>,
@@ -27,7 +27,7 @@ export const leaveAll = (
   }
 }
 
-/** Removes the session from all queues, because no client would use its grants. */
+/** Removes all waiters of a session whose client would no longer use a grant. */
 export const leaveQueues = (state: LockState, { firstClaim }: Session): void => {
   const waiters: Array<Claim> = []
   for (let claim = firstClaim; claim !== undefined; claim = claim.nextOfSession) {

@@ -1,15 +1,15 @@
 /**
- * A resettable one-shot timer, backed by a scoped fiber. Postponing it costs one assignment; moving it earlier wakes
- * the fiber once. It fires once each time it is set, and never early.
+ * A resettable one-shot timer, backed by a scoped fiber. Postponing the timer costs one assignment, and moving it
+ * earlier wakes the fiber once. The timer fires once each time it is set, and never early.
  */
 import { Clock, Effect, Latch } from "effect"
 
 export interface Timer {
-  /** Fires at this monotonic time, in milliseconds. Null cancels the timer. */
+  /** Sets the timer to fire at the given monotonic time, in milliseconds. Null cancels the timer. */
   readonly set: (atMillis: number | null) => void
 }
 
-/** Runs `onFire` each time the timer fires. */
+/** Creates a timer that runs `onFire` each time it fires. */
 export const make = Effect.fnUntraced(function*(onFire: Effect.Effect<unknown>) {
   const clock = yield* Clock.Clock
   const movedEarlier = yield* Latch.make()

@@ -1,5 +1,6 @@
 /**
- * Reads the log of revisions for watches. A page has every event of its revisions, or reports that they are compacted.
+ * Reads the revision log for etcd watches. A page of results either has all events of the revisions that it covers, or
+ * reports that they have been compacted.
  */
 import type { LockState } from "../LockState.ts"
 import { KeyScan, Rejection } from "./KeyScan.ts"
@@ -7,7 +8,7 @@ import type { KeyEvent, KeyEventPage, KeyEventsQuery, KeyValue, TouchedKeys } fr
 import { isVisible, namesOf, project } from "./KeyView.ts"
 import type { Change } from "./Revisions.ts"
 
-/** A page ends with the revision in which either count is reached. */
+/** The size limits of a page of watch events. The page ends after the revision in which either limit is reached. */
 const changesPerPage = 2_000
 const eventsPerPage = 64
 
@@ -55,8 +56,9 @@ const eventsOf = ({ after, before, revision }: Change, { account, range }: KeyEv
 }
 
 /**
- * The events that the log no longer has; null if they are unknown. They are known for a single key that existed when
- * the log begins and has not changed since `from`, which is the usual case for a client that waits for a lock.
+ * Reconstructs events that have been compacted from the revision log, or returns null if that is impossible. It is
+ * possible for a single key that existed at the start of the log and has not changed since `from`. That is the usual
+ * case for a client that waits for a lock.
  */
 const forgottenEvents = (state: LockState, query: KeyEventsQuery): ReadonlyArray<KeyEvent> | null => {
   const kv = query.range.end === undefined ? oldestKnown(state, query) : undefined

@@ -1,5 +1,5 @@
 /**
- * Finds the keys of a range for one transaction, within a budget of work.
+ * Finds the etcd keys in a range for one transaction, with a limit (budget) on the total work.
  *
  * The budget decides whether a write takes effect, so its numbers are part of the entry format and must not change.
  */
@@ -11,7 +11,10 @@ import type { LockState } from "../LockState.ts"
 import type { KeyRange, KeysRejected, KeyValue } from "./KeySchema.ts"
 import { type ClaimImage, imageOf, isVisible, project } from "./KeyView.ts"
 
-/** Thrown before a transaction has changed anything, and caught where the transaction began. */
+/**
+ * Thrown to reject an etcd transaction before it has changed anything. Caught by the function that evaluates the
+ * transaction.
+ */
 export class Rejection {
   readonly outcome: KeysRejected
 
@@ -25,7 +28,10 @@ export interface Found {
   readonly kv: KeyValue
 }
 
-/** Enough for a mutex with 10,000 waiters, or a read of 4,000 locks. A write costs more: every node runs it. */
+/**
+ * The work budget of one transaction: enough for a mutex with 10,000 waiters, or a read of 4,000 locks. A write is
+ * charged more, because every node runs it.
+ */
 const workMax = 45_000
 const costs = { lookup: 1, claim: 2, lock: { read: 9, write: 43 } } as const
 
@@ -41,7 +47,7 @@ export class KeyScan {
     this.#lockCost = costs.lock[mode]
   }
 
-  /** The single key `range.start`. */
+  /** Finds the single key `range.start`. */
   find(range: KeyRange): Found | undefined {
     const { locks } = this.#state
     const plain = locks.get(range.start as LockName)?.first
@@ -59,7 +65,7 @@ export class KeyScan {
     return undefined
   }
 
-  /** In no particular order. */
+  /** Finds all keys in a range, in no particular order. */
   findAll(range: KeyRange): Array<Found> {
     if (range.end === undefined) {
       const found = this.find(range)
@@ -94,15 +100,16 @@ export class KeyScan {
   }
 
   /**
-   * Pays for a read that follows the write, when a rejection would come too late. Returns an upper bound on the number
-   * of keys. It is cheaper than the read unless permissions or a legacy claim could reject that.
+   * Charges the work budget in advance for a read that follows the transaction's write, when it would be too late to
+   * reject the transaction. Returns an upper bound on the number of keys. The full read is performed only if
+   * permissions or a legacy claim could cause a rejection.
    */
   reserve(range: KeyRange): number {
     if (range.end === undefined || range.visible !== undefined) return this.findAll(range).length + 1
     return this.#locksFor(range).reduce((count, { taken, waiting }) => count + taken + waiting + 1, 1)
   }
 
-  /** The reads that remain were reserved. */
+  /** Lifts the work limit. Call it after all remaining reads have been charged with `reserve`. */
   endBudget(): void {
     this.#work = Infinity
   }
@@ -117,7 +124,10 @@ export class KeyScan {
     return kvs
   }
 
-  /** The locks named in the range, and those that sort before it although their queue keys may lie in it. */
+  /**
+   * Returns the locks that may have keys in the range: those whose names are in it, and those whose names sort before
+   * it but whose queue keys (`name/…`) may be in it.
+   */
   #locksFor({ end, start }: KeyRange): ReadonlyArray<Lock> {
     const locks: Array<Lock> = []
     const add = (lock: Lock): void => {
@@ -142,6 +152,9 @@ export class KeyScan {
   }
 }
 
-/** A claim that release 5a4fc2e created for the lease in this key. It stores no key: see `older/server/etcd/`. */
+/**
+ * Whether release 5a4fc2e created this claim for the lease named in the key. Such a claim stores no key (see
+ * `older/server/etcd/`).
+ */
 const isLegacyClaim = ({ key, owner, phase, session }: Claim, range: KeyRange): boolean =>
   session.hash === range.session && key?.name === undefined && phase !== "delayed" && owner.startsWith("lease ")

@@ -12,13 +12,21 @@ const flag = Schema.optionalKey(Schema.Literal(true))
 
 export const KeyRange = Schema.Struct({
   start: Schema.String,
-  /** Exclusive. Absent for the single key `start`; empty for no upper bound. */
+  /** The exclusive end of the key range. Absent for the single key `start`, and empty for no upper bound. */
   end: Schema.optionalKey(Schema.String),
-  /** The lock names, and prefixes ending in `*`, that the caller may see. Absent if that covers the whole range. */
+  /**
+   * The lock names and prefixes (ending in `*`) that the caller may read. Absent if the caller may read the whole
+   * range.
+   */
   visible: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** The locks of the range that the caller may acquire, in the same form. Absent if it may acquire all of them. */
+  /**
+   * The lock names and prefixes that the caller may acquire. Absent if the caller may acquire every lock in the range.
+   */
   acquirable: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** For a single key that ends in a possible lease ID: the caller's session for that lease. */
+  /**
+   * The caller's session for the lease ID at the end of the key. Present only for a single key that may end in a lease
+   * ID.
+   */
   session: Schema.optionalKey(SessionHash)
 })
 export type KeyRange = typeof KeyRange.Type
@@ -30,7 +38,7 @@ export const KeyValue = Schema.Struct({
   version: Count,
   value: Schema.String,
   lease: Schema.String,
-  /** Present for a client's own queue key once the lock is granted. */
+  /** The fencing token. Present only on a client's own queue key, after the lock has been granted. */
   token: Schema.optionalKey(FencingToken)
 })
 export type KeyValue = typeof KeyValue.Type
@@ -39,7 +47,7 @@ export const KeyCompare = Schema.Struct({
   range: KeyRange,
   target: Schema.Literals(["version", "createRevision", "modRevision", "value", "lease"]),
   result: Schema.Literals(["=", ">", "<", "!="]),
-  /** A string for `value` and `lease`. */
+  /** The value to compare with: a string for the targets `value` and `lease`, and otherwise a number. */
   operand: Schema.Union([Schema.Number, Schema.String])
 })
 export type KeyCompare = typeof KeyCompare.Type
@@ -49,7 +57,7 @@ export const KeyOperation = Schema.TaggedUnion({
   Get: {
     range: KeyRange,
     limit: Schema.optionalKey(Count),
-    /** Only in a read-only transaction, because the revision log is not replicated. */
+    /** The revision to read at. Allowed only in a read-only transaction, because the revision log is not replicated. */
     revision: Schema.optionalKey(Revision),
     sortTarget: Schema.optionalKey(Schema.Literals(["version", "createRevision", "modRevision", "value"])),
     sortOrder: Schema.optionalKey(Schema.Literals(["ascend", "descend"])),
@@ -60,17 +68,20 @@ export const KeyOperation = Schema.TaggedUnion({
     minCreateRevision: Schema.optionalKey(Revision),
     maxCreateRevision: Schema.optionalKey(Revision)
   },
-  /** Creates a claim, or changes the value of an existing key. An absent `value` or `lease` keeps the current one. */
+  /**
+   * Creates a key, which acquires or waits for a lock, or changes the value of an existing key. If `value` or `lease`
+   * is absent, the key keeps its current value or lease.
+   */
   Put: {
     range: KeyRange,
     value: Schema.optionalKey(Schema.String),
-    /** If `lock` differs from the key, the claim waits in that lock's queue. */
+    /** The key's lease and lock. If `lock` differs from the key, the key waits in that lock's queue. */
     lease: Schema.optionalKey(Schema.Struct({ id: Schema.String, session: SessionHash, lock: LockName, owner: Owner })),
-    /** The caller lacks the permission to acquire the lock. */
+    /** Set if the caller lacks permission to acquire the lock, and so may only update an existing key. */
     updateOnly: flag
   },
   Delete: { range: KeyRange, unlessGranted: flag },
-  /** Fails the transaction if its branch is chosen. */
+  /** An unsupported etcd operation. The transaction fails if it takes the branch that contains this operation. */
   Unsupported: { message: Schema.String }
 })
 export type KeyOperation = typeof KeyOperation.Type
@@ -81,7 +92,7 @@ export type KeyDelete = typeof KeyOperation.cases.Delete.Type
 /** The caller's account, which decides whose leases are shown and whose keys can be deleted. */
 const account = Schema.optionalKey(Schema.String)
 
-/** Each branch has at most one `Put` or `Delete`. */
+/** An etcd transaction. Each branch has at most one `Put` or `Delete`. */
 export const KeyTxn = Schema.Struct({
   compare: Schema.Array(KeyCompare),
   success: Schema.Array(KeyOperation),
@@ -90,7 +101,10 @@ export const KeyTxn = Schema.Struct({
 })
 export type KeyTxn = typeof KeyTxn.Type
 
-/** For a write, `kvs` has the previous key, if there was one, and `waits` is set if the write has queued a claim. */
+/**
+ * The result of one operation in an etcd transaction. For a write, `kvs` has the previous key, if any, and `waits` is
+ * set if the write added a waiter.
+ */
 const KeyResult = Schema.Struct({
   revision: Revision,
   count: Count,
@@ -102,7 +116,10 @@ export type KeyResult = typeof KeyResult.Type
 
 export const KeyOutcome = Schema.TaggedUnion({
   Done: { succeeded: Schema.Boolean, revision: Revision, results: Schema.Array(KeyResult) },
-  /** Nothing was changed. `detail` is the key, lock or message that the reason refers to. */
+  /**
+   * The transaction was rejected, and nothing was changed. `detail` is the key, lock or message that the reason refers
+   * to.
+   */
   Rejected: {
     reason: Schema.Literals([
       "revisions-off",
@@ -129,11 +146,11 @@ export type KeyOutcome = typeof KeyOutcome.Type
 export type KeysDone = typeof KeyOutcome.cases.Done.Type
 export type KeysRejected = typeof KeyOutcome.cases.Rejected.Type
 
-/** The events in `range` from revision `from` on. */
+/** A query for the watch events in `range`, starting at revision `from`. */
 export const KeyEventsQuery = Schema.Struct({ range: KeyRange, from: Revision, account })
 export type KeyEventsQuery = typeof KeyEventsQuery.Type
 
-/** `kv` is absent for a deletion, and `previous` for a creation. */
+/** An etcd watch event. `kv` is absent for a deletion, and `previous` is absent for a creation. */
 const KeyEvent = Schema.Struct({
   revision: Revision,
   key: Schema.String,
@@ -146,18 +163,21 @@ export const KeyEventPage = Schema.Struct({
   events: Schema.Array(KeyEvent),
   /** The page is complete up to and including this revision. */
   through: Revision,
-  /** Later revisions exist already. */
+  /** Set if there are more revisions after this page. */
   more: flag,
-  /** The page cannot be answered: `through` is the latest forgotten revision, or a lock in the range is hidden. */
+  /**
+   * The reason why the events are unavailable. With `compacted`, `through` is the latest compacted revision. With
+   * `hidden`, the caller may not read a lock in the range.
+   */
   failure: Schema.optionalKey(Schema.Literals(["compacted", "hidden"]))
 })
 export type KeyEventPage = typeof KeyEventPage.Type
 
-/** Which keys may have changed after a revision. A node uses it to find the watches that have new events. */
+/** The keys that may have changed after a revision. A node uses them to find the etcd watches that have new events. */
 export const TouchedKeys = Schema.Struct({
-  /** The current revision; 0 while revisions are off. */
+  /** The current etcd revision, or 0 if revisions are not enabled yet. */
   revision: Revision,
-  /** Null if some of the changes are forgotten. */
+  /** The changed keys for each revision, or null if some of those revisions have been compacted. */
   touched: Schema.NullOr(Schema.Array(Schema.Struct({ revision: Revision, keys: Schema.Array(Schema.String) })))
 })
 export type TouchedKeys = typeof TouchedKeys.Type

@@ -1,7 +1,7 @@
 /**
- * Evaluates an etcd transaction against one state: comparisons, reads and at most one write.
+ * Atomically evaluates an etcd transaction: comparisons, reads and at most one write.
  *
- * Every reason to reject it is checked before the write, so a rejected transaction changes nothing.
+ * All checks happen before the write, so a rejected transaction changes nothing.
  */
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { noMoreClaims } from "../AccountRules.ts"
@@ -26,11 +26,14 @@ import type {
 } from "./KeySchema.ts"
 import { isInScopes, isOwnAccount } from "./KeyView.ts"
 
-/** The keys that a transaction with a write may return, and the characters that a read-only one may return. */
+/**
+ * Response size limits: the number of keys for a transaction that writes, and the number of characters for a read-only
+ * transaction.
+ */
 const keysWithWriteMax = 256
 const responseTextMax = 1024 * 1024
 
-/** A waiter stays as long as its lease. */
+/** The wait timeout for etcd clients. It is effectively infinite, so a waiter stays queued until its lease ends. */
 const waitMs = 3_650 * 86_400_000
 
 interface Context {
@@ -39,14 +42,14 @@ interface Context {
   readonly account: string | undefined
 }
 
-/** A write that was checked and can no longer fail. */
+/** A write that has been validated and can no longer fail. */
 interface Write {
   readonly previous: KeyValue | undefined
   readonly waits?: boolean
   readonly apply: () => void
 }
 
-/** An account limit is reported with the reply that an acquire would get. */
+/** Thrown when a transaction would exceed an account limit. Carries the reply that an acquire would get. */
 class LimitReached {
   readonly reply: LockReply
 
@@ -55,7 +58,7 @@ class LimitReached {
   }
 }
 
-/** The first one turns revisions on, even if it is empty. */
+/** Applies an etcd transaction. The first such command enables revisions, even if its transaction is empty. */
 export const applyKeyTxn = (state: LockState, { request, txn }: KeyTxnCommand): void => {
   state.revisions.turnOn()
   try {
@@ -69,7 +72,7 @@ export const applyKeyTxn = (state: LockState, { request, txn }: KeyTxnCommand): 
 export const readKeys = (state: LockState, txn: KeyTxn): KeyOutcome =>
   state.revisions.isOn ? evaluate(state, txn, null) : new Rejection("revisions-off").outcome
 
-/** `request` is null for a query, which cannot write but may use the log of revisions. */
+/** Evaluates an etcd transaction. `request` is null for a query, which cannot write but may read the revision log. */
 const evaluate = (state: LockState, txn: KeyTxn, request: RequestId | null): KeyOutcome => {
   const { account } = txn
   const context = { state, account, scan: new KeyScan(state, account, request === null ? "read" : "write") }
@@ -107,7 +110,10 @@ const checkSupport = (operations: ReadonlyArray<KeyOperation>, isCommand: boolea
 
 const absent: KeyValue = { key: "", createRevision: 0, modRevision: 0, version: 0, value: "", lease: "0" }
 
-/** As on etcd, a comparison must hold for every key of its range. A missing key has zeros, and no value to compare. */
+/**
+ * Evaluates a transaction's comparison. As in etcd, it must hold for every key in its range. A missing key has zero for
+ * its numeric fields, and fails any comparison of its value.
+ */
 const holds = ({ scan }: Context, { operand, range, result, target }: KeyCompare): boolean => {
   const found = scan.findAll(range).map(({ kv }) => kv)
   if (found.length === 0 && target === "value") return false
@@ -122,7 +128,10 @@ const holds = ({ scan }: Context, { operand, range, result, target }: KeyCompare
   })
 }
 
-/** Values that are not UTF-8 are stored as base64, which does not keep their order. */
+/**
+ * Compares two values in byte order. Rejects binary values, because they are stored as base64, which does not preserve
+ * byte order.
+ */
 const compareValues = (left: string, right: string): number => {
   if (left.startsWith("base64:") || right.startsWith("base64:")) throw new Rejection("binary-order")
   return compareUtf8(left, right)
@@ -138,7 +147,7 @@ const readAll = (context: Context, gets: ReadonlyArray<KeyGet>): ReadonlyArray<K
   })
 }
 
-/** `count` ignores the filters and the limit, as on etcd. */
+/** Runs a range read. As in etcd, the result's `count` ignores the filters and the limit. */
 const read = ({ scan, state: { lastToken: revision } }: Context, get: KeyGet): KeyResult => {
   if (get.revision !== undefined && get.revision > revision) throw new Rejection("future-revision")
   const all = get.revision === undefined
@@ -263,9 +272,12 @@ const prepareDelete = ({ account, scan, state }: Context, { range, unlessGranted
 const isOwn = ({ lock, session }: Claim, { acquirable }: KeyRange, account: string | undefined): boolean =>
   isOwnAccount(session.account, account, isInScopes(acquirable, lock.name))
 
-/** Only a key that an etcd client has created can be changed, and not through an alias. */
+/** Whether an etcd client created the claim under this exact key. Only such a key can be changed; an alias cannot. */
 const isCreatedAs = ({ key }: Claim, name: string): boolean => key?.name === name
 
-/** Release 5a4fc2e marks the plain keys of etcd clients only by their owner. */
+/**
+ * Whether this is a key that an etcd client created under release 5a4fc2e, which marked such keys only by their owner
+ * ID.
+ */
 const isLegacyPlainKey = ({ lock, owner, phase }: Claim, name: string): boolean =>
   phase === "held" && name === lock.name && /^etcd [0-9a-f]{12}$/.test(owner)

@@ -1,5 +1,5 @@
 /**
- * Presents claims as etcd keys. A lock `L` can appear under two kinds of key:
+ * Presents the claims (holders and waiters) of locks as etcd keys. A lock `L` can appear under two kinds of key:
  *
  * - The *plain key* `L` stands for its first holder. An etcd client acquires the lock by creating this key.
  * - A *queue key* `L/…` stands for one holder or waiter. etcd's recipes create `L/<lease>` and wait until no key under
@@ -13,25 +13,25 @@ import type { Claim } from "../Claim.ts"
 import type { FencingToken, LockName, SessionHash } from "../Identifiers.ts"
 import type { KeyRange, KeyValue } from "./KeySchema.ts"
 
-/** What the key view stores in a claim. Most claims of other clients have none of it. */
+/** The etcd key data stored with a holder or waiter. Usually absent for clients of other protocols. */
 export interface ClaimKey {
   /** The key and lease with which an etcd client created the claim. */
   readonly name?: string
   readonly lease?: string
-  /** The create revision of its queue key. */
+  /** The create revision of the claim's queue key (`L/…`). */
   readonly queuedAt?: number
-  /** The revision of the latest change of its value, and the number of changes. */
+  /** The revision at which the key's value last changed, and the number of changes. */
   readonly changedAt?: number
   readonly changes?: number
 }
 
-/** An immutable copy of everything that the keys of a claim show. */
+/** An immutable copy of the fields of a holder or waiter that its etcd keys expose. */
 export interface ClaimImage {
   readonly lock: LockName
   readonly key: ClaimKey
   readonly session: SessionHash
   readonly account: string | undefined
-  /** Undefined for a waiter. */
+  /** The fencing token of the grant, or undefined for a waiter. */
   readonly token: FencingToken | undefined
   readonly value: string
   readonly isFirst: boolean
@@ -39,7 +39,10 @@ export interface ClaimImage {
 
 const noKey: ClaimKey = {}
 
-/** A snapshot keeps neither the token nor the value of a claim in lock-delay, so its image uses neither. */
+/**
+ * Copies the fields of a claim that its etcd keys expose. For a claim in lock-delay, its own token and value are not
+ * used, because snapshots do not store them.
+ */
 export const imageOf = (claim: Claim): ClaimImage => {
   const { key = noKey, lock, phase, session, token, wish } = claim
   const isDelayed = phase === "delayed"
@@ -54,15 +57,17 @@ export const imageOf = (claim: Claim): ClaimImage => {
   }
 }
 
-/** Shown instead of a lease that the caller may not know. 0 would mean that the key never expires. */
+/**
+ * The lease ID shown when the caller may not see the real ID. It is not 0, which would mean that the key never expires.
+ */
 const hiddenLease = "-1"
 
-/** The name of the account that all callers without a key share: see `AccessState.ts`. */
+/** The name of the account that all unauthenticated callers share (see `AccessState.ts`). */
 const anonymous = "anonymous"
 
 /**
- * Whether the caller may see the lease of a claim and change its keys. A client may have obtained an access key since
- * it created a claim without one, so such a claim also belongs to every account that may acquire its lock.
+ * Whether the caller may see the lease of a holder or waiter and change its keys. An anonymous holder or waiter belongs
+ * to every account that may acquire its lock, because its client may have obtained an access key since.
  */
 export const isOwnAccount = (
   ofClaim: string | undefined,
@@ -73,7 +78,7 @@ export const isOwnAccount = (
   return account === (ofCaller ?? anonymous) || (account === anonymous && mayAcquire)
 }
 
-/** Whether the lock is among these names and prefixes. An absent list stands for all locks. */
+/** Whether the lock matches one of the given names or prefixes. An absent list matches all locks. */
 export const isInScopes = (scopes: ReadonlyArray<string> | undefined, lock: string): boolean =>
   scopes === undefined ||
   scopes.some((scope) => scope.endsWith("*") ? lock.startsWith(scope.slice(0, -1)) : lock === scope)
@@ -81,7 +86,7 @@ export const isInScopes = (scopes: ReadonlyArray<string> | undefined, lock: stri
 export const contains = ({ end, start }: KeyRange, key: string): boolean =>
   end === undefined ? key === start : compareUtf8(start, key) <= 0 && (end === "" || compareUtf8(key, end) < 0)
 
-/** Whether the caller has the permission to see this claim. */
+/** Whether the caller has permission to see this holder or waiter. */
 export const isVisible = ({ session, visible }: KeyRange, image: ClaimImage): boolean =>
   session === image.session || isInScopes(visible, image.lock)
 
@@ -89,11 +94,11 @@ const hasOwnQueueKey = ({ key: { name }, lock }: ClaimImage): boolean => name !=
 
 const holderKeyOf = ({ key, lock, token }: ClaimImage): string => `${lock}/holder-${key.queuedAt ?? token}`
 
-/** Every key under which some caller may see the claim. */
+/** Returns every etcd key under which a holder or waiter can appear, for any caller. */
 export const namesOf = (image: ClaimImage): ReadonlyArray<string> =>
   hasOwnQueueKey(image) ? [image.lock, holderKeyOf(image), image.key.name!] : [image.lock, holderKeyOf(image)]
 
-/** The keys of a claim within a range, as `account` sees them. */
+/** Returns the etcd keys of a holder or waiter that lie in the range, as seen by `account`. */
 export const project = (image: ClaimImage, range: KeyRange, account: string | undefined): ReadonlyArray<KeyValue> => {
   const isOwn = isOwnAccount(image.account, account, isInScopes(range.acquirable, image.lock))
   const lease = isOwn ? image.key.lease ?? hiddenLease : hiddenLease
@@ -107,7 +112,10 @@ export const project = (image: ClaimImage, range: KeyRange, account: string | un
 
 const none: ReadonlyArray<KeyValue> = []
 
-/** On etcd, a mutex has no key `L`. So its holder appears there only if exactly that key is requested. */
+/**
+ * Whether the holder appears under the lock's own name `L`. An etcd mutex has no key `L`, so its holder appears there
+ * only if exactly that key is requested.
+ */
 const showsPlainKey = (image: ClaimImage, range: KeyRange): boolean =>
   image.isFirst && image.token !== undefined && (range.end === undefined || !hasOwnQueueKey(image)) &&
   contains(range, image.lock)

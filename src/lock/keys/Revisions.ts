@@ -1,11 +1,12 @@
 /**
- * Numbers the changes of the key view, and keeps the latest ones for watches.
+ * Assigns etcd revisions to key changes, and keeps the most recent changes for watches.
  *
- * The token counter is the store revision. A grant has its token as its revision. Once an etcd client has turned
- * revisions on, every other change of a key also draws a number, so tokens still rise but are no longer consecutive.
+ * The fencing token counter serves as etcd's store revision, and a grant's revision is its token. Once an etcd client
+ * has enabled revisions, every other key change also increments the counter, so tokens still increase but are no longer
+ * consecutive.
  *
- * The numbers are replicated state. The log of changes is not: it starts empty after a snapshot is loaded, and no
- * command depends on it.
+ * The revision numbers are replicated state. The log of changes is local: it starts empty after a snapshot is loaded,
+ * and no command depends on it.
  */
 import type { Claim } from "../Claim.ts"
 import type { LockState } from "../LockState.ts"
@@ -19,26 +20,31 @@ export interface Change {
   readonly after: ClaimImage | undefined
 }
 
-/** The log forgets its oldest changes beyond either limit. */
+/** The size limits of the revision log. When either is exceeded, the oldest changes are discarded. */
 export const changesKeptMax = 50_000
 const textKeptMax = 8 * 1024 * 1024
 
 export class Revisions {
   readonly #state: LockState
   isOn = false
-  /** The log has every change with a later revision. */
+  /** The latest compacted revision. The log has every change after this revision. */
   compactedThrough = 0
   #changes: Array<Change | undefined> = []
   #first = 0
   #text = 0
-  /** The latest deletion of the current command. The keys of a lease end in one revision, as on etcd. */
+  /**
+   * The latest key deletion in the current command. Lets all keys of a lease be deleted in one revision, as in etcd.
+   */
   #deletion: { readonly session: Session; readonly revision: number } | undefined = undefined
 
   constructor(state: LockState) {
     this.#state = state
   }
 
-  /** Draws one number, so that no key has revision 1: etcd's recipes would wait for keys up to 0, which means all. */
+  /**
+   * Enables revisions. One revision is skipped so that no key has revision 1, because etcd's lock recipes would then
+   * wait for keys with a maximum revision of 0, which means no limit.
+   */
   turnOn(): void {
     if (this.isOn) return
     this.isOn = true
@@ -46,21 +52,27 @@ export class Revisions {
     this.#draw()
   }
 
-  /** Continues after a snapshot in which revisions were on. Its own revision has no changes: see `endEntry`. */
+  /**
+   * Re-enables revisions after loading a snapshot. The snapshot's last revision has no changes (see `endEntry`), so it
+   * does not count as compacted.
+   */
   resume(): void {
     this.isOn = true
     this.compactedThrough = this.#state.lastToken - 1
   }
 
   /**
-   * An entry that has drawn numbers ends with a revision without changes. etcd's recipes watch from the revision of a
-   * read, so that revision must not be compacted at a node that has just loaded a snapshot.
+   * Adds an empty revision after each log entry that created revisions. etcd's lock recipes watch from the revision of
+   * a read, and this keeps that revision from being compacted on a node that has just loaded a snapshot.
    */
   endEntry(revisionBefore: number): void {
     if (this.isOn && this.#state.lastToken !== revisionBefore) this.#draw()
   }
 
-  /** A response may expose the current revision, so no later deletion can share it. */
+  /**
+   * Starts a new step, whose deletions get a new revision, because a response may already have exposed the current
+   * revision.
+   */
   beginStep(): void {
     this.#deletion = undefined
   }
@@ -71,8 +83,8 @@ export class Revisions {
   }
 
   /**
-   * An etcd client's claim has to wait. Every claim ahead first gets a queue key, so that the client waits for it too.
-   * Claims ahead of an earlier etcd waiter have one already.
+   * Records that an etcd client has started waiting. Every holder and waiter ahead of it gets a queue key, so that the
+   * client waits for them too. Those ahead of an earlier etcd waiter already have a queue key.
    */
   queued(claim: Claim): void {
     const ahead: Array<Claim> = []
@@ -85,7 +97,7 @@ export class Revisions {
     }
   }
 
-  /** Call after the grant has drawn its token. */
+  /** Records a grant in the revision log. Call it after the grant has received its token. */
   granted(claim: Claim): void {
     if (!this.isOn) return
     const after = imageOf(claim)
@@ -103,7 +115,9 @@ export class Revisions {
     this.#record(before, imageOf(claim))
   }
 
-  /** Call before the claim leaves its lock. */
+  /**
+   * Records the deletion of a holder's or waiter's keys. Call it before removing the holder or waiter from its lock.
+   */
   removing(claim: Claim): void {
     if (!this.isOn || (claim.phase === "waiting" && claim.key?.queuedAt === undefined)) return
     const { key, lock, next, session } = claim
@@ -117,7 +131,7 @@ export class Revisions {
     this.#record(successor, { ...successor, isFirst: true })
   }
 
-  /** The kept changes from this revision on, oldest first. */
+  /** Yields the retained changes starting at the given revision, oldest first. */
   *from(revision: number): Generator<Change> {
     let [low, high] = [this.#first, this.#changes.length]
     while (low < high) {

@@ -3,9 +3,10 @@
  *
  * A preamble is followed by blocks: length (4 bytes), content, CRC-32 (4 bytes). Each CRC covers everything before it
  * except earlier CRCs, so a corrupt, missing, repeated or misplaced block is detected before use. The first block
- * starts with the `Moment`. Records follow in creation order, each prefixed with the difference between its `order` and
- * the previous record's; no record spans blocks. They end with a difference of 0 and the record count. Then come the
- * number of locks with a history, and those histories. The stream may be split into chunks at any offset.
+ * starts with the header (`Moment`). Records follow in creation order, each prefixed with the difference between its
+ * `order` and the previous record's; no record spans blocks. The records end with a difference of 0 and the record
+ * count. Then come the number of locks with a history, and those histories. The stream may be split into chunks at any
+ * offset.
  *
  * A newer format is written only from the first use of a feature that needs it, so that a node can be downgraded until
  * then. Formats 3 and later have `Additions` after the moment.
@@ -22,11 +23,11 @@ import type { Phase } from "../Claim.ts"
 import { FencingToken, LockName } from "../Identifiers.ts"
 import type { Outcome } from "../SessionDedup.ts"
 
-/** Changes with every change of the layout, so that no release misreads a snapshot. */
+/** The snapshot format version. Every layout change needs a new version, so that no release misreads a snapshot. */
 export type FormatVersion = 2 | 3 | 4 | 5
 export const formatVersions: ReadonlyArray<FormatVersion> = [2, 3, 4, 5]
 
-/** "HFLT" and the version. */
+/** Returns the first bytes of a snapshot: the magic number "HFLT" and the format version. */
 export const preambleOf = (version: FormatVersion): Uint8Array => new Uint8Array([0x48, 0x46, 0x4c, 0x54, version])
 export const preambleLength = 5
 
@@ -36,11 +37,11 @@ export interface Part {
   readonly bytes: Uint8Array
 }
 
-/** The fields that follow the moment in formats 3 and later. */
+/** The additional header fields of snapshot formats 3 and later. */
 export interface Additions {
-  /** Whether the lock state itself requires this format, rather than only the parts. */
+  /** Whether the lock state itself requires this format version. False if only the data of other components does. */
   readonly isNeeded: boolean
-  /** Only in format 5. */
+  /** Whether etcd revisions are enabled. Can be true only in format 5. */
   readonly hasRevisions: boolean
   readonly parts: ReadonlyArray<Part>
 }
@@ -74,7 +75,10 @@ export const readAdditions = (from: ByteReader): Additions => {
 export const blockLengthBytes = 4
 export const checksumBytes = 4
 
-/** The values to which all others in the snapshot are relative. */
+/**
+ * The snapshot header: the clocks and counters at the start of the snapshot. Records store their times and tokens
+ * relative to these values.
+ */
 export interface Moment {
   readonly time: number
   readonly lastToken: number
@@ -103,14 +107,14 @@ export const recordKinds = { session: 1, lock: 2, claim: 3 } as const
 const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
 
 /**
- * Extension fields that do not fit a record's layout. They precede the record, in formats 3 and later. A release skips
- * unknown fields, so a new field that affects who holds a lock requires a new format.
+ * Extension fields that do not fit a record's fixed layout. In formats 3 and later, they precede the record. Older
+ * releases skip unknown fields, so a new field that affects who holds a lock requires a new format.
  */
 const Beyond = Schema.Struct({
   /** For a claim: its complete acquire parameters. */
   wish: Schema.optionalKey(Wish),
   notice: Schema.optionalKey(Schema.Struct({ ...notice, tells: Schema.optionalKey(Schema.Boolean) })),
-  /** For a claim, in format 5: see `ClaimKey`. */
+  /** The etcd key data of a holder or waiter, since format 5 (see `ClaimKey`). */
   key: Schema.optionalKey(Schema.Struct({
     name: Schema.optionalKey(Schema.String),
     lease: Schema.optionalKey(Schema.String),
@@ -120,7 +124,7 @@ const Beyond = Schema.Struct({
   })),
   /** For a revoked session: how much longer renewals are accepted. */
   takenBack: Schema.optionalKey(Schema.Struct({ ...notice, forMs: Schema.Number })),
-  /** For a lock. */
+  /** For a lock: whether its permit limit was changed while it was in use. */
   isResized: Schema.optionalKey(Schema.Boolean),
   /** For a session: the lost grants that its client has not acknowledged. */
   lost: Schema.optionalKey(Schema.Array(Schema.Struct({ lock: LockName, token: FencingToken, ...notice })))
@@ -137,7 +141,10 @@ export const claimFlags = { shared: 4, deadline: 8, value: 16, maxHold: 32, seq:
 export const endReasonMask = 7
 export const pastFlags = { shared: 8, account: 16 } as const
 
-/** The first release ignores and drops `hears`. `account` exists since format 3, and `left` since format 4. */
+/**
+ * The flag bits of a session record. The first release ignores and drops the flag for revocation notice support.
+ * `account` was added in format 3, and `left` in format 4.
+ */
 export const sessionFlags = { minted: 1, memory: 2, hears: 4, account: 8, left: 16 } as const
 
 /** The three lowest bits of an outcome's flags are its kind. */

@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes the history of one lock. Tokens and times are stored relative to the snapshot's `Moment`.
+ * Encodes and decodes the history of one lock. Tokens and times are stored relative to the values in the snapshot
+ * header.
  */
 import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"

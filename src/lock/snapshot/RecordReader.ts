@@ -35,7 +35,7 @@ export class RecordReader {
   // In creation order, which is also the order in which they are read.
   readonly #sessions: Array<Session> = []
   readonly #locks: Array<Lock> = []
-  /** The number of locks that have no claim yet. */
+  /** The number of locks read so far that have no holder or waiter yet. */
   #idle = 0
 
   constructor(state: LockState, moment: Moment) {
@@ -53,7 +53,7 @@ export class RecordReader {
     else throw new MalformedSnapshot(`unknown record kind ${kind}`)
   }
 
-  /** Call after the last record. Returns the locks in creation order. */
+  /** Completes decoding after the last record, and returns the locks in creation order. */
   finish(): ReadonlyArray<Lock> {
     if (this.#idle > 0) throw new MalformedSnapshot(`${this.#idle} locks have no holder and no waiter`)
     return this.#locks
@@ -210,7 +210,7 @@ const readOlder = (from: ByteReader, claim: Claim): void => {
   claim.olderTold = readList(from, () => from.text() as RequestId)
 }
 
-/** The encoding distinguishes an empty list from a missing one. */
+/** Reads an optional list. The encoding distinguishes an empty list from a missing list. */
 const readList = <A>(from: ByteReader, read: () => A): Array<A> | undefined => {
   const header = from.count()
   if (header === 0) return undefined

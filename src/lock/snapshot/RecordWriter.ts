@@ -1,9 +1,9 @@
 /**
- * Encodes one record of the state. `RecordReader` decodes it.
+ * Encodes one session, lock or claim (holder or waiter) for a snapshot. `RecordReader` decodes it.
  *
- * The encoding does not depend on when the record is written: orders, tokens and times are relative to the snapshot's
- * `Moment`, which also keeps them short. Derived data (lists, counts, indexes, the claim of a waiting `seq`) is
- * omitted.
+ * The encoding does not depend on when the record is written: creation numbers, tokens and times are relative to the
+ * snapshot header, which also keeps them short. Derived data (lists, counts, indexes, and the mapping from sequence
+ * numbers to waiters) is omitted.
  */
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { isShort } from "../AcquireParams.ts"

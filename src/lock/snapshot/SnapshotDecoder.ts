@@ -1,5 +1,5 @@
 /**
- * Rebuilds a lock state incrementally from the chunks of a snapshot. Each chunk takes only a short time.
+ * Rebuilds the lock state incrementally from the chunks of a snapshot, so that no single step blocks the node for long.
  *
  * No other code sees the state before `finish`, which rejects an incomplete snapshot. After a malformed chunk, all
  * further chunks are rejected.
@@ -29,7 +29,7 @@ export class Restoring {
   /** The bytes of a block that is not complete yet. */
   #unread: Uint8Array = new Uint8Array()
   #records: RecordReader | undefined = undefined
-  /** The order of the latest record, and the number of records so far. */
+  /** The creation sequence number of the last record read, and the number of records read so far. */
   #order = 0
   #count = 0
   #checksum = 0
@@ -49,7 +49,7 @@ export class Restoring {
     }
   }
 
-  /** Call after the last chunk. Returns the state. */
+  /** Returns the decoded lock state. Call it after the last chunk. */
   finish(): LockState {
     if (this.#phase !== "complete" || this.#unread.length > 0) {
       throw new MalformedSnapshot(this.#phase === "broken" ? "a chunk was unreadable" : "it is truncated")
@@ -75,7 +75,7 @@ export class Restoring {
     this.#unread = bytes.slice()
   }
 
-  /** Returns the bytes after the last complete block. */
+  /** Decodes all complete blocks, and returns the remaining bytes. */
   #readBlocks(bytes: Uint8Array): Uint8Array {
     let rest = bytes
     for (let end = endOfBlock(rest); end <= rest.length - checksumBytes; end = endOfBlock(rest)) {
@@ -151,7 +151,7 @@ const versionOf = (bytes: Uint8Array): FormatVersion => {
   throw new MalformedSnapshot(`snapshot format ${version} is not supported; this release supports ${known}`)
 }
 
-/** The offset of the first block's checksum, which may not have arrived yet. */
+/** Returns the offset of the first block's checksum. The offset may lie beyond the bytes received so far. */
 const endOfBlock = (bytes: Uint8Array): number => {
   if (bytes.length < blockLengthBytes) return Infinity
   const length = uint32At(bytes, 0)
@@ -161,7 +161,9 @@ const endOfBlock = (bytes: Uint8Array): number => {
 
 const uint32At = (bytes: Uint8Array, at: number): number => new DataView(bytes.buffer, bytes.byteOffset).getUint32(at)
 
-/** Far larger than any valid block: a session with the most outcomes and the longest names takes a few megabytes. */
+/**
+ * The maximum accepted block size. Far larger than any valid block: the largest possible session takes a few megabytes.
+ */
 const blockBytesMax = 0x1000_0000
 
 const joined = (left: Uint8Array, right: Uint8Array): Uint8Array => {

@@ -27,7 +27,7 @@ import { writeRecord } from "./RecordWriter.ts"
 
 type Record = Session | Lock | Claim
 
-/** A record as it was before it changed. */
+/** The encoded copy of a record, made before the record changed. */
 interface Copy {
   readonly order: number
   readonly bytes: Uint8Array
@@ -48,16 +48,19 @@ export interface Begun {
 export class Snapshotting {
   readonly #moment: Moment
   readonly #blockBytes: number
-  /** Reused for all blocks. A buffer per block would trigger V8's garbage collector between blocks. */
+  /**
+   * The output buffer, reused for all blocks. A new buffer per block would trigger V8's garbage collector between
+   * blocks.
+   */
   readonly #writer = new ByteWriter()
   readonly #copies = new OrderedIndex<number, Copy>((copy) => copy.order, (left, right) => left - right)
   readonly #copyWriter = new ByteWriter()
-  /** The arena in which copies are packed. It is freed once no copy refers to it. */
+  /** The buffer into which record copies are packed. It is garbage-collected once no copy refers to it. */
   #shelf = new Uint8Array(0)
   #shelved = 0
-  /** The oldest live record that has not been read yet. */
+  /** The oldest live record that has not been written to the snapshot yet. */
   #next: Record | undefined
-  /** The order of the latest record that was read. */
+  /** The creation sequence number of the last record written to the snapshot. */
   #read = 0
   #count = 0
   #checksum = 0
@@ -79,7 +82,9 @@ export class Snapshotting {
     if (written > 2) writeAdditions(this.#writer, { isNeeded: format > 2, hasRevisions, parts })
   }
 
-  /** Call this before a record changes or is removed. */
+  /**
+   * Copies a record if the snapshot still needs its current content. Call it before the record is changed or removed.
+   */
   keep(record: Record): void {
     if (record.order > this.#moment.created || record.order <= this.#read) return
     // The record may be removed, so advance `#next` past it.
@@ -87,7 +92,7 @@ export class Snapshotting {
     if (!this.#copies.has(record.order)) this.#copies.add({ order: record.order, bytes: this.#bytesOf(record) })
   }
 
-  /** The next chunk, or null at the end. Its buffer is overwritten by the next call. */
+  /** Returns the next chunk of the snapshot, or null at the end. The next call overwrites its buffer. */
   next(): Uint8Array | null {
     const rest = this.#rest ?? this.#block()
     if (rest === undefined) return null
