@@ -1,6 +1,6 @@
 /**
- * Authenticates etcd clients. The password is an access key and the user name is ignored. The token that a client gets
- * is the same key, which it then sends with every call, so the node keeps no logins.
+ * Authenticates etcd clients. The password is an access key, and the user name is ignored. The key itself is returned
+ * as the auth token that the client sends with every call, so the node stores no login state.
  */
 import { Effect, Result } from "effect"
 import type { IncomingHttpHeaders } from "node:http2"
@@ -18,11 +18,11 @@ const hashOfKey = (text: unknown): string | null => {
   return key === undefined ? null : AccessKey.hashOf(key)
 }
 
-/** The hash of the access key in a call's metadata; null if there is none. */
+/** Returns the hash of the access key in a call's gRPC metadata, or null if the metadata has no key. */
 export const keyIn = (headers: IncomingHttpHeaders): string | null =>
   hashOfKey(headers["token"] ?? headers["authorization"]?.replace(/^Bearer +/i, ""))
 
-/** Fails if the cluster rejects every request of this caller. A key that is new to this node is looked up first. */
+/** Fails unless the caller is authenticated or needs no key. For an unknown key, the node first catches up its log. */
 export const authenticate = (guard: Guard["Service"], caller: Caller): Effect.Effect<void, GrpcError> =>
   Effect.matchEffect(guard.catchUpFor(caller), {
     onFailure: () => Effect.fail(new GrpcError("unavailable", "This node is behind its cluster. Nothing was done.")),
@@ -32,7 +32,7 @@ export const authenticate = (guard: Guard["Service"], caller: Caller): Effect.Ef
     }
   })
 
-/** Clients recognize this error and continue without a token. */
+/** etcd clients recognize this error message and continue without an auth token. */
 export const notEnabledMessage = "etcdserver: authentication is not enabled"
 
 const notEnabled = (): GrpcError => new GrpcError("failedPrecondition", notEnabledMessage)

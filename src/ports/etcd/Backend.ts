@@ -20,11 +20,11 @@ import { sessionOf } from "./Leases.ts"
 export interface Backend {
   readonly locks: Locks["Service"]
   readonly node: LocalNode["Service"]
-  /** Null if every client may do everything. */
+  /** The access control service, or null if permissions are not checked. */
   readonly guard: Guard["Service"] | null
   readonly limits: Limits
   readonly random: SecureRandom.SecureRandom["Service"]
-  /** Limits the expensive requests in flight, because the leader evaluates a whole batch of them without a pause. */
+  /** Limits concurrent range scans and large transactions, because the leader evaluates a batch without yielding. */
   readonly scans: Semaphore.Semaphore
 }
 
@@ -35,15 +35,15 @@ export const makeBackend = (services: Omit<Backend, "scans">): Backend => ({
   scans: Semaphore.makeUnsafe(scansMax)
 })
 
-/** The client of one call. */
+/** The client that made a gRPC call, with the call's metadata. */
 export interface Client {
   readonly caller: Caller
-  /** Shown as the holder of its locks. */
+  /** The display name shown as the holder of the client's locks. */
   readonly label: string
-  /** The call's `grpc-timeout`; Infinity if it has none. */
+  /** The call's `grpc-timeout`, or Infinity if the call has no deadline. */
   readonly timeoutMillis: number
   readonly isEncrypted: boolean
-  /** Reserves one of the connection's watches. Returns the function that releases it, or null if none is left. */
+  /** Reserves a watch slot. Returns a function that releases the slot, or null if the watch limit is reached. */
   readonly reserveWatch: () => (() => void) | null
   /** Counts and logs a rejection that does not end the call. */
   readonly onRejected: (error: GrpcError) => void
@@ -53,8 +53,8 @@ export const leaseSession = ({ node }: Backend, { caller }: Client, lease: bigin
   sessionOf(lease, node.accountOf(caller))
 
 /**
- * An interruption stops the wait for the reply. Neither that nor a lost permission withdraws a grant, because the
- * client may have read it at another node.
+ * Executes a session operation as the client. Interrupting the effect only stops waiting for the reply. A grant is kept
+ * after an interruption or a lost permission, because the client may already have read the grant from another node.
  */
 export const perform = <Tag extends LockReply["_tag"]>(
   { locks }: Backend,
@@ -68,13 +68,13 @@ export const perform = <Tag extends LockReply["_tag"]>(
 export const asClient = <A, E>({ caller }: Client, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.provideService(effect, CurrentCaller, caller)
 
-/** Answers from what this node has applied, without a permission check. */
+/** Queries this node's applied state, which may be stale. Permissions are not checked. */
 export const queryLocal = <Query extends LockQuery>(
   { node }: Pick<Backend, "node">,
   query: Query
 ): Effect.Effect<Extract<LockAnswer, Pick<Query, "_tag">>> => node.queryStale(query) as Effect.Effect<never>
 
-/** The header of a response that does not depend on keys. As on etcd, it has this node's revision. */
+/** Builds the header for a response that reads no keys. As in etcd, the header carries this node's local revision. */
 export const localHeader = (backend: Backend): Effect.Effect<{ readonly revision: bigint }> =>
   Effect.map(
     queryLocal(backend, { _tag: "TouchedKeys", after: null }),

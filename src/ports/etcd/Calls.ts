@@ -1,5 +1,5 @@
 /**
- * The supported calls of the KV, Watch, Lease, Lock and Election services, by path.
+ * Maps gRPC method paths to handlers for etcd's KV, Watch, Lease, Lock and Election services.
  */
 import { Effect, Stream } from "effect"
 import { failWhenDenied } from "../../server/access/Guard.ts"
@@ -13,7 +13,7 @@ import * as Messages from "./Messages.ts"
 import * as Recipes from "./Recipes.ts"
 import { serveWatches, type WatchContext } from "./Watch.ts"
 
-/** Starts work that outlives its call. */
+/** Starts background work that continues after the gRPC call has ended. */
 type Fork = (effect: Effect.Effect<void>) => void
 
 export const lockCalls = (context: WatchContext, fork: Fork): Methods<Client> => ({

@@ -1,5 +1,5 @@
 /**
- * What clients ask about the cluster itself: etcd's `Status`, `Alarm` and `MemberList`, and gRPC's health service.
+ * Handlers for calls about the cluster itself: etcd's `Status`, `Alarm` and `MemberList`, and the gRPC health service.
  */
 import { Effect } from "effect"
 import { hash } from "node:crypto"
@@ -13,7 +13,7 @@ import * as Messages from "./Messages.ts"
 /** The etcd release against which this port is tested. */
 const etcdVersion = "3.4.0"
 
-/** etcd identifies members by number, and 0 means none. */
+/** Derives etcd's numeric member ID from a node ID. The ID 0 means "no member". */
 const memberId = (nodeId: string | null): bigint =>
   nodeId === null ? 0n : BigInt(`0x${hash("sha256", nodeId, "hex").slice(0, 15)}`) + 1n
 
@@ -33,7 +33,7 @@ const status = Effect.fnUntraced(function*(backend: Backend) {
   }
 })
 
-/** A member has no client URL if it has no etcd port, or has not been connected to this node yet. */
+/** Lists the members. The client URL is omitted for a member that has no etcd port or has not yet connected. */
 const memberList = Effect.fnUntraced(function*(backend: Backend, client: Client, isLinearizable: boolean) {
   if (isLinearizable) yield* Effect.mapError(backend.node.confirmLeader, fromProblem)
   const own = yield* backend.node.status
@@ -71,7 +71,7 @@ export const clusterCalls = (backend: Backend, recentStatus: Effect.Effect<NodeS
       }
     })
   )
-  // `etcdctl endpoint health` lists the alarms. There are none, so none can be deactivated either.
+  // `etcdctl endpoint health` lists the alarms. Holdfast has no alarms, so the list is empty and disarming is a no-op.
   const alarm = unary(
     Messages.AlarmRequest,
     Messages.HeaderResponse,

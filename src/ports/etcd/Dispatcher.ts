@@ -1,6 +1,6 @@
 /**
- * Runs each call of a connection: admission within the budgets, authentication before the body is read, the call's
- * deadline and require-leader flag, and the report of its rejection.
+ * Dispatches the gRPC calls of a connection. It enforces concurrency limits, authenticates a call before reading its
+ * body, applies the deadline and the require-leader flag, and logs rejected calls.
  */
 import { Cause, Effect, FiberSet } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -28,12 +28,12 @@ import { MalformedMessage } from "./grpc/Message.ts"
 import type { Method } from "./grpc/Method.ts"
 import { WatchHub } from "./WatchHub.ts"
 
-/** Concurrent calls of one connection. Further calls wait in the client. */
+/** The maximum number of concurrent calls per connection. The client queues any further calls. */
 export const callsPerConnectionMax = 2_000
 
 const mebibyte = 1024 * 1024
 
-/** Calls that wait cannot use up a connection or a node, so a release or a renewal always finds room. */
+/** Limits per connection and per node. Blocking calls have a lower limit, so they cannot starve unlocks or renewals. */
 const budgets = {
   calls: { connection: callsPerConnectionMax, node: 20_000 },
   waitingCalls: { connection: 1_900, node: 15_000 },
@@ -52,12 +52,12 @@ const makeBudgets = (node?: Budgets): Budgets =>
     ])
   ) as Budgets
 
-/** The request of a call that needs no authentication. */
+/** The maximum request size for methods that require no authentication. */
 const publicMessageBytesMax = 4_096
 
 interface Connection {
   readonly proven: TlsIdentity
-  /** Reports whether the cluster rejects every request of the connection's latest caller. */
+  /** Records whether the most recent call on the connection failed authentication. */
   readonly setUnauthenticated: (isUnauthenticated: boolean) => void
 }
 
@@ -127,7 +127,7 @@ const makeMethods = Effect.fnUntraced(function*(
   }))
 })
 
-/** The returned function may be called more than once. */
+/** Takes one unit of the budget. Returns an idempotent release function, or null if the budget is exhausted. */
 const reserve = (budget: Budget): (() => void) | null => {
   const one = new Budget(1, budget)
   return one.take(1) ? () => one.release() : null
@@ -143,9 +143,9 @@ const admit = (stream: ServerHttp2Stream, { isPublic, waits }: Method<Client>, o
 }
 
 const tooManyCalls = (): GrpcError =>
-  new GrpcError("resourceExhausted", "This connection or node has too many open calls of this kind. Nothing was done.")
+  new GrpcError("resourceExhausted", "Too many open calls of this type on this connection or node. Nothing was done.")
 
-/** While the node looks a key up, the client can fill the stream's unread buffer. */
+/** Authenticates a call. Reserves buffer space first, because the client can keep sending during the key lookup. */
 const authenticated = (guard: Guard["Service"], { caller }: Client, connection: Connection, buffers: Budget) => {
   if (guard.isExempt(caller)) return Effect.sync(() => connection.setUnauthenticated(false))
   return Effect.suspend(() => {
@@ -166,7 +166,7 @@ const withDeadline = (effect: Effect.Effect<void, GrpcError>, millis: number): E
 
 const statusMillis = 250
 
-/** An open call outlasts an ordinary election. */
+/** How long a require-leader call tolerates having no leader. This is longer than a typical election. */
 const leaderlessMillisMax = 2_000
 
 const whileLeaderExists = (
@@ -184,7 +184,7 @@ const whileLeaderExists = (
   )
 }
 
-/** Ordinary results of etcd's protocol, and denials that the guard has logged already. */
+/** Statuses that are not logged here: normal etcd results, and authentication failures that access control logs. */
 const unreported: ReadonlySet<GrpcError["status"]> = new Set([
   "notFound",
   "unknown",
@@ -210,7 +210,7 @@ const fail = (call: Call, client: Client, cause: Cause.Cause<GrpcError>): Effect
 
 const millisPerUnit: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 }
 
-/** A timer cannot be longer. */
+/** The longest delay that a Node.js timer supports. */
 const timeoutMillisMax = 2 ** 31 - 1
 
 const timeoutIn = (header: string | ReadonlyArray<string> | undefined): number => {
@@ -219,7 +219,7 @@ const timeoutIn = (header: string | ReadonlyArray<string> | undefined): number =
   return millis > timeoutMillisMax ? Infinity : millis
 }
 
-/** The first word of the user agent names the library. The label is ASCII, so its length is its size. */
+/** Builds a lock holder label from the first word of the user agent. The label is ASCII, so it is safe to truncate. */
 const labelOf = (agent = "", from: string, bytesMax: number): string => {
   const [library = ""] = agent.split(" ")
   const program = /^[!-~]+$/.test(library) ? `etcd client, ${library}` : "etcd client"

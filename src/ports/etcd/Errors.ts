@@ -1,6 +1,6 @@
 /**
- * Translates Holdfast's failures into etcd errors. Clients match the messages that begin with `etcdserver:` or
- * `election:` literally, so those are protocol.
+ * Translates Holdfast errors into etcd errors. Messages that begin with `etcdserver:` or `election:` must not be
+ * reworded, because etcd clients match them literally.
  */
 import { Effect } from "effect"
 import { InvalidRequest, NoLeader, OutcomeUnknown, Overloaded, SessionExpired } from "../../api/Problems.ts"
@@ -95,7 +95,7 @@ export const fromRejection = ({ detail, reason }: KeysRejected): GrpcError => {
   }
 }
 
-/** Runs validation code that throws a `GrpcError`. */
+/** Runs a validation function, and converts a thrown `GrpcError` into an Effect failure. */
 export const validate = <A>(check: () => A): Effect.Effect<A, GrpcError> =>
   Effect.suspend(() => {
     try {

@@ -1,6 +1,6 @@
 /**
- * The port for etcd's lock clients: gRPC over HTTP/2, with or without TLS. Other HTTP requests get a response that
- * names the cause.
+ * The etcd-compatible listener: gRPC over HTTP/2, with or without TLS. A request that is not gRPC gets an explanatory
+ * error response.
  */
 import { Effect, FiberSet, Layer } from "effect"
 import { createServer, type Http2Server, type Http2Session, type ServerHttp2Stream } from "node:http2"
@@ -15,7 +15,7 @@ import * as Dispatcher from "./Dispatcher.ts"
 export interface Options {
   readonly host: string
   readonly port: number
-  /** Further connections are closed at once. Default: 10,000. */
+  /** The maximum number of connections. Excess connections are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
 }
 
@@ -28,7 +28,7 @@ export const layer = (options: Options) =>
     yield* Port.listen(server, "etcd", options)
   }))
 
-/** How many calls of one connection start before other connections get a turn. */
+/** How many calls one connection may start before yielding the event loop to other connections. */
 const callsPerTurn = 32
 
 const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: ConnectionLimiter) {
@@ -49,7 +49,7 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: Connect
       session.on("stream", (stream: ServerHttp2Stream, headers) => {
         stream.on("error", () => {})
         inTurn(() => {
-          // The client may have canceled the call while it waited for its turn.
+          // The client may have canceled the call while the call was queued in the scheduler.
           if (stream.destroyed || stream.closed) return
           if (headers["content-type"]?.startsWith("application/grpc")) return dispatch(stream, headers)
           rejectHttp(socket)
@@ -62,7 +62,7 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: Connect
     server.once("session", onSession)
     startSession!.call(server, socket)
     server.off("session", onSession)
-    // The handshake is over, but only a TLS server emits this event itself, and the session waits for it.
+    // The HTTP/2 session waits for this event. The TLS handshake is complete, but only a TLS server would emit it.
     if (identityOf(socket).isEncrypted) socket.emit("secureConnect")
   }
   server.removeAllListeners("connection")
@@ -85,7 +85,7 @@ const firstCall = (session: Http2Session): Effect.Effect<void> =>
     for (const event of ["stream", "close"]) session.once(event, () => resume(Effect.void))
   })
 
-/** Reads the first bytes without consuming them. Null if the connection ends first. */
+/** Returns a socket's first bytes without consuming them, or null if the connection closes before sending any. */
 const peek = (socket: Socket): Effect.Effect<Buffer | null> =>
   Effect.callback((resume) => {
     const settle = (bytes: Buffer | null): void => {
@@ -101,13 +101,13 @@ const peek = (socket: Socket): Effect.Effect<Buffer | null> =>
     else onEnd()
   })
 
-/** HTTP/2 starts with the pseudo-method `PRI`. */
+/** Detects an HTTP/1 request line. An HTTP/2 connection starts with the pseudo-method `PRI` instead. */
 const isHttp1 = (first: Buffer): boolean => /^(?!PRI )[A-Z]{3,7} /.test(first.toString("latin1", 0, 8))
 
 const notGrpc = "This port of Holdfast serves only etcd's gRPC API. It has no JSON gateway, /health or /version. " +
   "For health checks, use /readyz at the HTTP port or the gRPC health service."
 
-/** The shape of an error from etcd's JSON gateway, with the gRPC code for "unimplemented". */
+/** An error body in the format of etcd's JSON gateway. Code 12 is gRPC's "unimplemented". */
 const notGrpcBody = `${JSON.stringify({ error: notGrpc, message: notGrpc, code: 12 })}\n`
 
 const http1Response = "HTTP/1.1 505 HTTP Version Not Supported\r\ncontent-type: application/json\r\n" +

@@ -1,8 +1,9 @@
 /**
- * Permissions for keys and ranges. A response is never filtered, because a missing key would look like a free lock.
+ * Permission checks for etcd keys and ranges. Responses are never filtered, because an omitted key would look like a
+ * free lock.
  *
- * A range needs the `look` permission on its whole prefix. The queue of one lock, `NAME/`, needs it only on that lock:
- * the state machine rejects the request if the range then contains another lock that the account may not see.
+ * Reading a range requires the `look` permission on its whole prefix. Reading one lock's queue, `NAME/`, requires it
+ * only on that lock. The state machine rejects such a read if the range also contains a lock hidden from the account.
  */
 import type { LockPermission, Permissions } from "../../access/Permissions.ts"
 import type { KeyRange } from "../../lock/keys/KeySchema.ts"
@@ -10,7 +11,7 @@ import type { Backend, Client } from "./Backend.ts"
 import { fromProblem, hiddenLock } from "./Errors.ts"
 import { prefixOf, queueLockOf, splitKey } from "./KeyRanges.ts"
 
-/** Adds the locks that the client may see and those that it may acquire. Throws if it may see none of the range. */
+/** Annotates a range with the locks that the client may read and acquire. Throws if it may not read the range. */
 export const authorizeRange = ({ guard }: Backend, { caller }: Client, range: KeyRange): KeyRange => {
   const rights = guard?.permissionsOf(caller) ?? null
   if (rights === null || rights.allowsAll("acquire", "")) return range
@@ -29,7 +30,7 @@ export const authorizeRange = ({ guard }: Backend, { caller }: Client, range: Ke
   return { ...range, visible, acquirable }
 }
 
-/** The locks that can have keys in the range, and for which the account has this permission. */
+/** Returns the lock names and patterns within the range for which the account has the given permission. */
 const scopesOf = (rights: Permissions, kind: LockPermission, range: KeyRange): ReadonlyArray<string> => {
   const prefix = prefixOf(range)
   const [parent, segment = ""] = splitKey(prefix) ?? []

@@ -1,12 +1,12 @@
 /**
- * Converts etcd's byte ranges into ranges of strings. Lock names are UTF-8, but a bound need not be: the end of a
- * prefix is its last byte plus one.
+ * Converts etcd's byte ranges into string ranges. Lock names are valid UTF-8, but a range bound may not be, because
+ * clients compute the end of a prefix range by incrementing its last byte.
  */
 import { isUtf8 } from "node:buffer"
 import type { KeyRange } from "../../lock/keys/KeySchema.ts"
 import { invalid } from "./Errors.ts"
 
-/** Throws unless the bytes can be a lock name or a key. */
+/** Decodes a key or lock name. Throws if the bytes are not valid UTF-8. */
 export const keyText = (bytes: Buffer): string => {
   if (!isUtf8(bytes)) throw invalid("A key or lock name must be UTF-8.")
   return bytes.toString()
@@ -26,7 +26,7 @@ const [surrogateMin, surrogateEnd] = [0xd800, 0xe000]
 const characterAtLeast = (codePoint: number): string =>
   String.fromCodePoint(codePoint >= surrogateMin && codePoint < surrogateEnd ? surrogateEnd : codePoint)
 
-/** The first string whose UTF-8 does not sort before these bytes; null if there is none. */
+/** Returns the smallest string whose UTF-8 encoding is greater than or equal to the bytes, or null if none exists. */
 const ceiling = (bytes: Buffer): string | null => {
   if (isUtf8(bytes)) return bytes.toString()
   const length = validLength(bytes)
@@ -44,7 +44,7 @@ const ceiling = (bytes: Buffer): string | null => {
   return last === undefined ? null : characters.join("") + characterAtLeast(last.codePointAt(0)! + 1)
 }
 
-/** The length of the longest prefix that is UTF-8. */
+/** Returns the length of the longest prefix that is valid UTF-8. */
 const validLength = (bytes: Buffer): number => {
   for (let at = 0;;) {
     const first = bytes[at]!
@@ -54,7 +54,7 @@ const validLength = (bytes: Buffer): number => {
   }
 }
 
-/** The longest prefix that all keys of the range have. */
+/** Returns the longest prefix shared by all keys in the range. */
 export const prefixOf = ({ end, start }: KeyRange): string => {
   if (end === undefined) return start
   let length = 0
@@ -63,13 +63,13 @@ export const prefixOf = ({ end, start }: KeyRange): string => {
   return start.slice(0, isSuccessor ? length + 1 : length)
 }
 
-/** The lock whose queue is exactly this range; null for any other range. Some clients start at the prefix plus 0. */
+/** Returns NAME if the range is the prefix `NAME/`, otherwise null. Some clients start that range at `NAME/\0`. */
 export const queueLockOf = ({ end, start }: KeyRange): string | null => {
   const lock = end?.endsWith("0") ? end.slice(0, -1) : null
   return lock !== null && (start === `${lock}/` || start === `${lock}/\0`) ? lock : null
 }
 
-/** Splits a key at its last slash; null if it has none. */
+/** Splits a key at its last slash. Returns null if the key contains no slash. */
 export const splitKey = (key: string): readonly [lock: string, segment: string] | null => {
   const slash = key.lastIndexOf("/")
   return slash < 0 ? null : [key.slice(0, slash), key.slice(slash + 1)]

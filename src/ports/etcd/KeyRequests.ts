@@ -1,8 +1,9 @@
 /**
- * Validates etcd's KV requests and translates them into transactions of the key view (`lock/keys/`), and translates the
- * results back. Validation throws a `GrpcError`.
+ * Validates etcd KV requests, translates them into key transactions (`lock/keys/`), and translates the results back.
+ * Validation throws a `GrpcError`.
  *
- * What etcd itself rejects fails the whole request. What only Holdfast lacks fails it only if that branch is chosen.
+ * An operation that etcd would also reject fails the whole request. An operation that only Holdfast does not support
+ * fails the request only if the transaction takes the branch that contains it.
  */
 import type { LockName } from "../../lock/Identifiers.ts"
 import type {
@@ -26,7 +27,7 @@ import type * as Messages from "./Messages.ts"
 /** etcd's default for `--max-txn-ops`. */
 const operationsMax = 128
 
-/** A queue key is longer than its lock's name by a slash and a lease. */
+/** The maximum length of the `/LEASE` suffix that a queue key adds to the lock name. */
 const suffixBytesMax = 32
 
 export const toKeyTxn = (backend: Backend, client: Client, request: Messages.TxnRequest): KeyTxn => {
@@ -92,7 +93,7 @@ const sortTargets = [undefined, "version", "createRevision", "modRevision", "val
 const sortOrders = [undefined, "ascend", "descend"] as const
 const filters = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"] as const
 
-/** A serializable read may be linearizable, and here it is. */
+/** Translates a range request. The `serializable` flag is ignored: every read is linearizable. */
 const toGet = (backend: Backend, client: Client, request: Messages.RangeRequest): KeyGet => {
   const { countOnly, key, keysOnly, limit, rangeEnd, revision } = request
   const range = toRange(backend, client, key, rangeEnd)
@@ -124,7 +125,7 @@ const toPut = (backend: Backend, client: Client, put: Messages.PutRequest): KeyO
   }
   const value = put.ignoreValue ? undefined : { value: encodeValue(put.value) }
   const [parent, segment = ""] = splitKey(range.start) ?? []
-  // Only the request's own lease makes a key a queue key. Any other key names a lock, whatever it looks like.
+  // A key is a queue key only if it ends in the request's own lease ID. Any other key is itself a lock name.
   const isQueued = put.lease !== 0n && parseLease(segment) === put.lease
   const lock = (isQueued ? parent! : range.start) as LockName
   checkLimits(backend, lock, value?.value)

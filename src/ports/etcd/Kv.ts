@@ -1,9 +1,9 @@
 /**
- * etcd's KV service. Every request becomes one transaction, which the state machine evaluates against one state.
+ * Implements etcd's KV service. Each request becomes one transaction, which the state machine evaluates atomically.
  *
- * Two additions to etcd's behavior protect clients of the mutex recipe. The response from which a client concludes that
- * it holds the lock has the grant's fencing token as its revision. And a client whose key is gone gets an error where
- * etcd would report that no key is ahead of it.
+ * Two extensions protect clients of etcd's mutex recipe. First, the response that confirms a lock acquisition carries
+ * the fencing token as its revision. Second, a waiter whose key has been deleted gets an error, whereas etcd would
+ * report that the waiter is first in the queue.
  */
 import { Effect } from "effect"
 import { NodeTooOld } from "../../api/Problems.ts"
@@ -18,7 +18,7 @@ import { queueLockOf } from "./KeyRanges.ts"
 import { toKeyTxn, toRange, toResponse } from "./KeyRequests.ts"
 import type * as Messages from "./Messages.ts"
 
-/** Reports a key that has to wait, with its lock and create revision. */
+/** Called when a newly created key has to wait in a lock's queue. `revision` is the key's create revision. */
 export type OnQueued = (key: Buffer, lock: string, revision: bigint) => void
 
 export const txn = Effect.fnUntraced(function*(
@@ -36,7 +36,7 @@ export const txn = Effect.fnUntraced(function*(
   const [operations, keyOperations] = succeeded ? [request.success, keyTxn.success] : [request.failure, keyTxn.failure]
   const queued = keyOperations[results.findIndex(({ waits }) => waits)]
   if (queued?._tag === "Put") onQueued?.(Buffer.from(queued.range.start), queued.lease!.lock, BigInt(done.revision))
-  // A mutex that is locked again by its holder reads its own key in the branch that does not write.
+  // When the holder locks its mutex again, the recipe reads the holder's own key in the read-only failure branch.
   const own = !succeeded && !keyOperations.some(isWrite) && operations[0]?.range?.rangeEnd.length === 0
   return {
     header: { revision: BigInt((own ? tokenOf(results[0]!.kvs[0]) : undefined) ?? done.revision) },
@@ -78,7 +78,7 @@ export const deleteRange = (
     ({ responses }) => responses![0]!.deleteRange!
   )
 
-/** Deletes a queue key unless the lock was granted: its client may know of the grant from a read or a retry. */
+/** Deletes a waiter's key. A granted key is kept, because the client may have seen the grant in a read or a retry. */
 export const leaveQueue = Effect.fnUntraced(function*(backend: Backend, client: Client, key: Buffer) {
   const range = yield* validate(() => toRange(backend, client, key, Buffer.alloc(0)))
   const success = [{ _tag: "Delete", range, unlessGranted: true }] as const
@@ -86,7 +86,7 @@ export const leaveQueue = Effect.fnUntraced(function*(backend: Backend, client: 
   if (done === null) yield* LegacyKv.leaveQueue(backend, client, key)
 })
 
-/** For the recipes' read of the last key before their own: the read of that own key. Null for any other read. */
+/** If `get` is the mutex recipe's query for a waiter's predecessor, returns a query for the waiter's key; else null. */
 const ownKeyOf = (get: KeyGet): KeyGet | null => {
   const { limit, maxCreateRevision = 0, range, sortOrder, sortTarget, ...rest } = get
   const isRecipe = limit === 1 && sortTarget === "createRevision" && sortOrder === "descend" && maxCreateRevision > 0 &&
@@ -95,11 +95,11 @@ const ownKeyOf = (get: KeyGet): KeyGet | null => {
   return isRecipe ? { _tag: "Get", range, minCreateRevision: own, maxCreateRevision: own } : null
 }
 
-/** A response cannot have a revision before the latest change of a key that it shows. */
+/** Returns a key's fencing token for use as the response revision, unless the key was modified after the grant. */
 const tokenOf = (kv: KeyValue | undefined): number | undefined =>
   kv?.token !== undefined && kv.modRevision <= kv.token ? kv.token : undefined
 
-/** Whether it counts against the account's rate of acquires. A proclamation requires the key to exist. */
+/** Whether a transaction may create a key, and so counts toward the acquire rate limit. `Proclaim` only updates one. */
 const createsKey = ({ compare, failure, success }: KeyTxn): boolean => {
   const puts = (branch: KeyTxn["success"]) => branch.filter((one) => one._tag === "Put" && one.lease !== undefined)
   const exists = (key: string) =>
@@ -111,11 +111,14 @@ const createsKey = ({ compare, failure, success }: KeyTxn): boolean => {
 
 const empty: KeyTxn = { compare: [], success: [], failure: [] }
 
-/** The current revision of the cluster. Null while a member runs an earlier release. */
+/** Returns the cluster's current revision, or null while any member runs an earlier release. */
 export const currentRevision = (backend: Backend, client: Client): Effect.Effect<number | null, GrpcError> =>
   Effect.map(evaluate(backend, client, empty), (done) => done?.revision ?? null)
 
-/** Null if the request is for `older/server/etcd/`: a member runs an earlier release, or created the claim. */
+/**
+ * Runs a key transaction. Returns null if the legacy handlers must serve the request instead, because a member runs an
+ * earlier release or an earlier release created the key.
+ */
 const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effect<KeysDone | null, GrpcError> => {
   const operations = [...keyTxn.compare, ...keyTxn.success, ...keyTxn.failure]
   const isScan = operations.length > 4 || operations.some((one) => "range" in one && one.range.end !== undefined)
@@ -133,7 +136,7 @@ const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effe
   })
 }
 
-/** A key transaction names its own sessions. */
+/** A placeholder session for key transactions, whose operations each specify their own session. */
 const noSession = "" as SessionHash
 
 const submit = (backend: Backend, client: Client, keyTxn: KeyTxn) => {
@@ -142,7 +145,7 @@ const submit = (backend: Backend, client: Client, keyTxn: KeyTxn) => {
   const branches = [keyTxn.success, keyTxn.failure]
   const canWrite = branches.some((branch) => branch.some(isWrite))
   if (canWrite && !branches.some(readsHistory)) return write(keyTxn)
-  // Only a query can read history. It stops at a branch that writes, and the transaction is then sent as a command.
+  // Only a query can read history. If the query reaches a writing branch, the transaction is resent as a command.
   const [success, failure] = branches.map((branch) => branch.some(isWrite) ? [writingBranch] : branch)
   const query = { ...keyTxn, success: success!, failure: failure!, ...backend.node.sessionAccount(client.caller) }
   const read = asClient(client, backend.locks.readKeys(query))

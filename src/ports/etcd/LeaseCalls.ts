@@ -1,5 +1,5 @@
 /**
- * etcd's Lease service. A lease is a session, which lives as long as its client renews it.
+ * Implements etcd's Lease service. Each lease is a Holdfast session, which lasts as long as its client renews it.
  */
 import { Effect } from "effect"
 import { NodeTooOld, SessionExpired } from "../../api/Problems.ts"
@@ -26,7 +26,7 @@ export const grantLease = Effect.fnUntraced(function*(backend: Backend, client: 
   return yield* withHeader(backend, { id, ttl: seconds(ttlMs) })
 })
 
-/** A lease that does not exist has the TTL 0. */
+/** Renews a lease. As in etcd, the response has TTL 0 if the lease does not exist. */
 export const renewLease = (backend: Backend, client: Client, id: bigint) =>
   perform<"SessionRenewed">(backend, client, leaseSession(backend, client, id), { _tag: "RenewSession" }).pipe(
     Effect.map(({ ttlMs }) => seconds(ttlMs)),
@@ -38,7 +38,7 @@ export const renewLease = (backend: Backend, client: Client, id: bigint) =>
 
 export const revokeLease = Effect.fnUntraced(function*(backend: Backend, client: Client, id: bigint) {
   const session = leaseSession(backend, client, id)
-  // Ending a session succeeds even if there is none. A leader of an earlier release cannot be asked.
+  // `EndSession` succeeds even for an unknown session, so check first. Leaders on earlier releases lack this query.
   const exists = yield* asClient(client, backend.locks.session(session)).pipe(
     Effect.map((found) => found !== null),
     Effect.catch((problem) => problem instanceof NodeTooOld ? Effect.succeed(true) : Effect.fail(fromProblem(problem)))
@@ -48,7 +48,7 @@ export const revokeLease = Effect.fnUntraced(function*(backend: Backend, client:
   return yield* withHeader(backend, {})
 })
 
-/** A lease that does not exist has the TTL -1. */
+/** Reports a lease's remaining time. As in etcd, the response has TTL -1 if the lease does not exist. */
 export const leaseTimeToLive = Effect.fnUntraced(function*(
   backend: Backend,
   client: Client,

@@ -1,6 +1,6 @@
 /**
- * The messages of the supported calls, with the field names and numbers of etcd's `.proto` files. A request has every
- * field, so that none is ignored by accident. A response has the fields that Holdfast sets.
+ * Protobuf message definitions, with the field names and numbers of etcd's `.proto` files. Requests declare every
+ * field, so that no field is ignored by accident. Responses declare only the fields that Holdfast sets.
  */
 import {
   bool,
@@ -23,7 +23,7 @@ export const Empty = message({})
 const ResponseHeader = message({ clusterId: int64(1), memberId: int64(2), revision: int64(3), raftTerm: int64(4) })
 const header = nested(1, ResponseHeader)
 
-/** Every response that has nothing but a header. */
+/** The shared definition for all responses that contain only a header. */
 export const HeaderResponse = message({ header })
 
 export const KeyValue = message({
@@ -88,7 +88,7 @@ export const Compare = message({
 })
 export type Compare = Decoded<typeof Compare>
 
-/** A nested transaction is rejected, so its content is not decoded. */
+/** One operation of a transaction. Nested transactions are rejected, so their content is not decoded. */
 export const RequestOp = message({
   range: oneof(nested(1, RangeRequest)),
   put: oneof(nested(2, PutRequest)),
@@ -113,7 +113,7 @@ export type TxnRequest = Decoded<typeof TxnRequest>
 export const TxnResponse = message({ header, succeeded: bool(2), responses: repeated(3, ResponseOp) })
 export type TxnResponse = Encodable<typeof TxnResponse>
 
-/** A watch filter has the number of the event type that it drops. */
+/** Watch event types. A watch filter uses the same number as the event type that it excludes. */
 export const eventTypes = { put: 0, delete: 1 } as const
 
 export const WatchCreateRequest = message({
@@ -148,7 +148,7 @@ export type WatchResponse = Encodable<typeof WatchResponse>
 
 export const LeaseGrantRequest = message({ ttl: int(1), id: int64(2) })
 export const LeaseGrantResponse = message({ header, id: int64(2), ttl: int(3), error: string(4) })
-/** The request of `LeaseRevoke` and `LeaseKeepAlive`. */
+/** The request message for both `LeaseRevoke` and `LeaseKeepAlive`. */
 export const LeaseRequest = message({ id: int64(1) })
 export const LeaseKeepAliveResponse = message({ header, id: int64(2), ttl: int(3) })
 export const LeaseTimeToLiveRequest = message({ id: int64(1), keys: bool(2) })
@@ -176,7 +176,7 @@ export const StatusResponse = message({
   isLearner: bool(10)
 })
 
-/** `linearizable` was added in etcd 3.5. */
+/** The `MemberList` request. Its `linearizable` field was added in etcd 3.5. */
 export const MemberListRequest = message({ linearizable: bool(1) })
 const Member = message({ id: int64(1), name: string(2), clientUrls: repeatedBytes(4), isLearner: bool(5) })
 export const MemberListResponse = message({ header, members: repeated(2, Member) })

@@ -1,6 +1,6 @@
 /**
- * etcd's Lock and Election services. As on etcd, the server runs the client-side recipes over the KV and Watch
- * services, so both kinds of client share one queue and see the same keys.
+ * Implements etcd's Lock and Election services. As in etcd, the server runs the client-side recipes on top of the KV
+ * and Watch services. Clients of these services and clients that run the recipes themselves therefore share one queue.
  */
 import { Effect, Exit, Schedule } from "effect"
 import { failWhenDenied } from "../../server/access/Guard.ts"
@@ -18,7 +18,7 @@ import { openWatch, type WatchContext } from "./Watch.ts"
 
 const { compareTargets, eventTypes, sortOrders, sortTargets } = Messages
 
-/** The lease of a request that names none. Nobody renews it. */
+/** The TTL of the lease that is created when a request specifies no lease. That lease is never renewed. */
 const defaultTtlSeconds = 60
 
 const queueOf = (name: Buffer) => ({
@@ -40,7 +40,7 @@ interface Acquired {
   readonly token: bigint
 }
 
-/** Waits for the lock. A candidate has a `value`, which replaces that of its earlier campaign. */
+/** Waits for a lock, for `Lock` and `Campaign`. A campaign's `value` replaces the candidate's previous value. */
 export const acquire = Effect.fnUntraced(function*(
   context: WatchContext,
   client: Client,
@@ -49,14 +49,14 @@ export const acquire = Effect.fnUntraced(function*(
   const { name, value } = request
   const lock = yield* validate(() => keyText(name))
   const lease = request.lease || (yield* grantLease(context, client, defaultTtlSeconds)).id
-  // No such lease exists, and the key would not be a queue key.
+  // Holdfast never grants such a small lease ID, and the resulting key would not be recognized as a queue key.
   if (lease < leaseMin) return yield* Effect.fail(leaseNotFound())
   const key = queueKey(lock, lease)
   const wait = Effect.gen(function*() {
     const { createRevision, token } = yield* enqueue(context, client, name, { key, lease, value })
     if (token !== undefined) return { key, lease, createRevision, token }
     const granted = yield* whileAllowed(context, client, lock, awaitTurn(context, client, name, key, createRevision))
-    // A legacy waiter was given its lease in place of a revision.
+    // For a waiter on the legacy path, `createRevision` holds the lease ID instead of a revision.
     return { key, lease, createRevision: createRevision === lease ? granted : createRevision, token: granted }
   })
   return yield* Effect.onExit(
@@ -65,7 +65,7 @@ export const acquire = Effect.fnUntraced(function*(
   )
 })
 
-/** Creates the key unless it exists. Has a `token` if the lock was free. */
+/** Creates the client's key in the lock's queue unless it exists. The result has a `token` if the lock was free. */
 const enqueue = Effect.fnUntraced(function*(
   context: WatchContext,
   client: Client,
@@ -92,7 +92,7 @@ const enqueue = Effect.fnUntraced(function*(
   return { createRevision, token: undefined }
 })
 
-/** Returns the token once no older key is left. Fails as soon as the client's own key is gone. */
+/** Waits until all older keys have left the queue, and returns the fencing token. Fails if `key` is deleted first. */
 const awaitTurn = Effect.fnUntraced(function*(
   context: WatchContext,
   client: Client,
@@ -132,7 +132,7 @@ const whileAllowed = <A>(
     ? effect
     : Effect.raceFirst(effect, Effect.mapError(failWhenDenied(guard, caller, "Acquire", lock), fromProblem))
 
-/** Removes a waiter of the client-side recipe from its queue when its account loses the permission to acquire. */
+/** Removes a waiter that runs the client-side recipe from the queue if its account loses the acquire permission. */
 export const superviseWaiter = (
   context: WatchContext,
   client: Client,
@@ -145,7 +145,7 @@ export const superviseWaiter = (
 
 type WatchRequest = Encodable<typeof Messages.WatchCreateRequest>
 
-/** Passes events to `onEvent` until that returns true. Also returns on compaction: the caller reads again. */
+/** Passes watch events to `onEvent` until it returns true. Also returns on compaction, so the caller must re-read. */
 const watchUntil = Effect.fnUntraced(function*(
   context: WatchContext,
   client: Client,
@@ -164,7 +164,7 @@ const awaitDeletion = (context: WatchContext, client: Client, key: Buffer, start
 
 const missingLeader = (): GrpcError => new GrpcError("unknown", "\"leader\" field must be provided")
 
-/** Runs one operation if the leader's key still has its create revision. */
+/** Runs one operation, provided that the election leader's key still exists with the same create revision. */
 const ifLeader = (
   context: WatchContext,
   client: Client,
@@ -206,7 +206,7 @@ export const leader = (context: WatchContext, client: Client, name: Buffer) =>
 
 const retryMillis = 500
 
-/** Sends the current leader, each of its proclamations, and then its successor. It outlasts a Raft election. */
+/** Implements `Observe`: streams the election's leader, its new values and its successors. Survives Raft failovers. */
 export const observe = Effect.fnUntraced(function*(
   context: WatchContext,
   client: Client,

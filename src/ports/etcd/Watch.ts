@@ -1,6 +1,6 @@
 /**
- * etcd's Watch service. One call carries any number of watches, each with its own ID and fiber. A watch delivers every
- * event since its start revision, or is canceled.
+ * Implements etcd's Watch service. One gRPC stream carries many watches, each with its own ID and fiber. A watch never
+ * skips an event: it either delivers every event from its start revision on, or is canceled.
  */
 import { Deferred, Effect, Fiber, Schedule, type Scope, Stream } from "effect"
 import type { KeyEvent, KeyRange } from "../../lock/keys/KeySchema.ts"
@@ -22,16 +22,16 @@ export interface WatchContext extends Backend {
 type Deliver<E> = (events: ReadonlyArray<Messages.Event>, revision: bigint) => Effect.Effect<void, E>
 
 export interface Watch {
-  /** The revision at which it was created. */
+  /** The revision at which the watch was created. */
   readonly revision: bigint
   readonly run: <E>(deliver: Deliver<E>) => Effect.Effect<never, E | Compacted | GrpcError>
-  /** Every event up to this revision has been delivered. Null if the watch has no ordered revisions. */
+  /** Returns the revision up to which all events have been delivered, or null for a legacy watch without revisions. */
   readonly deliveredThrough: () => number | null
 }
 
 const zeroByte = Buffer.from([0])
 
-/** Fixes the start revision. No event is lost between this and `run`. */
+/** Creates a watch and determines its start revision. Events that occur before `run` is called are not lost. */
 export const openWatch = Effect.fnUntraced(function*(
   context: WatchContext,
   client: Client,
@@ -70,8 +70,8 @@ export const openWatch = Effect.fnUntraced(function*(
 })
 
 /**
- * A watch without a start revision begins at the leader's revision, so that it reports nothing from before its
- * creation. Without a leader it begins at this node's, as on etcd. Null if it has to be a legacy watch.
+ * Returns the creation revision of a watch, or null if a legacy watch is required. A watch without a start revision
+ * uses the leader's revision, so it reports no earlier events. If there is no leader, it uses the local one, like etcd.
  */
 const revisionFor = Effect.fnUntraced(function*(
   backend: Backend,
@@ -98,7 +98,7 @@ const toEvent = ({ key, kv, previous, revision }: KeyEvent, withPrevious: boolea
   prevKv: withPrevious && previous !== undefined ? toKeyValue(previous) : undefined
 })
 
-/** The ID in a response that concerns no single watch. */
+/** The watch ID for responses that do not belong to a particular watch. */
 const noWatchId = -1n
 
 const progressNotifyMillis = 30_000
@@ -108,7 +108,7 @@ interface Running {
   fiber?: Fiber.Fiber<void>
 }
 
-/** The watches go on after the client has closed its side of the call. */
+/** Serves one Watch stream. The watches keep running after the client half-closes the stream. */
 export const serveWatches = (
   context: WatchContext,
   client: Client,
@@ -124,7 +124,7 @@ export const serveWatches = (
 }
 
 class WatchStream {
-  /** Fails if a watch can send neither its events nor its cancellation. */
+  /** Fails, ending the whole stream, if a watch can send neither its events nor its cancellation. */
   readonly failure = Deferred.makeUnsafe<never, GrpcError>()
   readonly #context: WatchContext
   readonly #client: Client
@@ -160,7 +160,7 @@ class WatchStream {
     return Effect.andThen(Fiber.interrupt(fiber), this.#sendControl({ watchId, canceled: true }))
   }
 
-  /** Responds when every watch has delivered all events up to the cluster's current revision. */
+  /** Sends a progress response once every watch has delivered all events up to the cluster's current revision. */
   reportProgress(): Effect.Effect<void, GrpcError> {
     return Effect.gen({ self: this }, function*() {
       const revision = yield* currentRevision(this.#context, this.#client)

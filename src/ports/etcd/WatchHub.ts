@@ -1,8 +1,8 @@
 /**
- * Follows key ranges through this node's log of revisions.
+ * Delivers key events to etcd watchers from this node's revision log.
  *
- * A follower has a position in the log and no queue of its own, so a slow client costs no memory: it falls behind until
- * its position is compacted. After each applied batch, the hub wakes only the followers whose keys have changed.
+ * Each watcher has a position in the log instead of its own queue, so a slow client uses no extra memory: it falls
+ * behind until its position is compacted. After each applied batch, the hub wakes only watchers whose keys changed.
  */
 import { Data, Effect } from "effect"
 import type { KeyEvent, KeyRange } from "../../lock/keys/KeySchema.ts"
@@ -13,15 +13,15 @@ import type { GrpcError } from "./grpc/GrpcError.ts"
 import { authorizeRange } from "./KeyPermissions.ts"
 import { prefixOf } from "./KeyRanges.ts"
 
-/** `oldest` is the first revision that can still be watched. */
+/** A watcher's position has been compacted. `oldest` is the first revision that can still be watched. */
 export class Compacted extends Data.TaggedError("Compacted")<{ readonly oldest: number }> {}
 
 export class Follower {
-  /** Every event before this revision has been delivered. */
+  /** The next revision to deliver. All earlier events have been delivered. */
   next: number
-  /** The first revision since the follower's last read that may concern it. */
+  /** The first revision since the watcher's last read that may have changed one of its keys. */
   changedAt = Infinity
-  /** Set while it waits for a change. */
+  /** Wakes the watcher. Defined only while the watcher is waiting for a change. */
   wake: (() => void) | undefined = undefined
 
   constructor(from: number) {
@@ -36,9 +36,9 @@ export class WatchHub {
   readonly #takeTurn: FairScheduler.TakeTurn
   readonly #inTurn: FairScheduler.TakeTurn
   readonly #byKey = new Map<string, Set<Follower>>()
-  /** Followers of ranges, by the length of the range's prefix and then by the prefix. */
+  /** Range watchers, indexed first by the length of the range's prefix and then by the prefix. */
   readonly #byPrefix = new Map<number, Map<string, Set<Follower>>>()
-  /** The followers know of every change up to this revision. */
+  /** The revision up to which the hub has notified its watchers of all changes. */
   #revision = 0
   #stopListening: (() => void) | undefined = undefined
 
@@ -48,12 +48,12 @@ export class WatchHub {
     this.#inTurn = FairScheduler.perClient(takeTurn, wakeupsPerTurn)
   }
 
-  /** The revision up to which a follower has delivered everything. */
+  /** Returns the revision up to which a watcher has delivered all events. */
   deliveredThrough({ changedAt, next, wake }: Follower): number {
     return wake !== undefined && changedAt === Infinity ? this.#revision : Math.min(next - 1, this.#revision)
   }
 
-  /** Delivers every event of the range from the follower's position on, in order. */
+  /** Delivers every event in the key range in order, starting at the watcher's position. */
   follow<E>(
     client: Client,
     range: KeyRange,
@@ -80,7 +80,7 @@ export class WatchHub {
     )
   }
 
-  /** Returns the function that removes the follower. */
+  /** Registers a watcher, and returns a function that unregisters it. */
   #add(range: KeyRange, follower: Follower): () => void {
     if (this.#stopListening === undefined) {
       this.#revision = this.#touched(null).revision
@@ -141,7 +141,7 @@ export class WatchHub {
   }
 }
 
-/** Skips the revisions that do not concern the follower, so that an idle one is never compacted. */
+/** Waits for a change to the watcher's keys, then skips unrelated revisions so that an idle watch is not compacted. */
 const awaitChange = (follower: Follower): Effect.Effect<void> =>
   Effect.callback((resume) => {
     follower.wake = () => {

@@ -1,6 +1,6 @@
 /**
- * The state of one client connection: its caller, protocol version, database and name. None of it is replicated, and
- * only the label derived from it reaches a lock.
+ * The state of one Redis connection: caller identity, protocol version, database and client name. This state is not
+ * replicated. Only a label derived from it is stored with a lock.
  */
 import { type Caller, noCredentials } from "../../server/access/Caller.ts"
 import type { Address } from "../../transport/Transport.ts"
@@ -14,7 +14,7 @@ export interface Client {
   caller: Caller
   protocol: Protocol
   database: number
-  /** From `CLIENT SETNAME` and `CLIENT SETINFO`; empty if not set. */
+  /** The client name, library and version from `CLIENT SETNAME` and `CLIENT SETINFO`. Each is empty until set. */
   name: string
   library: string
   version: string
@@ -31,14 +31,14 @@ export const makeClient = (id: number, local: Address, caller: Caller = noCreden
   version: ""
 })
 
-/** The label of the client's locks, such as `ioredis 5.11.1 at 10.0.0.7`. */
+/** Returns the holder label for the client's locks, such as `ioredis 5.11.1 at 10.0.0.7`. */
 export const labelOf = ({ caller, library, name, version }: Client, bytesMax: number): string => {
   const program = [name, `${library} ${version}`.trim()].filter((part) => part !== "").join(", ")
   // The label is ASCII, so each character is one byte.
   return `${program === "" ? "a Redis client" : program} at ${caller.from}`.slice(0, bytesMax)
 }
 
-/** Like Redis, this allows only visible ASCII characters. */
+/** Validates a client name. As in Redis, only visible ASCII characters are allowed. */
 export const checkName = (name: string): string => {
   if (/^[!-~]*$/.test(name)) return name
   throw new RedisError("ERR Client names cannot contain spaces, newlines or special characters.")

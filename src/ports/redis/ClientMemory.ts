@@ -1,6 +1,6 @@
 /**
- * Limits the memory of all Redis connections of a node together: unparsed input, commands in flight, open transactions
- * and unread replies. Over the limit, it closes the connections that use the most, like `maxmemory-clients` in Redis.
+ * Limits the total memory of a node's Redis connections: unparsed input, running commands, open transactions and unread
+ * replies. When the limit is exceeded, the largest connections are closed, as with `maxmemory-clients` in Redis.
  */
 
 export interface MemoryUser {
@@ -10,7 +10,7 @@ export interface MemoryUser {
 
 export class ClientMemory {
   readonly #bytesMax: number
-  /** The last reported use of each connection. */
+  /** The most recently measured memory usage of each connection, in bytes. */
   readonly #users = new Map<MemoryUser, number>()
   #total = 0
 
@@ -18,7 +18,7 @@ export class ClientMemory {
     this.#bytesMax = bytesMax
   }
 
-  /** Call this whenever the connection's use may have grown. */
+  /** Measures a connection again and enforces the limit. Call this whenever its memory usage may have grown. */
   update(user: MemoryUser): void {
     this.#measure(user)
     if (this.#total > this.#bytesMax) this.#evict()
@@ -35,7 +35,7 @@ export class ClientMemory {
     this.#users.set(user, bytes)
   }
 
-  /** Frees a quarter of the limit, so that the next pass over all connections is not due at once. */
+  /** Closes connections until usage is at most 75% of the limit, so that evictions do not run back to back. */
   #evict(): void {
     for (const user of this.#users.keys()) this.#measure(user)
     for (const [user] of [...this.#users].toSorted(([, a], [, b]) => b - a)) {

@@ -1,10 +1,10 @@
 /**
- * Reads and changes the cluster's locks for a Redis client. Each grant has its own session, whose hash exists only in
- * the replicated state, so any node can extend or release what another node has granted. The hash never leaves the
- * node, because it would let a client act as the holder.
+ * Reads and changes the cluster's locks on behalf of a Redis client. Each grant has its own session, whose hash is kept
+ * only in the replicated state, so any node can extend or release a lock that another node granted. The hash is never
+ * sent to clients, because it would let them impersonate the holder.
  *
- * A grant is never withdrawn: the client can learn of it through another connection. It lasts until it is released or
- * expires, as in Redis.
+ * A grant is never rolled back, because the client may learn of it through another connection. As in Redis, it lasts
+ * until it is released or expires.
  */
 import { Effect, Fiber } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -31,12 +31,12 @@ import { makeRedlockDetector } from "./RedlockDetector.ts"
 import { type Backend, singleChange, type Tokens } from "./Transaction.ts"
 import type { Change, KeyState, KeyStates, Plan, Release, Take, Update } from "./TransactionView.ts"
 
-/** Marks the sessions of this port. The hash of a session id from HTTP or RPC never starts with it. */
+/** The prefix of all session hashes created by the Redis port. HTTP and RPC session hashes never start with it. */
 export const sessionPrefix = "redis/"
 
 export const isRedisSession = (hash: string): boolean => hash.startsWith(sessionPrefix)
 
-/** Redis clients poll. During this time, many of them get the lock through its queue instead. */
+/** How long a failed acquire waits in the lock's queue. Redis clients poll, so this wait often saves them a retry. */
 const waitMillis = 50
 
 /** Called when a client releases another client's lock without comparing the value. */
@@ -151,7 +151,7 @@ class ClusterBackend implements Backend {
     }
   }
 
-  /** A grant without an account, or of `anonymous`, is shared only among the callers that may acquire its lock. */
+  /** Whether the client may change a grant. An anonymous grant may be changed by any caller allowed to acquire it. */
   #mayChange(name: string, account: string | undefined): boolean {
     const own = this.#deps.node.sessionAccount(this.#client.caller)?.account
     if (account !== undefined && account === own) return true
@@ -191,12 +191,12 @@ class ClusterBackend implements Backend {
   }
 
   /**
-   * A second acquire in the same session that does not wait ends the wait atomically: it returns the grant if there is
-   * one, and otherwise removes the waiter. If it finds no session, the first acquire has the outcome.
+   * Waits briefly in the lock's queue. To stop waiting atomically, it sends a second, non-blocking acquire in the same
+   * session, which returns the grant or removes the waiter. If the session is gone, the first acquire's result is used.
    */
   #wait(take: Take, session: string, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Failure> {
     return Effect.gen({ self: this }, function*() {
-      // The lock is known to be held, so that is the reply if the account may not wait.
+      // The lock is known to be held, so reply "held" if the account has reached its limit of waiters.
       const acquire = this.#acquire(take, session, { waitMs: waitMillis, mint: this.#mint(take) }).pipe(
         Effect.catchTag("Overloaded", () => Effect.succeed(null))
       )
@@ -228,7 +228,7 @@ class ClusterBackend implements Backend {
 
   #release({ grant: { session, token }, name }: Release) {
     return this.#perform<"Released">({ _tag: "Release", lock: name, token }, session).pipe(
-      // Of concurrent releases, only one ends the grant. Leaders of earlier releases do not report which.
+      // Only one of several concurrent releases ends the grant. Leaders on earlier releases do not report which one.
       Effect.flatMap(({ ended }): Effect.Effect<Tokens | null> =>
         ended === false ? Effect.succeed(null) : Effect.as(this.#endSession(session), noTokens)
       ),
@@ -273,7 +273,7 @@ class ClusterBackend implements Backend {
         lock,
         session,
         ...ttlMs !== undefined && { ttlMs: this.#sessionTtl(ttlMs) },
-        // With a new session, a release or renewal that was decided on the old value fails.
+        // Changing the session makes any release or renewal fail that was based on the old value.
         ...value !== undefined && { value: storedValue(value), newSession }
       }
     })
@@ -310,7 +310,7 @@ class ClusterBackend implements Backend {
     })
   }
 
-  /** Does not wait for the reply: at worst, the empty session stays until its TTL has passed. */
+  /** Ends a session without waiting for the reply. If the request fails, the empty session expires after its TTL. */
   #endSession(session: string): Effect.Effect<unknown> {
     return Effect.forkDetach(Effect.ignore(this.#perform({ _tag: "EndSession" }, session)), { startImmediately: true })
   }
@@ -330,14 +330,14 @@ class ClusterBackend implements Backend {
 
 const free: KeyState = { _tag: "Free", lastToken: 0 }
 
-/** A lock without a holder that cannot be acquired appears as a key, so that `GET` and `SET NX` agree. */
+/** Presents a lock in lock-delay as an existing key, so that `GET` agrees with `SET NX`, which fails for that lock. */
 const inLockDelay = (ttlMs: number): KeyState => ({ _tag: "Held", grant: null, value: "holdfast:0", ttlMs })
 
 const storedValue = (bytes: string): string => encodeValue(Buffer.from(bytes, "latin1"))
 
 const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && error._tag === "NodeTooOld"
 
-/** A superseded acquire fails with `OutcomeUnknown` too, but with its own detail. */
+/** Detects an acquire that a later acquire replaced: it fails with `OutcomeUnknown` and a non-default detail. */
 const isSuperseded = (error: Failure): boolean =>
   error instanceof OutcomeUnknown && error.detail !== new OutcomeUnknown({}).detail
 
@@ -372,7 +372,7 @@ const beingRevoked = new Rejection(
 const codes = {
   Unauthenticated: "NOAUTH",
   Forbidden: "NOPERM",
-  // Cluster clients retry after this code.
+  // Redis Cluster clients retry after this error code.
   NoLeader: "CLUSTERDOWN",
   OutcomeUnknown: "UNCERTAIN"
 } as const

@@ -36,9 +36,9 @@ import { Keyspace, locksMax, tooManyLocks, TransactionView } from "./Transaction
 export interface DispatcherContext extends ServerContext {
   readonly backend: Backend
   readonly pacer: Pacer
-  /** Null unless the node runs under `holdfast dev`. */
+  /** Implements `FLUSHDB` and `FLUSHALL`. Null unless the node runs under `holdfast dev`. */
   readonly flush: Flush | null
-  /** Sets the client's caller to the owner of this access key. */
+  /** Authenticates the connection as the account that owns the access key. */
   readonly authenticate: (key: string) => Effect.Effect<void, Rejection>
   readonly needsAuthentication: () => boolean
   readonly onRejection: (command: string, rejection: Rejection) => void
@@ -46,20 +46,20 @@ export interface DispatcherContext extends ServerContext {
 
 type Response = Effect.Effect<Reply | Pushes, RedisError>
 
-/** A validated command. Compiling it has side effects, such as those of `SELECT`, so that happens only once. */
+/** Compiles a validated command. Call it only once: commands such as `SELECT` take effect during compilation. */
 type Compile = (budget: Budget) => Program
 
 interface OpenTransaction {
   readonly commands: Array<Compile>
   bytes: number
-  /** A command could not be queued, so `EXEC` will fail. */
+  /** Whether a command failed to be queued, in which case `EXEC` will fail. */
   isAborted: boolean
 }
 
 const queuedCommandsMax = 1_000
 const queuedBytesMax = 1024 * 1024
 
-/** An estimate of the memory that a command takes. */
+/** Estimates a command's memory usage in bytes. */
 export const sizeOf = (words: Words): number => words.reduce((bytes, word) => bytes + word.length + 24, 0)
 
 const beforeAuthentication = new Set(["AUTH", "HELLO", "QUIT", "RESET"])
@@ -81,7 +81,7 @@ export class CommandDispatcher {
     return this.#transaction?.bytes ?? 0
   }
 
-  /** Every error becomes the reply. */
+  /** Executes one command. A Redis error does not fail the effect: it is returned as the reply. */
   execute(command: Command, turn: Turn): Effect.Effect<Reply | Pushes> {
     const name = command === oversized ? "other" : command[0]!.toUpperCase()
     const response = Effect.suspend((): Response => {
@@ -99,7 +99,7 @@ export class CommandDispatcher {
     }))
   }
 
-  /** An error before execution makes the open transaction fail, as in Redis. */
+  /** Aborts the open transaction, if any, after a command fails validation. Redis does the same. */
   #abortTransaction(name: string, error: RedisError): RedisError {
     if (name !== "EXEC") {
       if (this.#transaction !== null) this.#transaction.isAborted = true
@@ -169,7 +169,7 @@ export class CommandDispatcher {
     }
   }
 
-  /** Makes the checks that Redis makes before it queues a command. */
+  /** Performs the checks that Redis performs before queuing a command in a transaction. */
   #validate(name: string, words: Words): Compile {
     const { client } = this.#context
     const args = words.slice(1)
@@ -258,7 +258,7 @@ export class CommandDispatcher {
       watched.filter(([name, version]) => view.version(name) !== version).length > 0
         ? nullArray
         : programs.map((queued) => orErrorReply(() => queued(view)))
-    // An execution that is not committed may have compiled `SELECT` or `CLIENT SETNAME` already.
+    // Restore the client state if the transaction aborts: `SELECT` or `CLIENT SETNAME` may already have changed it.
     const { client } = this.#context
     const before = { ...client }
     return Effect.onExit(this.#transact(program, turn), (exit) =>
@@ -300,7 +300,7 @@ const attempt = (respond: () => Response): Response => {
   }
 }
 
-/** Compiles in the first execution, so that the work counts against the command's budget. */
+/** Defers compilation to the first execution, so that compiling counts against the command's CPU budget. */
 const compiledOnce = (compile: Compile): Program => {
   let program: Program | undefined
   return (view) => {

@@ -16,10 +16,10 @@ import { type Command, CommandParser, encode, oversized, type Protocol, Protocol
 
 const unreadBytesMax = 4 * 1024 * 1024
 
-/** The cost of parsing, dispatching and answering a small command. */
+/** The CPU cost, in steps, of parsing, dispatching and replying to a small command. */
 const commandSteps = 200
 
-/** A web page can make a browser send these words to any port. */
+/** Command names that indicate HTTP and close the connection. A web page can make a browser send HTTP to any port. */
 const httpWords = new Set(["POST", "HOST:"])
 
 export interface ConnectionOptions {
@@ -42,10 +42,10 @@ export class Connection implements MemoryUser {
   readonly #options: ConnectionOptions
   readonly #parser: CommandParser
   readonly #pipeline = new Pipeline()
-  /** In the order of their commands. The text is null until the command has completed. */
+  /** Pending replies in command order. A reply's text is null until its command has completed. */
   readonly #replies: Array<{ text: string | null }> = []
   readonly #stopped = Deferred.makeUnsafe<void>()
-  /** The size of the replies that wait behind an incomplete command. */
+  /** The total size of the replies that are queued behind an unfinished command. */
   #heldBackBytes = 0
   #isEvicted = false
 
@@ -54,7 +54,7 @@ export class Connection implements MemoryUser {
     this.#parser = new CommandParser(options.commandBytesMax)
   }
 
-  /** Returns when all replies have been written. `pull` fails at the end of the input. */
+  /** Serves the connection until all replies have been written. `pull` reads more input, and fails at end of input. */
   readonly serve = Effect.fnUntraced(function*(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, unknown>) {
     const run = yield* FiberSet.makeRuntime()
     yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
@@ -62,12 +62,12 @@ export class Connection implements MemoryUser {
     yield* this.#pipeline.ready
   }, Effect.scoped)
 
-  /** Stops reading. The running command completes. */
+  /** Stops reading commands. The command that is already running still completes. */
   stop(): void {
     Deferred.doneUnsafe(this.#stopped, Effect.void)
   }
 
-  /** Sends a message behind the replies that are pending. */
+  /** Sends an unsolicited message, such as a pub/sub notification, after all pending replies. */
   push(reply: Reply | Pushes): void {
     const slot = { text: null }
     this.#replies.push(slot)
@@ -112,7 +112,7 @@ export class Connection implements MemoryUser {
     }
   )
 
-  /** Null if more input is needed. */
+  /** Parses the next command. Returns null if more input is needed. */
   #next(): Command | typeof endOfInput | null {
     try {
       return this.#parser.next()
@@ -141,7 +141,7 @@ export class Connection implements MemoryUser {
     }))
   }
 
-  /** Writes all replies up to the first incomplete command. */
+  /** Records a reply, and writes all pending replies that precede the first unfinished command. */
   #write(slot: { text: string | null }, reply: Reply | Pushes): void {
     const { memory, protocol, socket } = this.#options
     slot.text = encode(reply, protocol())

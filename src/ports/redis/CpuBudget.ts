@@ -7,7 +7,7 @@ import type { TakeTurn } from "../../net/FairScheduler.ts"
 import { overLimit } from "./Errors.ts"
 import { MapReply, RedisError, type Reply, Status } from "./Reply.ts"
 
-/** A lock script takes about 50 steps for each key. */
+/** The CPU limit for one command, in steps. A typical lock script takes about 50 steps per key. */
 const commandStepsMax = 100_000
 
 export const stepsFor = (bytes: string): number => 1 + bytes.length / 16
@@ -21,7 +21,7 @@ export class Budget {
     if (!(this.spent <= commandStepsMax)) throw tooMuchWork
   }
 
-  /** Charges for encoding a reply. */
+  /** Charges the CPU budget for encoding a reply. */
   spendOn(reply: Reply): void {
     if (typeof reply === "string") return this.spend(stepsFor(reply))
     if (reply instanceof Status) return this.spend(stepsFor(reply.text))
@@ -34,10 +34,10 @@ export class Budget {
 
 const tooMuchWork = overLimit(`${commandStepsMax} steps of work for one command, script or transaction`)
 
-/** After this many steps, all Redis clients of the node wait for the next iteration of the event loop. */
+/** The size of a time slice, in CPU steps. Once it is used up, all Redis clients wait for the next event-loop turn. */
 const sliceSteps = 50_000
 
-/** Shares the node among its clients in time slices. Waiting work resumes in order of arrival. */
+/** Divides the CPU time for Redis commands into time slices. Commands that wait for a slice resume in FIFO order. */
 export class Pacer {
   readonly #takeTurn: TakeTurn
   readonly #waiting: Array<() => void> = []
@@ -48,7 +48,7 @@ export class Pacer {
     this.#takeTurn = takeTurn
   }
 
-  /** Waits until the current slice has steps left. */
+  /** Waits until the current time slice has CPU budget left. */
   readonly admit: Effect.Effect<void> = Effect.suspend(() =>
     this.#spent < sliceSteps ? Effect.void : Effect.callback((resume) => {
       this.#waiting.push(() => resume(Effect.void))

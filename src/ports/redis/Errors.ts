@@ -1,19 +1,19 @@
 /**
- * The errors of the Redis port. A plain `RedisError` is one that Redis would return too. A `Rejection` is Holdfast's
- * own: the node counts and logs it, and it discards the whole script or transaction in which it occurs.
+ * Errors of the Redis port. A plain `RedisError` is an error that Redis would also return. A `Rejection` is specific to
+ * Holdfast: it is counted and logged, and it aborts the whole script or transaction in which it occurs.
  */
 import { RedisError, type Reply } from "./Reply.ts"
 
 /**
- * Clients act on the code. phpredis, which Laravel uses, returns `false` for `ERR`, and callers read that as "the lock
- * is held". An acquire that fails for another reason therefore uses a code for which every client raises an error.
+ * The error code of a rejection. For `ERR`, phpredis (used by Laravel) returns `false`, which callers take to mean that
+ * the lock is held. An acquire that fails for any other reason must therefore use a code that makes every client throw.
  */
 type Code = "ERR" | "REJECTED" | "UNCERTAIN" | "TRYAGAIN" | "CLUSTERDOWN" | "NOAUTH" | "NOPERM" | "WRONGPASS"
 
 export class Rejection extends RedisError {
-  /** A short, fixed name for the cause, for the log. */
+  /** A short, constant name for the cause of the rejection, used in the log. */
   readonly reason: string
-  /** The message as text instead of bytes. */
+  /** The error message as a regular string. `message` holds the same text as UTF-8 bytes. */
   readonly text: string
 
   constructor(code: Code, reason: string, sentence: string) {
@@ -24,10 +24,10 @@ export class Rejection extends RedisError {
   }
 }
 
-/** Client bytes, made safe to quote in a message. */
+/** Truncates client input and replaces unprintable bytes, so that the input can be quoted in a message. */
 export const printable = (bytes: string): string => bytes.slice(0, 64).replaceAll(/[^ -~]/g, "?")
 
-/** Clients detect optional commands by the words `ERR unknown command`. */
+/** The error for an unsupported command. Clients match the text `ERR unknown command` to detect optional commands. */
 export class UnknownCommand extends Rejection {
   readonly command: string
 
@@ -48,7 +48,7 @@ const alternatives: ReadonlyMap<string, string> = new Map([
   )
 ])
 
-/** An option, a library function or a use of a command that Redis has and Holdfast does not. */
+/** Creates the error for a Redis option, Lua function or command usage that Holdfast does not support. */
 export const unsupported = (what: string, hint = ""): Rejection =>
   new Rejection("ERR", "unsupported", `Holdfast does not support ${what}. ${hint}`.trimEnd())
 
@@ -61,7 +61,7 @@ const notAnInteger = new RedisError("ERR value is not an integer or out of range
 export const wrongArity = (command: string): RedisError =>
   new RedisError(`ERR wrong number of arguments for '${command.toLowerCase()}' command`)
 
-/** `arity` counts the command's name, as in Redis. A negative arity is a minimum. */
+/** Checks the argument count. As in Redis, `arity` includes the command name, and a negative arity is a minimum. */
 export const checkArity = (command: string, arity: number, wordCount: number): void => {
   if (arity < 0 ? wordCount < -arity : wordCount !== arity) throw wrongArity(command)
 }
@@ -73,7 +73,7 @@ export const parseInteger = (text: string | undefined): number => {
   return Number(text)
 }
 
-/** Returns an error of Redis as the reply, as transactions and scripts need it. A `Rejection` is still thrown. */
+/** Runs a command in a transaction or script, and returns a thrown `RedisError` as its reply. Rethrows `Rejection`. */
 export const orErrorReply = (run: () => Reply): Reply => {
   try {
     return run()

@@ -3,7 +3,7 @@
  *
  * Every node that has a quorum can serve every lock, so each presents itself as the master and its peers as replicas.
  * A node without a quorum presents a peer as the master instead. When a node loses its quorum or its connection to a
- * peer, it publishes what a sentinel publishes after a failover.
+ * peer, it publishes the same messages that Redis Sentinel publishes after a failover.
  */
 import { Effect, Option, Schedule } from "effect"
 import { hash } from "node:crypto"
@@ -12,16 +12,16 @@ import type { LocalNode } from "../../server/LocalNode.ts"
 import type { Address } from "../../transport/Transport.ts"
 
 export interface Member extends Address {
-  /** 40 hexadecimal digits, as in Redis. All nodes report the same id for a member. */
+  /** The member's Redis node ID: 40 hexadecimal digits. All nodes report the same ID for a given member. */
   readonly id: string
   readonly isReachable: boolean
 }
 
-/** The cluster as it is presented to one client. */
+/** The cluster topology as presented to one Redis client. */
 export interface Layout {
   readonly hasQuorum: boolean
   readonly self: Member
-  /** Null if this node has no quorum and knows of no other Redis port. */
+  /** The member presented as the master. Null if this node has no quorum and knows of no peer with a Redis port. */
   readonly master: Member | null
   /** The other members that have a Redis port. */
   readonly peers: ReadonlyArray<Member>
@@ -36,12 +36,12 @@ export interface FailoverListener {
 
 type Node = Pick<LocalNode["Service"], "compatPorts" | "status">
 
-/** An ordinary election is over sooner, and moving clients would only add to the disruption. */
+/** How long a node can be leaderless before it redirects clients. A typical election ends sooner and needs no move. */
 const leaderlessMillisMax = 2_000
 
 const checkMillis = 250
 
-/** A node without a quorum cannot know which peers are up, so it names each of them for this long. */
+/** How often a node without a quorum advertises a different peer as the master. It cannot tell which peers are up. */
 const rotationMillis = 3_000
 
 const masterNamesMax = 16
@@ -52,7 +52,7 @@ export const defaultMasterName = "mymaster"
 export class Failover {
   readonly #node: Node
   readonly #listeners = new Set<FailoverListener>()
-  /** Subscribers ignore messages about other masters than their own, and any name is accepted. */
+  /** The master names that clients have used. Any name is accepted, and a subscriber only acts on its own name. */
   readonly #masterNames = new Set<string>()
   readonly #clusterClients = new Set<string>()
   #hasQuorum = true
@@ -79,7 +79,7 @@ export class Failover {
     return { hasQuorum, self, master: candidates[this.#rotation % candidates.length] ?? null, peers }
   }
 
-  /** Returns a function that removes the listener. */
+  /** Registers a failover listener, and returns a function that removes it. */
   listen(listener: FailoverListener): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
@@ -89,12 +89,12 @@ export class Failover {
     if (/^[!-~]{1,128}$/.test(name)) remember(this.#masterNames, name, masterNamesMax)
   }
 
-  /** Only cluster clients understand `MOVED`. They use other connections for commands, so their host is recorded. */
+  /** Records the host of a Redis Cluster client, which understands `MOVED`. Its commands use other connections. */
   noteClusterClient(host: string): void {
     remember(this.#clusterClients, host, clusterClientsMax)
   }
 
-  /** The node to which a client at this host should be redirected; null if it should stay. */
+  /** Returns the node to which clients on this host should be redirected, or null if no redirect is needed. */
   redirectFor(host: string, local: Address): Address | null {
     return this.#hasQuorum || !this.#clusterClients.has(host) ? null : this.layout(local).master
   }
@@ -133,7 +133,7 @@ export class Failover {
 
 const idOf = (nodeId: string): string => hash("sha1", nodeId, "hex")
 
-/** Keeps the most recently added items. */
+/** Adds an item to a bounded set, evicting the least recently added item if the set is full. */
 const remember = (items: Set<string>, item: string, max: number): void => {
   items.delete(item)
   items.add(item)

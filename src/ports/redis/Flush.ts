@@ -1,6 +1,6 @@
 /**
- * `FLUSHDB` and `FLUSHALL` under `holdfast dev`, for users' test suites. They force-release the locks of Redis clients
- * one by one. Locks of other clients stay, and tokens keep rising.
+ * Implements `FLUSHDB` and `FLUSHALL` under `holdfast dev`, for use in test suites. They force-release the locks of
+ * Redis clients one by one. Locks of other clients are unaffected, and fencing tokens are not reset.
  */
 import { Effect } from "effect"
 import { CurrentCaller } from "../../server/access/Caller.ts"
@@ -11,7 +11,7 @@ import { isRedisSession, toRejection } from "./ClusterBackend.ts"
 import type { Rejection } from "./Errors.ts"
 import { databasePrefix } from "./TransactionView.ts"
 
-/** Without a database, it flushes all of them. */
+/** Force-releases the Redis clients' locks in one database, or in all databases if `database` is null. */
 export type Flush = (client: Client, database: number | null) => Effect.Effect<void, Rejection>
 
 const pageLength = 100

@@ -1,6 +1,6 @@
 /**
- * The commands that read and change locks. Scripts call the same implementations. Arguments are validated as Redis
- * validates them, before any key is used.
+ * The Redis commands that read and change locks. Scripts call the same implementations. As in Redis, arguments are
+ * validated before any key is accessed.
  */
 import { parseInteger, printable, Rejection, syntaxError, unsupported, wrongArity } from "./Errors.ts"
 import { ok, RedisError, type Reply, Status } from "./Reply.ts"
@@ -8,9 +8,9 @@ import type { Words } from "./Resp.ts"
 import type { Keyspace } from "./TransactionView.ts"
 
 export interface KeyCommand {
-  /** As in `COMMAND INFO`: the number of words including the name, or its negative for a minimum. */
+  /** The argument count including the command name, as in `COMMAND INFO`. A negative value is a minimum. */
   readonly arity: number
-  /** The positions of the first and last key among the words, and the step between keys. -1 is the last word. */
+  /** The argument positions of the first and last key, and the step between keys. -1 means the last argument. */
   readonly keys: readonly [first: number, last: number, step?: number]
   readonly isReadOnly?: true
   /** Whether the command overwrites keys without a condition, as a cache client does. */
@@ -21,7 +21,7 @@ export interface KeyCommand {
 export const keysOf = ({ keys: [first, last, step = 1] }: KeyCommand, args: Words): Words =>
   args.slice(first - 1, last < 0 ? undefined : last).filter((_, at) => at % step === 0)
 
-/** Such a write is accepted only in a script, or in a transaction that watches its keys. */
+/** Creates the error for an unconditional write outside a script or a transaction that watches the written keys. */
 export const unconditionalWrite = (command: string): Rejection =>
   new Rejection(
     "ERR",
@@ -32,7 +32,7 @@ export const unconditionalWrite = (command: string): Rejection =>
 
 const invalidExpireTime = new RedisError("ERR invalid expire time")
 
-/** Redis adds the time to the current Unix time, and the sum must fit in 64 bits. */
+/** Parses an expiry time into milliseconds. As in Redis, the value plus the current Unix time must fit in 64 bits. */
 const parseMillis = (text: string | undefined, unitMs: number): number => {
   const millis = parseInteger(text) * unitMs
   if (millis >= 2 ** 63 - 2 ** 41 || millis < -(2 ** 63)) throw invalidExpireTime
@@ -45,7 +45,7 @@ const parseTtl = (text: string | undefined, unitMs: number): number => {
   return millis
 }
 
-/** Options of the same group exclude each other. Repeating one option is allowed, and the last argument counts. */
+/** A command's options. Options in one group are mutually exclusive. If an option is repeated, the last value wins. */
 type OptionGroups = Readonly<Record<string, readonly [group: "condition" | "expiry" | "get", hasArgument?: true]>>
 
 type Options = Partial<Record<"condition" | "expiry" | "get", { readonly name: string; readonly argument?: string }>>
@@ -114,7 +114,7 @@ const setWithTtl = (unitMs: number): KeyCommand => ({
   }
 })
 
-/** Returns false, and sets nothing, if `onlyIfFree` is set and one of the keys exists. */
+/** Sets several keys. Returns false and sets nothing if `onlyIfFree` is true and any of the keys exists. */
 const setAll = (command: string, keys: Keyspace, args: Words, onlyIfFree: boolean): boolean => {
   if (args.length % 2 !== 0) throw wrongArity(command)
   const names = args.filter((_, at) => at % 2 === 0).map((key) => keys.lock(key))
@@ -140,12 +140,12 @@ const delEx: KeyCommand["run"] = (keys, args) => {
   if (args.length !== 3) throw wrongArity("DELEX")
   checkSupported(condition.toUpperCase())
   if (condition.toUpperCase() === "IFEQ") return removeIfEqual(keys, key, expected)
-  // Redis looks at the key before it looks at the condition.
+  // Redis checks whether the key exists before it validates the condition.
   if (keys.view.has(keys.lock(key))) throw syntaxError
   return 0
 }
 
-/** A lock that never expires has the TTL Infinity. */
+/** The conditions of `EXPIRE`, as predicates on the current and new TTL. The TTL is Infinity for no expiry. */
 const expireConditions: ReadonlyMap<string, (current: number, next: number) => boolean> = new Map([
   ["NX", (current: number) => current === Infinity],
   ["XX", (current: number) => current < Infinity],

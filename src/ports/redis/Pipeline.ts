@@ -1,14 +1,14 @@
 /**
- * Makes the commands of one connection take effect in order: a command starts when its predecessor has completed.
+ * Runs the commands of one connection in order: each command starts only after the previous one has completed.
  *
  * Submitting changes in order would not be enough. A request that is resent after a leader change or a reconnect can
  * reach the log after a later one.
  */
 import { Deferred, Effect } from "effect"
 
-/** The running command's view of its connection. */
+/** The running command's handle on its connection's command sequence. */
 export interface Turn {
-  /** Whether the client waits for this command alone. */
+  /** Whether the running command is the only one that the client has sent and is waiting for. */
   readonly isAlone: () => boolean
   /** Succeeds when another command has arrived, or the connection is closing. */
   readonly awaitSuccessor: Effect.Effect<void>
@@ -32,12 +32,12 @@ export class Pipeline {
     return Deferred.await(completed)
   })
 
-  /** The size of the running command. */
+  /** The size of the running command, in bytes. */
   get bytes(): number {
     return this.#running?.bytes ?? 0
   }
 
-  /** Call this only after `ready`. */
+  /** Marks a command as running. The caller must wait for `ready` first. */
   start(bytes: number): Turn {
     const [successor, completed] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
     this.#running = { bytes, successor, completed }

@@ -1,5 +1,5 @@
 /**
- * The port for Redis lock clients, with or without TLS. It assembles what all connections share, and serves each one.
+ * The Redis-compatible listener, with or without TLS. Sets up the state that connections share, and serves each one.
  */
 import { Clock, Effect, Layer, Result } from "effect"
 import { createServer, type Socket } from "node:net"
@@ -30,7 +30,7 @@ import { scriptBytesMax, ScriptCache } from "./Scripts.ts"
 export interface Options {
   readonly host: string
   readonly port: number
-  /** Further connections are closed at once. Default: 10,000. */
+  /** The maximum number of connections. Excess connections are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
 }
 
@@ -132,7 +132,7 @@ const makeConnection = (shared: Shared, limiter: ConnectionLimiter, socket: Sock
   return { connection, dispatcher }
 }
 
-/** As over HTTP, a key is accepted only over TLS or from the same machine. */
+/** Builds the handler for `AUTH`. As with HTTP, an access key is accepted only over TLS or from the same machine. */
 const makeAuthenticate = Effect.gen(function*() {
   const guard = yield* Guard
   const callerOf = yield* makeCallerOf

@@ -1,19 +1,19 @@
 /**
  * Detects a Redlock client that is configured with several nodes of this cluster. Redlock needs a majority of
- * independent servers, but only one node can grant it the lock. That is safe, but the program never gets a lock, and
- * its own error does not say why.
+ * independent servers, but only one of the nodes will grant it the lock. This is safe, but the client never acquires a
+ * lock, and its own error does not explain why.
  */
 import { Effect } from "effect"
 import { Locks } from "../../server/locks/Locks.ts"
 
-/** Lock libraries draw a random value for each grant. A shorter value may be used for the next grant too. */
+/** The minimum length of a lock value that is assumed to be random. Shorter values may be reused between grants. */
 const uniqueValueLengthMin = 16
 
 const rememberedValuesMax = 1_000
 
 export const makeRedlockDetector = Effect.gen(function*() {
   const locks = yield* Locks
-  /** A client that retries at the node that granted its value is not Redlock collecting votes. */
+  /** Lock values that this node has granted. A retry with such a value is not a Redlock vote on a second node. */
   const grantedHere = new Set<string>()
   let hasWarned = false
   const warn = Effect.suspend(() => {
@@ -28,7 +28,7 @@ export const makeRedlockDetector = Effect.gen(function*() {
       grantedHere.add(value)
       if (grantedHere.size > rememberedValuesMax) grantedHere.delete(grantedHere.values().next().value!)
     },
-    /** An acquire with this value has failed because the lock is held. */
+    /** Called when an acquire fails because the lock is held. Warns if another node granted the same lock value. */
     denied: (name: string, value: string): Effect.Effect<void> =>
       hasWarned || value.length < uniqueValueLengthMin || grantedHere.has(value)
         ? Effect.void

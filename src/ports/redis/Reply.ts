@@ -1,8 +1,8 @@
 /**
- * Replies of the Redis port as values. Throughout this folder, a string holds bytes: one character below 256 for each.
+ * Value types for Redis replies. Throughout this folder, strings are binary: each character represents one byte.
  */
 
-/** A simple string, such as `OK`. */
+/** A RESP simple string, such as `OK`. */
 export class Status {
   readonly text: string
 
@@ -11,7 +11,7 @@ export class Status {
   }
 }
 
-/** A map. RESP2 encodes it as a flat array. */
+/** A RESP3 map reply. RESP2 encodes a map as a flat array. */
 export class MapReply {
   readonly entries: ReadonlyArray<readonly [Reply, Reply]>
 
@@ -21,8 +21,8 @@ export class MapReply {
 }
 
 /**
- * An error reply. The first word of the message is its code. It does not extend `Error`, because a client can cause
- * thousands of these in one command and nothing reads their stack traces.
+ * An error reply. The first word of the message is the error code. This class does not extend `Error`, because one
+ * command can cause thousands of errors and their stack traces would never be read.
  */
 export class RedisError {
   readonly message: string

@@ -13,15 +13,15 @@ export const oversized = Symbol("oversized")
 
 export type Command = Words | typeof oversized
 
-/** The input is not RESP, so the start of the next command is unknown. */
+/** Thrown when the input is not valid RESP. Parsing cannot continue, because the next command's start is unknown. */
 export class ProtocolError extends Error {}
 
 const wordsMax = 1_024
 
-/** Also limits inline commands, which people type and health checks send. */
+/** The maximum length of a RESP header line, or of an inline command such as people and health checks send. */
 const lineBytesMax = 1_024
 
-/** The limit of Redis. */
+/** The maximum length of a bulk string, as in Redis. */
 const bulkBytesMax = 512 * 1024 * 1024
 
 /** Parses one command at a time, so that the commands before a protocol error are still executed. */
@@ -31,9 +31,9 @@ export class CommandParser {
   #offset = 0
   #words: Array<string> = []
   #wordsLeft = 0
-  /** The declared size of the current command so far. */
+  /** The sum of the declared argument lengths of the command being parsed. */
   #commandBytes = 0
-  /** The missing bytes of the current word, including its CRLF; null while a header line is expected. */
+  /** The bytes still to be read of the current bulk string, including CRLF. Null while a header line is expected. */
   #bulkLeft: number | null = null
   #isOversized = false
 
@@ -54,7 +54,7 @@ export class CommandParser {
     this.#offset = 0
   }
 
-  /** Returns null if more input is needed. Throws a `ProtocolError`. */
+  /** Returns the next command, or null if more input is needed. Throws a `ProtocolError` on malformed input. */
   next(): Command | null {
     while (true) {
       if (this.#bulkLeft !== null) {
@@ -70,7 +70,7 @@ export class CommandParser {
     }
   }
 
-  /** Copies the incomplete rest, so that it does not keep a large chunk alive. */
+  /** Copies the unparsed remainder of the buffer, so that a large input chunk can be garbage collected. */
   #compact(): null {
     if (this.#offset > 0) this.#buffer = Buffer.from(this.#buffer.subarray(this.#offset))
     this.#offset = 0
@@ -129,7 +129,7 @@ const lengthIn = (line: string, max: number): number => {
   return length
 }
 
-/** Redis also decodes escapes inside quotes. They are rejected here, so that no word is silently misread. */
+/** Splits an inline command. Quoted escapes, which Redis decodes, are rejected so that no argument is misread. */
 const splitInline = (line: string): Words => {
   const word = /[ \t]*(?:"([^"\\]*)"|'([^'\\]*)'|([^ \t"']+))(?:[ \t]+|$)/y
   const words: Array<string> = []
@@ -164,5 +164,5 @@ export const encode = (reply: Reply | Pushes, protocol: Protocol): string => {
 const aggregate = (header: string, items: ReadonlyArray<Reply>, protocol: Protocol): string =>
   `${header}\r\n${items.map((item) => encode(item, protocol)).join("")}`
 
-/** Scripts choose these strings, and a line break would end the reply early. */
+/** Replaces line breaks in a status or error reply. Scripts control this text, and a break would end the reply. */
 const oneLine = (text: string): string => text.replaceAll(/[\r\n]/g, " ")

@@ -11,22 +11,22 @@ import { ok, RedisError, type Reply } from "./Reply.ts"
 import type { Words } from "./Resp.ts"
 import type { Keyspace } from "./TransactionView.ts"
 
-/** A lock script has a few hundred bytes. */
+/** The maximum size of a script's source. A typical lock script is a few hundred bytes. */
 export const scriptBytesMax = 16_384
 
 const cachedScriptsMax = 500
 
-/** Compiled, a script takes up to 100 times the size of its source. */
+/** The maximum total source size of cached scripts. A compiled script takes up to 100 times its source size. */
 const cachedBytesMax = 256 * 1024
 
 const compileStepsPerByte = 4
 
-/** Evicts the least recently used scripts. Clients send a script again when they get `NOSCRIPT`. */
+/** An LRU cache of compiled scripts. After an eviction, clients get `NOSCRIPT` and send the script again. */
 export class ScriptCache {
   readonly #scripts = new Map<string, { readonly script: Script; readonly bytes: number }>()
   #bytes = 0
 
-  /** Returns the script's SHA-1. */
+  /** Compiles and caches a script, and returns its SHA-1. */
   load(source: string, budget: Budget): string {
     if (source.length > scriptBytesMax) throw overLimit(`${scriptBytesMax} bytes in a script`)
     const sha = hash("sha1", Buffer.from(source, "latin1"), "hex")
@@ -66,15 +66,15 @@ export interface ScriptCall {
   readonly keys: Words
   readonly args: Words
   readonly isReadOnly: boolean
-  /** The result of `TIME`, which must be the same in every execution. */
+  /** The time that `TIME` returns to the script. It stays the same when the script is re-executed. */
   readonly nowMillis: number
-  /** Called if the script has handled a rejection, which the client then never sees. */
+  /** Called when the script has caught a rejection, which the client therefore never sees. */
   readonly onHandled: (rejection: Rejection) => void
 }
 
 /**
- * As in Redis, a script that raises an error keeps its earlier writes. A script can catch the error for an unknown
- * command, because libraries probe for optional commands that way; if it does not, the rejection discards its writes.
+ * Runs a script. As in Redis, a script that raises an error keeps its earlier writes. The exception is an uncaught
+ * "unknown command" error, which discards them. That error is catchable because libraries probe for optional commands.
  */
 export const runScript = (keyspace: Keyspace, invocation: ScriptCall): Reply => {
   const { args, keys, onHandled, script } = invocation

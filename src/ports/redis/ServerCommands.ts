@@ -1,6 +1,6 @@
 /**
- * The commands that use no lock and can be queued in a transaction: those about the connection, the script cache and
- * the node. A subcommand is listed under its full name, such as `CLIENT SETNAME`.
+ * Redis commands for the connection, the script cache and the node. They access no locks and can be queued in a
+ * transaction. A subcommand is listed under its full name, such as `CLIENT SETNAME`.
  */
 import { checkName, type Client } from "./Client.ts"
 import type { Budget } from "./CpuBudget.ts"
@@ -19,7 +19,7 @@ export interface ServerContext {
   readonly nowMillis: () => number
 }
 
-/** `arity` is as in `KeyCommand`. `args` are the words after the command's name and subcommand. */
+/** A command's arity, as in `COMMAND INFO`, and its handler. `args` excludes the command and subcommand names. */
 type ServerCommand = readonly [arity: number, run: (context: ServerContext, args: Words, budget: Budget) => Reply]
 
 const fromLayout = (reply: (layout: Layout) => Reply): ServerCommand[1] => ({ client, failover }) =>
@@ -118,7 +118,7 @@ const containers: ReadonlySet<string> = new Set(
   [...serverCommands.keys()].filter((name) => name.includes(" ")).map((name) => name.split(" ")[0]!)
 )
 
-/** Throws if there is no such command. */
+/** Looks up a server command by name and subcommand. Throws if the command is unknown. */
 export const findServerCommand = (words: Words) => {
   const name = words[0]!.toUpperCase()
   const nameLength = containers.has(name) && words.length > 1 ? 2 : 1
@@ -151,7 +151,7 @@ export const connectionCommands: ReadonlyMap<string, number> = new Map(Object.en
 const row = (name: string, arity: number, flags: Words, [first, last, step = 1]: KeyCommand["keys"] = [0, 0, 0]) =>
   [name, [name.toLowerCase(), arity, flags.map((flag) => new Status(flag)), first, last, step, [], [], [], []]] as const
 
-/** The reply to `COMMAND`. Cluster clients send only commands whose key positions they find here. */
+/** The reply to `COMMAND`. Redis Cluster clients send a command only if this table lists its key positions. */
 const commandTable: ReadonlyMap<string, Reply> = new Map<string, Reply>([
   ...[...containers].map((name) => row(name, -2, ["fast"])),
   ...[...serverCommands].filter(([name]) => !name.includes(" ")).map(([name, [arity]]) => row(name, arity, ["fast"])),

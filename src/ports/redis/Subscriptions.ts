@@ -1,5 +1,5 @@
 /**
- * The pub/sub state of one connection. Only the channels of a sentinel exist, for failover notifications.
+ * The pub/sub state of one connection. Only the Redis Sentinel channels for failover notifications are supported.
  */
 import { overLimit, UnknownCommand } from "./Errors.ts"
 import { Pushes, type Reply } from "./Reply.ts"
@@ -7,10 +7,10 @@ import type { Words } from "./Resp.ts"
 
 const subscriptionsMax = 32
 
-/** Such as `+switch-master`, or the pattern `[-+]sdown`. node-redis also subscribes to `switch-master`. */
+/** Recognizes Sentinel channels and patterns: `+switch-master`, `[-+]sdown`, or node-redis's `switch-master`. */
 const isSentinelChannel = (channel: string): boolean => /^(\[[-+]+\]|[-+])[\w-]{0,64}\*?$|^switch-master$/.test(channel)
 
-/** Implements the part of glob syntax that `isSentinelChannel` allows. */
+/** Matches a channel against a glob pattern. Supports only the patterns that `isSentinelChannel` accepts. */
 const matches = (pattern: string, channel: string): boolean => {
   const [, signs = "", name = "", star] = /^\[?([-+]+?)(?:\]|(?<=^.))([\w-]*)(\*?)$/.exec(pattern) ?? []
   return signs.includes(channel[0]!) && (star === "*" ? channel.startsWith(name, 1) : channel.slice(1) === name)
@@ -24,7 +24,7 @@ export class Subscriptions {
     return this.#channels.size + this.#patterns.size
   }
 
-  /** `command` is `SUBSCRIBE` or `PSUBSCRIBE`. */
+  /** Executes `SUBSCRIBE` or `PSUBSCRIBE`. */
   subscribe(command: string, names: Words): Pushes {
     if (!names.every(isSentinelChannel)) throw new UnknownCommand(command)
     const subscribed = this.#setFor(command)
@@ -37,7 +37,7 @@ export class Subscriptions {
     }))
   }
 
-  /** `command` is `UNSUBSCRIBE` or `PUNSUBSCRIBE`. Without names, it ends all subscriptions of that kind. */
+  /** Executes `UNSUBSCRIBE` or `PUNSUBSCRIBE`. If no names are given, it removes all channels or all patterns. */
   unsubscribe(command: string, names: Words): Pushes {
     const subscribed = this.#setFor(command)
     const ended = names.length > 0 ? names : [...subscribed]

@@ -1,5 +1,5 @@
 /**
- * The replies by which standalone, sentinel and cluster clients discover nodes. `Failover.ts` decides their content.
+ * Formats the node discovery replies for standalone, Sentinel and Cluster clients. `Failover.ts` supplies the topology.
  */
 import { version } from "../../config/Version.ts"
 import type { Address } from "../../transport/Transport.ts"
@@ -7,7 +7,7 @@ import type { Client } from "./Client.ts"
 import type { Layout, Member } from "./Failover.ts"
 import { MapReply, nullArray, RedisError, type Reply, Status } from "./Reply.ts"
 
-/** Clients choose commands by this number. */
+/** The Redis version that Holdfast reports. Clients use the version to decide which commands to send. */
 const redisVersion = "7.2.0"
 
 const slotCount = 16_384
@@ -49,7 +49,7 @@ export const info = ({ hasQuorum, master, self }: Layout): Reply => {
 export const role = ({ hasQuorum, master, self }: Layout): Reply =>
   hasQuorum ? ["master", 0, []] : ["slave", (master ?? self).host, (master ?? self).port, "connect", -1]
 
-/** Without a quorum, this node cannot tell which peers are down, so it lists all of them. */
+/** Returns the members to list as replicas. A node without a quorum cannot tell which peers are down, so lists all. */
 const replicasOf = ({ hasQuorum, master, peers, self }: Layout): ReadonlyArray<Member> =>
   hasQuorum ? peers.filter(({ isReachable }) => isReachable) : [...peers.filter((peer) => peer !== master), self]
 
@@ -95,7 +95,7 @@ export const clusterInfo = ({ hasQuorum, peers }: Layout): Reply =>
 export const moved = (key: string, { host, port }: Address): RedisError =>
   new RedisError(`MOVED ${slotOf(key)} ${host}:${port}`)
 
-/** The CRC-16 of the key or of its hash tag, as the Redis Cluster specification defines it. */
+/** Computes a key's hash slot from the CRC-16 of the key or its hash tag, per the Redis Cluster specification. */
 export const slotOf = (key: string): number => {
   let crc = 0
   for (const byte of /^[^{]*\{([^}]+)\}/.exec(key)?.[1] ?? key) {
@@ -133,7 +133,7 @@ export const sentinelReplicas = (layout: Layout): Reply =>
     })
   )
 
-/** Clients replace their list of sentinels with this one, so unreachable peers stay in it. */
+/** The reply to `SENTINEL SENTINELS`. It includes unreachable peers, because clients replace their own list with it. */
 export const sentinelSentinels = ({ peers }: Layout): Reply =>
   peers.map((peer) => fields(instance(peer, peer.id, "sentinel")))
 

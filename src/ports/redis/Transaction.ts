@@ -1,9 +1,9 @@
 /**
- * Executes a command, script or transaction atomically, by optimistic concurrency control: run it on a view of the
- * locks, commit its changes on the condition that everything it read is unchanged, and start again after a conflict.
+ * Executes a command, script or transaction atomically, using optimistic concurrency control. The command runs on a
+ * view of the locks. Its changes are committed only if everything it read is unchanged; otherwise it is retried.
  *
- * A reply therefore comes from one state: that of one linearizable read, or that in which the commit took effect.
- * A commit validates its own reads, so the first attempt may use a guess: that the lock is free, or this node's copy.
+ * A reply therefore reflects a single state: either one linearizable read, or the state at the commit. Because a commit
+ * validates its reads, the first attempt can speculate that the lock is free, or that this node's local state is fresh.
  */
 import { Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
@@ -25,22 +25,22 @@ import {
 /** A command as a function of the locks. It may be run several times, and may throw a `Rejection`. */
 export type Program = (view: TransactionView) => Reply
 
-/** The tokens of the acquired locks, by name. */
+/** The fencing tokens of the acquired locks, by lock name. */
 export type Tokens = ReadonlyMap<string, number>
 
-/** The cluster's locks, as one client may use them. */
+/** Access to the cluster's locks with one client's permissions. */
 export interface Backend {
-  /** A linearizable read of all these locks in one state. */
+  /** Reads the given locks in one atomic, linearizable read. */
   readonly read: (names: ReadonlyArray<string>) => Effect.Effect<KeyStates, Rejection>
-  /** This node's copy, which may be stale. */
+  /** Reads a lock from this node's local state, which may be stale. */
   readonly readLocal: (name: string) => Effect.Effect<KeyState, Rejection>
-  /** Returns null after a conflict, which has changed nothing. */
+  /** Commits a transaction's changes. On a conflict, changes nothing and returns null. */
   readonly commit: (plan: Plan) => Effect.Effect<Tokens | null, Rejection>
-  /** Waits briefly in the lock's queue, but not beyond `until`. The waiter has left the queue when this returns. */
+  /** Waits briefly in the lock's queue, stopping early if `until` completes. Leaves the queue before returning. */
   readonly wait: (take: Take, until: Effect.Effect<void>) => Effect.Effect<Tokens | null, Rejection>
 }
 
-/** The plan's only change, if the plan depends on nothing but the grant that it changes. */
+/** Returns a plan's change if it is the only one and depends only on the lock that it changes; otherwise undefined. */
 export const singleChange = ({ changes: [change], conditions }: Plan): Change | undefined =>
   conditions.length === 1 && !conditions[0]!.includesDeadline &&
     (change?._tag !== "Update" || change.value === undefined)
@@ -52,7 +52,7 @@ interface Execution {
   readonly view: TransactionView
   readonly plan: Plan
   readonly reply: Reply
-  /** It counts only if the view is complete, because a wrong guess may have caused it. */
+  /** The rejection that the command threw. Valid only if the view is complete, since a wrong guess can cause one. */
   readonly rejection: Rejection | null
 }
 
@@ -102,7 +102,7 @@ const execute = ({ pacer, program }: Context, known: KeyStates, tokens?: Tokens)
     }
   })
 
-/** A script can choose further locks by what it reads. Then all of them are read again, to get one state. */
+/** Executes a command on one consistent read. If a script accesses further locks, all locks are read again together. */
 const executeOnSnapshot = Effect.fnUntraced(function*(context: Context, first: ReadonlyArray<string>) {
   const names = new Set(first)
   while (names.size <= locksMax) {
@@ -116,11 +116,11 @@ const executeOnSnapshot = Effect.fnUntraced(function*(context: Context, first: R
 interface Guess {
   readonly run: Execution
   readonly change: Change
-  /** For an acquire: the execution for the case that it fails. */
+  /** For an acquire, the precomputed execution to use if the lock turns out to be unavailable. */
   readonly ifUnavailable?: Execution
 }
 
-/** Finds the single change of a command on one lock, if possible without asking the leader. */
+/** Predicts the change that a single-lock command will make, without querying the leader. Returns null if it cannot. */
 const firstGuess = Effect.fnUntraced(function*(context: Context, blind: Execution) {
   const [name = "", other] = blind.view.names
   if (other !== undefined || blind.view.needsRead) return null
@@ -138,12 +138,12 @@ const firstGuess = Effect.fnUntraced(function*(context: Context, blind: Executio
 
 const commitGuess = Effect.fnUntraced(function*({ backend, turn }: Context, { change, run }: Guess) {
   const tokens = yield* backend.commit(run.plan)
-  // If this node failed during the wait, no client would know of the grant, so that grant must expire.
+  // Wait only with a TTL: if this node crashed during the wait, no client would know of the grant or release it.
   const mayWait = tokens === null && change._tag === "Take" && change.ttlMs !== null && turn.isAlone()
   return mayWait ? yield* backend.wait(change, turn.awaitSuccessor) : tokens
 })
 
-/** Tokens are known only after the commit, so a command that reads them is executed once more. */
+/** Returns the reply after a commit. A command that reads a new fencing token is re-executed with the real token. */
 const replyAfter = (context: Context, run: Execution, tokens: Tokens): Effect.Effect<Reply, Rejection> =>
   run.view.needsTokens
     ? Effect.flatMap(

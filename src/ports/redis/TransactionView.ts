@@ -1,8 +1,8 @@
 /**
- * The locks as one execution of a command sees them. The view records what the command reads and buffers what it
- * writes, so the command has no effect until it is committed and can be executed again after a conflict.
+ * The view of the locks for one execution of a command. It records reads and buffers writes, so the command has no
+ * effect until it is committed, and can be retried after a conflict.
  *
- * A lock whose state is unknown appears free. The caller then reads it and executes the command again.
+ * A lock whose state is unknown appears free. The caller then reads that lock and executes the command again.
  */
 import { Buffer, isUtf8 } from "node:buffer"
 import { Budget } from "./CpuBudget.ts"
@@ -10,25 +10,25 @@ import { overLimit, Rejection, unsupported } from "./Errors.ts"
 
 export interface Held {
   readonly _tag: "Held"
-  /** Null during a lock-delay, when the lock has no holder but cannot be acquired. */
+  /** The current grant. Null during a lock-delay, when the lock has no holder but cannot be acquired. */
   readonly grant: Grant | null
   readonly value: string
-  /** Null if the lock never expires. */
+  /** The remaining TTL, or null if the lock never expires. */
   readonly ttlMs: number | null
 }
 
 export interface Grant {
   readonly token: number
-  /** The session's hash. It changes with the value, so it identifies both the grant and its value. */
+  /** The holder's session hash. It changes whenever the value does, so it identifies both the grant and its value. */
   readonly session: string
-  /** On the replicated clock; undefined if the leader does not report it. */
+  /** The expiry time on the replicated clock, or undefined if the leader does not report it. */
   readonly deadline: number | undefined
   readonly label: string
-  /** Whether the caller may change it. */
+  /** Whether the calling client may extend, update or release this grant. */
   readonly isOwn: boolean
 }
 
-/** `Unavailable` is all that a failed acquire reveals. `lastToken` is that of the lock's latest past grant. */
+/** A lock's known state. `Unavailable` means only that an acquire failed. `lastToken` is the previous grant's token. */
 export type KeyState = Held | { readonly _tag: "Free"; readonly lastToken: number } | { readonly _tag: "Unavailable" }
 
 export type KeyStates = ReadonlyMap<string, KeyState>
@@ -44,7 +44,7 @@ export interface Update {
   readonly _tag: "Update"
   readonly name: string
   readonly grant: Grant
-  /** Each of these is undefined if it does not change. */
+  /** The new value and TTL. An undefined field is left unchanged. */
   readonly value: string | undefined
   readonly ttlMs: number | null | undefined
 }
@@ -53,17 +53,17 @@ export interface Release {
   readonly _tag: "Release"
   readonly name: string
   readonly grant: Grant
-  /** The command did not look at the value, so the lock may be another client's. */
+  /** Whether the command deleted the key without reading its value, and so may release another client's lock. */
   readonly isUnconditional: boolean
 }
 
 export type Change = Take | Update | Release
 
-/** A fact that the command has read. The changes take effect only if all conditions still hold. */
+/** A lock state that the command has read. The changes are committed only if all such conditions still hold. */
 export interface Condition {
   readonly name: string
   readonly grant: Grant | null
-  /** Without a grant, this distinguishes a lock-delay from a free lock. */
+  /** Whether the key exists. When `grant` is null, this distinguishes a lock-delay from a free lock. */
   readonly exists: boolean
   readonly includesDeadline: boolean
 }
@@ -73,12 +73,12 @@ export interface Plan {
   readonly changes: ReadonlyArray<Change>
 }
 
-/** What a command has done with one lock. */
+/** The reads and writes that a command has performed on one lock. */
 interface Access {
   hasReadValue: boolean
   hasReadTtl: boolean
   wasDeleted: boolean
-  /** Null after a delete. An undefined TTL keeps the deadline. */
+  /** The buffered write, or null if the key was deleted. An undefined TTL keeps the current deadline. */
   write?: { readonly value: string; readonly ttlMs: number | null | undefined } | null
 }
 
@@ -88,26 +88,26 @@ export const tooManyLocks = overLimit(`${locksMax} locks in one command, script 
 
 export class TransactionView {
   readonly budget = new Budget()
-  /** The command needs more than a successful acquire would prove about a lock whose state is unknown. */
+  /** Whether the command needs more lock state than the result of an acquire reveals, so the lock must be read. */
   needsRead = false
-  /** The command has read the token of a lock that it acquires. */
+  /** Whether the command has read the fencing token of a lock that it is acquiring. */
   needsTokens = false
   readonly #known: KeyStates
   readonly #tokens: ReadonlyMap<string, number>
   readonly #accesses = new Map<string, Access>()
 
-  /** `tokens` are those that the commit of an earlier execution returned. */
+  /** `tokens` holds the new fencing tokens when a command is re-executed after its commit. */
   constructor(known: KeyStates, tokens: ReadonlyMap<string, number> = new Map()) {
     this.#known = known
     this.#tokens = tokens
   }
 
-  /** The locks that the command has used. */
+  /** The names of the locks that the command has accessed. */
   get names(): ReadonlyArray<string> {
     return [...this.#accesses.keys()]
   }
 
-  /** Whether the command has seen only known state. */
+  /** Whether the state of every lock that the command accessed was known, and not guessed. */
   get isComplete(): boolean {
     return !this.needsRead && this.names.every((name) => this.#known.has(name))
   }
@@ -123,7 +123,7 @@ export class TransactionView {
     return access.write === undefined ? this.#held(name)?.value ?? null : access.write?.value ?? null
   }
 
-  /** Infinity if the lock never expires, and null if it is free. */
+  /** Returns a lock's TTL in milliseconds: Infinity if the lock never expires, or null if the lock is free. */
   ttl(name: string): number | null {
     if (!this.has(name)) return null
     const access = this.#access(name)
@@ -140,7 +140,7 @@ export class TransactionView {
     return this.#tokens.get(name) ?? 0
   }
 
-  /** Differs after any change of the lock, for `WATCH`. */
+  /** Returns a version string for `WATCH`, which changes whenever the lock changes. */
   version(name: string): string {
     Object.assign(this.#access(name), { hasReadValue: true, hasReadTtl: true })
     const state = this.#known.get(name)
@@ -150,7 +150,7 @@ export class TransactionView {
     return ""
   }
 
-  /** A null TTL never expires, and an undefined one keeps the deadline. */
+  /** Buffers a write. A null TTL means no expiry, and an undefined TTL keeps the current deadline. */
   set(name: string, value: string, ttlMs: number | null | undefined): void {
     const access = this.#access(name)
     const kept = this.has(name) ? access.write?.ttlMs : null
@@ -158,7 +158,7 @@ export class TransactionView {
     access.write = { value, ttlMs: ttlMs === undefined ? kept : ttlMs }
   }
 
-  /** The lock must exist. */
+  /** Buffers a new TTL for a lock, which must be held. */
   setTtl(name: string, ttlMs: number | null): void {
     const access = this.#access(name)
     access.write = { value: access.write?.value ?? this.#held(name)?.value ?? "", ttlMs }
@@ -171,7 +171,7 @@ export class TransactionView {
     return true
   }
 
-  /** Throws a `Rejection` if a write is not allowed. */
+  /** Converts the recorded reads and writes into conditions and changes. Throws a `Rejection` for a forbidden write. */
   plan(): Plan {
     const conditions: Array<Condition> = []
     const changes: Array<Change> = []
@@ -200,7 +200,7 @@ export class TransactionView {
     return access
   }
 
-  /** Call this wherever the command depends on more than the lock's existence. */
+  /** Returns a lock's state if it is held. Call this wherever a command depends on more than the key's existence. */
   #held(name: string): Held | undefined {
     const state = this.#known.get(name)
     if (state?._tag === "Unavailable") this.needsRead = true
@@ -239,16 +239,16 @@ const overwrite = (name: string): Rejection =>
     "Release the lock and acquire it in two commands, or change its value with SET XX."
   )
 
-/** `GET` of this marker followed by a key returns that lock's fencing token. */
+/** The prefix of token keys: `GET holdfast:token:KEY` returns the fencing token of the lock KEY. */
 const tokenMarker = "holdfast:token:"
 
-/** The prefix of the lock names of a database. It is part of the stored data and must not change. */
+/** Returns the lock name prefix for a Redis database. The prefix is part of the stored data and must not change. */
 export const databasePrefix = (database: number): string => database === 0 ? "" : `db${database}:`
 
-/** The keys of one database. It maps them to lock names and to token keys. */
+/** Maps the keys of one Redis database to lock names, and resolves `holdfast:token:` keys to fencing tokens. */
 export class Keyspace {
   readonly view: TransactionView
-  /** A script's `SELECT` changes this until the script ends. */
+  /** The selected database. `SELECT` in a script changes it only until the script ends. */
   database: number
 
   constructor(view: TransactionView, database: number) {
@@ -265,7 +265,7 @@ export class Keyspace {
     return key.includes(tokenMarker) ? this.value(key) !== null : this.view.has(this.lock(key))
   }
 
-  /** The lock of a key or token key. The marker may follow a prefix that a client library adds to all keys. */
+  /** Returns the lock name for a key, removing `holdfast:token:`, which may follow a client library's key prefix. */
   lockBehind(key: string): string {
     return this.lock(key.replace(tokenMarker, ""))
   }

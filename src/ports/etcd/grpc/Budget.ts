@@ -1,5 +1,5 @@
 /**
- * A limit on the use of one resource. Budgets nest, so that a call counts against its connection and its node.
+ * A usage limit for one resource. Budgets can be nested, so that a call counts against both its connection and node.
  */
 export class Budget {
   readonly #max: number
@@ -11,14 +11,14 @@ export class Budget {
     this.#parent = parent
   }
 
-  /** Takes nothing and returns false if this budget or an enclosing one has too little left. */
+  /** Reserves an amount. Returns false and reserves nothing if this budget or a parent budget has too little left. */
   take(amount: number): boolean {
     if (this.#used + amount > this.#max || this.#parent?.take(amount) === false) return false
     this.#used += amount
     return true
   }
 
-  /** Without an amount, releases everything. */
+  /** Returns an amount to the budget. By default, it returns everything that was reserved. */
   release(amount: number = this.#used): void {
     const released = Math.min(amount, this.#used)
     this.#used -= released

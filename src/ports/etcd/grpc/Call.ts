@@ -1,7 +1,7 @@
 /**
  * One gRPC call on an HTTP/2 stream: its messages in both directions, and its final status.
  *
- * What the node buffers for the call counts against a budget, apart from the stream's own small write buffer.
+ * All bytes buffered for the call count against a memory budget, except for the stream's own small write buffer.
  */
 import { Array as Arr, Cause, Effect, Pull, Result, Semaphore, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
@@ -10,7 +10,7 @@ import { type BytePull, type FrameFormat, FrameReader, FramingError, uint32At } 
 import { Budget } from "./Budget.ts"
 import { GrpcError, statuses } from "./GrpcError.ts"
 
-/** One byte that says whether the message is compressed, then its length. */
+/** The size of a gRPC message header: a one-byte compression flag and a four-byte length. */
 export const headerBytes = 5
 
 export const framed = (message: Buffer): Buffer => {
@@ -32,23 +32,23 @@ const frameFormat = (bytesMax: number): FrameFormat<GrpcError> => (buffered) => 
     : Result.succeed(headerBytes + length)
 }
 
-/** What Node buffers for a stream that is not being read: the flow-control window and the stream's own buffer. */
+/** The most that Node.js buffers for a paused stream: the flow-control window plus the stream's own buffer. */
 export const unreadBytesMax = 128 * 1024
 
-/** Above this many unprocessed bytes, flow control slows the client down. */
+/** The number of unprocessed bytes above which the stream is paused, so that flow control slows the client down. */
 const queuedBytesMax = 16 * 1024
 
-/** A stream's messages are processed in batches of this size, with other clients in between. */
+/** How many messages of one stream are processed before yielding the event loop to other clients. */
 const messagesPerTurn = 64
 
-/** A response up to this size is sent even if the budget is exhausted, because it may report a grant. */
+/** Responses up to this size are sent even if the memory budget is exhausted, because they may report a lock grant. */
 const shortResponseBytes = 16 * 1024
 
 export const buffersFull = (): GrpcError =>
   new GrpcError("resourceExhausted", "Too many bytes are buffered for this connection or node. Retry later.")
 
 export interface CallOptions {
-  /** The bytes of the call's connection. */
+  /** The memory budget of the call's connection, in bytes. */
   readonly buffers: Budget
   readonly messageBytesMax: number
   readonly takeTurn: FairScheduler.TakeTurn
@@ -75,7 +75,7 @@ export class Call {
     stream.once("close", () => this.#budget.release())
   }
 
-  /** The request of a method that takes one message. Its bytes count against the budget until the call ends. */
+  /** Reads the request of a single-request method. Its bytes count against the memory budget until the call ends. */
   get firstMessage(): Effect.Effect<Buffer, GrpcError> {
     return this.#read(1).pipe(
       Pull.catchDone(() => Effect.fail(new GrpcError("invalidArgument", "The call has no message."))),
@@ -86,7 +86,7 @@ export class Call {
     )
   }
 
-  /** Ends when the client closes its side. */
+  /** The stream of request messages, which ends when the client half-closes the call. */
   get messages(): Stream.Stream<Buffer, GrpcError> {
     let processedBytes = 0
     const next = Effect.suspend(() => {
@@ -100,7 +100,7 @@ export class Call {
     return Stream.fromPull(Effect.succeed(next))
   }
 
-  /** Sends one of many responses, after the client has read the earlier ones. */
+  /** Sends one response of a streaming call, waiting if the client has not yet read the earlier responses. */
   send(message: Buffer): Effect.Effect<void, GrpcError> {
     const stream = this.#stream
     const write = Effect.callback<void>((resume) => {
@@ -119,7 +119,7 @@ export class Call {
     })
   }
 
-  /** Sends the only response. */
+  /** Sends the response of a unary call. */
   sendLast(message: Buffer): Effect.Effect<void, GrpcError> {
     if (this.#stream.destroyed) return Effect.void
     if (!this.#budget.take(message.length) && message.length > shortResponseBytes) return Effect.fail(buffersFull())
@@ -127,7 +127,7 @@ export class Call {
     return Effect.void
   }
 
-  /** Sends the status, after all responses. */
+  /** Ends the call by sending the gRPC status after all responses. */
   end(error?: GrpcError): void {
     const stream = this.#stream
     if (this.#input !== "unread") this.#discardInput()
@@ -181,7 +181,7 @@ export class Call {
     })
   }
 
-  // The frame reader may need twice the bytes. The copy lets go of the socket's much larger read buffer.
+  // Twice the size is reserved for the frame reader. Copying the chunk frees the socket's much larger read buffer.
   readonly #onData = (chunk: Buffer): void => {
     this.#queuedBytes += chunk.length
     const pauses = this.#queuedBytes > queuedBytesMax && this.#input === "flowing"
@@ -220,5 +220,5 @@ export class Call {
 
 const responseHeaders = { ":status": 200, "content-type": "application/grpc" }
 
-/** `grpc-message` is percent-encoded. */
+/** Matches the characters that must be percent-encoded in `grpc-message`. */
 const unprintable = /[^ -$&-~]+/gu

@@ -1,5 +1,5 @@
 /**
- * The failure of a gRPC call: a status code, by which clients decide what to do, and a message.
+ * The error of a gRPC call: a status code, which determines how clients react, and a message.
  */
 export const statuses = {
   unknown: 2,
@@ -19,7 +19,7 @@ export const statuses = {
 export class GrpcError extends Error {
   override readonly name = "GrpcError"
   readonly status: keyof typeof statuses
-  /** For the node's log, where clients match the message literally and it cannot say more. */
+  /** Extra detail for the node's log. Used when the message cannot be extended because clients match it literally. */
   readonly hint: string | undefined
 
   constructor(status: keyof typeof statuses, message: string, hint?: string) {

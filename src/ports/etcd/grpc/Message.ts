@@ -3,7 +3,7 @@
  * zero value of its type, zero values are not written, and unknown fields are skipped.
  */
 
-/** Thrown for bytes that are not a valid message. */
+/** Thrown when bytes cannot be decoded as a Protocol Buffers message. */
 export class MalformedMessage extends Error {
   override readonly name = "MalformedMessage"
 }
@@ -22,7 +22,7 @@ class Reader {
     return this.#at === this.#bytes.length
   }
 
-  /** Exact up to 2^53. */
+  /** Reads a varint as a JavaScript number, which is exact up to 2^53. */
   number(): number {
     const first = this.#bytes[this.#at]
     if (first === undefined || first >= 0x80) return Number(this.int64())
@@ -99,10 +99,10 @@ class Writer {
   }
 }
 
-/** `Out` is the type that decoding returns, and `In` the type that encoding takes. */
+/** The codec for one message field. `Out` is the type that decoding returns, and `In` is the type to encode. */
 interface Field<Out, In = Out> {
   readonly number: number
-  /** The first one is written. */
+  /** The wire types accepted when decoding. Encoding uses the first. */
   readonly wireTypes: ReadonlyArray<number>
   readonly zero: Out
   readonly isOneof?: true
@@ -117,7 +117,7 @@ type OutOf<F extends Fields> = { readonly [Name in keyof F]: F[Name]["zero"] }
 type InOf<F extends Fields> = { readonly [Name in keyof F]?: Parameters<F[Name]["isZero"]>[0] | undefined }
 
 export interface Message<Out, In> {
-  /** Throws `MalformedMessage`. */
+  /** Decodes a message. Throws `MalformedMessage` if the bytes are invalid. */
   readonly decode: (bytes: Buffer) => Out
   readonly encode: (value: In) => Buffer
 }
@@ -126,9 +126,9 @@ export type Decoded<M> = M extends Message<infer Out, infer _> ? Out : never
 export type Encodable<M> = M extends Message<infer _, infer In> ? In : never
 
 export interface MessageType<Out, In> extends Message<Out, In> {
-  /** The number of each field, by name. */
+  /** The protobuf field numbers, by field name. */
   readonly numbers: Readonly<Record<string, number>>
-  /** Fills in the zero values, as decoding would. */
+  /** Builds a complete message from a partial one, filling in zero values as decoding would. */
   readonly make: (value: In) => Out
 }
 
@@ -169,10 +169,10 @@ export const message = <F extends Fields>(table: F): MessageType<OutOf<F>, InOf<
   return { decode, encode, numbers, make: (value) => decode(encode(value)) }
 }
 
-/** Of the fields of a message that are marked like this, only the last one in the bytes has a value. */
+/** Marks a field as part of the message's `oneof` group. Only the group's last field on the wire keeps its value. */
 export const oneof = <Out, In>(field: Field<Out, In>): Field<Out, In> => ({ ...field, isOneof: true })
 
-/** A count, a duration or an enum. */
+/** An integer field decoded as a JavaScript number, for counts, durations and enums. */
 export const int = (number: number): Field<number> => ({
   number,
   wireTypes: [varint],
@@ -182,7 +182,7 @@ export const int = (number: number): Field<number> => ({
   write: (writer, value) => writer.number(value)
 })
 
-/** An ID or a revision, which needs all 64 bits. */
+/** An integer field decoded as a bigint, for IDs and revisions, which need all 64 bits. */
 export const int64 = (number: number): Field<bigint> => ({
   number,
   wireTypes: [varint],
@@ -230,7 +230,7 @@ export const nested = <Out, In>(number: number, type: Message<Out, In>): Field<O
   write: (writer, value) => writer.delimited(type.encode(value))
 })
 
-/** The zero value is shared between messages, so the first element needs a new array. */
+/** Returns an array that is safe to append to. The empty default array is shared between messages, so it is copied. */
 const extensible = <A>(values: ReadonlyArray<A>): Array<A> => values.length === 0 ? [] : values as Array<A>
 
 export const repeated = <Out, In>(
@@ -256,7 +256,7 @@ export const repeated = <Out, In>(
 export const repeatedBytes = (number: number): Field<ReadonlyArray<Buffer>> =>
   repeated<Buffer, Buffer>(number, { decode: (value) => value, encode: (value) => value })
 
-/** Written packed. A parser must accept the unpacked form too. */
+/** A repeated integer field. It is encoded in packed form, and decoded from both the packed and unpacked forms. */
 export const repeatedInt = (number: number): Field<ReadonlyArray<number>> => ({
   number,
   wireTypes: [delimited, varint],

@@ -1,5 +1,5 @@
 /**
- * The three kinds of gRPC method, as functions from a call's messages to its responses.
+ * Constructors for unary, server-streaming and bidirectional gRPC methods.
  */
 import { Effect, type Scope, Stream } from "effect"
 import type { Call } from "./Call.ts"
@@ -8,15 +8,15 @@ import type { Message } from "./Message.ts"
 
 export interface Method<Client> {
   readonly serve: (call: Call, client: Client) => Effect.Effect<void, GrpcError>
-  /** Whether a call may stay open indefinitely without being needed to release a lock. */
+  /** Whether calls count against the limit for blocking calls: they can stay open indefinitely and release no lock. */
   readonly waits?: true
-  /** Whether unauthenticated clients may call it. */
+  /** Whether unauthenticated clients may call the method. */
   readonly isPublic?: true
 }
 
 export type Methods<Client> = Readonly<Record<string, Method<Client>>>
 
-/** Waits while the client is not reading. */
+/** Sends one response on a stream, waiting while the client is not reading. */
 export type Send<Response> = (response: Response) => Effect.Effect<void, GrpcError>
 
 type Decoder<Request> = Pick<Message<Request, never>, "decode">
@@ -34,7 +34,7 @@ export const unary = <Client, Request, Response>(
     )
 })
 
-/** Messages after the first are discarded. */
+/** Defines a server-streaming method. Request messages after the first are discarded. */
 export const serverStreaming = <Client, Request, Response>(
   { decode }: Decoder<Request>,
   { encode }: Encoder<Response>,

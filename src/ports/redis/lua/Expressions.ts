@@ -1,6 +1,6 @@
 /**
- * Compiled Lua expressions. Each is a closure over its operands that takes the variables in scope, and charges the
- * budget before it does any work.
+ * Compiled Lua expressions. Each expression is a closure that takes the variables in scope. It charges the CPU budget
+ * before doing any work.
  *
  * Variables form a linked list, innermost first. The parser resolves each name to its distance in that list.
  */
@@ -19,7 +19,7 @@ import {
   type Values
 } from "./Values.ts"
 
-/** One variable and those declared before it. The variable `...` holds several values. */
+/** A linked list of the variables in scope, innermost first. The variable `...` holds several values. */
 export interface Scope {
   value: Value | Values
   readonly outer: Scope | null
@@ -28,7 +28,7 @@ export interface Scope {
 
 export interface Expression {
   readonly first: (scope: Scope) => Value
-  /** All values of a call or of `...`, which count at the end of a list. */
+  /** Evaluates all values of a call or of `...`. Lua uses them all only when the expression is last in a list. */
   readonly all?: (scope: Scope) => Values
 }
 
@@ -68,7 +68,7 @@ export const listOf = (expressions: ReadonlyArray<Expression>): (scope: Scope) =
   }
 }
 
-/** Comparing, hashing, converting or copying a string takes time in proportion to its length. */
+/** The CPU cost of using a value. Comparing, hashing, converting or copying a string is linear in its length. */
 const costOf = (value: Value): number => typeof value === "string" ? stepsFor(value) : 0.5
 
 export const index = (target: Expression, key: Expression): Expression => ({
@@ -82,7 +82,7 @@ const getField = (runtime: Runtime, target: Value, key: Value): Value => {
   throw new ScriptError(`attempt to index a ${typeOf(target)} value`)
 }
 
-/** `name` is the callee as the script writes it. */
+/** Compiles a function call. `name` is the callee's source text, for error messages. */
 export const call = (callee: Expression, name: string, args: ReadonlyArray<Expression>): Expression => {
   const evaluateArgs = listOf(args)
   const isLibraryName = /^(redis|string|table|math)\./.test(name)
@@ -107,7 +107,7 @@ const callDepthMax = 100
 
 export const tooDeep = overLimit(`${callDepthMax} levels of nesting in a script`)
 
-/** Charges for the size of the arguments, which covers every library function that takes linear time in them. */
+/** Calls a Lua function. The CPU charge grows with argument size, which covers all linear-time library functions. */
 export const invoke = (runtime: Runtime, callee: Value, args: Values): Values => {
   runtime.budget.spend(args.reduce<number>((steps, arg) => steps + costOf(arg), 2))
   if (typeof callee !== "function") throw new ScriptError(`attempt to call a ${typeOf(callee)} value`)
@@ -150,7 +150,7 @@ const concatOperand = (value: Value): string => {
   throw new ScriptError(`attempt to concatenate a ${typeOf(value)} value`)
 }
 
-/** C's `pow` returns 1 in these cases, and JavaScript's returns NaN. */
+/** Exponentiation as in C's `pow`, which returns 1 for a base of 1 or -1 where JavaScript returns NaN. */
 const power = (base: number, exponent: number): number =>
   base === 1 || (base === -1 && Math.abs(exponent) === Infinity) ? 1 : base ** exponent
 
@@ -170,7 +170,7 @@ const operators: Readonly<Record<string, Operator>> = {
   "..": (left, right) => concatOperand(left) + concatOperand(right)
 }
 
-/** Formatting a number takes several times as long as arithmetic. */
+/** The CPU cost of formatting a number, which takes several times as long as arithmetic. */
 export const formatSteps = 10
 
 export const binary = (symbol: string, left: Expression, right: Expression): Expression => {
@@ -209,12 +209,12 @@ export const unary = (symbol: string, target: Expression): Expression => ({
 })
 
 export interface Field {
-  /** Null for the next array position. */
+  /** The key of a table constructor field, or null for a positional field. */
   readonly key: Expression | null
   readonly value: Expression
 }
 
-/** Fields are evaluated in order. As in Lua, positional values are stored last, so they win over equal keys. */
+/** Compiles a table constructor. Fields are evaluated in order. As in Lua, positional fields override keyed ones. */
 export const table = (fields: ReadonlyArray<Field>): Expression => ({
   first: (scope) => {
     const { budget } = scope.runtime

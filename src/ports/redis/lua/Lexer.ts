@@ -5,7 +5,7 @@ import { printable } from "../Errors.ts"
 import { ScriptError, toNumber } from "./Values.ts"
 
 interface Token {
-  /** Keywords are symbols. */
+  /** The token type. Keywords have the type `symbol`. */
   readonly kind: "name" | "symbol" | "number" | "string" | "eof"
   readonly text: string
   readonly line: number
@@ -38,7 +38,7 @@ const tokenize = (source: string): ReadonlyArray<Token> => {
 }
 
 interface Scanned {
-  /** Null for white space and comments. */
+  /** The token type, or null for whitespace and comments. */
   readonly kind: Token["kind"] | null
   readonly text: string
   readonly end: number
@@ -97,7 +97,7 @@ export class Lexer {
     return kind === "eof" || (kind === "symbol" && blockEnds.has(text))
   }
 
-  /** Whether `name =` follows. */
+  /** Whether the next two tokens are a name and `=`, as in a named table field. */
   get isAtNamedField(): boolean {
     const next = this.#tokens[this.#at + 1]
     return this.token.kind === "name" && next?.kind === "symbol" && next.text === "="

@@ -1,7 +1,7 @@
 /**
  * The globals of a script: the parts of Lua's standard library that lock scripts use, and `redis`.
  *
- * `invoke` has charged for the size of the arguments. A function that can do more work than that charges for it first.
+ * `invoke` charges the CPU budget for the size of the arguments. A function that does more work must charge it first.
  */
 import { Buffer } from "node:buffer"
 import { hash } from "node:crypto"
@@ -40,7 +40,7 @@ const numberAt = (args: Values, at: number): number => {
 const integerAt = (args: Values, at: number, fallback?: number): number =>
   args[at] === undefined && fallback !== undefined ? fallback : toInteger(numberAt(args, at))
 
-/** Lua takes an index as a C `int`, which wraps. */
+/** Reads an index argument. Lua converts an index to a C `int`, so large values wrap around. */
 const indexAt = (args: Values, at: number, fallback?: number): number => integerAt(args, at, fallback) | 0
 
 const textAt = (args: Values, at: number): string => {
@@ -55,7 +55,7 @@ const tableAt = (args: Values, at: number): Table => {
   throw badArgument(at, `table expected, got ${typeOf(value)}`)
 }
 
-/** The elements of the table in the first argument, between the optional bounds at `at` and `at + 1`. */
+/** Returns a slice of the table in the first argument. Arguments `at` and `at + 1` are the optional bounds. */
 const rangeAt = (args: Values, at: number, { budget }: Runtime): Values => {
   const table = tableAt(args, 0)
   const from = indexAt(args, at, 1)
@@ -90,7 +90,7 @@ const parseInBase = (text: string, base: number): number | undefined => {
   return sign === "-" && number > 0 && number < 2 ** 64 ? 2 ** 64 - number : number
 }
 
-/** Throwing and catching an exception takes as long as this many other operations. */
+/** The CPU cost, in steps, of throwing and catching an exception. */
 const throwSteps = 50
 
 const base: Functions = {
@@ -136,13 +136,13 @@ const base: Functions = {
   unpack: (args, runtime) => rangeAt(args, 1, runtime)
 }
 
-/** The message of an error reply, which scripts see as `{ err = message }`. */
+/** Returns the message if the value is an error reply, which scripts see as `{ err = message }`. */
 export const errorTextIn = (value: Value): string | undefined => {
   const text = value instanceof Table ? value.get("err") : undefined
   return typeof text === "string" ? text : undefined
 }
 
-/** Changes only ASCII letters, as C does. */
+/** Builds `string.lower` or `string.upper`. As in C, only ASCII letters are converted. */
 const changeCase = (first: number): LuaFunction => (args) => {
   const bytes = Buffer.from(textAt(args, 0), "latin1")
   for (let at = 0; at < bytes.length; at++) if (bytes[at]! >= first && bytes[at]! < first + 26) bytes[at]! ^= 0x20
@@ -193,7 +193,7 @@ const table: Functions = {
   unpack: base["unpack"]!
 }
 
-/** Unlike `Math.max`, Lua keeps the earlier argument when a comparison with NaN is false. */
+/** Builds `math.max` or `math.min`. Unlike JavaScript, Lua keeps the earlier argument when comparing with NaN. */
 const extreme = (isBetter: (candidate: number, best: number) => boolean): LuaFunction => (args) => [
   args.map((_, at) => numberAt(args, at))
     .reduce((best, candidate) => isBetter(candidate, best) ? candidate : best, numberAt(args, 0))
@@ -209,7 +209,7 @@ const math: Functions = {
 
 const errorReply = (err: string): Table => Table.withFields({ err })
 
-/** Covers the exception that a failing command throws. */
+/** The CPU cost of one Redis command in a script. It includes the exception that a failing command throws. */
 const commandSteps = throwSteps
 
 const redisPcall: LuaFunction = (args, { budget, redisCall }) => {
@@ -262,7 +262,7 @@ const globals: ReadonlyMap<string, Value> = new Map<string, Value>([
   ["math", library({ ...math, huge: Infinity, pi: Math.PI })]
 ])
 
-/** Redis and Valkey have these, so a script must not get the error for an undefined variable, which it could catch. */
+/** Globals of Redis or Valkey that Holdfast lacks. Using one aborts the script with an error that it cannot catch. */
 const missingGlobals = new Set(
   ("_G _VERSION bit cjson cmsgpack collectgarbage coroutine gcinfo getmetatable load loadstring os rawequal rawget " +
     "rawset server setmetatable struct xpcall").split(" ")

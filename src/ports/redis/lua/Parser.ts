@@ -9,7 +9,7 @@ import * as Statements from "./Statements.ts"
 import type { Block, Statement } from "./Statements.ts"
 import { toNumber, type Value } from "./Values.ts"
 
-/** The names in scope, innermost first. It mirrors the list of variables at run time. */
+/** The variable names in scope, innermost first. This list mirrors the run-time list of variables. */
 interface Names {
   readonly name: string
   readonly outer: Names | null
@@ -42,10 +42,10 @@ const constants: Readonly<Record<string, boolean | undefined>> = { nil: undefine
 
 const nestingMax = 100
 
-/** Lua allows 200 in each function. */
+/** The maximum number of local variables in scope. Standard Lua allows 200 per function. */
 const variablesMax = 400
 
-/** A variable, a field or a call. */
+/** A parsed variable, field access or function call. */
 interface Suffixed {
   readonly expression: Expression
   readonly assignable?: Assignable
@@ -55,7 +55,7 @@ interface Suffixed {
 class Parser {
   readonly #lexer: Lexer
   #nesting = 0
-  /** What the innermost function allows at the current position. */
+  /** Whether `...` and `break` are allowed at the current position. */
   #context = { isVariadic: true, isInLoop: false }
 
   constructor(source: string) {
@@ -78,7 +78,7 @@ class Parser {
     return parsed
   }
 
-  /** `trailer` parses a further statement that can use the block's variables. */
+  /** Parses a block. `trailer` parses one extra statement, such as `until`, that can use the block's variables. */
   #block(outer: Names, context = this.#context, trailer?: (names: Names) => Statement): Block {
     return this.#nested(() => {
       const statements: Array<Statement> = []
@@ -229,7 +229,7 @@ class Parser {
     return expressions
   }
 
-  /** Consumes the operators that bind more tightly than `limit`. */
+  /** Parses an expression, consuming only the operators whose precedence is higher than `limit`. */
   #expression(names: Names, limit = 0): Expression {
     return this.#nested(() => {
       let left = this.#operand(names)
@@ -318,7 +318,7 @@ const distanceTo = (name: string, names: Names): number | undefined => {
   return undefined
 }
 
-/** The result runs in a scope with one variable, which holds `...`. Throws a `ScriptError` or a `Rejection`. */
+/** Compiles a script into a function whose scope must hold only `...`. Throws a `ScriptError` or a `Rejection`. */
 export const parse = (source: string): (scope: Expressions.Scope) => Value => {
   const body = Statements.functionBody(new Parser(source).chunk())
   return (scope) => body(scope)[0]

@@ -13,14 +13,14 @@ interface Invocation {
   readonly keys: ReadonlyArray<string>
   readonly args: ReadonlyArray<string>
   readonly budget: Budget
-  /** Runs a command. The script can handle an error that this returns, but not one that it throws. */
+  /** Runs a Redis command. The script can catch an error that is returned, but not an error that is thrown. */
   readonly call: (words: ReadonlyArray<string>) => Reply
 }
 
 export class Script {
   readonly #body: ReturnType<typeof parse>
 
-  /** Throws a `RedisError` if the source does not compile. */
+  /** Compiles a script. Throws a `RedisError` if the source is invalid. */
   constructor(source: string) {
     if (source.startsWith("#!")) throw unsupported("a #! line in a script")
     try {
@@ -30,7 +30,7 @@ export class Script {
     }
   }
 
-  /** Throws a `RedisError` if the script raises an error. */
+  /** Runs the script. Throws a `RedisError` if the script raises an error. */
   run({ args, budget, call, keys }: Invocation): Reply {
     budget.spend(keys.length + args.length)
     const [keyTable, argTable] = [Table.of(keys), Table.of(args)]
@@ -61,10 +61,10 @@ const toValue = (reply: Reply): Value => {
 
 const replyDepthMax = 100
 
-/** Fields by which a script returns a RESP3 type. */
+/** The table fields that a script sets to return a RESP3 type. Holdfast does not support them. */
 const typedFields = ["double", "map", "set", "big_number", "verbatim_string"]
 
-/** Tables can contain each other many times over, so the conversion is charged too. */
+/** Converts a Lua value to a reply. This is charged to the CPU budget, because shared tables can expand enormously. */
 const toReply = (value: Value, budget: Budget, depth: number): Reply => {
   budget.spend(1)
   if (typeof value === "number") return toInteger(value)

@@ -15,7 +15,7 @@ class Exit {
 
 const breakExit = new Exit(null)
 
-/** Returns the scope of the next statement, or an exit. */
+/** A compiled statement. Running it returns the scope for the next statement, or an `Exit` for `return` or `break`. */
 export type Statement = (scope: Scope) => Scope | Exit
 
 export type Block = (scope: Scope) => Exit | null
@@ -44,14 +44,14 @@ export const local = (count: number, values: ReadonlyArray<Expression>): Stateme
   return (scope) => declareAll(scope, count, evaluateValues(scope))
 }
 
-/** The function's own name is in its scope. */
+/** Compiles `local function`. The function's name is in scope in its own body, which allows recursion. */
 export const localFunction = (definition: Expression): Statement => (outer) => {
   const scope = declare(outer, undefined)
   scope.value = definition.first(scope)
   return scope
 }
 
-/** Lua 5.1 assigns from right to left. */
+/** Compiles an assignment. As in Lua 5.1, multiple targets are assigned from right to left. */
 export const assign = (targets: ReadonlyArray<Assignable>, values: ReadonlyArray<Expression>): Statement => {
   const evaluateValues = listOf(values)
   return (scope) => {
@@ -96,7 +96,7 @@ const loop = (scope: Scope, iterate: () => Exit | null): Scope | Exit => {
 export const whileLoop = (condition: Expression, body: Block): Statement => (scope) =>
   loop(scope, () => isTruthy(condition.first(scope)) ? body(scope) : breakExit)
 
-/** The condition can use the body's variables, so the parser appends it to the body as an `until` statement. */
+/** Compiles `repeat`. The parser appends the `until` condition to the body, so that it can use the body's variables. */
 export const repeatLoop = (body: Block): Statement => (scope) => loop(scope, () => body(scope))
 
 export const until = (condition: Expression): Statement => (scope) =>

@@ -27,10 +27,10 @@ export class ScriptError {
 }
 
 export class Table {
-  /** Libraries are shared by all scripts. */
+  /** Whether writes are forbidden. Library tables are read-only, because all scripts share them. */
   isReadOnly = false
   readonly #fields = new Map<Value, Value>()
-  /** The keys from 1 to this number are all present. */
+  /** A cached lower bound for the table's length: the keys from 1 to this number are all present. */
   #knownLength = 0
 
   static of(values: Values): Table {
@@ -64,7 +64,7 @@ export class Table {
     }
   }
 
-  /** The number of values before the first nil. For a table with holes, Lua may return any border. */
+  /** Returns the number of values before the first nil. For a table with gaps, real Lua may stop at any gap. */
   length(budget: Budget): number {
     while (this.#fields.has(this.#knownLength + 1)) {
       budget.spend(0.25)
@@ -90,7 +90,7 @@ const decimal = /^[\t-\r ]*([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)[\t-\r ]*
 const hexadecimal = /^[\t-\r ]*([+-]?)(0x[\da-f]+)[\t-\r ]*$/i
 const nonFinite = /^[\t-\r ]*([+-]?)(inf|infinity|nan)[\t-\r ]*$/i
 
-/** Converts a string as C's `strtod` does, except for hexadecimal fractions. Undefined if it is not a number. */
+/** Converts a value to a number like C's `strtod`, but without hexadecimal fractions. Returns undefined on failure. */
 export const toNumber = (value: Value): number | undefined => {
   if (typeof value !== "string") return typeof value === "number" ? value : undefined
   const digits = decimal.exec(value)?.[1]
@@ -100,7 +100,7 @@ export const toNumber = (value: Value): number | undefined => {
   return (sign === "-" ? -1 : 1) * (/^i/i.test(word) ? Infinity : Number(word))
 }
 
-/** Formats like C's `%.14g`. */
+/** Formats a number like C's `%.14g`. */
 const formatNumber = (value: number): string => {
   if (Object.is(value, -0)) return "-0"
   if (Number.isInteger(value) && Math.abs(value) < 1e14) return String(value)
@@ -112,7 +112,7 @@ const formatNumber = (value: number): string => {
   return `${mantissa}e${exponent[0]}${exponent.slice(1).padStart(2, "0")}`
 }
 
-/** Rounds to 14 digits. `toPrecision` rounds an exact tie away from zero, and C rounds it to the even digit. */
+/** Rounds to 14 significant digits, with ties to even as in C. `toPrecision` alone would round ties away from zero. */
 const roundHalfToEven = (value: number): number => {
   const [, kept, exponent] = /^(-?\d\.\d{12}[02468])50+(e.*)$/.exec(value.toExponential(20)) ?? []
   return Number(kept === undefined ? value.toPrecision(14) : kept + exponent)
@@ -124,5 +124,5 @@ export const toText = (value: Value): string => {
   return typeof value === "boolean" ? String(value) : typeOf(value)
 }
 
-/** Converts like C's cast to `long long` on x86-64, where a number out of range becomes the minimum. */
+/** Truncates a number like C's cast to `long long` on x86-64, where an out-of-range value becomes the minimum. */
 export const toInteger = (value: number): number => Math.abs(value) < 2 ** 63 ? Math.trunc(value) + 0 : -(2 ** 63)
