@@ -1,6 +1,6 @@
 /**
- * A node as `holdfast dev` runs it. It differs from production in two ways: its links can be cut, and its dashboard
- * can control the `holdfast dev` process.
+ * Assembles a node for `holdfast dev`. Unlike in production, its peer connections can be cut, and its dashboard can
+ * control the `holdfast dev` process.
  */
 import { Layer } from "effect"
 import { DevControl } from "../server/DevControl.ts"

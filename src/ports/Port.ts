@@ -1,6 +1,6 @@
 /**
- * What all client ports share: the listener, the connection limit and TLS. Every port presents the cluster keys. Ports
- * for third-party clients also present the configured certificate.
+ * Shared setup for all client ports: the listener, the connection limit and TLS. Every port supports TLS with the
+ * cluster keys. The ports for third-party clients also present the configured certificate.
  */
 import { Effect, type Scope } from "effect"
 import type { Server } from "node:net"
@@ -14,7 +14,7 @@ export interface Options
   extends Partial<Omit<TlsDetection.Options, "keys" | "certificate">>, Omit<ConnectionLimiter.Options, "enter">
 {}
 
-/** The connections close with the scope, after their pending writes. */
+/** Creates a port's connection limiter. When the scope closes, connections are closed after their pending writes. */
 export const makeLimiter = Effect.fnUntraced(function*(
   { alwaysRequestsCertificate = false, connectionsMax, onNearLimit, ...entry }: Options
 ): Effect.fn.Return<ConnectionLimiter.ConnectionLimiter, never, ClusterKeys | OwnCertificate | Scope.Scope> {
@@ -28,7 +28,7 @@ export const makeLimiter = Effect.fnUntraced(function*(
   return limiter
 })
 
-/** Listens until the scope closes. */
+/** Binds a server to its address, and keeps it listening until the scope closes. */
 export const listen = (
   server: Server,
   protocol: "RPC" | "Redis" | "etcd",
@@ -36,7 +36,7 @@ export const listen = (
 ): Effect.Effect<void, CannotListen, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.callback((resume) => {
-      // The listener is never removed: without one, a failed accept would crash the process.
+      // The error listener is never removed, because a failed accept would then crash the process.
       server.on("error", (cause) => resume(Effect.fail(cannotListen(protocol, { host, port }, cause))))
       server.listen({ host, port }, () => resume(Effect.void))
     }),

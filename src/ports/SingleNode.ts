@@ -1,6 +1,6 @@
 /**
- * Assembles a production node: SQLite for the log, TCP between nodes, the guarded services, and the client ports. It
- * requires only a `NodeConfig`.
+ * Assembles a production node: the SQLite log, the TCP peer transport, the access-controlled services and the client
+ * ports. The only dependency is `NodeConfig`.
  */
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -78,7 +78,7 @@ const node = RaftNode.layer.pipe(
   Layer.provide([LockStore.layer, Layer.provideMerge(snapshotStore, logStore), transport])
 )
 
-/** Finalized first, so that the node still serves requests while it transfers leadership. */
+/** Transfers leadership at shutdown. This layer is finalized first, so the node keeps serving requests meanwhile. */
 const leadershipTransfer = Layer.effectDiscard(
   Effect.flatMap(RaftNode, ({ handOver }) => Effect.addFinalizer(() => handOver))
 )
@@ -92,7 +92,7 @@ const services = Layer.mergeAll(
   Layer.provide(ClusterView.layer, PeerHttp.layer)
 ).pipe(Layer.provideMerge(ClusterStatus.layer))
 
-/** The services that the ports use. */
+/** The services that the client ports use, wrapped in permission checks. */
 const guarded = GuardedServices.layer.pipe(Layer.provide(services), Layer.provideMerge(Guard.layer))
 
 const layer = leadershipTransfer.pipe(

@@ -1,5 +1,5 @@
 /**
- * The response header with the API version. Nodes of the first release omit it: they reject `pollMs`, and accept lock
- * names only in the path. Version 2 rejects a renewal with `ttlMs`.
+ * The response header that reports the API version. Nodes of the first release omit the header, reject `pollMs`, and
+ * accept lock names only in the path. Nodes with API version 2 reject a renewal that has `ttlMs`.
  */
 export const apiVersion = { "holdfast-api": "3" } as const

@@ -1,6 +1,6 @@
 /**
- * Identifies the caller of an HTTP request by its access key, or else by its login cookie. A request with neither is
- * unauthenticated, and so is one with another kind of bearer token, which a proxy may have added.
+ * Identifies the caller of an HTTP request by its access key or, failing that, its login cookie. A request with neither
+ * is unauthenticated. Bearer tokens that are not access keys are ignored, because a proxy may have added them.
  */
 import { Context, Effect, Layer, Result } from "effect"
 import { HttpServerRequest } from "effect/http"
@@ -53,7 +53,7 @@ const hashIn = (text: string): string | null => Result.match(parse(text), { onSu
 
 const noKeyMessages = { needsKey: DenialMessages.noHeader, needsAdminKey: DenialMessages.noAdminHeader }
 
-/** Explains a header that resembles a key. Users often drop a character or add quotes. */
+/** Chooses the error message for an `Authorization` header with a garbled key, such as a truncated or quoted key. */
 const messagesFor = (authorization: string) => {
   const [text] = /hfk_[^\s"']*/.exec(authorization) ?? []
   if (text === undefined) return noKeyMessages
@@ -64,7 +64,7 @@ const messagesFor = (authorization: string) => {
   return { needsKey: message, needsAdminKey: message }
 }
 
-/** Runs a handler as the caller that sent the request. */
+/** Authenticates a request, and runs its handler with the caller's identity. */
 export class Authenticate
   extends Context.Service<Authenticate, Effect.Success<typeof makeAuthenticate>>()("server/http/Authenticate")
 {
@@ -78,9 +78,9 @@ type Headers = Readonly<Record<string, string | undefined>>
 const proxyHeaders = ["forwarded", "x-forwarded-for", "x-forwarded-proto", "via"]
 
 /**
- * How the request reached a proxy in front of the node, which the connection does not reveal for a local proxy such as
- * a sidecar. `unknown` if a proxy reports no protocol, `plain` if any proxy reports one without TLS, and `direct` if
- * there is no sign of a proxy.
+ * Determines from the forwarding headers whether a request reached a reverse proxy, such as a sidecar, over TLS.
+ * Returns `direct` if there are no such headers, `unknown` if they report no protocol, and `plain` if any proxy reports
+ * an unencrypted protocol.
  */
 const forwardedProtocol = (headers: Headers): "direct" | "tls" | "plain" | "unknown" => {
   if (proxyHeaders.every((name) => headers[name] === undefined)) return "direct"

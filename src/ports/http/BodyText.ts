@@ -7,7 +7,7 @@
 import { isUtf8 } from "node:buffer"
 import { withoutUnset, type Zeros } from "./UnsetFields.ts"
 
-/** Completes a sentence that starts with "`body`". Null if the bytes are valid UTF-8. */
+/** Describes a request body's encoding error, such as "is UTF-16". Returns null if the bytes are valid UTF-8. */
 export const encodingFault = (bytes: Uint8Array): string | null => {
   const [first, second] = bytes
   const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff) ||
@@ -16,7 +16,7 @@ export const encodingFault = (bytes: Uint8Array): string | null => {
   return isUtf8(bytes) ? null : "is not valid UTF-8"
 }
 
-/** Removes the unset fields. Invalid JSON is returned unchanged. */
+/** Removes unset fields from a JSON request body. Invalid JSON is returned unchanged. */
 export const withoutUnsetIn = (text: string, zeros: Zeros): string => {
   if (!/null|""|\b0\b/.test(text)) return text
   const value = parse(text)
@@ -33,7 +33,7 @@ const parse = (text: string): unknown => {
   }
 }
 
-/** A suffix for "is not JSON" that names a common mistake, or an empty string. It never echoes the input. */
+/** Returns a hint to append to "is not JSON" if the body has a common mistake, or else "". Never echoes the input. */
 export const syntaxFault = (text: string): string => {
   const message = parseErrorOf(text)
   const position = / at position (\d+)/.exec(message)?.[1]

@@ -1,8 +1,8 @@
 /**
  * A static text asset, served with gzip compression and an ETag.
  *
- * A URL whose query is the hash of the content is immutable, so browsers cache it forever. They revalidate any other
- * URL on every use. After an upgrade, a page therefore never mixes files of two releases.
+ * A URL whose query string is the content hash is immutable, so browsers cache it forever. Any other URL is revalidated
+ * on every use. After an upgrade, a page therefore never mixes files from two releases.
  */
 import { Effect } from "effect"
 import { HttpEffect, HttpServerRequest, HttpServerResponse } from "effect/http"
@@ -25,7 +25,7 @@ const types: Readonly<Record<string, string>> = {
   svg: "image/svg+xml"
 }
 
-/** The text is compressed on the first request. */
+/** Creates a static asset. Its text is compressed lazily, on the first request. */
 export const make = (kind: string, text: string, headers: BrowserFile["headers"] = {}): BrowserFile => {
   const hash = createHash("sha256").update(JSON.stringify([text, headers])).digest("base64url").slice(0, 12)
   return {
@@ -37,7 +37,7 @@ export const make = (kind: string, text: string, headers: BrowserFile["headers"]
   }
 }
 
-/** An HTML page whose Content-Security-Policy permits only the `allowed` directives, and forbids framing. */
+/** Creates an HTML page whose Content-Security-Policy permits only the `allowed` directives and forbids framing. */
 export const makePage = (html: string, allowed: ReadonlyArray<string>): BrowserFile =>
   make("html", html, {
     "content-security-policy": [
@@ -78,7 +78,7 @@ export const answer = Effect.fnUntraced(function*(file: BrowserFile) {
     : HttpServerResponse.text(file.text, { contentType, headers })
 })
 
-/** The root middleware marks every response as uncacheable, so these headers must be set after it. */
+/** Sets headers just before the response is sent, overriding the root middleware's `no-store` cache header. */
 const overrideHeaders = (headers: Readonly<Record<string, string>>) =>
   HttpEffect.appendPreResponseHandler((_, response) => Effect.succeed(HttpServerResponse.setHeaders(response, headers)))
 

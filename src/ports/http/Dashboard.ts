@@ -19,7 +19,7 @@ export const routes = [
   { method: "GET", path: "/docs" }
 ] as const
 
-/** The paths of the libraries, by import specifier. */
+/** The URL paths of the third-party libraries, by import specifier. */
 const libraries: Readonly<Record<string, string>> = {
   "preact": "ui/vendor/preact.js",
   "preact/hooks": "ui/vendor/hooks.js",
@@ -28,7 +28,7 @@ const libraries: Readonly<Record<string, string>> = {
   "uplot": "ui/vendor/uplot.js"
 }
 
-/** By path. Paths are relative, because a proxy may serve the page under a prefix. */
+/** The dashboard's static assets by URL path. Paths are relative, because a proxy may add a path prefix. */
 type Assets = ReadonlyMap<string, BrowserFile.BrowserFile>
 
 const assetsOf = ({ libraries, own }: DashboardFiles): Assets => {
@@ -39,10 +39,10 @@ const assetsOf = ({ libraries, own }: DashboardFiles): Assets => {
   return new Map([...under("ui", own), ...under("ui/vendor", libraries)])
 }
 
-/** The URL that browsers may cache forever. */
+/** Returns an asset's URL with its content hash, which browsers may cache forever. */
 const hashedUrl = (assets: Assets, path: string): string => `${path}?${assets.get(path)!.hash}`
 
-/** Scripts import each other by plain name, and the import map resolves each name to its hashed URL. */
+/** Builds the import map, which resolves the plain module names in the scripts to their content-hashed URLs. */
 const importMapOf = (assets: Assets): string => {
   const own = [...assets.keys()].filter((path) => path.endsWith(".js")).map((path) => [`./${path}`, path] as const)
   const imports = [...Object.entries(libraries), ...own].map(([name, path]) => [name, `./${hashedUrl(assets, path)}`])
@@ -62,7 +62,7 @@ const moduleGraph = (assets: Assets, script: string): ReadonlyArray<string> => {
   return [...found]
 }
 
-/** The page may run only this node's files and the import map, and may send requests only to this node. */
+/** The Content-Security-Policy directives: run only this node's files and the import map, and connect only to it. */
 const policyFor = (importMap: string): ReadonlyArray<string> => [
   `script-src 'self' ${BrowserFile.sourceOf(importMap)}`,
   "style-src 'self'",

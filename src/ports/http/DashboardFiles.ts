@@ -1,8 +1,8 @@
 /**
  * Reads the dashboard's static assets: its own sources, with types stripped, and its libraries from their packages.
  *
- * The package build calls `readFiles` and inlines the result, so an installed node needs neither the sources, the
- * libraries nor the compiler.
+ * The package build calls `readFiles` and inlines the result, so an installed node does not need the sources, the
+ * libraries or the compiler.
  */
 import { Effect } from "effect"
 import { readdirSync, readFileSync } from "node:fs"
@@ -11,14 +11,14 @@ import { dirname, join } from "node:path"
 
 export interface DashboardFiles {
   readonly page: string
-  /** By the file name that the browser requests. */
+  /** The contents of the dashboard's own files, by the file name that the browser requests. */
   readonly own: Readonly<Record<string, string>>
   readonly libraries: Readonly<Record<string, string>>
 }
 
 const pageFile = "index.html"
 
-/** The module to resolve, and the file to read from its directory. */
+/** For each third-party asset, the npm module to resolve and the file to read from that module's directory. */
 const libraryFiles: Readonly<Record<string, readonly [module: string, file: string]>> = {
   "preact.js": ["preact", "preact.mjs"],
   "hooks.js": ["preact/hooks", "hooks.mjs"],

@@ -1,7 +1,8 @@
 /**
- * The fault-injection routes for the dashboard of `holdfast dev`. Other nodes do not serve them.
+ * Fault-injection routes for the dashboard. They are served only by nodes that run under `holdfast dev`.
  *
- * Requests about processes are forwarded to `holdfast dev`. A link is cut by the nodes at both of its ends.
+ * Requests that control node processes are forwarded to `holdfast dev`. To cut a peer connection, the nodes at both
+ * ends block it.
  */
 import { Effect, Layer, Schema } from "effect"
 import {
@@ -33,10 +34,10 @@ export const routes = [
 const Link = Schema.Struct({ a: NodeId, b: NodeId, cut: Schema.Boolean })
 const Cut = Schema.Struct({ peer: NodeId, cut: Schema.Boolean })
 
-/** The other node may be frozen. */
+/** The timeout for a request to a peer, whose process may be frozen. */
 const peerTimeoutMillis = 2000
 
-/** The dashboard sends valid bodies, so other callers get only a brief error. */
+/** Decodes a JSON request body. The error is brief, because the only intended caller is the dashboard. */
 const bodyOf = <A>(schema: Schema.Codec<A, unknown>) =>
   Effect.mapError(
     HttpServerRequest.schemaBodyJson(schema),
@@ -45,7 +46,7 @@ const bodyOf = <A>(schema: Schema.Codec<A, unknown>) =>
 
 type Handler<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
 
-/** Injecting a fault requires the same permission as a leadership transfer. */
+/** Builds the permission check for fault injection, which requires the same permission as a leadership transfer. */
 const makeForOperators = Effect.gen(function*() {
   const authenticate = yield* Authenticate
   const guard = yield* Guard
@@ -97,7 +98,7 @@ const makeRoutes = Effect.fnUntraced(function*({ address, token }: DevControl) {
       "POST",
       "/dev/links",
       forOperators(Effect.flatMap(bodyOf(Link), ({ a, b, cut }) =>
-        // One end suffices to cut a link. Restoring it takes both, so the request must be repeated for a frozen end.
+        // Either node can cut the connection, but both must restore it. If one is frozen, the request must be retried.
         Effect.as(Effect.all([cutAt(a, b, cut), cutAt(b, a, cut)], { concurrency: 2 }), done)))
     ),
     HttpRouter.add(

@@ -2,8 +2,8 @@
  * The handlers of the HTTP API. Each endpoint maps to one call of a guarded service, after the API's schemas have
  * validated the input.
  *
- * When a client disconnects, the server interrupts its handler, which withdraws an acquire or ends an event stream. A
- * grant is written to the socket without any asynchronous step, so a disconnect in between cannot be missed.
+ * When a client disconnects, the server interrupts its handler, which cancels an acquire or ends an event stream. A
+ * grant is written to the socket synchronously, so the client cannot disconnect unnoticed just before the write.
  */
 import { Effect, Layer, Stream } from "effect"
 import { HttpEffect, HttpServerResponse } from "effect/http"
@@ -92,8 +92,8 @@ const eventHandlers = (api: Api) =>
         }))))
 
 /**
- * Proxies may buffer a response or compress it in blocks, which would delay events indefinitely. One header disables
- * that in nginx, and `no-transform` in other proxies.
+ * Disables proxy buffering and compression, which could delay streamed events indefinitely. nginx honors
+ * `X-Accel-Buffering`, and other proxies honor `no-transform`.
  */
 const unbuffered = HttpEffect.appendPreResponseHandler((_, response) =>
   Effect.succeed(
@@ -127,7 +127,7 @@ const clusterHandlers = (api: Api) =>
 
 const revoked = { revoked: true as const }
 
-/** The `__Host-` prefix of the name requires these options. They hide the cookie from scripts and other sites. */
+/** The login cookie's options, as its `__Host-` prefix requires. They hide the cookie from scripts and other sites. */
 const cookieOptions = { path: "/", httpOnly: true, secure: true, sameSite: "strict" } as const
 
 const setCookie = (value: string, maxAge: number) =>
@@ -135,7 +135,7 @@ const setCookie = (value: string, maxAge: number) =>
     Effect.succeed(HttpServerResponse.setCookieUnsafe(response, cookieName, value, { ...cookieOptions, maxAge }))
   )
 
-/** The guard has already checked the key. While authentication is disabled, it also admits callers without one. */
+/** Sets the login cookie. Rejects a caller without a key, which gets this far only if authentication is optional. */
 const logIn = ({ begin }: Logins["Service"]) =>
   Effect.gen(function*() {
     const { key } = yield* CurrentCaller

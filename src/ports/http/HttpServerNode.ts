@@ -1,6 +1,6 @@
 /**
- * Node's HTTP server, with limits against misbehaving clients: slow headers and bodies, dead connections, connection
- * floods and malformed input. It does not limit how long a response takes.
+ * The Node.js HTTP server, with protection against slow headers and bodies, dead connections, connection floods and
+ * malformed input. Response time is not limited.
  */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { Clock, Context, Effect, Layer, Schema } from "effect"
@@ -19,9 +19,9 @@ import { Pipelining } from "./Pipelining.ts"
 
 export interface Options {
   readonly host: string
-  /** 0 chooses a free port; `HttpServer` has its number. */
+  /** The port to listen on. With 0, a free port is chosen, and the `HttpServer` service reports it. */
   readonly port: number
-  /** Further connections are closed at once. Default: 10,000. */
+  /** The maximum number of connections. Excess connections are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
   /** How long a connection may be idle. Default: 620,000. */
   readonly keepAliveMillis?: number | undefined
@@ -43,7 +43,7 @@ export const layer = (options: Options) =>
       }
     })
     yield* acceptConnections(server, limiter, served)
-    // By the end of a shutdown, the remaining clients either have their response or will not get one.
+    // By the end of a shutdown, every response that will ever be sent has been sent.
     yield* Effect.addFinalizer(() => Effect.sync(() => server.closeAllConnections()))
     const http = yield* NodeHttpServer.make(() => server, { host: options.host, port: options.port }).pipe(
       Effect.mapError(({ cause }) => cannotListen("HTTP", options, cause))
@@ -89,7 +89,7 @@ const makeServer = (keepAliveMillis: number): Server => {
   return server
 }
 
-/** Hands a connection to Node's parser only after TLS detection. */
+/** Accepts connections, and passes each one to the Node.js HTTP parser only after TLS detection. */
 const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: ConnectionLimiter, served: Set<Socket>) {
   const pipelining = new Pipelining(server, yield* FairScheduler.make)
   const [parse, ...others] = server.listeners("connection")
@@ -106,7 +106,7 @@ const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: C
   for (const other of others) server.on("connection", other as (net: Socket) => void)
 })
 
-/** Node's internal field for the response in progress, which its default error handler reads too. */
+/** A socket with the Node.js-internal field for the response in progress, which the default error handler uses too. */
 interface HttpSocket extends Duplex {
   readonly _httpMessage?: { readonly _headerSent: boolean } | null
 }
@@ -147,8 +147,8 @@ const responsesByCode: Readonly<Record<string, string>> = {
 const warningIntervalMillis = 3_600_000
 
 /**
- * Warns about clients whose TLS version is too old, at most once an hour and only if a setting would admit them.
- * Otherwise the only symptom is on the client, such as a load balancer that returns 502.
+ * Logs a warning, at most once an hour, when a client is rejected for an old TLS version that a setting could allow.
+ * Without the warning, the only symptom would be on the client side, such as a 502 from a load balancer.
  */
 const makeOldTlsWarning = (certificate: (() => Certificate) | null): (from: string) => Effect.Effect<void> => {
   let nextMillis = 0

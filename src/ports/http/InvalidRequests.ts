@@ -46,7 +46,7 @@ interface Fault {
   readonly leaf: SchemaIssue.Issue
 }
 
-// Finds the first issue. One that concerns no single field is attributed to the body.
+// Finds the first schema issue. An issue that belongs to no particular field is attributed to the body.
 const faultOf = (issue: SchemaIssue.Issue, field?: string): Fault => {
   switch (issue._tag) {
     case "Filter":
@@ -65,7 +65,7 @@ const faultOf = (issue: SchemaIssue.Issue, field?: string): Fault => {
   }
 }
 
-// An acquire has two variants, and the first requires a session. Without one, the caller meant the other variant.
+// An acquire has two variants, and the first requires `session`. If that is missing, the caller meant the second.
 const isOtherShape = ({ field, leaf }: Fault): boolean => field === "session" && leaf._tag === "MissingKey"
 
 const knownFields = ({ ast }: SchemaIssue.UnexpectedKey): ReadonlyArray<string> =>

@@ -15,7 +15,7 @@ const hashOf = (html: string, element: "script" | "style"): string => {
   return BrowserFile.sourceOf(text)
 }
 
-/** The page may run only its own script and style, and may send no requests. */
+/** The Content-Security-Policy directives: the page may use only its inline script and style, and no network. */
 const policyFor = (html: string): ReadonlyArray<string> => [
   `script-src ${hashOf(html, "script")}`,
   `style-src ${hashOf(html, "style")}`,

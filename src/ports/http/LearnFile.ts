@@ -1,8 +1,8 @@
 /**
  * Builds the Raft tutorial as one self-contained HTML file, which any web server can host.
  *
- * In a clone it is bundled on the first request. The package build calls `readLearn` and inlines the result, so an
- * installed node needs neither the sources nor a bundler.
+ * In a source checkout, the file is bundled on the first request. The package build calls `readLearn` and inlines the
+ * result, so an installed node needs neither the sources nor a bundler.
  */
 import { Effect } from "effect"
 import { readFileSync } from "node:fs"

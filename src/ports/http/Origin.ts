@@ -2,9 +2,9 @@
  * Detects cross-origin writes (CSRF). A browser sends `Origin` with such a request; scripts and client libraries do
  * not.
  *
- * The node's own origin is the address at which the browser reached it. A host name counts only if the `ownOrigins`
+ * The node's own origin is the address at which the browser reached it. A host name is trusted only if the `ownOrigins`
  * setting or the node's certificate lists it, because the owner of any domain can point it at this node (DNS
- * rebinding). IP addresses and `localhost` are not subject to that.
+ * rebinding). IP addresses and `localhost` are always trusted.
  */
 import { Context } from "effect"
 import type { HttpServerRequest } from "effect/http"

@@ -1,6 +1,6 @@
 /**
- * The methods that each path accepts, for 404 and 405 responses and for OPTIONS. It matches paths exactly as the router
- * does.
+ * Looks up the HTTP methods that a path accepts, for 404, 405 and OPTIONS responses. Paths are matched exactly as the
+ * router matches them.
  */
 import { FindMyWay, type HttpMethod, type HttpRouter } from "effect/http"
 
@@ -10,15 +10,15 @@ export interface Route {
 }
 
 export interface Paths {
-  /** The route template for this method, or else for any other. It has parameter names, never their values. */
+  /** Returns the route template, without parameter values, that matches a request. Falls back to other methods. */
   readonly pathOf: (method: string, target: string) => string | undefined
-  /** Empty if there is no such path. */
+  /** Returns the methods that a path accepts, or an empty array if the path does not exist. */
   readonly methodsOf: (target: string) => ReadonlyArray<string>
 }
 
 /**
- * Shared with the router, whose defaults would conflate different locks: they ignore case, and treat `//` (an empty
- * name) as `/`. A parameter may be as long as Node's limit for all headers.
+ * The router's configuration. The defaults would confuse different lock names, because they ignore case and treat `//`
+ * (an empty name) as `/`. A path parameter may be as long as the Node.js limit for the request headers.
  */
 export const routerConfig = {
   caseSensitive: true,

@@ -2,15 +2,15 @@
  * Throttles HTTP pipelining. Node parses all pipelined requests in its buffer at once, which can be thousands, and
  * fails each one separately when the connection breaks. One client could thus delay heartbeats and cause an election.
  *
- * Node's parser therefore gets one request at a time, and the next one after other clients have had a turn. Clients
- * that do not pipeline are unaffected.
+ * The parser is therefore fed one request at a time, yielding to other clients in between. Clients that do not pipeline
+ * are unaffected.
  */
 import { Buffer } from "node:buffer"
 import type { IncomingMessage, Server, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import type { TakeTurn } from "../../net/FairScheduler.ts"
 
-/** The limit on requests queued behind the current response. Further requests stay unread. */
+/** The maximum number of requests queued behind the current response. Further requests are left unread. */
 const queuedMax = 32
 
 export class Pipelining {
@@ -27,7 +27,7 @@ export class Pipelining {
     }
   }
 
-  /** Call this right after handing the connection to Node's parser. */
+  /** Starts throttling a connection. Call this immediately after passing the socket to the Node.js HTTP parser. */
   serve(socket: Socket): void {
     const [parse] = socket.listeners("data")
     if (parse === undefined) throw new Error("broken invariant: a node:http server has a data listener")
@@ -41,7 +41,7 @@ class Pipeline {
   readonly #parse: (bytes: Buffer) => void
   readonly #takeTurn: TakeTurn
   readonly #responses = new Set<ServerResponse>()
-  /** Whether the unread input is waiting for a turn, or for the queue to shrink. */
+  /** Whether reading is paused until the scheduler resumes this connection or its response queue shrinks. */
   #isHeld = false
 
   constructor(socket: Socket, parse: (bytes: Buffer) => void, takeTurn: TakeTurn) {
@@ -94,7 +94,7 @@ class Pipeline {
 
 const headEnd = Buffer.from("\r\n\r\n")
 
-/** The length up to the end of the first header block, or the whole length if there is no second one. */
+/** Returns how many bytes to parse next: up to the end of the first header block if there are several, else all. */
 const firstRequestLength = (bytes: Buffer): number => {
   const first = bytes.indexOf(headEnd)
   const isAlone = first < 0 || bytes.indexOf(headEnd, first + headEnd.length) < 0

@@ -1,14 +1,14 @@
 /**
- * The pages that the `type` of a problem links to. Each explains the problem and the remedy.
+ * The help pages that the `type` URL of an error response (RFC 9457) links to. Each explains an error and its remedy.
  *
- * The node serves them itself, and they load nothing from other hosts.
+ * The node serves the pages itself, and they load nothing from other hosts.
  */
 import { Effect } from "effect"
 import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
 import { NotFound, problems, type Slug } from "../../api/Problems.ts"
 import * as BrowserFile from "./BrowserFile.ts"
 
-/** Backticks mark code. */
+/** The text of one error help page. Text in backticks is rendered as code. */
 interface Page {
   readonly meaning: string
   readonly remedy: string
@@ -26,7 +26,7 @@ const pages: Record<Slug, Page> = {
   },
   "mode-conflict": {
     meaning: "While a lock is in use, its number of permits can be changed only with `resize`, and an owner can " +
-      "request it in only one mode. `mode` and `permits` render the lock's current values. Nothing was done.",
+      "request it in only one mode. `mode` and `permits` show the lock's current values. Nothing was done.",
     remedy: "Use the same `mode` and `permits` as the other clients of this lock, or use another owner."
   },
   "deadlock": {
@@ -165,7 +165,7 @@ export const layer = HttpRouter.add(
 
 const policy = "default-src 'none'; img-src 'self'; style-src 'self'; frame-ancestors 'none'"
 
-/** For an unknown slug, a browser gets a page, and a program gets the usual problem. */
+/** Responds to an unknown problem type with an HTML page for browsers, and a JSON 404 for other clients. */
 const unknownSlug = Effect.flatMap(
   HttpServerRequest.HttpServerRequest,
   ({ headers }) =>

@@ -1,8 +1,8 @@
 /**
  * The middleware around every API endpoint. It validates the query, reads the body up to its size limit, and turns
- * invalid requests and defects into problems.
+ * invalid requests and unexpected exceptions into error responses.
  *
- * A defect is logged with the route template. URLs and bodies are never logged, because they may contain session IDs.
+ * An exception is logged with the route template. URLs and bodies are never logged, since they may contain session IDs.
  */
 import { ByteSize, Cause, Effect, Layer, SchemaAST, type Types } from "effect"
 import {
@@ -102,7 +102,7 @@ const compressed = new UnsupportedMediaType({
 
 const isPlain = (contentEncoding = "identity"): boolean => /^\s*(identity)?\s*$/i.test(contentEncoding)
 
-/** For a compressed body, also lists the accepted encodings (RFC 9110 §12.5.3). */
+/** Builds the error response for an invalid body. If it was compressed, adds `Accept-Encoding` (RFC 9110 §12.5.3). */
 const rejectBody = (problem: BodyError) =>
   Effect.map(
     HttpServerRespondable.toResponse(problem),
@@ -138,8 +138,8 @@ interface Route {
 }
 
 /**
- * Rejects unknown query parameters, except on health checks, and returns those that are set. Otherwise
- * `POST /cluster/leader/transfer?to=node2` would ignore `to` and transfer leadership to any node.
+ * Returns the query parameters that are set, and rejects unknown ones, except on health checks. Without this check,
+ * `POST /cluster/leader/transfer?to=node2` would ignore `to` and transfer leadership to an arbitrary node.
  */
 const checkQuery = ({ endpoint, group }: Route) => {
   const known = fieldsOf(endpoint)

@@ -1,6 +1,6 @@
 /**
  * The middleware around all routes. It normalizes the request target, rejects cross-origin writes, records metrics and
- * spans, and returns a problem for a request that matches no route.
+ * spans, and returns an error response for a request that matches no route.
  *
  * A request that is interrupted by a shutdown gets `OutcomeUnknown`. A client that has disconnected gets no response.
  */
@@ -53,7 +53,7 @@ export const layer = (paths: Paths) =>
 // Responses may contain session IDs, and become outdated quickly.
 const headers = { ...apiVersion, "cache-control": "no-store", "x-content-type-options": "nosniff" }
 
-/** The response to a stale read reports how far out of date the node may be. */
+/** Matches the URL of a stale read, whose response has a header that reports how far behind the node may be. */
 const isStale = /[?&]consistency=stale(&|$)/
 const ageHeader = "holdfast-age-ms"
 
@@ -97,7 +97,7 @@ const unrouted = (methods: ReadonlyArray<string>, method: string, url: string) =
 
 const hasSplitName = /^\/v1\/locks?\/[^?]*\/[^?]/
 
-/** The node does not rejoin a name from several segments, because a proxy may also have merged consecutive slashes. */
+/** The error for a lock name split over path segments. It cannot be rejoined, since proxies may merge slashes. */
 const splitNameDetail =
   "This node serves nothing at this path. A slash in a lock name must arrive as `%2F`, and a proxy in front of the " +
   "node may have decoded it. Send the name outside the path: `POST /v1/locks/acquire` (or `release`, `check`) with " +
@@ -118,8 +118,8 @@ const failInternally = (cause: Cause.Cause<unknown>) =>
 type Handler<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
 
 /**
- * Counts and times a request, starting now, so the result must be run immediately. Unknown paths and unusual methods
- * count as `other`, which bounds the number of series.
+ * Records the count and duration of a request. Timing starts at this call, so the returned effect must run immediately.
+ * Unknown paths and unusual methods are labeled `other`, which bounds the number of time series.
  */
 const measure = <E, R>(
   handler: Handler<E, R>,
@@ -145,9 +145,9 @@ const commonMethods = new Set(["GET", "HEAD", "POST", "DELETE", "OPTIONS"])
 const clientClosedRequest = 499
 
 /**
- * The router treats `;` and `#` as the start of a query, and matches no route if the percent-encoding is malformed.
- * This escapes both characters, and replaces malformed parts with `%00`. No name, session, cursor or page accepts a
- * NUL, so each field rejects it with its own message. Node has already rejected bytes above 0x7e.
+ * Normalizes a URL for the router, which treats `;` and `#` as the start of a query and matches no route if the
+ * percent-encoding is malformed. Both characters are escaped, and malformed parts become `%00`. Every parameter rejects
+ * NUL, so the client gets an error that names the parameter. Node.js has already rejected bytes above 0x7e.
  */
 const normalizeTarget = (target: string): string => {
   if (!hasSpecialCharacter.test(target)) return target

@@ -1,7 +1,7 @@
 /**
- * Detects fields that a client has left unset. Many libraries send `null` for them, and Go, C# and Java send 0 or "".
+ * Detects request fields that a client has left unset. Many libraries send them as `null`; Go, C# and Java, as 0 or "".
  *
- * An optional field counts as omitted if it is `null`, or if it is 0 or "" and that value is invalid for it.
+ * An optional field is treated as omitted if it is `null`, or if it is 0 or "" and the field does not allow that value.
  */
 import { Option, Schema, SchemaAST } from "effect"
 import { neverUnset } from "../../api/OpenApiTransform.ts"
@@ -9,7 +9,7 @@ import { neverUnset } from "../../api/OpenApiTransform.ts"
 /** The zero values that mean "unset", by field name. */
 export type Zeros = ReadonlyMap<string, ReadonlyArray<unknown>>
 
-/** A field counts as optional if it is optional in any variant of a schema. */
+/** Finds the values that mean "unset" for each optional field. In a union, any variant can make a field optional. */
 export const zerosIn = (schemas: Iterable<Schema.Top>): Zeros => {
   const optional = [...schemas].flatMap(({ ast }) => fieldsOf(ast)).filter(({ type }) =>
     SchemaAST.isOptional(SchemaAST.toEncoded(type))
@@ -21,7 +21,7 @@ export const zerosIn = (schemas: Iterable<Schema.Top>): Zeros => {
   }))
 }
 
-/** Returns the same object if all fields are set. */
+/** Removes the unset fields from an object. Returns the same object if all fields are set. */
 export const withoutUnset = <Fields extends Readonly<Record<string, unknown>>>(
   fields: Fields,
   zeros: Zeros
@@ -48,6 +48,6 @@ const zerosOf = (type: SchemaAST.AST): ReadonlyArray<unknown> => {
   return isText(sent) ? [""] : []
 }
 
-/** `Never` is the type of `session` in an acquire with an implicit session. */
+/** Whether a field holds a string. `Never` counts, as the type of `session` in an acquire with an implicit session. */
 const isText = (ast: SchemaAST.AST): boolean =>
   SchemaAST.isString(ast) || SchemaAST.isLiteral(ast) || SchemaAST.isUnion(ast) || SchemaAST.isNever(ast)
