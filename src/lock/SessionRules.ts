@@ -23,7 +23,7 @@ export const openSession = (state: LockState, command: OpenSession): void => {
 export const renewSession = (state: LockState, command: RenewSession): void => {
   const { account, leaves = false, request, session } = command
   const living = state.sessions.get(session)
-  // After the client has left, only a duplicate of the renewal that started the minimum hold is accepted.
+  // Only a copy of the renewal that started the minimum hold is accepted after the client has left.
   if (living === undefined || living.isOver(state.time) || (living.isLeft && !leaves)) {
     return state.reply(request, expiredReply(state, session))
   }
