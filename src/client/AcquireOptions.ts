@@ -1,5 +1,5 @@
 /**
- * The acquire options that the Effect and promise clients share. Only their duration types differ.
+ * The acquire options that the Effect and promise clients share. The two clients differ only in their duration types.
  */
 import type { LockMode } from "../api/Fields.ts"
 import type { LockRef } from "./engine/AcquireRequest.ts"
@@ -10,12 +10,12 @@ export interface AcquireOptions<Duration> {
   /** How long to wait for the lock. Default: forever. `tryAcquire` never waits. */
   readonly wait?: Duration | undefined
   /**
-   * Distinguishes holders within one client. An acquire with the same `owner` and `ttl` as an earlier one shares its
-   * grant or its place in the queue. Releasing any of these handles ends the grant for all of them. Default: a unique
-   * owner for each acquire.
+   * An ID that distinguishes holders within one client. Acquires with the same `owner` and `ttl` share one grant or one
+   * position in the queue, and releasing any of their handles ends the grant for all. Default: a unique owner for each
+   * acquire.
    */
   readonly owner?: string | undefined
-  /** Default: `"exclusive"`. */
+  /** Whether to hold the lock exclusively or share it with other readers. Default: `"exclusive"`. */
   readonly mode?: LockMode | undefined
   /**
    * How many holders the lock allows at once, from 1 to 10,000. All users of the lock must specify the same number.
@@ -24,20 +24,20 @@ export interface AcquireOptions<Duration> {
   readonly permits?: number | undefined
   /** How long the lock stays unavailable after its holder's lease expires, up to 1 minute. Default: 0. */
   readonly lockDelay?: Duration | undefined
-  /** The lock is lost after this time even if it is renewed, from 1 second to 1 day. Default: no limit. */
+  /** The maximum time to hold the lock, regardless of renewals, from 1 second to 1 day. Default: no limit. */
   readonly maxHold?: Duration | undefined
   /** A string that other clients can read with the lock, up to 4 KiB of UTF-8. */
   readonly value?: string | undefined
   /**
-   * How many of the `permits` to acquire. The acquire waits until that many are free, and smaller requests behind it do
-   * not overtake it. Default: 1.
+   * How many of the semaphore's `permits` to acquire. The acquire waits until that many are free, and later requests
+   * for fewer permits do not overtake it. Default: 1.
    */
   readonly take?: number | undefined
-  /** Changes the lock's limit to `permits`. A limit cannot be changed from 1 or to 1. Default: false. */
+  /** Changes the semaphore's size to `permits`. The size cannot be changed from 1 or to 1. Default: false. */
   readonly resize?: boolean | undefined
   /**
-   * Force-releases the lock: the current holders get a `notice`, and their grants end after this time. Default: 0,
-   * which disables it. To force-release a lock immediately, first call `free` with `within: 0`.
+   * Force-releases the lock: the current holders get a revocation `notice`, and lose the lock after this time. The
+   * default, 0, disables force-release. To force-release a lock immediately, first call `free` with `within: 0`.
    */
   readonly takeBack?: Duration | undefined
   /**
@@ -52,7 +52,7 @@ export interface AcquireOptions<Duration> {
   readonly progress?: Duration | undefined
 }
 
-/** The options of work that runs under a lock. */
+/** The options for running a function or effect while holding a lock. */
 export interface BaseWorkOptions<Duration> extends AcquireOptions<Duration> {
   /**
    * The minimum hold, measured from the grant, up to 1 day. The lock stays taken for this long even if the work

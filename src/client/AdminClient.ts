@@ -1,7 +1,8 @@
 /**
- * The administrative client. It uses the first node that responds, which forwards leader-only requests to the leader.
+ * The client for cluster administration. It uses the first node that responds, and that node forwards leader-only
+ * requests to the leader.
  *
- * Changes are never retried: if the response to one is lost, the call fails with `OutcomeUnknown`.
+ * Requests that change the cluster are never retried. If the response is lost, the call fails with `OutcomeUnknown`.
  */
 import { Context, Effect, Layer, Result, type Scope, Stream } from "effect"
 import type { RpcClientError } from "effect/rpc"
@@ -50,18 +51,18 @@ export class AdminClient extends Context.Service<AdminClient, {
   readonly takeSnapshot: Effect.Effect<SnapshotTaken, SnapshotFailed | NotAllowed | NodeLost>
   readonly downloadSnapshot: Stream.Stream<Uint8Array, SnapshotFailed | NotAllowed | NodeLost>
 }>()("client/AdminClient") {
-  /** Fails if no node responds. */
+  /** Creates an admin client for the given nodes. Fails if no node responds. */
   static readonly layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<AdminClient, NoNodeAnswers | NotAllowed> =>
     Layer.effect(AdminClient, Effect.map(Effect.flatMap(expandNodes(nodes), connectToAny), clientOf))
 }
 
-/** The status that one node reports. */
+/** Connects to one node and returns its status. */
 export const statusOf = (node: HostAndPort): Effect.Effect<Status, NoAnswer> =>
   Effect.scoped(Effect.map(connect(node), ({ status }) => status))
 
 /**
- * A node's status, with the oldest release to which it can be downgraded, or null if there is none. Nodes of the first
- * release do not report `goesBackTo`.
+ * A node's status and `goesBackTo`, the oldest release to which the node can be downgraded. `goesBackTo` is null if no
+ * downgrade is possible, and absent for nodes of the first release.
  */
 export interface NodeStatusReport {
   readonly status: Status
@@ -77,7 +78,7 @@ export const statusReportOf = (node: HostAndPort): Effect.Effect<NodeStatusRepor
         onFailure: (error) => new NoAnswer({ address, why: describeRpcError(error) })
       })))
 
-/** Tries the nodes in order. The connection closes with the scope. */
+/** Connects to the first node that responds, trying the nodes in order. The connection closes with the scope. */
 export const connectToAny = Effect.fnUntraced(function*(
   nodes: ReadonlyArray<HostAndPort>
 ): Effect.fn.Return<RpcNode, NoNodeAnswers | NotAllowed, Scope.Scope> {
@@ -126,7 +127,7 @@ const orLost =
       (error) => isConnectionError(error) ? lost(address, error) : error as WithoutConnectionError<E>
     )
 
-/** Longer than a node's own request timeout. */
+/** The timeout for a request that changes the cluster. It is longer than a node's own request timeout. */
 const changeMillisMax = 30_000
 
 const orUnknown =

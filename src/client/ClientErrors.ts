@@ -1,5 +1,5 @@
 /**
- * Errors that the client raises itself, as opposed to the problems that nodes return.
+ * Errors that the client raises itself, as opposed to the error responses that nodes return.
  */
 import { Schema } from "effect"
 import { RpcClientError } from "effect/rpc"
@@ -8,7 +8,7 @@ import type { Problem } from "../api/rpc/StreamProtocol.ts"
 import { ProtocolMismatch } from "../api/rpc/Wire.ts"
 import { Forbidden, type NotAllowed, Unauthenticated } from "../api/VersionedProblems.ts"
 
-/** One node did not respond. */
+/** The error for a single node that did not respond. */
 export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {
   address: Schema.String,
   why: Schema.String,
@@ -42,14 +42,14 @@ export const unreachableError = (nodes: ReadonlyArray<NoAnswer>): NoNodeAnswers 
   })
 
 /**
- * Why a lock is no longer held:
- * - `expired`: by the client's own clock, the lease was not renewed in time
- * - `session-ended`: the cluster ended its session
- * - `max-hold`: its `maxHold` elapsed
- * - `freed`: it was force-released, after a `notice`
- * - `no-progress`: its work did not call `beat` within the `progress` timeout
- * - `closed`: its client was closed
- * - `released`: it was released through this handle or another handle of the same owner
+ * The reason why a lock is no longer held:
+ * - `expired`: the lease was not renewed in time, according to the client's own clock
+ * - `session-ended`: the cluster ended the lock's session
+ * - `max-hold`: the `maxHold` time elapsed
+ * - `freed`: the lock was force-released, after a revocation `notice`
+ * - `no-progress`: the work did not call `beat` within the `progress` timeout
+ * - `closed`: the client was closed
+ * - `released`: the lock was released through this handle or another handle of the same owner
  *
  * @example
  * ```ts
@@ -127,7 +127,7 @@ knowEachOther({ LockLost, NoNodeAnswers, Unavailable })
 export const isConnectionError = (error: unknown): error is RpcClientError.RpcClientError =>
   error instanceof RpcClientError.RpcClientError
 
-/** Describes an RPC failure as a phrase that follows the node's address. */
+/** Describes an RPC failure in a short phrase, which is printed after the node's address. */
 export const describeRpcError = (error: unknown): string => {
   if (!isConnectionError(error)) return "failed"
   const { reason } = error
@@ -148,12 +148,12 @@ export const describeRpcError = (error: unknown): string => {
 export const connectTimeoutMessage = "connection timed out"
 
 /**
- * Credentials could not be loaded, or the client or the node failed to authenticate. The message is a phrase that
- * follows the node's address.
+ * Credentials could not be loaded, or the client or the node failed to authenticate. The message is a short phrase,
+ * which is printed after the node's address.
  */
 export class CredentialsError extends Error {}
 
-/** Describes a socket's failure to connect as a phrase that follows the node's address. */
+/** Describes a connection failure in a short phrase, which is printed after the node's address. */
 export const describeConnectError = (cause: unknown): string =>
   cause instanceof CredentialsError ? cause.message : connectErrorMessages[codeOf(cause)] ?? "unreachable"
 
@@ -168,7 +168,7 @@ const connectErrorMessages: Readonly<Record<string, string>> = {
 export const codeOf = (cause: unknown): string => cause instanceof Error && "code" in cause ? String(cause.code) : ""
 
 /**
- * Why an acquire failed. Each error has its name in `_tag`, and details in `detail` or `message`.
+ * The errors that an acquire can fail with. Each error has its name in `_tag`, and details in `detail` or `message`.
  *
  * @example
  * ```ts
@@ -188,7 +188,7 @@ export const codeOf = (cause: unknown): string => cause instanceof Error && "cod
 export type AcquireError = Exclude<Problem, { readonly _tag: "NotHolder" | "RequestStale" }> | Unavailable
 
 /**
- * Why a read failed.
+ * The errors that a read, such as `get` or `check`, can fail with.
  *
  * @example
  * ```ts

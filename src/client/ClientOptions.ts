@@ -18,7 +18,7 @@ import * as RpcTransport from "./transport/RpcTransport.ts"
 import { checkCa } from "./transport/TrustRoots.ts"
 
 /**
- * The options of a client. An invalid option fails with an `InvalidRequest` that names it.
+ * The options of a client. An invalid option causes an `InvalidRequest` error that names the option.
  *
  * @example
  * ```ts
@@ -45,8 +45,8 @@ export interface ClientOptions {
   /** Additional HTTP headers: an object, or a function that is called for each request. */
   readonly headers?: HttpHeaders | undefined
   /**
-   * The access key, or a function that returns it for each new connection. With a key, the client uses TLS and sends
-   * the key only after it has verified the node's certificate. Default: `HOLDFAST_KEY` or the contents of
+   * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
+   * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
    * `HOLDFAST_KEY_FILE`, used as soon as a node requires authentication.
    */
   readonly key?: KeySource | undefined
@@ -55,7 +55,7 @@ export interface ClientOptions {
    * Node's trust store. Default: the contents of `HOLDFAST_CA_FILE`, or none.
    */
   readonly ca?: string | undefined
-  /** How long a lock stays held after its holder crashes. An acquire can override it. Default: 15 seconds. */
+  /** How long a lock stays held after its holder crashes, unless the acquire sets `ttl`. Default: 15 seconds. */
   readonly ttl?: DurationInput | undefined
   /**
    * The name that other clients see for this holder, up to 128 bytes of UTF-8. Default: the user, host and process,
@@ -66,7 +66,7 @@ export interface ClientOptions {
 
 export type EngineOptions = Omit<ClientOptions, "nodes" | "headers" | "key" | "ca">
 
-/** An engine that connects to these nodes. */
+/** Creates the client engine, with a transport that connects to the configured nodes. */
 export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidRequest> =>
   Client.layer({ ...options, label: options.label ?? processLabel() }).pipe(
     Layer.provide([Layer.unwrap(transportTo(options)), LeaseClock.layer])

@@ -4,10 +4,10 @@
  */
 import { hostname, userInfo } from "node:os"
 
-/** `ann@web1`, for locks that outlive their process. */
+/** A label of the form `user@host`, for locks that outlive the process that acquired them. */
 export const userLabel = (): string => labelOf(userName(), hostname())
 
-/** `ann@web1 pid 2271`. */
+/** A label of the form `user@host pid 2271`. */
 export const processLabel = (): string => `${userLabel()} pid ${process.pid}`
 
 const userName = (): string => {
@@ -18,7 +18,7 @@ const userName = (): string => {
   }
 }
 
-/** Truncates to 100 of the label's 128 bytes, at a character boundary, to leave room for the process ID. */
+/** Formats `user@host`, truncated to 100 bytes at a character boundary so that the PID fits in a 128-byte label. */
 export const labelOf = (user: string, host: string): string => {
   const text = `${user}@${host}`
   const { read } = new TextEncoder().encodeInto(text, new Uint8Array(bytesMax))

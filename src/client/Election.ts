@@ -1,8 +1,8 @@
 /**
- * Leader election: the holder of a lock is the leader, and every client can observe who that is.
+ * Leader election: the holder of a lock is the leader, and every client can observe the current leader.
  *
- * A leader is notified that it has lost the lock before another client can be elected. Only a paused process may notice
- * too late; the fencing token protects resources against that.
+ * A leader is notified that it has lost the lock before another client can be elected. Only a paused process can learn
+ * of the loss too late, and the fencing token protects resources in that case.
  */
 import { Effect, type Exit, Stream } from "effect"
 import type { WatchEvent } from "../api/Events.ts"
@@ -50,7 +50,7 @@ export const lead = <A, E, R>(
 ): Effect.Effect<A, E | AcquireError, Exclude<R, CurrentLock>> => {
   const term = Effect.scoped(Effect.flatMap(acquireHeld(client, request), (held) => {
     const led = Effect.provideService(effect, CurrentLock, lockOf(client, held))
-    // The effect's own failures are wrapped in an `Exit`: it may fail with the `LockLost` of another lock.
+    // The effect's failures are wrapped in an `Exit`, so that another lock's `LockLost` does not start a new campaign.
     return asWorkOf([held], whileHeld([held], Effect.exit(led)))
   }))
   type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<R, CurrentLock>>
@@ -58,7 +58,7 @@ export const lead = <A, E, R>(
   return Effect.flatMap(terms, (exit) => exit)
 }
 
-/** Emits the current leader and every change of leader; null while there is none. */
+/** Emits the current leader and every change of leader. Emits null when there is no leader. */
 export const observe = (
   client: Client["Service"],
   name: string
@@ -69,7 +69,7 @@ export const observe = (
     Stream.changesWith((one, other) => one?.token === other?.token)
   )
 
-/** Whether the leader may have changed. A watch may have missed a change before its start or during a gap. */
+/** Whether a watch event may indicate a new leader. The start of a watch and gaps count, as they can hide a change. */
 const mayChangeLeader = (event: WatchEvent, name: string): boolean => {
   switch (event.event) {
     case "at":

@@ -1,6 +1,6 @@
 /**
- * Tracks the locks of the `withLock` and `withLocks` calls around the running code. An acquire reports them to the
- * cluster, which uses them to detect deadlocks.
+ * Tracks the locks held by the `withLock` and `withLocks` calls that enclose the running code. An acquire reports these
+ * locks to the cluster for deadlock detection.
  */
 import { Context, Effect } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
@@ -13,7 +13,7 @@ const noLocks: GetHeldLocks = () => []
 
 export const EnclosingLocks = Context.Reference<GetHeldLocks>("client/EnclosingLocks", { defaultValue: () => noLocks })
 
-/** Adds these locks to the outer ones, for as long as they are held and `isOver` returns false. */
+/** Returns a getter for the outer locks plus `locks`, omitting `locks` that are lost or whose work has ended. */
 export const addLocks = (
   outer: GetHeldLocks,
   locks: ReadonlyArray<HeldLock>,
@@ -38,18 +38,18 @@ export const whileHolding = <A, E, R>(
   })
 
 // The storage is global because a process may load this module several times: by `import`, by `require`, and with the
-// program's own `effect`. It is created by the first `withLock`, so that other programs do not pay for it.
+// program's own `effect`. The first `withLock` call creates the storage, so programs without one avoid the overhead.
 const shared = globalThis as {
   [storage]?: AsyncLocalStorage<GetHeldLocks & { readonly locks?: ReadonlyArray<HeldLock> }>
 }
 
-/** The locks of the promise work around this call, including lost ones. */
+/** The locks of the promise client's enclosing `withLock` calls, including locks that have been lost. */
 export const enclosingWork = (): ReadonlyArray<HeldLock> => shared[storage]?.getStore()?.locks ?? []
 
-/** The locks that the promise work around this call holds. */
+/** Returns a getter for the locks that the promise client's enclosing `withLock` calls still hold. */
 export const enclosingLocks = (): GetHeldLocks => shared[storage]?.getStore() ?? noLocks
 
-/** Runs promise work with these locks added to the enclosing locks. */
+/** Runs an async function with these locks added to the enclosing locks. */
 export const runWhileHolding = <A>(locks: ReadonlyArray<HeldLock>, work: () => PromiseLike<A> | A): Promise<A> => {
   const around = shared[storage] ??= new AsyncLocalStorage()
   let isOver = false

@@ -28,7 +28,7 @@ import { type DurationInput, invalidField, isSendableString, isToken, millisOf }
  * ```
  */
 export interface FreeOptions {
-  /** Selects a holder by its fencing token, if the lock has several. */
+  /** The fencing token of the holder to revoke, if the lock has several holders. */
   readonly token?: number | undefined
   /**
    * How long the holder has to release the lock, up to 1 day. With 0 the grant ends immediately, and only the fencing
@@ -57,8 +57,8 @@ export interface Freed {
   /** Milliseconds until the cluster ends the grant, unless the holder releases it first. */
   readonly endsInMs: number
   /**
-   * Other locks that also end, because the holder's client is too old to receive a notice for a single lock. Null
-   * represents a lock that you are not permitted to read.
+   * Other locks that are also released, because the holder's client is too old to support revoking a single lock. A
+   * null entry stands for a lock that you are not permitted to read.
    */
   readonly alsoEnds: ReadonlyArray<string | null>
 }

@@ -1,6 +1,6 @@
 /**
- * The clock for leases: the larger of the monotonic clock and the system uptime, because the monotonic clock stops
- * while the system is suspended. It never goes backward and does not depend on the wall clock.
+ * The clock for leases. It combines the monotonic clock with the system uptime, because the monotonic clock stops while
+ * the system is suspended. The lease clock never goes backward and does not depend on the wall clock.
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { platform, uptime } from "node:os"
@@ -21,9 +21,9 @@ import { platform, uptime } from "node:os"
  * ```
  */
 export class LeaseClock extends Context.Service<LeaseClock, {
-  /** Milliseconds since an arbitrary point in this process. Reading it takes a few microseconds. */
+  /** Milliseconds since an arbitrary point in this process. A call takes a few microseconds. */
   readonly now: () => number
-  /** A cheaper lower bound of `now`, which omits any suspend that `now` has not yet observed. */
+  /** A cheaper lower bound on `now`. The value can lag after a system suspend, until `now` is called again. */
   readonly atLeast: () => number
 }>()("client/LeaseClock") {
   /** A clock that keeps advancing while the system is suspended. */
@@ -54,15 +54,16 @@ export const MachineUptime = Context.Reference<(clock: Clock.Clock) => number>("
 })
 
 /**
- * Linux and Windows report uptime to within a few milliseconds. Other systems report whole seconds, which would end
- * leases up to a second early. They need no uptime, because there Node's monotonic clock advances during a suspend.
+ * Selects the uptime source for a platform. Linux and Windows report uptime to within a few milliseconds. Other systems
+ * report whole seconds, which would end leases early, so their uptime is ignored: on those systems, Node's monotonic
+ * clock keeps advancing during a suspend.
  */
 export const uptimeOn = (system: NodeJS.Platform, read: () => number): (clock: Clock.Clock) => number =>
   system === "linux" || system === "win32" ? makeUptime(read) : () => 0
 
 /**
- * Reading the uptime opens a file, so the value is cached. It is refreshed periodically, and whenever the wall clock
- * and the monotonic clock diverge, as they do during a suspend. The wall clock has no other effect.
+ * Caches the system uptime, because reading it opens a file. The cache is refreshed periodically, and whenever the wall
+ * clock and the monotonic clock diverge, as they do during a suspend. The wall clock is not used for anything else.
  */
 const makeUptime = (read: () => number): (clock: Clock.Clock) => number => {
   let uptime = 0
@@ -80,7 +81,7 @@ const makeUptime = (read: () => number): (clock: Clock.Clock) => number => {
   }
 }
 
-/** Small compared with the safety margin of the shortest TTL. */
+/** How long the uptime is cached. This is small compared with the safety margin of the shortest TTL. */
 const cacheMillis = 20
-/** The wall clock has millisecond resolution. */
+/** How far the wall clock may drift from the monotonic clock before the uptime is reread. Allows for rounding. */
 const driftMillis = 5

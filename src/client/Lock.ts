@@ -32,33 +32,34 @@ export interface Lock {
   /** The name of the lock. */
   readonly name: string
   /**
-   * The fencing token. Send it with every request to the protected resource. Later grants have higher tokens. Fails
-   * once the lock is lost, but still succeeds after a release.
+   * The fencing token, to be sent with every request to the protected resource. Later grants have higher tokens. The
+   * effect fails once the lock is lost, but still succeeds after a release.
    */
   readonly token: Effect.Effect<number, LockLost>
   /**
-   * `"jeopardy"` means that a renewal is overdue: the lock is still held, but will be lost unless a node responds soon.
+   * The state of the lock. In `"jeopardy"`, a renewal is overdue: the lock is still held, but will be lost unless a
+   * node responds soon.
    */
   readonly state: Effect.Effect<LockState>
   /** Milliseconds until the lock is lost if no further renewal succeeds. */
   readonly leftMillis: Effect.Effect<number>
-  /** Aborts with a `LockLost` when the lock is lost. A release does not abort it. */
+  /** A signal that aborts with `LockLost` when the lock is lost. Releasing the lock does not abort the signal. */
   readonly signal: AbortSignal
   /**
-   * The heartbeat for the `progress` option. Run it at least that often while the work makes progress. Without
-   * `progress` it has no effect.
+   * Reports that the work is making progress. Run it at least once per `progress` interval. Has no effect unless the
+   * `progress` option is set.
    */
   readonly beat: Effect.Effect<void>
   /**
-   * Aborts with a `Notice` when an operator or another client force-releases the lock. Release the lock soon; it
-   * remains held until `signal` aborts.
+   * A signal that aborts with a `Notice` when an operator or another client force-releases the lock. Release the lock
+   * soon. The lock remains held until `signal` aborts.
    */
   readonly notice: AbortSignal
   /** Fails if the lock has been lost or released. */
   readonly assertHeld: Effect.Effect<void, LockLost>
   /** Fails when the lock is lost, and never succeeds. */
   readonly lost: Effect.Effect<never, LockLost>
-  /** Releases the lock. It is idempotent, and does not fail if the lock has expired. */
+  /** Releases the lock. Does not fail if the lock has already been released or has expired. */
   readonly release: Effect.Effect<void>
 }
 
@@ -95,8 +96,8 @@ export const acquireHeld = (
 
 /**
  * Runs an effect while all these locks are held, and fails with the first `LockLost`. The effect does not start if a
- * lock is already lost. A loss detected when the effect ends also fails it, because some of the work may have run
- * without the lock.
+ * lock is already lost. The call also fails if a loss is detected just as the effect ends, because part of the work may
+ * have run without the lock.
  */
 export const whileHeld = <A, E, R>(
   locks: ReadonlyArray<HeldLock>,
@@ -106,7 +107,7 @@ export const whileHeld = <A, E, R>(
   return Effect.andThen(noneLost, Effect.raceAllFirst([Effect.tap(effect, () => noneLost), ...locks.map(lost)]))
 }
 
-/** Marks an effect as the work of these locks, so that a closing client waits for it before releasing them. */
+/** Registers an effect as running under these locks, so that a closing client waits before it releases the locks. */
 export const asWorkOf = <A, E, R>(
   locks: ReadonlyArray<HeldLock>,
   work: Effect.Effect<A, E, R>
@@ -117,7 +118,8 @@ export const asWorkOf = <A, E, R>(
   })
 
 /**
- * Runs the work of these locks like `whileHeld`. However the work ends, each lock is released or kept for `atLeast`.
+ * Runs an effect while these locks are held. Whatever the outcome, each lock is then released, or kept for the rest of
+ * its minimum hold (`atLeast`).
  */
 export const runWork = <A, E, R>(
   client: Client["Service"],
@@ -132,7 +134,7 @@ export const runWork = <A, E, R>(
 const assertHeld = (held: HeldLock): Effect.Effect<void, LockLost> =>
   Effect.suspend(() => held.loss === null ? Effect.void : Effect.fail(held.loss))
 
-/** A lock that its holder released does not count as lost. */
+/** Fails if the lock has been lost. A lock that its holder released does not count as lost. */
 const assertNotLost = (held: HeldLock): Effect.Effect<void, LockLost> =>
   Effect.suspend(() => held.unexpectedLoss === null ? Effect.void : Effect.fail(held.unexpectedLoss))
 

@@ -58,13 +58,13 @@ export interface ElectionOf {
   /** Waits to be elected. Leadership lasts until the scope closes or the lock is released or lost. */
   readonly campaign: Acquired
   /**
-   * Runs an effect as the leader. If leadership is lost, the effect is interrupted, and restarted when this client is
-   * elected again. Completes when the effect completes.
+   * Runs an effect as the leader. If leadership is lost, the effect is interrupted, and is restarted when this client
+   * is elected again. Completes when the effect completes.
    */
   readonly lead: <A, E, R>(
     effect: Effect.Effect<A, E, R>
   ) => Effect.Effect<A, E | AcquireError, Exclude<R, CurrentLock>>
-  /** Emits the current leader and every change of leader; null while there is none. */
+  /** Emits the current leader and every change of leader. Emits null when there is no leader. */
   readonly observe: Stream.Stream<Election.Leader | null, AskError | NoNodeAnswers>
 }
 
@@ -95,8 +95,8 @@ export class LockClient extends Context.Service<LockClient, {
    */
   readonly withLock: (name: string, options?: WorkOptions) => WithLock<CurrentLock>
   /**
-   * Like `withLock`, for several locks. All callers acquire them in the same order, which prevents deadlocks between
-   * them. `wait` limits the total wait for all locks.
+   * Like `withLock`, but for several locks. All callers acquire the locks in the same order, which prevents deadlocks.
+   * `wait` limits the total wait for all locks.
    */
   readonly withLocks: (names: ReadonlyArray<string>, options?: WorkOptions) => WithLock<never>
   /** Acquires one of `permits` permits. All users of the semaphore must specify the same number. */
@@ -109,7 +109,7 @@ export class LockClient extends Context.Service<LockClient, {
   readonly elect: (name: string, options?: ModeOptions) => ElectionOf
   /**
    * Streams future events of all locks whose names start with the prefix. If a node fails, the watch resumes on
-   * another. Missed events are reported as a `gap`.
+   * another node. Missed events are reported as a `gap`.
    */
   readonly watch: (prefix?: string) => Stream.Stream<LockEvent, NoNodeAnswers | NotAllowed>
   /** Reads the current state of a lock. */
@@ -119,11 +119,11 @@ export class LockClient extends Context.Service<LockClient, {
    * unaffected. To force-release a lock and also wait for it, use the `takeBack` option of an acquire.
    */
   readonly free: (name: string, options?: FreeOptions) => Effect.Effect<Freed, FreeError>
-  /** Whether the token belongs to a current holder. For resources that validate tokens instead of comparing them. */
+  /** Checks whether a fencing token belongs to a current holder. Useful for resources that do not compare tokens. */
   readonly check: (name: string, token: number) => Effect.Effect<boolean, AskError>
 }>()("holdfast/LockClient") {
   /**
-   * A client that connects over RPC. Fails if an address is malformed. While the cluster is down, calls wait for it.
+   * A client that connects over RPC. Fails if an address is malformed. If the cluster is down, calls wait and retry.
    */
   static readonly layerRpc = (options: ClientOptions): Layer.Layer<LockClient, InvalidRequest> =>
     Layer.provide(fromEngine, engineOf(options))
@@ -132,7 +132,7 @@ export class LockClient extends Context.Service<LockClient, {
   static readonly layerHttp = (options: ClientOptions): Layer.Layer<LockClient, InvalidRequest> =>
     Layer.provide(fromEngine, engineOf(options))
 
-  /** A client that uses the transport and the lease clock in the context. */
+  /** A client that uses the `ClientTransport` and `LeaseClock` services from the Effect context. */
   static readonly layer = (
     options: EngineOptions
   ): Layer.Layer<LockClient, InvalidRequest, ClientTransport | LeaseClock> =>
@@ -191,5 +191,5 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
   }
 }
 
-/** A client that uses the engine in the context. */
+/** A `LockClient` layer built on the client engine from the Effect context. */
 export const fromEngine = Layer.effect(LockClient, Effect.map(Client, make))

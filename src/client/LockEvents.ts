@@ -1,5 +1,5 @@
 /**
- * The lock events of a watch, excluding the events that describe its connection.
+ * The lock events that a watch delivers to the application. Connection status events are filtered out.
  */
 import type { WatchEvent } from "../api/Events.ts"
 

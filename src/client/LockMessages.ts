@@ -8,8 +8,8 @@ import type { AcquireFields } from "../api/rpc/StreamProtocol.ts"
 type Held = Pick<LockHeld, "holders" | "queueLength" | "lockDelayLeftMs">
 
 /**
- * For example `"report" is held by ann@web1 pid 2271 (token 7), with 2 waiters`, or `"report" is kept for another 59m,
- * after the work of ann@web1 pid 2271 (token 7)`.
+ * Describes who holds a lock, for example `"report" is held by ann@web1 pid 2271 (token 7), with 2 waiters` or
+ * `"report" is kept for another 59m, after the work of ann@web1 pid 2271 (token 7)`.
  */
 export const heldMessage = (lock: string, held: Held): string => {
   const { queueLength } = held
@@ -30,11 +30,11 @@ const describeHolders = ({ holders: [first, ...others], lockDelayLeftMs }: Held)
 
 const secondsOf = (millis: number): string => Duration.format(Duration.seconds(Math.ceil(millis / 1000)))
 
-/** For example `nobody holds "report" with token 7; nothing was released`. */
+/** Describes a failed force-release, for example `nobody holds "report" with token 7; nothing was released`. */
 export const notHeldMessage = (lock: string, token: number | undefined): string =>
   `nobody holds ${JSON.stringify(lock)}${token === undefined ? "" : ` with token ${token}`}; nothing was released`
 
-/** For example `"pool" has 3 permits, but this acquire specifies 4`. */
+/** Describes a mode or permit conflict, for example `"pool" has 3 permits, but this acquire specifies 4`. */
 export const modeConflictMessage = (
   lock: string,
   current: Pick<ModeConflict, "mode" | "permits">,
@@ -46,7 +46,7 @@ export const modeConflictMessage = (
 
 const countOf = (permits: number): string => permits === 1 ? "1 permit" : `${permits} permits`
 
-/** For example `"b" cannot be granted because of a deadlock: "b" is held by web1, "a" is held by web2`. */
+/** Describes a deadlock by listing the holder of each lock in the cycle: `"b" is held by web1, "a" is held by web2`. */
 export const deadlockMessage = (lock: string, circle: Deadlock["circle"]): string => {
   const steps = circle.map(({ label, name, token }) =>
     `${name === null ? "another lock" : JSON.stringify(name)} is ${token === null ? "awaited" : "held"} by ${

@@ -74,14 +74,14 @@ export interface WorkOptions extends BaseWorkOptions<DurationInput> {}
  */
 export type ModeOptions = Omit<LockOptions, "mode" | "permits">
 
-/** Long enough to survive a few missed renewals, and short enough to free a crashed holder's lock soon. */
+/** The default TTL: long enough to survive a few missed renewals, but short enough to recover quickly from a crash. */
 export const ttlMillisDefault = 15_000
 
 interface Defaults {
   readonly ttlMillis: number
   readonly waits: boolean
   readonly heldLocks: GetHeldLocks
-  /** Whether the client runs the work under the lock, and so knows when it ends. */
+  /** True for `withLock` and `withLocks`, where the client runs the work and therefore knows when the work ends. */
   readonly isForWork?: boolean
 }
 
@@ -147,7 +147,7 @@ const read = (
 const zeroTakeBack = "`takeBack: 0` means \"not set\" and does not revoke the lock from its holder. " +
   "To force-release a lock, call `free(name, { within: 0 })` before you acquire it."
 
-/** Rejects names that no node or URL accepts. The node enforces the maximum length. */
+/** Whether a lock name is valid and can be used in a URL. The maximum length is checked by the node, not here. */
 export const isName = (name: string): boolean => isSendableString(name) && !/^\.{0,2}$|\0/.test(name)
 
 export const invalidField = (field: Field): InvalidRequest =>
@@ -155,7 +155,7 @@ export const invalidField = (field: Field): InvalidRequest =>
 
 export const invalidName = invalidField("name")
 
-/** Finds the first option that cannot be encoded, which only untyped callers can pass. */
+/** Returns the first option that cannot be encoded in a request. Only untyped callers can pass such options. */
 const findInvalidField = (
   { holding = [], mode = "exclusive", owner = "", permits = 1, resize = false, take = 1, value = "" }: LockOptions
 ): Field | null => {
@@ -185,12 +185,12 @@ const isCount = (number: number): boolean => Number.isSafeInteger(number) && num
 export const isSendableString = (text: string): boolean =>
   typeof text === "string" && text.length <= textUnitsMax && text.isWellFormed()
 
-/** Far more than any node accepts, yet small enough that a name, an owner and a value fit in one frame. */
+/** The client's string length limit: far above a node's limits, but low enough that a request fits in one frame. */
 const textUnitsMax = 100_000
 
 export const isToken = isCount
 
-/** Converts a duration option to whole milliseconds; null if it is absent. Only `wait` may be infinite. */
+/** Converts a duration option to whole milliseconds, or null if the option is absent. Only `wait` may be infinite. */
 export const millisOf = (
   option: string,
   given: DurationInput | undefined,
@@ -207,7 +207,7 @@ const readMillis = (
   least: number
 ): number | null | InvalidRequest => {
   if (given === undefined) return null
-  // `Duration` would turn `NaN` into 0, so numbers do not pass through it.
+  // Numbers bypass `Duration`, which would turn `NaN` into 0.
   const millis = typeof given === "number" ? given : Option.getOrElse(durationMillis(given), () => NaN)
   const most = option === "wait" ? Infinity : Number.MAX_SAFE_INTEGER
   if (millis >= least && millis <= most) return Math.ceil(millis)
@@ -223,8 +223,8 @@ const durationMillis = (given: Exclude<DurationInput, number>): Option.Option<nu
 export const inLockOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => [...new Set(names)].toSorted()
 
 /**
- * Starts a wait that several locks share, and returns an effect that yields its remainder, or undefined if the wait is
- * unlimited. Fails if `progress` is set, because a `beat` could not be attributed to one lock.
+ * Starts the shared timeout for acquiring several locks. The returned effect yields the remaining time, or undefined if
+ * there is no timeout. Fails if `progress` is set, because a `beat` could not be attributed to a single lock.
  */
 export const remainingWait = (
   { progress, wait }: LockOptions

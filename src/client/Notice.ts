@@ -3,7 +3,7 @@
  */
 
 /**
- * A revocation notice: the reason with which a lock's `notice` signal aborts.
+ * A warning that a lock is about to be force-released. It is the abort reason of the lock's `notice` signal.
  *
  * @example
  * ```ts
@@ -19,7 +19,7 @@
 export interface Notice {
   /** The operator or client that force-releases the lock. */
   readonly by: string
-  /** The reason they gave, or null. */
+  /** The reason given for the force-release, or null. */
   readonly reason: string | null
   /** Milliseconds until the cluster ends the grant. The holder sees the lock as lost after 90% of that time. */
   readonly endsInMs: number

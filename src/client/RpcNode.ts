@@ -1,6 +1,6 @@
 /**
- * An RPC connection to one node, which must respond within a timeout. A broken connection is not reopened: connect to
- * another node instead.
+ * An RPC connection to one node, which must respond within a timeout. A broken connection is not reopened; the caller
+ * connects to another node instead.
  */
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { Effect, Layer, Schedule } from "effect"
@@ -17,23 +17,23 @@ import { dial, whenConnected } from "./transport/Dial.ts"
 import { resolveHost } from "./transport/TlsDial.ts"
 
 export interface RpcNode {
-  /** `host:port`, for messages. */
+  /** The node's address as `host:port`, for use in messages. */
   readonly address: string
   readonly rpc: RpcClient.FromGroup<typeof NodeRpcs, RpcClientError.RpcClientError>
   /** The status that the node returned when the connection was opened. */
   readonly status: Status
 }
 
-/** Long enough for a busy node, and short enough to move on to the next node quickly. */
+/** The connection timeout: long enough for a busy node, but short enough to fail over to the next node quickly. */
 const timeoutMillis = 3000
 
-/** Responses can be large: a page of locks with their values, or a snapshot chunk. */
+/** The size limit for responses, which can be large: a page of locks with their values, or a snapshot chunk. */
 const frameBytesMax = 16 * 1024 * 1024
 
-/** Connects, and succeeds when the node has responded. The connection closes with the scope. */
+/** Connects to a node and waits for its status response. The connection closes with the scope. */
 export const connect = Effect.fnUntraced(function*(address: HostAndPort) {
   const name = formatAddress(address)
-  // A slow DNS lookup says nothing about the node, so it does not count toward the timeout.
+  // The DNS lookup does not count toward the timeout, because a slow lookup is not the node's fault.
   yield* Effect.mapError(
     resolveHost(address),
     (cause) => new NoAnswer({ address: name, why: describeConnectError(cause) })
@@ -58,7 +58,7 @@ export const connect = Effect.fnUntraced(function*(address: HostAndPort) {
   return { address: name, rpc, status } satisfies RpcNode
 })
 
-/** Pending requests fail when the connection closes. */
+/** The RPC protocol layer for one node. It never reconnects, so pending requests fail when the connection closes. */
 export const protocolTo = (address: HostAndPort) =>
   RpcClient.layerProtocolSocket({ retryPolicy: Schedule.recurs(0) }).pipe(
     Layer.provide([
@@ -67,7 +67,7 @@ export const protocolTo = (address: HostAndPort) =>
     ])
   )
 
-/** The preamble is sent before any request. */
+/** Opens the socket and writes the protocol preamble, which must precede any request. */
 const open = (address: HostAndPort) =>
   Effect.flatMap(
     Effect.mapError(dial(address), cannotOpen),

@@ -1,8 +1,8 @@
 /**
- * Watches locks over RPC until it is interrupted. If a node fails, the watch resumes on the next node after the last
+ * Watches locks over RPC until interrupted. If a node fails, the watch resumes on the next node after the last received
  * event, so no event is delivered twice. Missed events are reported as a gap.
  *
- * The watch fails only at the start: if no node responds, or if the first events cannot be decoded. After that it
+ * The watch fails at the start if no node responds or the first events cannot be decoded. Once started, the watch
  * reports outages and keeps retrying.
  */
 import { Effect, Stream } from "effect"

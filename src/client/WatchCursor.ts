@@ -1,6 +1,6 @@
 /**
- * The position of a watch across its streams: the event after which the next stream resumes, and whether a gap must be
- * reported first.
+ * Tracks the position of a watch across reconnects: the ID of the last received event, and whether events may have been
+ * missed.
  */
 import type { WatchEvent } from "../api/Events.ts"
 
@@ -8,7 +8,7 @@ export class WatchCursor {
   #after: string | undefined = undefined
   #hasGap = false
 
-  /** The ID of the last event, or undefined if there is none to resume after. */
+  /** The ID of the event after which the watch resumes, or undefined to start with new events. */
   get after(): string | undefined {
     return this.#after
   }

@@ -1,9 +1,9 @@
 /**
- * One acquire request to the cluster, from its first transmission until it is decided or withdrawn. Acquires with the
- * same explicit owner and parameters share one attempt and its grant.
+ * One acquire request to the cluster, from when it is first sent until it is granted, rejected or canceled. Concurrent
+ * acquires with the same explicit owner and parameters share one attempt and its grant.
  *
- * When the last caller leaves, the attempt cleans up in the background: the waiter leaves the queue, and a grant in
- * transit is released. The end of the session removes whatever remains.
+ * When the last caller cancels, the attempt cleans up in the background: it removes the waiter from the queue, and
+ * releases any grant that was already on its way. Anything left over is removed when the session ends.
  */
 import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
 import type { Acquire, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
@@ -21,23 +21,23 @@ export interface AttemptCaller {
   readonly startedAt: number
   readonly deadline: number
   readonly granted: (lock: HeldLock) => void
-  /** The grant ended, by its `maxHold` or by a release, before the response arrived. The session may still be live. */
+  /** Called if the grant was released or reached `maxHold` before the response arrived. The session may be intact. */
   readonly missed: () => void
-  /** `isFresh` is false if the rejection may predate this caller. */
+  /** Called when the acquire is rejected. `isFresh` is false if this caller may have joined after the rejection. */
   readonly failed: (problem: Problem, isFresh: boolean) => void
-  /** `problem` is null if no node has reported a reason. */
+  /** Called when the caller's deadline passes. `problem` is the last error from a node, or null. */
   readonly timedOut: (problem: Problem | null) => void
 }
 
 type Granted = Extract<Outcome, { readonly _tag: "Granted" }>
 
-/** Most locks are granted sooner. After this wait, the client also sends the caller's locks for deadlock detection. */
+/** After waiting this long, an acquire sends the caller's held locks for deadlock detection. Most waits are shorter. */
 const deadlockCheckMillis = 1_000
 
-/** The most held locks that a node accepts in one acquire. */
+/** The maximum number of held locks that an acquire can report for deadlock detection. */
 const heldLocksMax = 64
 
-/** Excludes `Forbidden`: a node that denies an account a lock removes the account's waiter itself. */
+/** The errors on which a cancellation is retried. After `Forbidden`, the node has already removed the waiter. */
 const withdrawalRetryOn: ReadonlySet<Problem["_tag"]> = new Set(["Unauthenticated"])
 
 export class AcquireAttempt implements Waiter {
@@ -45,14 +45,14 @@ export class AcquireAttempt implements Waiter {
   readonly #session: ClientSession
   readonly #request: AcquireRequest
   readonly #owner: string
-  /** Set if the caller specified the owner. */
+  /** The state shared with other acquires by the same owner. Null unless the caller specified the owner. */
   readonly #claim: OwnedClaim | null
   readonly #callers = new Set<AttemptCaller>()
   #call: Call | null = null
   #isSent = false
-  /** The end of the wait that was requested from the node. */
+  /** The time at which the node will stop waiting for the lock on behalf of this attempt. */
   #waitsUntil = 0
-  /** The cluster has granted the lock, and the client is only confirming the remaining `maxHold`. */
+  /** Whether the cluster has granted the lock, and the client is only confirming the remaining `maxHold` time. */
   #isGranted = false
   #isOver = false
 
@@ -70,7 +70,7 @@ export class AcquireAttempt implements Waiter {
     return this.#request.waitMillis !== null && !this.#isOver
   }
 
-  /** Whether the result of this attempt is also a valid result for the given request. */
+  /** Whether the given request can share this attempt instead of sending its own. */
   satisfies({ params, waitMillis }: AcquireRequest): boolean {
     return waitMillis !== null && this.isWaiting && JSON.stringify(params) === JSON.stringify(this.#request.params)
   }
@@ -103,7 +103,7 @@ export class AcquireAttempt implements Waiter {
     return this.#claim?.isCurrent(this) !== false
   }
 
-  /** Submits a call with the earliest deadline of all callers. When it times out, the others continue. */
+  /** Submits a call with the earliest deadline among the callers. After a timeout, the remaining callers continue. */
   #submit(): void {
     const session = this.#session
     const { dispatcher } = session
@@ -166,19 +166,19 @@ export class AcquireAttempt implements Waiter {
     if (this.#callers.size === 0) this.#withdraw()
     else this.#submit()
     for (const caller of expired) {
-      // No node reports this caller's timeout if other callers wait longer or another attempt was ahead of this one.
+      // The node reports no timeout for this caller if other callers wait longer, or if this attempt was still queued.
       const wasNodeDue = this.#waitsUntil <= caller.deadline && isCurrent
       caller.timedOut(problem ?? (wasNodeDue || !isConnected ? null : new WaitTimeout({})))
     }
   }
 
-  /** From now on no caller can join. */
+  /** Marks the attempt as finished, so that no more callers can join. */
   #end(): void {
     this.#isOver = true
     this.#session.seqs.removeWaiter(this)
   }
 
-  // One caller may release the grant before the next caller is notified of it.
+  // Each caller is checked separately, because one caller may release the grant before the next is notified.
   #grant(granted: Granted): void {
     const session = this.#session
     session.seqs.done(this.seq)
@@ -190,7 +190,7 @@ export class AcquireAttempt implements Waiter {
     }
   }
 
-  // Every caller but the first may have joined after the node rejected the request, and makes its own attempt.
+  // Later callers may have joined after the node rejected the request, so all but the first retry on their own.
   #fail(problem: Problem): void {
     if (this.#needsCleanup) this.#withdraw()
     else this.#session.seqs.done(this.seq)
@@ -200,15 +200,15 @@ export class AcquireAttempt implements Waiter {
   }
 
   /**
-   * Whether to remove this attempt's claim from an abandoned session, where it would block other acquires. An explicit
-   * owner's lost handles may share the claim, so it is removed only on close, when those without work are released too.
+   * Whether this attempt's waiter or grant must be removed from an abandoned session, where it would block other
+   * acquires. With an explicit owner, lost handles may share the grant, so removal is delayed until the client closes.
    */
   get #needsCleanup(): boolean {
     return this.#session.isLingering && (this.#claim === null || this.#session.isClosed)
   }
 
-  // The response reports the remaining `maxHold` as of some time after the request was sent. After a long wait, a
-  // second request gives a tighter bound. On a slow link no response is precise, so there is never a third.
+  // The response reports the remaining `maxHold` as of an unknown time after the request was sent. After a long wait, a
+  // second request gives a tighter bound. There is no third request, because on a slow network it would not help.
   #needsConfirmation({ holdEndsInMs }: Granted): boolean {
     if (holdEndsInMs === undefined) return false
     return this.#session.dispatcher.now - this.#call!.sentAt > this.#marginOf(holdEndsInMs) / 2
@@ -231,7 +231,7 @@ export class AcquireAttempt implements Waiter {
     }
   }
 
-  /** A non-blocking acquire removes the waiter from the queue, and its response reveals a grant that won the race. */
+  /** Cancels the attempt by sending a non-blocking acquire, which dequeues the waiter or reveals a late grant. */
   #withdraw(): void {
     const session = this.#session
     const claim = this.#claim

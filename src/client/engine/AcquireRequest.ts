@@ -15,7 +15,7 @@ export type GetHeldLocks = () => ReadonlyArray<LockRef>
 export interface AcquireRequest {
   readonly name: string
   readonly ttlMillis: number
-  /** How long to wait for the lock. Null fails at once if the lock is taken; `Infinity` waits forever. */
+  /** How long to wait for the lock. With null, the acquire fails immediately if the lock is held. May be `Infinity`. */
   readonly waitMillis: number | null
   readonly owner: string | null
   /** The parameters that are sent to the node unchanged. */
@@ -26,9 +26,9 @@ export interface AcquireRequest {
   readonly atLeastMillis?: number | undefined
   /** The locks that the caller holds while it waits, for deadlock detection. */
   readonly heldLocks?: GetHeldLocks | undefined
-  /** Describes an option that probably does not do what the caller expects. */
+  /** A warning to log, about an option that probably does not do what the caller expects. */
   readonly warning?: string | undefined
-  /** The parent of the nodes' spans (W3C Trace Context). */
+  /** The W3C Trace Context header that makes the nodes' spans children of the caller's span. */
   readonly traceparent?: string | undefined
 }
 

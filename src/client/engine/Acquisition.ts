@@ -1,6 +1,6 @@
 /**
- * One caller's acquire, from its start until it is granted, rejected or canceled. It makes a new `AcquireAttempt`
- * whenever the previous one ends without a decision, for example because its session expired.
+ * One caller's acquire, from its start until it is granted, rejected or canceled. If an `AcquireAttempt` ends without a
+ * result, for example because its session expired, the acquisition starts a new attempt.
  */
 import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
@@ -39,7 +39,7 @@ export class Acquisition implements AttemptCaller {
     else this.#start()
   }
 
-  /** Stops the acquire. Does nothing if it is already decided. */
+  /** Cancels the acquire. Does nothing if the acquire has already been granted or rejected. */
   cancel(): void {
     if (this.#isOver) return
     this.#isOver = true
@@ -48,7 +48,7 @@ export class Acquisition implements AttemptCaller {
 
   granted(lock: HeldLock): void {
     if (lock.loss !== null) {
-      // Too little of its `maxHold` was left to be useful.
+      // The grant was already too close to its `maxHold` limit to be useful.
       lock.release(() => {})
       return this.missed()
     }
@@ -93,7 +93,7 @@ export class Acquisition implements AttemptCaller {
     return this.#attempt.join(this)
   }
 
-  // A non-blocking acquire by an owner that is waiting would remove it from the queue, so the client reads the lock.
+  // A non-blocking acquire would remove this owner's waiter from the queue, so the client reads the lock instead.
   #readInstead(claim: OwnedClaim): void {
     const { name: lock } = this.request
     this.#attempt = null

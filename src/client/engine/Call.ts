@@ -1,6 +1,6 @@
 /**
- * A call is one operation that awaits its outcome. The dispatcher retries it, across links and nodes, until it is
- * settled.
+ * A call is one operation that is waiting for its result. The dispatcher retries each call, across connections and
+ * nodes, until the call completes or times out.
  */
 import type { SessionId } from "../../api/Fields.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
@@ -9,46 +9,46 @@ export type CallResult = Outcome | TimedOut
 
 export interface TimedOut {
   readonly _tag: "TimedOut"
-  /** The last problem that a node reported, if any. */
+  /** The last error that a node returned for the call, if any. */
   readonly problem: Problem | null
   /** Whether the client was connected to a node that could have responded. */
   readonly isConnected: boolean
 }
 
-/** What the dispatcher needs to know about the session of a call. */
+/** The session state that the dispatcher needs in order to send a call. */
 export interface CallSession {
-  /** Null until the session is open. Its calls are not sent before then. */
+  /** The session ID, or null until the session is open. The session's calls are not sent before then. */
   readonly id: SessionId | null
   readonly ttlMillis: number
   /** The node may discard the outcomes of all requests up to this sequence number. */
   readonly seqDone: number
-  /** Why the session is not open yet, if a node has reported a reason. */
+  /** The error that a node returned for the last attempt to open the session, if any. */
   readonly openProblem: Problem | null
   /** Whether an attempt to open the session has failed and none has succeeded yet. */
   readonly isRetryingOpen: boolean
 }
 
 export interface CallOptions {
-  /** Null for a call that opens a session or needs none. */
+  /** The call's session. Null for a call that opens a session or does not need a session. */
   readonly session: CallSession | null
   /** Builds the operation for one attempt. */
   readonly operation: (id: number, now: number) => Operation
-  /** Called once, with the result. */
+  /** Called exactly once, with the result of the call. */
   readonly settle: (result: CallResult) => void
   /** When the call times out, on the lease clock. */
   readonly deadline: number
   /** Whether the call waits for a lock, so that the node may take arbitrarily long to respond. */
   readonly isBlocking: boolean
-  /** Holds the call back while it returns false. Call `Dispatcher.resend` when that changes. */
+  /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
   readonly canSend?: () => boolean
   readonly opensSession?: boolean
-  /** Whether no node will report the timeout, so that the client must enforce the deadline without a grace period. */
+  /** Returns true if the node will not report a timeout. The client then enforces the deadline without extra time. */
   readonly hasLocalDeadline?: () => boolean
-  /** When to resend the call once with additional details, even though nothing has failed. */
+  /** The time at which the call is resent once, to give the node updated information for deadlock detection. */
   readonly updateAt?: number
-  /** The rejections that cause a retry instead of settling the call. */
+  /** The error types for which the call is retried instead of failed. */
   readonly retryOn?: ReadonlySet<Problem["_tag"]>
-  /** Called for each rejection in `retryOn`. Retries take time, so no caller should keep waiting for them. */
+  /** Called when the call gets an error in `retryOn`, so that the caller can stop waiting while retries continue. */
   readonly onRejected?: () => void
   /** Whether the call releases a grant or removes a waiter. Such calls continue while the client closes. */
   readonly isCleanup?: boolean
@@ -59,12 +59,12 @@ export interface Call extends CallOptions {
   id: number
   /** When the latest attempt was sent; -1 before the first. */
   sentAt: number
-  /** When to retry after a rejection; `Infinity` while an attempt is in flight. */
+  /** The time at which a rejected call is retried. `Infinity` while an attempt is in flight. */
   retryAt: number
   /** Whether the call was resent at `updateAt`. */
   isUpdated: boolean
-  /** The last transient problem that a node reported. */
+  /** The last transient error that a node returned for the call. */
   problem: Problem | null
-  /** Set if a node rejected the access key. That fails the call only if the program has no newer key. */
+  /** Set if a node rejected the access key. The call then fails, unless the application has a newer key. */
   authFailure: Problem | null
 }

@@ -17,7 +17,7 @@ import { type AcquireError, Unavailable } from "../ClientErrors.ts"
 import { deadlockMessage, heldMessage, modeConflictMessage } from "../LockMessages.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 
-/** Restates a node's rejection of an acquire in terms of the client's options. */
+/** Converts a node's rejection of an acquire into a client error whose message uses the client's option names. */
 export const errorOf = (
   { atLeastMillis = 0, name: lock, params, ttlMillis = 0 }:
     & Partial<AcquireRequest>
@@ -59,7 +59,7 @@ export const overloadedError = (): Overloaded =>
 
 export const closedError = (): Unavailable => new Unavailable({ message: "the client has been closed" })
 
-/** For each address that was tried, why that node has not responded. */
+/** Maps each node address that was tried to the reason why the node did not respond. */
 type NodeErrors = ReadonlyMap<string, string>
 
 const listNodes = (errors: NodeErrors): string =>
@@ -71,11 +71,11 @@ export const unavailableError = (lock: string, errors: NodeErrors): Unavailable 
       "holds no lock"
   })
 
-/** Logged because the program would otherwise appear to hang. */
+/** The warning for an unreachable cluster. Without it, the application would appear to hang. */
 export const unreachableMessage = (errors: NodeErrors): string =>
   `no Holdfast node is reachable${listNodes(errors)}; the client keeps retrying`
 
-/** Logged because another client may repeat the work. */
+/** The warning for an unconfirmed minimum hold. The lock may be released early, so another client may redo the work. */
 export const notKeptMessage = (lock: string): string =>
   `the work under ${JSON.stringify(lock)} has finished, but the cluster did not confirm the minimum hold, so the ` +
   "lock may be released early"

@@ -1,9 +1,9 @@
 /**
  * The engine behind the Effect and promise clients. It assembles the dispatcher, the connector and the session pool,
- * which all end with the scope.
+ * which all stop when the scope closes.
  *
- * A closing client waits for the work under its locks and then ends its sessions, both for a bounded time, so that
- * other clients need not wait for the TTL.
+ * On close, the client waits for code that is running under its locks, and then ends its sessions so that other clients
+ * need not wait for the TTL. Both steps have a timeout.
  */
 import { Clock, Context, Effect, FiberSet, Latch, Layer, Queue, Random, type Stream, Tracer } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
@@ -46,16 +46,16 @@ export class Client extends Context.Service<Client, {
    * interruption leaves nothing behind: the waiter leaves the queue, or the grant is released.
    */
   readonly acquire: (request: AcquireRequest, restore: Restore) => Effect.Effect<HeldLock, AcquireError>
-  /** The callback form of `acquire`, which needs no fiber, for callers that make very many acquires. */
+  /** The callback form of `acquire`. It needs no fiber, which matters to callers that run many acquires at once. */
   readonly begin: (request: AcquireRequest, listener: AcquireListener) => void
   /**
-   * Succeeds when the lock is released or has ended. If the cluster is slow or rejects the request, it succeeds anyway
-   * and the release continues in the background.
+   * Releases a lock and waits for the response. If the cluster is slow or rejects the request, the effect succeeds
+   * anyway and the release continues in the background.
    */
   readonly release: (lock: HeldLock) => Effect.Effect<void>
-  /** Like `release`, for the end of the work under a lock. Honors the minimum hold. */
+  /** Called when the work under a lock has ended. Releases the lock, or keeps it for the rest of its minimum hold. */
   readonly finish: (lock: HeldLock) => Effect.Effect<void>
-  /** The transient problem for which a request is being retried, if there is one. */
+  /** Returns the transient error that is causing a request to be retried, or null. */
   readonly problem: () => Problem | null
   /** Reads the current state of a lock. */
   readonly get: (name: string) => Effect.Effect<LockView, AskError>
@@ -65,15 +65,15 @@ export class Client extends Context.Service<Client, {
   readonly watch: (prefix: string) => Stream.Stream<WatchEvent, NoNodeAnswers | NotAllowed>
   /** The first step of closing: reports all locks as lost, stops renewing them, and rejects further acquires. */
   readonly stop: () => void
-  /** Whether one of these locks belongs to this client and has work running under it. */
+  /** Whether any of these locks belongs to this client and still has work running under it. */
   readonly isWorking: (locks: ReadonlyArray<HeldLock>) => boolean
   /**
-   * Calls `stop`, then waits until the work under all locks has ended or their leases have expired. Inside such work
-   * it returns immediately, because waiting would deadlock.
+   * Calls `stop`, then waits until all `withLock` work has ended or the leases have expired. If called from inside that
+   * work, it returns immediately, because waiting would deadlock.
    */
   readonly drain: Effect.Effect<void>
 }>()("client/engine/Client") {
-  /** A client that uses the transport in the context. */
+  /** Creates the engine from the `ClientTransport` and `LeaseClock` services in the Effect context. */
   static readonly layer = (
     options: EngineOptions
   ): Layer.Layer<Client, InvalidRequest, ClientTransport | LeaseClock> => Layer.effect(Client, make(options))
@@ -121,7 +121,7 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   })
 })
 
-/** Wires the parts together and starts their two fibers: one runs the connector, the other ticks the dispatcher. */
+/** Wires the engine's components together and starts two fibers: one for the connector, one for dispatcher ticks. */
 const start = Effect.fnUntraced(function*(transport: ClientTransport["Service"], label: string) {
   const random = yield* Random.Random
   const busy = Latch.makeUnsafe(false)
@@ -170,7 +170,7 @@ const acquire = (
       const rejected = (error: AcquireError) => resume(Effect.fail(error))
       acquisition = new Acquisition(dispatcher, sessions, request, { granted, rejected })
     })
-    // The grant and the interruption may arrive in the same turn.
+    // The grant and the interruption may arrive in the same event-loop iteration.
     const cancel = Effect.sync(() => lock === null ? acquisition?.cancel() : lock.discard())
     return Effect.onInterrupt(restore(decided), () => cancel)
   })
@@ -178,8 +178,8 @@ const acquire = (
 type OutcomeOf<Tag> = Extract<Outcome, { readonly _tag: Tag }>
 
 /**
- * Sends a request about a lock, and retries it for a bounded time. Fails with the node's rejection, with the last
- * transient problem, or with `Unavailable` if no node responded.
+ * Sends a request that needs no session, and retries it for a bounded time. Fails with the node's rejection, with the
+ * last transient error, or with `Unavailable` if no node responded.
  */
 export const callWithoutSession = <Tag extends Outcome["_tag"]>(
   dispatcher: Dispatcher,
@@ -202,7 +202,7 @@ export const callWithoutSession = <Tag extends Outcome["_tag"]>(
     return Effect.sync(() => dispatcher.drop(call))
   })
 
-/** Wraps an acquire in a child span of the caller's. Without a tracer there is no span and no trace context. */
+/** Wraps an acquire in a tracing span. If no tracer is configured, no span is created and no trace context is sent. */
 const traced = <A, E, R>(
   request: AcquireRequest,
   acquire: (request: AcquireRequest) => Effect.Effect<A, E, R>
@@ -217,13 +217,13 @@ const traced = <A, E, R>(
   })
 
 /**
- * Formats a span as W3C Trace Context, which pads 64-bit trace IDs. The value is sent even if the trace is not sampled;
- * otherwise the node would start a trace of its own.
+ * Formats a span as a W3C `traceparent` header, padding 64-bit trace IDs. The header is sent even if the trace is not
+ * sampled, because otherwise the node would start its own trace.
  */
 const traceparentOf = ({ sampled, spanId, traceId }: Tracer.Span): string =>
   `00-${traceId.padStart(32, "0")}-${spanId}-${sampled ? "01" : "00"}`
 
-/** Logs the first warning among a client's requests. */
+/** Returns a pass-through function that logs the warning of the first request that has one. */
 const warnOnce = (fork: Fork): (request: AcquireRequest) => AcquireRequest => {
   let isLogged = false
   return (request) => {

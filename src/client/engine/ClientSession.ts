@@ -1,10 +1,10 @@
 /**
- * One session of a client: its lease, the grants held under it, and their revocation notices. The session is opened on
+ * One client session: its lease, the locks held under the lease, and their revocation notices. The session is opened on
  * first use, and one renewal covers all of its locks.
  *
- * The lease is measured from the time a renewal was sent, so by the client's clock it expires before the cluster can
- * end it. Expiry is final: later responses change nothing. The client then abandons the session. Its holders are
- * notified, and it is ended in the cluster once they have all stopped.
+ * The lease is measured from the time a renewal was sent, so the client sees it expire before the cluster does. Expiry
+ * is final, and later responses are ignored. The client then abandons the session: it notifies the lock holders, and
+ * ends the session in the cluster once all holders have stopped.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
@@ -31,9 +31,9 @@ export interface SessionOptions {
   readonly progressMillis?: number | undefined
   /** Set if the session is dedicated to one lock with this minimum hold. */
   readonly atLeastMillis?: number | undefined
-  /** Counts the requests that end abandoned sessions. */
+  /** Tracks the pending `EndSession` requests for abandoned sessions. */
   readonly endRequests: WaitGroup
-  /** Called when the last work or handle of an abandoned session has ended. */
+  /** Called when an abandoned session no longer has running work or unreleased handles. */
   readonly onDrained: () => void
 }
 
@@ -44,14 +44,14 @@ export interface GrantId {
   readonly token: number
 }
 
-/** What a session needs from a handle for one of its grants. */
+/** The interface through which a session notifies and releases the handle of one of its locks. */
 export interface Handle {
   readonly grant: GrantId
   readonly lose: (reason: LossReason) => void
-  /** Checks the clock, and reports the lock as lost if its time is up. */
+  /** Checks the clock, and reports the lock as lost if it has expired. */
   readonly checkExpiry: () => void
   readonly release: (done: () => void) => void
-  /** Delivers a revocation notice, with the send time of the renewal whose response contained it. */
+  /** Delivers a revocation notice. `sentAt` is the send time of the renewal whose response contained the notice. */
   readonly notify: (notice: Notice, sentAt: number) => void
 }
 
@@ -60,7 +60,7 @@ export const lostFraction = 0.9
 const jeopardyFraction = 2 / 3
 const renewFraction = 1 / 3
 
-/** The longest interval between checks of the clock. Timers do not advance while the system is suspended. */
+/** The maximum interval between lease checks. Checks are frequent because timers stop during a system suspend. */
 const checkMillisMax = 250
 
 /** How long a caller waits for the response to an `EndSession`. The request continues in the background. */
@@ -69,18 +69,21 @@ const endMillisMax = 5_000
 /** The shortest TTL that nodes accept by default. */
 const ttlMillisMin = 1_000
 
-/** The sequence number of the minimum-hold probe. It is marked done in advance, so the probe changes nothing. */
+/**
+ * The sequence number of the request that tests whether the cluster accepts a minimum hold. The number is marked as
+ * done in advance, so the request has no effect.
+ */
 const probeSeq = 1
 
 type ProblemTags = ReadonlySet<Problem["_tag"]>
 
 /**
- * These rejections of a release or `EndSession` mean that a node or proxy did not process the request. Nothing has
- * been released, so the request is retried until it gets another response or its session is over.
+ * The errors on which a release or `EndSession` is retried. They mean that a node or proxy did not process the request,
+ * so nothing has been released. Retries continue until a different response arrives or the session ends.
  */
 const releaseRetryOn: ProblemTags = new Set(["Unauthenticated", "Forbidden", "InvalidRequest"])
 
-/** Excludes `Unauthenticated`: without a valid key the client can neither renew nor observe the session. */
+/** The errors on which a renewal is retried. `Unauthenticated` is final: without a valid key, no renewal can work. */
 const renewalRetryOn: ProblemTags = new Set(["Forbidden", "InvalidRequest"])
 
 const ttlChangeRetryOn: ProblemTags = new Set(["Forbidden"])
@@ -98,28 +101,28 @@ export class ClientSession implements CallSession {
   readonly notices = new RevocationNotices()
   /** The handles whose locks are still held. */
   readonly #held = new BriefMap<Handle, true>()
-  /** The held locks that may end before the session does. */
+  /** The held locks that have their own expiry time, set by `maxHold` or by a force-release. */
   readonly #expiring = new BriefMap<Handle, true>()
-  /** The handles whose `withLock`, `withLocks` or `lead` work is running, including lost ones. */
+  /** The handles whose `withLock`, `withLocks` or `lead` work is still running, even if the lock has been lost. */
   readonly #working = new Set<Handle>()
-  /** The number of unreleased handles, including lost ones, under which work may still be running. */
+  /** The number of handles that have not been released. Lost locks count, because their holders may still be busy. */
   #unreleased = 0
   #id: SessionId | null = null
   #isReady = false
   #isOver = false
-  /** The client has given up the session, but the cluster may still keep it. */
+  /** Whether the client has stopped using the session while the session may still exist in the cluster. */
   #isAbandoned = false
   #openCall: Call | null = null
   #renewal: Call | null = null
-  /** When the last accepted renewal was sent. */
+  /** The send time of the last successful renewal. */
   #renewedAt = 0
-  /** When the next check of the clock is due. If it runs much later, the system was suspended. */
+  /** The time of the next lease check. A check that runs much later indicates a system suspend. */
   #checkAt = Infinity
-  /** The time of the last heartbeat. The grant counts as the first, so a waiting acquire needs none. */
+  /** The time of the last progress heartbeat. The grant counts as a heartbeat; none is needed while waiting. */
   #beatAt = Infinity
-  /** Set by `close`: counts the requests that its caller waits for. */
+  /** Tracks the cleanup requests that a closing client waits for. Null until `close` is called. */
   #cleanup: WaitGroup | null = null
-  /** Set if the session was closed while it was being opened: called when it has ended. */
+  /** Called when the session has ended in the cluster. Set only if `close` was called while the session was opening. */
   #onEnded: (() => void) | null = null
   readonly #ownerPrefix: string
   #ownerCount = 0
@@ -151,7 +154,7 @@ export class ClientSession implements CallSession {
     return this.#id === null && Boolean(this.#openCall?.problem)
   }
 
-  /** Whether acquires may be sent. */
+  /** Whether the session is open and ready to send acquires. */
   get isReady(): boolean {
     return this.#isReady
   }
@@ -165,7 +168,7 @@ export class ClientSession implements CallSession {
     return this.options.progressMillis !== undefined || this.options.atLeastMillis !== undefined
   }
 
-  /** When the client considers the session lost unless it is renewed first. */
+  /** The time at which the client will consider the session lost, unless a renewal succeeds first. */
   get lostAt(): number {
     return this.#id === null ? Infinity : this.#renewedAt + this.ttlMillis * lostFraction
   }
@@ -188,12 +191,12 @@ export class ClientSession implements CallSession {
     return this.#cleanup !== null
   }
 
-  /** Whether the session is abandoned but stays in the cluster, because some holder has not released its lock. */
+  /** Whether the session is abandoned but still exists in the cluster, because a holder has not released its lock. */
   get isLingering(): boolean {
     return this.#isAbandoned && this.#unreleased > 0
   }
 
-  /** How much longer running work can delay the end of the session: at most until its lease expires. */
+  /** How long a closing client may still wait for running work: until the session's lease expires. */
   get drainMillis(): number {
     return this.#isAbandoned ? Math.max(0, this.#renewedAt + this.ttlMillis - this.dispatcher.now) : 0
   }
@@ -215,7 +218,7 @@ export class ClientSession implements CallSession {
     this.#beatAt = this.dispatcher.now
   }
 
-  /** Has the handle's own expiry checked after a system suspend. */
+  /** Registers a lock that has its own expiry time, so that the expiry is rechecked after a system suspend. */
   trackExpiry(handle: Handle): void {
     this.#expiring.set(handle, true)
   }
@@ -248,7 +251,7 @@ export class ClientSession implements CallSession {
     return [...this.#working].some(({ grant }) => grant.token === token)
   }
 
-  /** Records a heartbeat of the work, and sends a renewal that was held back for lack of one. */
+  /** Records a progress heartbeat. If a renewal was suspended because the work had stalled, sends that renewal. */
   beat(): void {
     const wasStalled = this.#isStalled
     this.#beatAt = this.dispatcher.now
@@ -262,7 +265,7 @@ export class ClientSession implements CallSession {
     else this.dispatcher.resend(this.#renewal)
   }
 
-  /** Sends a release. The end of the session also settles it. */
+  /** Sends a release request. The request also completes if the session ends first. */
   submitRelease(
     { name: lock, owner, token }: GrantId,
     seq: number,
@@ -282,7 +285,7 @@ export class ClientSession implements CallSession {
     })
   }
 
-  /** Releases a grant that no caller is going to release. */
+  /** Releases a grant in the background, for cases where the application will not release it. */
   releaseInBackground(grant: GrantId): void {
     const seq = this.seqs.next()
     this.submitRelease(grant, seq, this.cleanupDeadline, () => this.seqs.done(seq))
@@ -290,17 +293,17 @@ export class ClientSession implements CallSession {
 
   /**
    * Asks the cluster to keep the session's lock until the given time on the lease clock, without further renewals.
-   * Calls `done` with null if the cluster agrees, and with the reason otherwise.
+   * Calls `done` with null on success, and with the error otherwise.
    */
   keepUntil(until: number, done: (problem: Problem | null) => void, leastMillis = ttlMillisMin): void {
     this.#changeTtl((now) => ({ ttlMs: Math.ceil(Math.max(until - now, leastMillis)), leaves: true }), (problem) => {
-      // The nodes may be configured with a longer minimum TTL. They have already accepted the session's own.
+      // The nodes may have a longer minimum TTL. The session's own TTL is known to be acceptable, so retry with that.
       const isTooShort = problem?._tag === "InvalidRequest" && leastMillis < this.ttlMillis
       return isTooShort ? this.keepUntil(until, done, this.ttlMillis) : done(problem)
     })
   }
 
-  /** Stops using the session without ending it, so that the cluster may keep its lock. */
+  /** Stops renewing the session without ending it, so that its lock stays held until the TTL expires. */
   detach(problem: Problem | null): void {
     this.#isAbandoned = false
     if (problem === null) this.#isOver = true
@@ -314,7 +317,7 @@ export class ClientSession implements CallSession {
 
   /**
    * Stops renewing and reports all locks as lost. The session ends in the cluster once no work is running under its
-   * locks. Until then each lock is released separately: at once, or when its work ends.
+   * locks. Until then, each lock is released separately: immediately if it is idle, otherwise when its work ends.
    */
   close(cleanup: WaitGroup): void {
     if (this.#cleanup !== null || (this.isOver && !this.#isAbandoned)) return
@@ -329,7 +332,7 @@ export class ClientSession implements CallSession {
     for (const handle of idle) handle.release(cleanup.add())
   }
 
-  /** Whether the progress timeout has passed. A stalled session is not renewed, and ends as if the process had died. */
+  /** Whether the progress timeout has passed. A stalled session is not renewed, so it expires as after a crash. */
   get #isStalled(): boolean {
     return this.dispatcher.now - this.#beatAt >= (this.options.progressMillis ?? Infinity)
   }
@@ -375,7 +378,7 @@ export class ClientSession implements CallSession {
 
   /**
    * Checks that the cluster would accept the minimum hold as a TTL, so that an unsupported value fails before the work
-   * starts. The session keeps its own TTL: until the work ends, the lock still expires soon after a crash.
+   * starts. The session's TTL is not changed, so the lock still expires quickly if the process crashes during the work.
    */
   #probeMinimumHold(millis: number): void {
     this.#changeTtl(() => ({ ttlMs: Math.max(this.ttlMillis, millis), seq: probeSeq }), (problem, sentAt) => {
@@ -430,7 +433,7 @@ export class ClientSession implements CallSession {
     } else if (result._tag === "Failed") this.#end("session-ended", result.problem)
   }
 
-  /** Replaces any pending renewal with one that specifies a TTL. `done` gets null if the cluster accepts it. */
+  /** Replaces any pending renewal with a renewal that sets a new TTL. Calls `done` with null on success. */
   #changeTtl(changeAt: (now: number) => TtlChange, done: (problem: Problem | null, sentAt: number) => void): void {
     const problemOf = (result: CallResult): Problem | null => {
       if (result._tag !== "SessionRenewed") return result._tag === "Failed" ? result.problem : new SessionExpired({})
@@ -466,8 +469,8 @@ export class ClientSession implements CallSession {
     this.#endIfUnused()
   }
 
-  // Holders are notified of the loss while the cluster still keeps their locks, which gives them time to stop. Once
-  // they have all stopped, the session would only block other clients.
+  // Holders are notified of the loss while the cluster still keeps their locks, which gives them time to stop. Once all
+  // holders have stopped, the session is ended, because it would only block other clients.
   #endIfUnused(): void {
     if (!this.#isAbandoned || (this.#cleanup === null ? this.#unreleased : this.#working.size) > 0) return
     this.#isAbandoned = false
@@ -501,16 +504,16 @@ export class ClientSession implements CallSession {
 const ignore = (): void => {}
 
 /**
- * The revocation notices of one session, as listed in the response to its latest renewal. A grant that arrives after
- * that response also gets its notice, because the renewal did not extend it.
+ * The revocation notices of one session, from the latest renewal response. The notices also apply to a grant that
+ * arrives after that response, because the renewal did not extend the revoked grant.
  */
 class RevocationNotices {
-  /** By token, the pending acknowledgment of each revoked grant that its holder has not released. */
+  /** Maps the token of each revoked but unreleased grant to the function that acknowledges the revocation. */
   readonly #acknowledgments = new Map<number, () => void>()
   #latest: ReadonlyArray<Notice> = []
   #sentAt = 0
 
-  /** Takes the notices from the response to a renewal that was sent at `sentAt`. */
+  /** Processes the revocation notices in the response to a renewal that was sent at `sentAt`. */
   receive(notices: ReadonlyArray<Notice>, sentAt: number, handles: Iterable<Handle>): void {
     this.#latest = notices
     this.#sentAt = sentAt
@@ -524,9 +527,9 @@ class RevocationNotices {
   }
 
   /**
-   * Records that a grant was lost to a force-release. The cluster repeats the notice until a release acknowledges it,
-   * and ends a session with too many unacknowledged notices. Programs need not release lost locks, so the client calls
-   * `acknowledge` when the notice is repeated.
+   * Records that a grant was lost to a force-release. The cluster repeats the revocation notice until a release
+   * acknowledges it, and ends a session that has too many unacknowledged notices. Applications need not release lost
+   * locks, so the client calls `acknowledge` itself when the notice is repeated.
    */
   revoked(token: number, acknowledge: () => void): void {
     this.#acknowledgments.set(token, acknowledge)

@@ -1,6 +1,6 @@
 /**
- * Keeps a client connected: to the leader if it is reachable, otherwise to any node. Nodes are dialed concurrently
- * with staggered starts, and the next link is opened before the current one is closed.
+ * Keeps a client connected to the leader if possible, and otherwise to any node. Nodes are dialed concurrently with
+ * staggered starts, and a new connection is opened before the current connection is closed.
  */
 import { Effect, Exit, type Fiber, Latch, Queue, Random, Scope } from "effect"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
@@ -12,24 +12,24 @@ import type { Dispatcher } from "./Dispatcher.ts"
 interface OpenLink {
   readonly link: Link
   readonly close: Effect.Effect<void>
-  /** Set when another link has taken over. Later responses on this link are stale. */
+  /** Set when a newer connection has replaced this connection. Later responses on this connection are ignored. */
   isSuperseded: boolean
 }
 
-/** Takes ownership of a new link, uninterruptibly, and returns the link to use. */
+/** Takes ownership of a new connection without being interrupted, and returns the connection to use. */
 type Adopt = (opened: OpenLink) => Effect.Effect<OpenLink>
 
 const staggerMillis = 100
 
-/** A link that ends sooner counts as a failure. Otherwise all calls would be resent in a tight loop. */
+/** A connection that ends within this time counts as a failure and causes a backoff, which avoids a tight loop. */
 const linkMillisMin = 1_000
 
-/** How long the client prefers other nodes after it has left a node because of a problem. */
+/** How long the client prefers other nodes after a node has failed or become unresponsive. */
 const avoidMillis = 10_000
 
 const leaderRetryMillis = 5_000
 
-/** How long the client may be without a link before it logs a warning. */
+/** How long the client may be disconnected before it logs a warning. */
 const warnAfterMillis = 3_000
 
 export class Connector {
@@ -55,17 +55,17 @@ export class Connector {
     this.#leaderReported.openUnsafe()
   }
 
-  /** Leaves the current node for another. */
+  /** Disconnects from the current node and connects to another node. */
   switchNode(): void {
     this.#switchRequested.openUnsafe()
   }
 
-  /** Reconnects with the program's newer access key, or fails the rejected calls if there is none. */
+  /** Reconnects if the application has a newer access key. Otherwise fails the calls whose key was rejected. */
   keyRejected(): void {
     this.#keyRejected.openUnsafe()
   }
 
-  /** Connects and reconnects until it is interrupted. */
+  /** Keeps the client connected, reconnecting as needed, until interrupted. */
   readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function*() {
     const dispatcher = this.#dispatcher
     let failures = 0
@@ -83,7 +83,7 @@ export class Connector {
       const connectedAt = dispatcher.now
       next = yield* this.#use(next)
       this.#warnAt = dispatcher.now + warnAfterMillis
-      // The client is moving to the leader or to a new key, so the node it leaves is not at fault.
+      // The client is switching to the leader or to a new key, so the previous node is not at fault.
       if (next !== null) continue
       this.#avoided = { address, until: dispatcher.now + avoidMillis }
       failures = dispatcher.now - connectedAt < linkMillisMin ? failures + 1 : 0
@@ -101,7 +101,7 @@ export class Connector {
     return Effect.logWarning(unreachableMessage(this.#dispatcher.nodeErrors))
   }
 
-  /** The leader comes first and the avoided node last. The rest are shuffled to spread clients across the nodes. */
+  /** Orders the nodes to dial: the leader first, a recently failed node last, and the rest shuffled to spread load. */
   #candidates(): Effect.Effect<ReadonlyArray<string>> {
     const transport = this.#transport
     const leader = transport.followsLeader ? this.#leader : null
@@ -124,7 +124,7 @@ export class Connector {
     return Effect.raceAll(addresses.map((address, at) => Effect.delay(this.#open(address, adopt), at * staggerMillis)))
   }
 
-  /** The link outlives the fiber that opens it, and stays open until it is closed explicitly. */
+  /** Opens a connection that outlives the calling fiber and stays open until it is closed explicitly. */
   #open(address: string, adopt: Adopt): Effect.Effect<OpenLink, NoAnswer> {
     const dispatcher = this.#dispatcher
     return Effect.uninterruptibleMask((restore) =>
@@ -144,7 +144,7 @@ export class Connector {
     )
   }
 
-  /** Makes this the current link until it ends or the client leaves it. Returns its replacement, if one is open. */
+  /** Uses a connection until it ends or the client switches nodes. Returns the replacement if one is already open. */
   #use(current: OpenLink): Effect.Effect<OpenLink | null> {
     const dispatcher = this.#dispatcher
     this.#switchRequested.closeUnsafe()
@@ -175,7 +175,7 @@ export class Connector {
     return Effect.map(untilDone, () => replacement)
   }
 
-  /** Succeeds when a link to the leader is open. */
+  /** Waits until another node is the leader, and succeeds once a connection to that node is open. */
   #moveToLeader(link: Link, adopt: Adopt): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       while (true) {
@@ -194,8 +194,8 @@ export class Connector {
   }
 
   /**
-   * Handles rejections of the link's access key. If the program has a newer key, the client reconnects with it and
-   * resends its calls, so key rotation loses nothing. Otherwise the rejected calls fail at once.
+   * Handles a rejected access key. If the application has a newer key, the client reconnects with that key and resends
+   * its calls, so key rotation causes no errors. Otherwise the rejected calls fail immediately.
    */
   #rotateKey({ address, hasOtherKey = Effect.succeed(false) }: Link, adopt: Adopt): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
@@ -209,7 +209,7 @@ export class Connector {
   }
 }
 
-/** Drains the outbox into the link. Succeeds when the link fails. */
+/** Sends queued calls over the connection. Returns when the connection fails. */
 const sendCalls = (dispatcher: Dispatcher, link: Link): Effect.Effect<void> =>
   Effect.gen(function*() {
     const calls = yield* Queue.takeAll(dispatcher.options.outbox)
@@ -219,7 +219,7 @@ const sendCalls = (dispatcher: Dispatcher, link: Link): Effect.Effect<void> =>
 const openingPollMillis = 5
 const openingMillisMax = 1_000
 
-/** Resending an `OpenSession` over the next link would leak the first session, so the client awaits the response. */
+/** Waits for pending `OpenSession` responses before switching nodes. Resending the request would leak a session. */
 const awaitOpeningSessions = (dispatcher: Dispatcher): Effect.Effect<void> =>
   Effect.gen(function*() {
     while (dispatcher.isOpeningSession) yield* Effect.sleep(openingPollMillis)
@@ -237,14 +237,17 @@ const backOff = (failures: number): Effect.Effect<void> =>
 const drainingLinksMax = 8
 
 /**
- * Links that the client has left but whose nodes may still be alive. Closing such a link may make its node remove the
- * link's waiters from their queues, unless they have been resent. So the link stays open until nothing is pending on
- * it: the cluster ends a wait on the old link when the same wait arrives over another.
+ * Old connections that the client no longer uses, but whose nodes may still be running. Closing such a connection can
+ * make the node cancel the acquires that are waiting on it. The connection therefore stays open until it has no pending
+ * requests: the cluster ends each old request once the client has resent it over the new connection.
  */
 class DrainingLinks {
   readonly #fibers = new Map<OpenLink, Fiber.Fiber<void>>()
 
-  /** Responses on the link remain valid until the next link is open. Closes the oldest link if there are too many. */
+  /**
+   * Keeps an old connection open until it has drained, closing the oldest if there are too many. Its responses remain
+   * valid until the next connection is open.
+   */
   add(old: OpenLink): Effect.Effect<void> {
     const { close, link: { drained } } = old
     if (drained === undefined) return close

@@ -1,6 +1,7 @@
 /**
- * Tracks the pending calls of one client, independently of links and nodes. All calls submitted in one turn are sent
- * in one batch. Each call is resent over every new link until it is settled or its deadline passes.
+ * Tracks the pending calls of one client, independently of connections and nodes. Calls submitted in the same
+ * event-loop iteration are sent in one batch. Each call is resent on every new connection until it completes or its
+ * deadline passes.
  *
  * A call costs no fiber and no timer. Retries are safe: acquires, releases and renewals that change the TTL carry a
  * sequence number, other renewals are idempotent, and a session that was opened twice expires with its TTL.
@@ -13,7 +14,7 @@ import type { Call, CallOptions, CallSession } from "./Call.ts"
 
 export interface DispatcherOptions {
   readonly clock: LeaseClock["Service"]
-  /** Returns a number from 0 to 1. */
+  /** Returns a random number between 0 and 1. */
   readonly random: () => number
   readonly outbox: Queue.Queue<Call>
   /** Called when a call becomes pending. From then on `tick` must be called until the dispatcher is idle. */
@@ -25,8 +26,8 @@ export interface DispatcherOptions {
   /** Called when the node has a revocation notice, which it delivers in the response to a renewal. */
   readonly onRenewNow: () => void
   /**
-   * Called when the node rejects the link's access key. The callee must either open a link with a newer key or call
-   * `failUnauthenticated`.
+   * Called when the node rejects the connection's access key. The handler must either reconnect with a newer key or
+   * call `failUnauthenticated`.
    */
   readonly onKeyRejected: () => void
 }
@@ -36,54 +37,54 @@ type Batch = ReadonlyArray<Group>
 /** How often `tick` is called while any call is pending. */
 export const tickMillis = 50
 
-/** How long after its deadline a blocking call may get its response: the node measures the wait from arrival. */
+/** Extra time allowed for the response to a blocking call, because the node starts timing when the request arrives. */
 export const graceMillis = 1_000
 
 /** How long a non-blocking request is retried before it fails with `Unavailable`. */
 export const requestTimeoutMillis = 10_000
 
-/** A node allows 131,072 pending calls per connection. The remainder is reserved for releases and renewals. */
+/** The client's limit on pending calls. It is below the node's 131,072, to leave capacity for releases and renewals. */
 const callsMax = 130_000
 
 const transientRetryMillis = 100
 const rejectedRetryMillis = 1_000
 
-/** The longest time for which the client stays with an unresponsive node. */
+/** The maximum time that the client waits for an unresponsive node before switching to another node. */
 const unresponsiveMillisMax = 3_000
 
-/** Longer than a node's own request timeout. After this time, the response to a non-blocking call is presumed lost. */
+/** The time after which a non-blocking call is presumed lost and resent. It exceeds a node's own request timeout. */
 const responseMillisMax = 15_000
 
 /**
- * A blocking acquire is resent at this interval and keeps its place in the queue. A node limits a wait to one hour,
- * and Node's `fetch` to five minutes.
+ * A blocking acquire is resent at this interval, without losing its position in the queue. This is necessary because a
+ * node limits each wait to one hour, and `fetch` in Node.js limits each request to five minutes.
  */
 const blockingResendMillis = 120_000
 
 export class Dispatcher {
   readonly options: DispatcherOptions
-  /** For each address that was tried, why that node has not responded. */
+  /** Maps each node address that was tried to the reason why the node did not respond. */
   readonly nodeErrors = new Map<string, string>()
-  /** All unsettled calls, by the ID of their latest attempt. */
+  /** All pending calls, keyed by the ID of their latest attempt. */
   readonly #pending = new BriefMap<number, Call>()
   #lastId = 0
   #isConnected = false
   #isClosed = false
-  /** For how many ticks a call has been in flight without any message from the node. */
+  /** The number of ticks for which a call has been in flight without any message from the node. */
   #silentTicks = 0
-  /** How long the node may stay silent, as of the last tick. */
+  /** How long the node may go without responding, as computed in the last tick. */
   #nodeTimeout = Infinity
 
   constructor(options: DispatcherOptions) {
     this.options = options
   }
 
-  /** The time for timestamps and scheduling. It may lag after a system suspend, so leases use `exactNow`. */
+  /** The current time, for timestamps and scheduling. It may lag after a system suspend, so leases use `exactNow`. */
   get now(): number {
     return this.options.clock.atLeast()
   }
 
-  /** The time for deciding whether a lease has expired. */
+  /** The current time including any system suspend. Used to decide whether a lease has expired. */
   get exactNow(): number {
     return this.options.clock.now()
   }
@@ -102,17 +103,17 @@ export class Dispatcher {
     return this.#pending.size === 0
   }
 
-  /** The transient problem for which a pending call is being retried, if there is one. */
+  /** The transient error that is causing a pending call to be retried, or null. */
   get problem(): Problem | null {
     return this.#calls().map(problemOf).find((problem) => problem !== null) ?? null
   }
 
-  /** A closed dispatcher sends nothing. */
+  /** Whether the dispatcher has been closed and no longer sends calls. */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
-  /** If the dispatcher is closed, the call is dropped and never settled. */
+  /** Queues a call for sending. If the dispatcher is closed, the call is dropped and never completes. */
   submit(options: CallOptions): Call {
     const call = {
       ...options,
@@ -127,12 +128,12 @@ export class Dispatcher {
     return call
   }
 
-  /** Forgets the call without settling it. */
+  /** Removes a pending call without invoking its callback. */
   drop(call: Call): void {
     this.#pending.delete(call.id)
   }
 
-  /** Sends a new attempt of the call, unless it is settled. */
+  /** Sends the call again, unless it has already completed. */
   resend(call: Call): void {
     if (this.#pending.delete(call.id)) this.#enqueue(call)
   }
@@ -142,7 +143,7 @@ export class Dispatcher {
     for (const call of this.#calls()) if (call.session === session) this.resend(call)
   }
 
-  /** Resends all pending calls over a new link. */
+  /** Called when a new connection is open. Resends all pending calls. */
   connected(): void {
     this.#isConnected = true
     this.#silentTicks = 0
@@ -159,7 +160,7 @@ export class Dispatcher {
     for (const call of this.#calls()) if (this.#isPending(call)) this.#timeOut(call)
   }
 
-  /** Batches calls taken from the outbox and marks them as sent. Skips those that are settled or not ready. */
+  /** Groups queued calls into batches and marks them as sent. Skips calls that have completed or are not ready. */
   toBatches(calls: ReadonlyArray<Call>): ReadonlyArray<Batch> {
     // A call that was resent appears in the outbox more than once.
     const sendable = new Set<Call>()
@@ -181,7 +182,7 @@ export class Dispatcher {
     }
   }
 
-  /** Fails the calls whose access key was rejected, because the program has no other key. */
+  /** Fails the calls whose access key was rejected. Used when the application has no newer key. */
   failUnauthenticated(): void {
     for (const call of this.#calls()) {
       if (call.authFailure !== null && this.#isPending(call)) this.#fail(call, call.authFailure)
@@ -198,8 +199,8 @@ export class Dispatcher {
   }
 
   /**
-   * Times out expired calls, resends those that are due, and pings a silent node. Returns true if the node is
-   * unresponsive and the client should switch to another.
+   * Times out expired calls, resends calls that are due, and pings a node that has not responded. Returns true if the
+   * node is unresponsive and the client should switch to another node.
    */
   tick(): boolean {
     const now = this.now
@@ -222,14 +223,14 @@ export class Dispatcher {
     return false
   }
 
-  // This includes an acquire that is about to be sent; otherwise a short wait would fail even for a free lock.
+  // The grace period also covers an acquire that is about to be sent. Otherwise a short wait would fail on a free lock.
   #graceFor(call: Call): number {
     const isQueued = this.#isConnected && call.isBlocking && call.retryAt === Infinity &&
       call.session?.isRetryingOpen !== true
     return isQueued && call.hasLocalDeadline?.() !== true ? graceMillis : 0
   }
 
-  /** Returns a copy. Settling one call may drop others, so check `#isPending` while iterating. */
+  /** Returns a copy of the pending calls. Completing a call may remove others, so check `#isPending` in loops. */
   #calls(): ReadonlyArray<Call> {
     return [...this.#pending.values()]
   }
@@ -259,7 +260,7 @@ export class Dispatcher {
     call.retryAt = Infinity
     call.authFailure = null
     this.#pending.set(call.id, call)
-    // Nothing drains the outbox while there is no link, and the next link resends all pending calls anyway.
+    // The outbox is not drained while disconnected, and the next connection resends all pending calls anyway.
     if (this.#isConnected) Queue.offerUnsafe(this.options.outbox, call)
     this.options.onBusy()
   }
@@ -317,13 +318,13 @@ const isOverdue = (call: Call, now: number): boolean =>
   isInFlight(call) && now - call.sentAt >= (call.isBlocking ? blockingResendMillis : responseMillisMax)
 
 /**
- * The client pings a silent node twice and leaves it after at most a quarter of the TTL. Renewals are sent at a third
- * of the TTL, so the next node has about as much time again before the lease is lost.
+ * The timeout for an unresponsive node: at most a quarter of the TTL, during which the client sends two pings. Renewals
+ * start at a third of the TTL, which leaves about the same time again to renew through another node.
  */
 const nodeTimeoutFor = ({ session }: Call): number =>
   session === null ? unresponsiveMillisMax : Math.min(unresponsiveMillisMax, session.ttlMillis / 4)
 
-/** A node accepts frames of up to 1 MiB. */
+/** The size limit of a request batch, well below the 1 MiB frame limit of a node. */
 const batchBytesMax = 512 * 1024
 
 /** Splits calls into batches that fit in a frame. Within a batch, sessions are ordered by their first call. */
@@ -356,7 +357,7 @@ const batchOf = (bySession: ReadonlyMap<CallSession | null, ReadonlyArray<Operat
 
 const operationOverheadBytes = 96
 
-/** An upper bound: a UTF-16 code unit takes at most three bytes in UTF-8. */
+/** Returns an upper bound on an operation's encoded size. A UTF-16 code unit takes at most three bytes in UTF-8. */
 const estimateBytes = (operation: Operation): number => {
   const lock = "lock" in operation ? operation.lock.length : 0
   const owner = "owner" in operation ? operation.owner.length : 0

@@ -1,6 +1,6 @@
 /**
- * A handle for a grant: held, in jeopardy while a renewal is overdue, and finally lost. The holder sees the lock as
- * lost before the cluster can grant it to another client.
+ * The client's handle for a granted lock. The lock is held, in jeopardy (a renewal is overdue), or lost. The holder
+ * sees the lock as lost before the cluster can grant it to another client.
  *
  * Every access checks the clock instead of relying on a timer, so a process that was paused sees the loss at once.
  */
@@ -29,13 +29,13 @@ export type LockState = "held" | "jeopardy" | "lost"
 
 export interface Grant extends GrantId {
   readonly session: ClientSession
-  /** When the lock is lost because of its `maxHold`, on the lease clock; `Infinity` without one. */
+  /** The time on the lease clock at which `maxHold` ends the lock. `Infinity` if `maxHold` is not set. */
   readonly holdLostAt: number
   /** Set if the caller specified the owner, in which case other handles may share the grant. */
   readonly claim: OwnedClaim | null
 }
 
-/** After a loss for one of these reasons, the cluster may still keep the session and the grant. */
+/** The loss reasons after which the grant may still exist in the cluster, so that a release must be sent. */
 const needsRelease: ReadonlySet<LossReason> = new Set(["max-hold", "freed", "released", "closed"])
 
 /** How long a caller waits for the response to a release. The request continues in the background. */
@@ -50,9 +50,9 @@ export class HeldLock implements Handle {
   #signal: AbortSignal | null = null
   #releaseState: "none" | "pending" | "done" = "none"
   readonly #releaseCallbacks: Array<() => void> = []
-  /** Whether the lock was released through this handle. For other handles of the same grant, a release is a loss. */
+  /** Whether the lock was released through this handle. Other handles of the same grant see the release as a loss. */
   #isReleasedByHolder = false
-  /** When and why the lock is lost even if its session is renewed. */
+  /** The time at which `maxHold` or a force-release ends the lock, regardless of session renewals. */
   #expiresAt: number
   #expiryReason: LossReason = "max-hold"
   #cancelTimer: () => void = () => {}
@@ -89,7 +89,7 @@ export class HeldLock implements Handle {
     return Math.max(0, Math.min(this.#session.lostAt, this.#expiresAt) - this.#session.dispatcher.exactNow)
   }
 
-  /** Why the lock is no longer held; null while it is. */
+  /** The error that explains why the lock was lost, or null while the lock is held. */
   get loss(): LockLost | null {
     const session = this.#session
     if (this.#lossReason === null && !session.isOver && session.dispatcher.now >= this.#expiresAt) {
@@ -100,7 +100,7 @@ export class HeldLock implements Handle {
     return this.#loss
   }
 
-  /** Like `loss`, but null if the holder released the lock itself. */
+  /** The error that explains why the lock was lost. Null if the lock is held, or if its holder released it. */
   get unexpectedLoss(): LockLost | null {
     const { loss } = this
     return this.#isReleasedByHolder ? null : loss
@@ -140,8 +140,8 @@ export class HeldLock implements Handle {
   }
 
   /**
-   * Marks the start of `withLock`, `withLocks` or `lead` work, which lasts until `release` or `finish`. A client that
-   * closes meanwhile does not release the lock.
+   * Marks the start of `withLock`, `withLocks` or `lead` work, which lasts until `release` or `finish` is called. If
+   * the client closes during the work, the lock is not released early.
    */
   beginWork(): void {
     if (this.loss === null) this.#session.beginWork(this)
@@ -162,8 +162,8 @@ export class HeldLock implements Handle {
   }
 
   /**
-   * Calls the listener once when the lock is lost, or immediately if it is already lost, but not for a release by the
-   * holder. Returns a function that removes the listener.
+   * Calls the listener once when the lock is lost, or immediately if it is already lost. A release by the holder does
+   * not count as a loss. Returns a function that removes the listener.
    */
   onLost(listener: (lost: LockLost) => void): () => void {
     if (this.loss !== null) {
@@ -202,7 +202,7 @@ export class HeldLock implements Handle {
     for (const listener of listeners) listener(this.loss!)
   }
 
-  /** Releases the lock and then calls `done`. A lost lock is released too if the cluster may still keep it. */
+  /** Releases the lock and then calls `done`. A release is also sent for a lost lock that may still be granted. */
   release(done: () => void): void {
     if (this.#releaseState === "done") return done()
     this.#releaseCallbacks.push(done)
@@ -211,8 +211,8 @@ export class HeldLock implements Handle {
   }
 
   /**
-   * Ends the work under the lock and then calls `done`. Releases the lock, or asks the cluster to keep it for the rest
-   * of its minimum hold. A rejection of that request is not a loss, because the work completed under the lock.
+   * Called when the work under the lock has ended. Releases the lock, or asks the cluster to keep it for the rest of
+   * its minimum hold, and then calls `done`. A rejection is not reported as a loss, because the work is complete.
    */
   finish(done: () => void): void {
     const session = this.#session
@@ -234,7 +234,7 @@ export class HeldLock implements Handle {
     })
   }
 
-  /** Disposes of a handle that no caller received. Releases the grant unless another handle shares it. */
+  /** Disposes of a handle that was never returned to a caller. Releases the grant unless another handle shares it. */
   discard(): void {
     if (this.grant.claim?.isShared(this) !== true) return this.release(() => {})
     this.#isReleasedByHolder = true

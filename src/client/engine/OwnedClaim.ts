@@ -1,16 +1,16 @@
 /**
- * Serializes the acquires and releases of one explicit owner for one lock in one session. The cluster treats them as a
- * single claim, so the client sends one attempt at a time, and all handles share one grant, which ends when the first
- * of them is released.
+ * Serializes the acquires and releases of one lock by one explicit owner within a session. The cluster treats that
+ * owner as a single holder or waiter (a claim), so the client sends one acquire at a time. All handles share one grant,
+ * which ends when any handle is released.
  *
- * An acquire without an explicit owner gets a unique one and needs none of this.
+ * An acquire without an explicit owner gets a unique owner, and does not use this module.
  */
 import { BriefMap } from "../../data/BriefMap.ts"
 import type { AcquireAttempt } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 import type { Handle } from "./ClientSession.ts"
 
-/** The claims of one session, by lock and owner. A claim is removed when it has no attempts and no handles left. */
+/** One session's `OwnedClaim` objects, by lock and owner. An entry is removed when it has no attempts or handles. */
 export class OwnedClaims {
   readonly #claims = new BriefMap<string, OwnedClaim>()
 
@@ -36,17 +36,17 @@ export class OwnedClaim {
   readonly #queued = new Set<AcquireAttempt>()
   /** The handles whose lock is still held. */
   readonly #held = new Set<Handle>()
-  /** The number of unreleased handles, including lost ones. */
+  /** The number of handles that have not been released, including those whose lock was lost. */
   #unreleased = 0
   #releasesInFlight = 0
-  /** The highest token released so far. A delayed response may still report it, or a lower one, as granted. */
+  /** The highest fencing token released so far. A delayed grant response with this token or a lower one is stale. */
   #releasedToken = 0
 
   constructor(onEmpty: () => void) {
     this.#onEmpty = onEmpty
   }
 
-  /** Whether this owner is in the lock's queue. A non-blocking acquire would remove it. */
+  /** Whether this owner is waiting in the lock's queue. A non-blocking acquire would cancel that wait. */
   get isWaiting(): boolean {
     return this.#current?.isWaiting === true
   }
@@ -55,7 +55,7 @@ export class OwnedClaim {
     return this.#held.size > 0
   }
 
-  /** Finds an undecided attempt that this request can share. */
+  /** Finds a pending acquire attempt that this request can share. */
   attemptFor(request: AcquireRequest): AcquireAttempt | undefined {
     if (this.#current?.satisfies(request) === true) return this.#current
     for (const attempt of this.#queued) if (attempt.satisfies(request)) return attempt
@@ -67,7 +67,7 @@ export class OwnedClaim {
     this.#advance()
   }
 
-  /** Called when the attempt is decided and has no request in flight. */
+  /** Removes an acquire attempt that has finished and has no request in flight. */
   removeAttempt(attempt: AcquireAttempt): void {
     this.#queued.delete(attempt)
     if (this.#current === attempt) this.#current = null
@@ -98,7 +98,7 @@ export class OwnedClaim {
     this.#advance()
   }
 
-  /** Lost handles count too, because releasing one may still end the grant in the cluster. */
+  /** Records the release of a handle. Lost handles are counted too, as their release may still end the grant. */
   handleReleased(): void {
     this.#unreleased -= 1
     this.#advance()
@@ -116,7 +116,7 @@ export class OwnedClaim {
     this.#advance()
   }
 
-  // An attempt waits for releases in flight. If it overtook one, it would get the grant that is about to end.
+  // An acquire waits for releases in flight. If it overtook a release, it would get the grant that is about to end.
   #advance(): void {
     if (this.#current !== null || this.#releasesInFlight > 0) return
     const [next] = this.#queued

@@ -1,37 +1,37 @@
 /**
- * Assigns the sequence numbers of a session's requests. A number is done once its outcome is known or no longer
- * needed. To deduplicate retries, the node retains the outcomes from the first number that is not done onward; that
- * range is the window.
+ * Assigns sequence numbers to a session's requests. A request is done once its result is known or no longer needed. To
+ * deduplicate retries, the node retains all results starting from the oldest request that is not done. This range is
+ * the window.
  *
- * A long-lived waiter would let the window grow without limit, so it is periodically resent under a new number. The
- * node treats it as the same waiter.
+ * A long-waiting acquire would let the window grow without limit, so the acquire is periodically resent with a new
+ * sequence number. The node still treats it as the same waiter.
  */
 import { BriefMap } from "../../data/BriefMap.ts"
 
-/** The largest window in which new acquires may start. The node's own limit leaves room to release every grant. */
+/** The window size at which a session stops taking new acquires. The node's limit is higher, to allow releases. */
 const windowMax = 2_048
 
 /** A blocking acquire that has no outcome yet. */
 export interface Waiter {
   readonly seq: number
-  /** Replaces the waiter's number and resends it. */
+  /** Assigns a new sequence number to the waiting acquire and resends the request. */
   readonly renumber: (seq: number) => void
 }
 
 export class SequenceWindow {
   #last = 0
   #doneThrough = 0
-  /** The numbers above `#doneThrough` that are done. */
+  /** The sequence numbers of requests that finished out of order, above `#doneThrough`. */
   readonly #done = new BriefMap<number, true>()
-  /** Ordered by sequence number. */
+  /** The waiting acquires, ordered by sequence number. */
   readonly #waiters = new BriefMap<Waiter, true>()
 
-  /** All numbers up to and including this one are done. */
+  /** The sequence number up to which all requests are done, inclusive. */
   get doneThrough(): number {
     return this.#doneThrough
   }
 
-  /** How many outcomes the node may currently have to retain. */
+  /** The size of the window: the number of results that the node may currently have to retain. */
   get size(): number {
     return this.#last - this.#doneThrough
   }

@@ -1,7 +1,7 @@
 /**
- * The sessions of one client. There is one for each TTL in use. More are opened only while thousands of acquires wait
- * at once, because the cluster retains a bounded number of outcomes per session. A lock with `progress` or `atLeast`
- * gets a dedicated session.
+ * The sessions of one client, normally one for each TTL in use. Additional sessions are opened when thousands of
+ * acquires wait at once, because the cluster retains a limited number of results per session. A lock with `progress` or
+ * `atLeast` gets a dedicated session.
  */
 import { Effect, Latch } from "effect"
 import { WaitGroup } from "../../data/WaitGroup.ts"
@@ -11,13 +11,13 @@ import { ClientSession, type SessionOptions } from "./ClientSession.ts"
 type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label">
 
 export class SessionPool {
-  /** The requests that end abandoned sessions. Until they succeed, those sessions' locks may block this client. */
+  /** The pending `EndSession` requests for abandoned sessions, whose locks may block this client in the meantime. */
   readonly endRequests = new WaitGroup()
-  /** The requests caused by `close`. */
+  /** The pending release and `EndSession` requests that were sent because the client is closing. */
   readonly cleanup = new WaitGroup()
   readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Array<ClientSession>>()
-  /** Abandoned sessions that the cluster may still keep. */
+  /** Sessions that the client has abandoned but that may still exist in the cluster. */
   #lingering: Array<ClientSession> = []
   readonly #drained = Latch.makeUnsafe(false)
   #isClosed = false
@@ -30,7 +30,7 @@ export class SessionPool {
     return this.#isClosed
   }
 
-  /** Finds or opens a session for an acquire. An explicit owner stays in the session where it has a claim. */
+  /** Finds or opens a session for an acquire. An owner that already holds or awaits the lock reuses that session. */
   sessionFor({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest): ClientSession {
     const all = this.#byTtl.get(ttlMillis) ?? []
     const live = all.filter(({ isKnownOver }) => !isKnownOver)

@@ -22,7 +22,7 @@ export const clientOptionNames: Known<ClientOptions> = {
   label: true
 }
 
-/** Includes `atLeast`, which is rejected later where it does not apply. */
+/** The known lock options. `atLeast` is included here, and rejected later by the calls that do not support it. */
 export const lockOptionNames: Known<WorkOptions> = {
   ttl: true,
   wait: true,
@@ -56,11 +56,11 @@ const equivalents: Readonly<Record<string, string>> = {
   externallyAcquiredIdentifier: "owner"
 }
 
-/** Makes the call, or rejects if its arguments are invalid. */
+/** Rejects with the validation error if there is one, and otherwise makes the call. */
 export const ifValid = <A>(invalid: InvalidRequest | null, call: () => Promise<A>): Promise<A> =>
   invalid === null ? call() : Promise.reject(invalid)
 
-/** Returns null if the options are valid. */
+/** Validates an options object, and warns about unknown options. Returns null if the options are valid. */
 export const checkOptions = (given: unknown, known: Readonly<Record<string, true>>): InvalidRequest | null => {
   if (given === undefined) return null
   if (typeof given !== "object" || given === null || Array.isArray(given)) {
@@ -87,7 +87,7 @@ const wrong = (field: string, must: string) => new InvalidRequest({ field, detai
 
 const warned = new Set<string>()
 
-/** Bounds memory use if a program generates option names. */
+/** The maximum number of unknown options to warn about. Bounds memory use if an application generates option names. */
 const warnedMax = 100
 
 const warnUnknown = (name: string, known: ReadonlyArray<string>): void => {

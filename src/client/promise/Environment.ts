@@ -1,5 +1,5 @@
 /**
- * The services that the promise client takes from Node: timers and warnings.
+ * The Node.js facilities that the promise client uses: timers and process warnings.
  *
  * The timers are captured when this module loads. Tests often install fake timers later, and a client of a real cluster
  * must still renew its locks.
@@ -15,12 +15,12 @@ const scheduler = new Scheduler.MixedScheduler("async", (task) => {
   return () => clearImmediate(immediate)
 })
 
-/** Node fires a timer with a longer delay immediately. */
+/** The longest delay that `setTimeout` supports. Node.js fires a timer with a longer delay immediately. */
 const timerMillisMax = 2 ** 31 - 1
 
 type Timers = Pick<typeof globalThis, "clearTimeout" | "setTimeout">
 
-/** A zero duration uses no timer, because a fake timer would not fire by itself. */
+/** Builds a sleep function on the given timers. A zero duration only yields, since a fake timer would never fire. */
 export const sleepWith =
   ({ clearTimeout, setTimeout }: Timers) => (duration: Duration.Duration): Effect.Effect<void> => {
     const millis = Math.min(Duration.toMillis(duration), timerMillisMax)

@@ -35,7 +35,7 @@ export type DurationInput = number | `${number} ${Unit | `${Unit}s`}` | ShortDur
 export type LockMode = "exclusive" | "shared"
 
 /**
- * The options of an acquire. If one is invalid, the acquire rejects with an `InvalidRequest` that names it.
+ * The options of an acquire. An invalid option causes an `InvalidRequest` error that names the option.
  *
  * @example
  * ```ts
@@ -48,8 +48,8 @@ export type LockMode = "exclusive" | "shared"
  */
 export interface LockOptions extends AcquireOptions<DurationInput> {
   /**
-   * Cancels the wait for the lock. In `withLock` it also aborts the work's signal. It does not release a lock that is
-   * already held.
+   * A signal that cancels the wait for the lock. In `withLock`, aborting also aborts the signal passed to the work.
+   * Aborting does not release a lock that is already held.
    */
   readonly signal?: AbortSignal | undefined
 }
@@ -101,7 +101,7 @@ export type ModeOptions = Omit<LockOptions, "mode" | "permits">
  * ```
  */
 export interface FreeOptions {
-  /** Selects a holder by its fencing token, if the lock has several. */
+  /** The fencing token of the holder to revoke, if the lock has several holders. */
   readonly token?: number | undefined
   /**
    * How long the holder has to release the lock, up to 1 day. With 0 the grant ends immediately, and only the fencing

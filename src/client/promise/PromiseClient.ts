@@ -46,7 +46,7 @@ export const createClient = (options: ClientOptions): Promise<Types.Client> =>
   ifValid(checkOptions(options, clientOptionNames), () => clientOver(() => engineOf({ ...options })))
 
 /**
- * Creates a promise client over any engine. `environment` supplies the services that an Effect program would provide.
+ * Creates a promise client on top of the given engine. `environment` supplies the clock, scheduler and logger.
  */
 export const clientOver = (
   engineOf: () => Layer.Layer<Engine, InvalidRequest>,
@@ -64,7 +64,7 @@ export const clientOver = (
 
 type Runtime = ManagedRuntime.ManagedRuntime<Engine, InvalidRequest>
 
-/** Runs an effect outside the runtime, so that closing the client does not interrupt it. */
+/** Runs an effect outside the client's runtime, so that closing the client does not interrupt the effect. */
 type RunDetached = (effect: Effect.Effect<void>) => Promise<void>
 
 class PromiseClient implements Types.Client {
@@ -165,7 +165,7 @@ class PromiseClient implements Types.Client {
     this.#engine.stop()
     const disposed = this.#runDetached(this.#engine.drain)
       .then(() => this.#disposed ??= this.#runDetached(this.#runtime.disposeEffect))
-    // The client is disposed of when its work has ended, so that work must not wait for it.
+    // Disposal waits for running work, so a `close` call from inside that work must not wait for disposal.
     return this.#engine.isWorking(enclosingWork()) ? Promise.resolve() : disposed
   }
 
@@ -181,7 +181,7 @@ class PromiseClient implements Types.Client {
     return this.#hold(name, options, waits).then((held) => lockOf(held, this.#release))
   }
 
-  /** If the signal aborts, even in the same turn as the grant, the waiter leaves the queue or the grant is released. */
+  /** Acquires a lock. If the signal aborts, the wait is canceled, and a grant that has just arrived is released. */
   #hold(
     name: string,
     options: Types.WorkOptions,
@@ -213,7 +213,7 @@ class PromiseClient implements Types.Client {
         held
           .then(() => this.#run(remaining, undefined))
           .then((wait) => {
-            // If one of these locks is lost, the caller needs no more.
+            // If a lock that is already held is lost, stop waiting for the remaining locks.
             const signal = all.size === 0 ? options.signal : signalOf([...all.values()], options.signal)
             return this.#hold(
               name,
@@ -236,7 +236,7 @@ class PromiseClient implements Types.Client {
 
   readonly #release = (held: HeldLock): Promise<void> => this.#runDetached(this.#engine.release(held))
 
-  /** Ends the work under a lock. */
+  /** Releases a lock after its work has ended, or keeps the lock for the rest of its minimum hold. */
   readonly #finish = (held: HeldLock): Promise<void> => this.#runDetached(this.#engine.finish(held))
 
   #runWork<A>(held: HeldLock, signal: AbortSignal | undefined, work: Types.Work<A>): Promise<A> {

@@ -6,7 +6,7 @@ import type { HttpHeaders } from "../transport/HttpNode.ts"
 import type { DurationInput } from "./Types.ts"
 
 /**
- * The options of a client. If one is invalid, `createClient` rejects with an `InvalidRequest` that names it.
+ * The options of a client. An invalid option makes `createClient` reject with an `InvalidRequest` that names it.
  *
  * @example
  * ```ts
@@ -27,8 +27,8 @@ export interface ClientOptions {
   /** Additional HTTP headers: an object, or a function that is called for each request. */
   readonly headers?: HttpHeaders | undefined
   /**
-   * The access key, or a function that returns it for each new connection. With a key, the client uses TLS and sends
-   * the key only after it has verified the node's certificate. Default: `HOLDFAST_KEY` or the contents of
+   * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
+   * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
    * `HOLDFAST_KEY_FILE`, used as soon as a node requires authentication.
    */
   readonly key?: KeySource | undefined
@@ -37,7 +37,7 @@ export interface ClientOptions {
    * Node's trust store. Default: the contents of `HOLDFAST_CA_FILE`, or none.
    */
   readonly ca?: string | undefined
-  /** How long a lock stays held after its holder crashes. An acquire can override it. Default: 15 seconds. */
+  /** How long a lock stays held after its holder crashes, unless the acquire sets `ttl`. Default: 15 seconds. */
   readonly ttl?: DurationInput | undefined
   /**
    * The name that other clients see for this holder, up to 128 bytes of UTF-8. Default: the user, host and process,

@@ -1,7 +1,8 @@
 /**
- * The lock handle of the promise client, and the execution of work while locks are held.
+ * The lock handle of the promise client, and the function that runs a callback while locks are held.
  *
- * Promise work cannot be interrupted. Its signal aborts, and the caller gets the result once the work has ended.
+ * A promise cannot be interrupted. If a lock is lost, the callback's signal aborts, and the call rejects once the
+ * callback has settled.
  */
 import { runWhileHolding } from "../EnclosingLocks.ts"
 import { checkOnRead, type HeldLock } from "../engine/HeldLock.ts"
@@ -39,7 +40,7 @@ export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | und
   })
 }
 
-/** Runs the work unless a lock is already lost, then finishes the locks. Rejects with `LockLost` if any was lost. */
+/** Runs the callback unless a lock is already lost, then releases the locks. Rejects with `LockLost` after a loss. */
 export const doWhileHeld = <A>(
   all: ReadonlyArray<HeldLock>,
   signal: AbortSignal | undefined,

@@ -42,7 +42,7 @@ export interface Leader {
 export interface Holder {
   /** The label of the holder's client. */
   readonly label: string
-  /** Distinguishes holders within one client. */
+  /** An ID that distinguishes holders within one client. */
   readonly owner: string
   /** Whether the lock is held exclusively or shared. */
   readonly mode: LockMode
@@ -54,11 +54,11 @@ export interface Holder {
   readonly expiresInMs: number
   /** `"never"` if the lease does not expire. `expiresInMs` is then 2,147,483,647, the longest timer delay. */
   readonly expires?: "never"
-  /** Set if the work has ended and the lock is kept for its minimum hold (`atLeast`) until `expiresInMs` has passed. */
+  /** Set if the work has ended but the lock is kept for its minimum hold (`atLeast`), which ends in `expiresInMs`. */
   readonly kept?: true
   /** Milliseconds until the holder's `maxHold` elapses, regardless of renewals. */
   readonly holdEndsInMs?: number
-  /** The `value` of the holder's acquire. */
+  /** The `value` option that the holder passed when acquiring the lock. */
   readonly value?: string
 }
 
@@ -77,7 +77,7 @@ export interface Holder {
 export interface LockInfo {
   /** The name of the lock. */
   readonly name: string
-  /** Null while the lock has no holders and no waiters. */
+  /** The mode of the lock, or null while the lock has no holders and no waiters. */
   readonly mode: LockMode | null
   /** How many holders the lock allows at once. */
   readonly permits: number
@@ -96,13 +96,13 @@ interface EventData {
   readonly mode: LockMode
   readonly label: string
   readonly owner: string
-  /** The time of the event in UTC, by the clock of the leader at that time; absent if it was not recorded. */
+  /** The time of the event in UTC, according to the leader's clock. Absent if the time was not recorded. */
   readonly at?: string
   readonly queueLength: number
 }
 
 /**
- * A lock event. Its `id` is its position in the log. A `gap` means that earlier events were missed.
+ * A lock event. `id` is the event's position in the log. A `gap` event means that earlier events were missed.
  *
  * @example
  * ```ts

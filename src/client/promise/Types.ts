@@ -43,34 +43,35 @@ export interface Lock extends AsyncDisposable {
   /** The name of the lock. */
   readonly name: string
   /**
-   * The fencing token. Send it with every request to the protected resource. Later grants have higher tokens. Throws
-   * `LockLost` once the lock is lost, but remains readable after `release()`.
+   * The fencing token, to be sent with every request to the protected resource. Later grants have higher tokens.
+   * Reading the token throws `LockLost` once the lock is lost, but still works after `release()`.
    */
   readonly token: number
   /**
-   * `"jeopardy"` means that a renewal is overdue: the lock is still held, but will be lost unless a node responds soon.
+   * The state of the lock. In `"jeopardy"`, a renewal is overdue: the lock is still held, but will be lost unless a
+   * node responds soon.
    */
   readonly state: LockState
-  /** Aborts with a `LockLost` when the lock is lost. A release does not abort it. */
+  /** A signal that aborts with `LockLost` when the lock is lost. Releasing the lock does not abort the signal. */
   readonly signal: AbortSignal
   /**
-   * Aborts with a `Notice` when an operator or another client force-releases the lock. Release the lock soon; it
-   * remains held until `signal` aborts.
+   * A signal that aborts with a `Notice` when an operator or another client force-releases the lock. Release the lock
+   * soon. The lock remains held until `signal` aborts.
    */
   readonly notice: AbortSignal
   /**
-   * The heartbeat for the `progress` option. Call it at least that often while the work makes progress. Without
-   * `progress` it has no effect.
+   * Reports that the work is making progress. Call it at least once per `progress` interval. Has no effect unless the
+   * `progress` option is set.
    */
   readonly beat: () => void
   /** Throws `LockLost` if the lock has been lost or released. */
   assertHeld(): void
-  /** Releases the lock. It is idempotent, and does not reject if the lock has expired. */
+  /** Releases the lock. Does not reject if the lock has already been released or has expired. */
   release(): Promise<void>
 }
 
 /**
- * The argument that `withLock` passes to its work.
+ * The argument that `withLock` passes to its callback.
  *
  * @example
  * ```ts
@@ -89,9 +90,9 @@ export interface Held {
   readonly token: number
   /** Aborts when the lock is lost, or when the caller's own signal aborts. */
   readonly signal: AbortSignal
-  /** The lock itself, which the work may release early. */
+  /** The lock handle, through which the callback can release the lock early. */
   readonly lock: Lock
-  /** The same as `lock.beat`. */
+  /** Reports that the work is making progress; the same as `lock.beat`. */
   readonly beat: () => void
 }
 
@@ -127,11 +128,11 @@ export interface Election {
   /** Waits to be elected. Leadership lasts until the lock is lost, or until you resign by releasing it. */
   campaign(): Promise<Lock>
   /**
-   * Runs work as the leader. If leadership is lost, the work's signal aborts; once the work has settled, it is
-   * restarted when this client is elected again. Settles with the result of the first term that was not lost.
+   * Runs a callback as the leader. If leadership is lost, the callback's signal aborts, and the callback runs again
+   * after it has settled and this client is reelected. Returns the result of the first run that keeps leadership.
    */
   lead<A>(work: Work<A>): Promise<A>
-  /** Yields the current leader and every change of leader; null while there is none. */
+  /** Yields the current leader and every change of leader. Yields null when there is no leader. */
   observe(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<Leader | null>
 }
 
@@ -157,15 +158,15 @@ export interface Client extends AsyncDisposable {
   /** Like `acquire`, but rejects with `LockHeld` instead of waiting. */
   tryAcquire(name: string, options?: LockOptions): Promise<Lock>
   /**
-   * Runs work while holding the lock, and then releases it. If the lock is lost, the work's signal aborts, and the call
-   * rejects with `LockLost` once the work has settled.
+   * Runs a callback while holding the lock, and then releases the lock. If the lock is lost, the callback's signal
+   * aborts, and the call rejects with `LockLost` once the callback has settled.
    */
   withLock<A>(name: string, work: Work<A>): Promise<A>
-  /** Runs work while holding the lock, with options. */
+  /** Runs a callback while holding the lock, using the given acquire options. */
   withLock<A>(name: string, options: WorkOptions, work: Work<A>): Promise<A>
   /**
-   * Like `withLock`, for several locks. All callers acquire them in the same order, which prevents deadlocks between
-   * them. `wait` limits the total wait for all locks. The work receives the locks in the order of `names`.
+   * Like `withLock`, but for several locks. All callers acquire the locks in the same order, which prevents deadlocks.
+   * `wait` limits the total wait for all locks. The callback receives the locks in the order of `names`.
    */
   withLocks<A>(
     names: ReadonlyArray<string>,
@@ -181,8 +182,8 @@ export interface Client extends AsyncDisposable {
   /** Creates a leader election. Observers can read the leader's `value`. */
   elect(name: string, options?: ModeOptions): Election
   /**
-   * Yields future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another.
-   * Missed events are reported as a `gap`.
+   * Yields future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another
+   * node. Missed events are reported as a `gap`.
    */
   watch(prefix?: string, options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<LockEvent>
   /** Reads the current state of a lock. */
@@ -192,12 +193,12 @@ export interface Client extends AsyncDisposable {
    * unaffected. To force-release a lock and also wait for it, use the `takeBack` option of an acquire.
    */
   free(name: string, options?: FreeOptions): Promise<Freed>
-  /** Whether the token belongs to a current holder. For resources that validate tokens instead of comparing them. */
+  /** Checks whether a fencing token belongs to a current holder. Useful for resources that do not compare tokens. */
   check(name: string, token: number): Promise<boolean>
   /**
-   * Closes the client: aborts the signals of all locks and stops renewing them. A lock from `acquire` is released at
-   * once. A lock of `withLock`, `withLocks` or `lead` is released when its work ends, or expires if the work outlasts
-   * the lease. Resolves when that is done, or at once if it is called inside such work.
+   * Closes the client: aborts the signals of all locks and stops renewing them. A lock from `acquire` is released
+   * immediately. A lock of `withLock`, `withLocks` or `lead` is released when its callback ends, or expires with its
+   * lease. Resolves when all locks have ended, or immediately if called from inside such a callback.
    */
   close(): Promise<void>
 }

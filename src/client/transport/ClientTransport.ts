@@ -1,6 +1,6 @@
 /**
- * The client's connection to the cluster: a link to one node, which carries batches of operations out and outcomes
- * back. A broken link is not repaired; the client opens another.
+ * The interface between the client and the network. A `Link` is a connection to one node that sends batches of
+ * operations and receives their results. A broken connection is not repaired; the client opens a new one.
  */
 import { Context, type Effect, type Scope, type Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
@@ -11,16 +11,16 @@ import type { NoAnswer, NoNodeAnswers } from "../ClientErrors.ts"
 export interface Link {
   /** The node's address, as passed to `connect`. */
   readonly address: string
-  /** Sends a batch, and succeeds when the node can accept another. */
+  /** Sends a batch of operations, and succeeds when the connection can accept the next batch. */
   readonly send: (groups: ReadonlyArray<Group>) => Effect.Effect<void, NoAnswer>
-  /** Fails with the reason when the link ends. */
+  /** Waits for the connection to end, and then fails with the reason. */
   readonly ended: Effect.Effect<never, NoAnswer>
   /**
-   * Succeeds when nothing is pending on the link. Present only if closing the link makes the node remove the link's
-   * waiters from their queues.
+   * Succeeds when the connection has no pending requests. Present only for transports where closing the connection
+   * cancels its waiting acquires.
    */
   readonly drained?: Effect.Effect<void>
-  /** Whether the program's access key has changed since the link was opened. Absent if the link used no key. */
+  /** Whether the application's access key has changed since the connection was opened. Absent if no key was used. */
   readonly hasOtherKey?: Effect.Effect<boolean>
 }
 
@@ -53,18 +53,18 @@ export interface Link {
 export class ClientTransport extends Context.Service<ClientTransport, {
   /** The configured node addresses; at least one. */
   readonly nodes: ReadonlyArray<string>
-  /** The node addresses, with host names expanded to all the nodes that they currently resolve to. */
+  /** Resolves the configured host names, and returns one address for each node that they currently refer to. */
   readonly nodesNow?: Effect.Effect<ReadonlyArray<string>>
-  /** Whether the client can connect to the leader's address that the nodes report. */
+  /** Whether this transport can connect directly to the leader, at the address that the nodes report. */
   readonly followsLeader: boolean
-  /** Succeeds when the node has responded. The link closes with the scope. */
+  /** Connects to a node, and succeeds when the node has responded. The connection closes with the scope. */
   readonly connect: (
     address: string,
     onOutcomes: (outcomes: ReadonlyArray<Outcome>) => void
   ) => Effect.Effect<Link, NoAnswer, Scope.Scope>
   /**
-   * Streams future events of all locks whose names start with the prefix. If its node fails, the watch resumes on
-   * another and reports missed events as a gap. Fails if no node responds at the start.
+   * Streams future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another
+   * node and reports missed events as a gap. Fails if no node responds at the start.
    */
   readonly watch: (prefix: string) => Stream.Stream<WatchEvent, NoNodeAnswers | NotAllowed>
 }>()("client/ClientTransport") {}

@@ -11,8 +11,8 @@ import { withTrustRoots } from "./TrustRoots.ts"
 
 export interface Credentials {
   /**
-   * The pin that the node's certificate must match, or a prefix of it, in hex. If null, the certificate must be valid
-   * for the host name.
+   * The expected hash of the node's public key, or a prefix of that hash, in hex. If null, the node's certificate must
+   * be valid for the host name instead.
    */
   readonly pin: string | null
   /** The access key, which is sent only to a verified node. */
@@ -21,7 +21,7 @@ export interface Credentials {
   readonly own: { readonly key: string; readonly cert: string } | null
   /** The trusted CAs in PEM. Default: Node's trust store. */
   readonly ca?: string
-  /** Appended to the error message if the node does not match the pin. */
+  /** A hint that is appended to the error message if the node's certificate cannot be verified. */
   readonly hint?: string
 }
 
@@ -29,8 +29,8 @@ export interface Credentials {
 export type KeySource = string | (() => string | PromiseLike<string>)
 
 /**
- * The credentials of clients that have no `key` option; usually none. During a rotation of the cluster key there are
- * several, and the first whose pin the node matches is used.
+ * The default credentials for clients without a `key` option; usually an empty list. During a cluster key rotation the
+ * list has several entries, and the client uses the first entry that matches the node's certificate.
  */
 export const CurrentCredentials = Context.Reference<Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>>(
   "client/transport/Credentials",
@@ -42,7 +42,7 @@ export const CurrentCredentials = Context.Reference<Effect.Effect<ReadonlyArray<
 export const credentialsFromKey = (text: string): Result.Result<Credentials, string> =>
   Result.map(AccessKey.parse(text), ({ pin }) => ({ pin, key: text.trim(), own: null }))
 
-/** Fails immediately if the key is malformed. No message includes the key. `ca` is the client option. */
+/** Builds the credentials lookup for the `key` and `ca` options. A malformed key fails without being quoted. */
 export const credentialsOf = (
   source: KeySource,
   ca?: string
@@ -83,7 +83,7 @@ export const authenticated = (
   watch: (prefix) => Stream.provideService(inner.watch(prefix), CurrentCredentials, lookup)
 })
 
-/** A failed lookup counts as a new key: the program may have one again by the next connection attempt. */
+/** Whether the access key has changed. A failed lookup counts as a change, since the next lookup may return a key. */
 const hasChanged = (
   lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
   [used]: ReadonlyArray<Credentials>

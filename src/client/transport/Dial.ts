@@ -10,7 +10,7 @@ import { CredentialsError } from "../ClientErrors.ts"
 import { CurrentCredentials } from "./Credentials.ts"
 import { dialVerified, type ResolvedNode, resolveHost, socketOptions } from "./TlsDial.ts"
 
-/** Returns once the host name is resolved. The socket may still be connecting: see `whenConnected`. */
+/** Resolves the host name and opens a socket. The socket may still be connecting: see `whenConnected`. */
 export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Return<Socket, Error, Scope.Scope> {
   const [first, ...others] = yield* yield* CurrentCredentials
   const found = yield* resolveHost(node)
@@ -53,7 +53,7 @@ const dialPlaintext = (found: ResolvedNode) =>
     (net) => Effect.sync(() => net.destroy())
   )
 
-/** Calls `callback` once the socket is connected. `dial` returns a TLS socket already connected. */
+/** Calls `callback` when the socket has connected, or immediately if it is already connected, as TLS sockets are. */
 export const whenConnected = (net: Socket, callback: () => void): void => {
   if (net.connecting) net.once("connect", callback)
   else callback()

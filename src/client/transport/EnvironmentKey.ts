@@ -1,6 +1,6 @@
 /**
- * The access key from the environment: `HOLDFAST_KEY`, or the file named by `HOLDFAST_KEY_FILE`. CLI commands always
- * use it. A client without a `key` option uses it only once a node requires authentication.
+ * Reads the access key from `HOLDFAST_KEY`, or from the file named by `HOLDFAST_KEY_FILE`. CLI commands always use this
+ * key. A client without a `key` option uses the key only after a node has required authentication.
  */
 import { Config, Effect, Layer, Option, Result, Stream } from "effect"
 import type { Buffer } from "node:buffer"
@@ -16,7 +16,7 @@ import { withTrustRoots } from "./TrustRoots.ts"
 
 export type CredentialsLookup = Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
 
-/** Returns null if neither variable is set. The file is read again on every lookup. */
+/** Returns a lookup for the key in the environment, or null if no key variable is set. Each lookup rereads the file. */
 export const keyFromEnv = (
   variables: Readonly<Record<string, string | undefined>>,
   ca?: string
@@ -31,7 +31,7 @@ const parseKey = (text: string, source: string, ca: string | undefined): Credent
     Effect.flatMap((credentials) => withTrustRoots(credentials, ca))
   )
 
-/** `holdfast key new … > worker.key` writes UTF-16 in some versions of PowerShell. */
+/** Reads a key file as text. UTF-16 is accepted, because some versions of PowerShell use it for redirected output. */
 const readKeyText = (path: string): Effect.Effect<string, CredentialsError> =>
   Effect.flatMap(
     readKeyFile(path),
@@ -56,8 +56,8 @@ const variables = Effect.all({
 })
 
 /**
- * Wraps a transport so that it reconnects with the environment's key when a node requires authentication. `ca` is the
- * client option, which also applies without a key.
+ * Wraps a transport so that it reconnects with the key from the environment when a node requires authentication. `ca`
+ * is the client's `ca` option, which applies with or without a key.
  */
 export const withEnvironmentKey = (
   transport: Layer.Layer<ClientTransport>,
@@ -72,8 +72,8 @@ type Transport = ClientTransport["Service"]
 const anonymous: Credentials = { pin: null, key: null, own: null }
 
 /**
- * Detects a key file that has never been filled, such as a new Kubernetes Secret. It counts as no key, so calls fail
- * with the node's `Unauthenticated`. A file that becomes empty later is being rotated, and the client keeps retrying.
+ * Detects a key file that has always been empty, such as a new Kubernetes Secret. Such a file is treated as no key, so
+ * calls fail with `Unauthenticated`. If a file becomes empty later, the client assumes a rotation and keeps retrying.
  */
 const makeKeyFileProbe = () => {
   let wasFilled = false
@@ -91,7 +91,7 @@ const makeKeyFileProbe = () => {
   return { observe: isUnfilled, lacksKey: Effect.tap(isUnfilled, (lacks) => lacks ? warnOnce : Effect.void) }
 }
 
-/** Reads only regular files, because reading a pipe would consume the key. */
+/** Whether the path is a regular file that is blank. Pipes are not read, because reading would consume the key. */
 const isBlankFile = (path: string): Effect.Effect<boolean> =>
   Effect.tryPromise(() =>
     stat(path).then((stats) => stats.isFile() && readFile(path, "utf8").then((text) => text.trim() === ""))
@@ -101,7 +101,7 @@ const authenticateOnDemand = (transport: Transport, ca: string | undefined): Tra
   const unauthenticated = ca === undefined ? transport : authenticated(transport, withTrustRoots(anonymous, ca))
   const keyFile = makeKeyFileProbe()
   let isKeyRequired = false
-  /** Returns null if there is no key, if other credentials are in use, or if the key would be sent in plaintext. */
+  /** Returns a transport that uses the key. Null without a key, with other credentials, or for a plain HTTP URL. */
   const keyedFor = Effect.fnUntraced(function*(address: string): Effect.fn.Return<Transport | null> {
     const current = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
     const key = current?.length === 0 && !/^http:/i.test(address) ? keyFromEnv(yield* variables, ca) : null
@@ -138,7 +138,7 @@ const authenticateOnDemand = (transport: Transport, ca: string | undefined): Tra
   }
 }
 
-/** The node rejected the client, or presented a certificate that only the access key's pin can verify. */
+/** Whether an error shows that a key is needed: the node required authentication, or its certificate is untrusted. */
 const requiresKey = (error: NoAnswer | NoNodeAnswers | NotAllowed): boolean =>
   error._tag === "Unauthenticated" ||
   (error._tag === "NoAnswer" ? error.why : error.message).includes(untrustedCertificate)

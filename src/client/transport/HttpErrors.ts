@@ -1,11 +1,11 @@
 /**
- * Describes why an HTTP request did not reach a node, and what to do about it. Each phrase follows the URL.
+ * Describes why an HTTP request did not reach a node, and how to fix it. Each message is printed after the node's URL.
  */
 import { HttpClientError } from "effect/http"
 import { codeOf, CredentialsError, describeConnectError } from "../ClientErrors.ts"
 import { HeadersError } from "./HttpNode.ts"
 
-/** Returns the message of a `CredentialsError`, in which case nothing was sent, or null for any other error. */
+/** Returns the message if the request failed with a `CredentialsError` before being sent. Otherwise returns null. */
 export const describeCredentialsError = (error: unknown): string | null => {
   const cause = HttpClientError.isHttpClientError(error) ? error.cause : null
   const why = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause

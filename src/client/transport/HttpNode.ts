@@ -40,8 +40,8 @@ export const parseNode = (text: string, headers: HttpHeaders = {}): Option.Optio
 }
 
 /**
- * If a proxy needs `Authorization` for its own credentials, the key is sent in a separate header. When only the pin is
- * trusted, no proxy can read that header, so the key replaces it.
+ * Adds the access key to the request headers, normally as a bearer token. If a proxy needs `Authorization` for its own
+ * credentials, the key goes in a separate header. A pinned TLS connection has no proxy, so the header is overwritten.
  */
 export const withKey = (headers: HeaderValues, key: string, isProxied: boolean) =>
   isProxied && headers["authorization"] !== undefined

@@ -32,8 +32,8 @@ const api = makeApi({ ...unlimited, pageLengthDefault: defaults.pageLengthDefaul
 type HeadersOf = Effect.Effect<Readonly<Record<string, string>>, unknown>
 
 /**
- * Creates an API client for one node's base URL, with headers for each request. It records no spans: they would contain
- * the URL, which may contain a session ID.
+ * Creates an HTTP API client for one node, which adds `headers` to each request. Tracing is disabled, because spans
+ * would record URLs that can contain session IDs.
  */
 export const makeApiClient = Effect.fnUntraced(function*(
   baseUrl: string,
@@ -73,7 +73,7 @@ const withHeaders = (request: HttpClientRequest.HttpClientRequest, headers: Head
 const untraced = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
   HttpClient.transform(client, (response) => Effect.provideService(response, HttpClient.TracerDisabledWhen, () => true))
 
-/** The parent of the node's spans. */
+/** The `traceparent` header for outgoing requests, which makes the node's spans children of the caller's span. */
 const Traceparent = Context.Reference<string | null>("client/transport/Traceparent", { defaultValue: () => null })
 
 const withTraceparent = <A, E>(traceparent: string | undefined, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
@@ -87,8 +87,8 @@ export interface NodeClient {
 }
 
 /**
- * Fails with the node's problem or with any other error. Returns null for a pending wait that a newer attempt has
- * replaced.
+ * Sends one operation over HTTP and returns its outcome. Returns null for a waiting acquire that a newer attempt has
+ * replaced. Fails with the node's error response, or with any other error from the request.
  */
 export const outcomeOf = (
   node: NodeClient,
@@ -200,9 +200,9 @@ interface Wait {
 }
 
 /**
- * Waits by long polling. Each request completes within a minute, because some proxies close requests that are idle for
- * longer. Only the last request gives the wait a deadline; until then the cluster keeps the waiter's place in the
- * queue.
+ * Waits for a lock by long polling. Each request completes within a minute, because some proxies close requests that
+ * are idle for longer. The waiter keeps its position in the queue between requests, and only the last request sets a
+ * deadline.
  */
 const longPoll = (
   waitMs: number,
@@ -278,7 +278,7 @@ const problems = new Set([
   "WaitTimeout"
 ])
 
-/** Returns the problem that the node reported, or null if this release does not understand the response. */
+/** Extracts the node's error response from a failure. Returns null if the failure is not a recognized response. */
 export const problemOf = (error: unknown): Problem | null => {
   if (!(error instanceof Error) || !("_tag" in error)) return null
   if (problems.has(String(error._tag))) return error as Problem
@@ -300,5 +300,5 @@ export const isPermanentRejection = (error: unknown): boolean => {
   return status >= 400 && status < 500 && !retryableStatuses.has(status)
 }
 
-/** Request Timeout, Too Early and Too Many Requests. */
+/** The 4xx statuses that may be retried: Request Timeout, Too Early and Too Many Requests. */
 const retryableStatuses = new Set([408, 425, 429])

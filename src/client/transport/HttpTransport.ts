@@ -1,9 +1,9 @@
 /**
- * The HTTP transport, for networks that allow nothing else. Each operation is a separate request, and a blocking
+ * The HTTP transport, for networks that allow only HTTP. Each operation is a separate request, and a blocking
  * acquire keeps its request open. Any node can be used, because it forwards to the leader.
  *
- * Closing a link aborts its requests, and the node withdraws those attempts but not later ones. So a link that the
- * client leaves is closed only once it is drained.
+ * Closing a connection aborts its requests, which makes the node cancel any acquire that has not been resent yet. When
+ * the client switches nodes, the old connection is therefore closed only after it has drained.
  */
 import { Deferred, Effect, FiberSet, Layer, Queue, Redacted, Schema, Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
@@ -70,7 +70,7 @@ const connect = Effect.fnUntraced(function*(node: HttpNode, onOutcomes: OnOutcom
         for (const group of groups) for (const operation of group.operations) fork(request(group, operation))
       }),
     ended: Deferred.await(ended),
-    // The next link resends the waits that are still pending.
+    // The next connection resends the acquires that are still waiting.
     drained: Effect.suspend(() => {
       isDraining = true
       return FiberSet.awaitEmpty(requests)
@@ -78,7 +78,7 @@ const connect = Effect.fnUntraced(function*(node: HttpNode, onOutcomes: OnOutcom
   } satisfies Link
 })
 
-/** Identifies the claim of an acquire. Only the latest attempt for each claim matters. */
+/** Returns a key for an acquire's session, owner and lock. Only the latest attempt with a given key matters. */
 const claimOf = ({ session }: Group, operation: Operation): string | null =>
   session === undefined || operation._tag !== "Acquire"
     ? null
@@ -98,7 +98,7 @@ const probe = Effect.fnUntraced(function*(node: HttpNode): Effect.fn.Return<Node
   )
   const version = new NodeVersion()
   const response = version.note(client.cluster.status()).pipe(
-    // A denial proves that this is a node, and it will deny the next request for the same reason.
+    // An access error still proves that a node is responding. The next request will report the same error.
     Effect.catchIf(isNotAllowed, () => Effect.void),
     Effect.mapError((error) => noAnswerOf(address, error))
   )
@@ -106,7 +106,7 @@ const probe = Effect.fnUntraced(function*(node: HttpNode): Effect.fn.Return<Node
   return { client, version }
 })
 
-/** `fetch` does not report when its DNS lookup has finished, so a parallel lookup starts the timeout. */
+/** The connection timeout, excluding DNS. `fetch` does not expose its lookup, so a parallel lookup starts the timer. */
 const timeout = Effect.fnUntraced(function*(address: string): Effect.fn.Return<never, NoAnswer> {
   yield* (yield* CurrentHostNames).awaitLookup(new URL(address).hostname.replace(/^\[|\]$/g, ""))
   yield* Effect.sleep(timeoutMillis)
@@ -146,7 +146,7 @@ const followEvents = Effect.fnUntraced(function*(
   }
 })
 
-/** Reads until the stream ends, and returns the error, if any. A paused node may send nothing, not even the end. */
+/** Reads watch events until the stream ends or goes idle, as with a paused node. Returns the error, if any. */
 const listenTo = (
   { client, version }: NodeClient,
   prefix: string,
@@ -165,7 +165,7 @@ const listenTo = (
   )
 }
 
-/** Twice the longest interval between a node's messages to a watcher. */
+/** The idle timeout of a watch: twice the longest interval between a node's messages. */
 const idleMillisMax = 30_000
 
 const retryMillis = 500

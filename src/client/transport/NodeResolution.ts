@@ -7,14 +7,14 @@ import { isIPv6 } from "node:net"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import * as HostNames from "../../net/HostNames.ts"
 
-/** Returns each node once, in the order of the names. */
+/** Resolves the configured addresses to a list of nodes, preserving their order and removing duplicates. */
 export const expandNodes = (nodes: ReadonlyArray<HostAndPort>): Effect.Effect<ReadonlyArray<HostAndPort>> =>
   Effect.map(Effect.forEach(nodes, expandName, { concurrency: "unbounded" }), (found) => [
     ...new Map(found.flat().map((node) => [formatAddress(node), node])).values()
   ])
 
 const expandName = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Return<ReadonlyArray<HostAndPort>> {
-  // A slow lookup must not delay nodes with other names. The client waits for this one when it connects.
+  // A slow lookup must not delay the other nodes. After a timeout, the name is resolved when the client connects to it.
   const hosts = yield* HostNames.find(node.host).pipe(
     Effect.timeout(lookupMillisMax),
     Effect.orElseSucceed((): ReadonlyArray<string> => [])

@@ -1,5 +1,5 @@
 /**
- * The `ClientTransport` layer for client RPC. Each link is one TCP connection that runs the stream protocol.
+ * The `ClientTransport` layer for client RPC. Each `Link` is one TCP connection that runs the stream protocol.
  */
 import { Effect, Layer, Option, Queue, Stream } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
@@ -62,7 +62,7 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: str
   return { ...link, send: (groups) => Effect.suspend(() => link.send(toLegacyBatch(groups, address, onOutcomes))) }
 })
 
-/** A node's first frame reports the leader. */
+/** Waits, with a timeout, for the node's first frame, which reports the leader. */
 const awaitReady = (link: StreamLink.StreamLink): Effect.Effect<void, string> =>
   Effect.timeoutOrElse(link.ready, {
     duration: responseMillisMax,

@@ -3,7 +3,7 @@
  * flow through a Stream that decodes them with a Schema, and the outcomes are handled as their bytes arrive. Reading
  * uses no timer, so it also works under a frozen test clock.
  *
- * The link ends once, with a reason. A node that stops responding also ends it.
+ * The connection ends exactly once, with a reason. It also ends if the node stops responding.
  */
 import { type Cause, Deferred, Effect, Schema, type Scope, Stream } from "effect"
 import type { Socket as EffectSocket } from "effect/socket"
@@ -17,20 +17,20 @@ import { causeOf, readSocket } from "../../net/SocketReader.ts"
 import { connectTimeoutMessage, describeConnectError } from "../ClientErrors.ts"
 import { dial, whenConnected } from "./Dial.ts"
 
-/** Each error is the reason why the link ended. */
+/** A stream protocol connection to one node. Its effects fail with the reason why the connection ended. */
 export interface StreamLink {
-  /** Succeeds when the socket can take another batch. */
+  /** Sends a batch of operations, and succeeds when the socket can accept the next batch. */
   readonly send: (groups: ReadonlyArray<Group>) => Effect.Effect<void, string>
   /** Succeeds when the node has sent its first outcomes. */
   readonly ready: Effect.Effect<void, string>
   readonly ended: Effect.Effect<never, string>
-  /** Whether the node sent its preamble and no frame, as a node does that supports only older versions. */
+  /** Whether the node sent its preamble but no frame. A node does this if it supports only older protocol versions. */
   readonly isVersionRejected: () => boolean
 }
 
 type OnOutcomes = (outcomes: ReadonlyArray<Outcome>) => void
 
-/** An error response may list many holders with long values. */
+/** The size limit for incoming frames. It is large because an error response may list many holders and values. */
 const frameBytesMax = 16 * 1024 * 1024
 
 /** The interval between keep-alives. The node must send something within each interval. */
@@ -40,13 +40,13 @@ interface State {
   readonly net: Socket
   readonly ready: Deferred.Deferred<void, string>
   readonly ended: Deferred.Deferred<never, string>
-  /** What the link is waiting for. */
+  /** The next thing that the connection expects from the node. */
   phase: "connect" | "preamble" | "first-frame" | "next-frame"
   /** Whether any bytes have arrived since the last keep-alive. */
   isActive: boolean
 }
 
-/** Opens a link, which ends with the scope. */
+/** Opens a connection to a node. The connection closes with the scope. */
 export const open = Effect.fnUntraced(function*(
   to: HostAndPort,
   onOutcomes: OnOutcomes,
@@ -82,7 +82,7 @@ export const open = Effect.fnUntraced(function*(
 
 const decodeOutcomes = Schema.decodeEffect(BatchCodec.OutcomesFromBytes)
 
-/** Socket → Stream → Schema → the client's engine. */
+/** Reads the node's frames, decodes them with a Schema, and passes the outcomes to the client engine. */
 const receive = Effect.fnUntraced(function*(
   state: State,
   pull: BytePull<EffectSocket.SocketError>,
@@ -132,7 +132,7 @@ const disconnected = "ended the connection"
 
 const incompatible = "does not support this release's RPC protocol"
 
-/** Only the first reason is kept. */
+/** Closes the connection with the given reason. If called more than once, the first reason is reported. */
 const end = ({ ended, net, ready }: State, reason: string): void => {
   Deferred.doneUnsafe(ended, Effect.fail(reason))
   Deferred.doneUnsafe(ready, Effect.fail(reason))

@@ -18,7 +18,7 @@ export interface ResolvedNode extends HostAndPort {
   readonly addresses: ReadonlyArray<string>
 }
 
-/** Resolves the host name. Callers start their connection timeout only afterward. */
+/** Resolves a node's host name. Callers start their connection timeout after this step, so DNS time is excluded. */
 export const resolveHost = (node: HostAndPort): Effect.Effect<ResolvedNode, Error> =>
   Effect.map(HostNames.find(node.host), (addresses) => ({ ...node, addresses }))
 
@@ -29,7 +29,7 @@ export const socketOptions = ({ addresses, host, port }: ResolvedNode) => ({
   ...HostNames.connectOptions(addresses, attemptMillis)
 })
 
-/** Long enough for a connection to another continent. */
+/** How long to try one IP address before trying the next. Long enough for a connection to another continent. */
 const attemptMillis = 250
 
 interface Dialed {
@@ -38,8 +38,8 @@ interface Dialed {
 }
 
 /**
- * Connects with the first credentials whose pin the node matches. Nodes use TLS 1.3. `proxyMinVersion` is the oldest
- * version accepted from a server that is verified by a CA, such as a proxy.
+ * Opens a TLS connection, trying each set of credentials until one verifies the server. Nodes always use TLS 1.3.
+ * `proxyMinVersion` is the oldest TLS version accepted from a server that is verified by a CA, such as a proxy.
  */
 export const dialVerified = (
   to: ResolvedNode,
@@ -83,9 +83,11 @@ const dialWith = (to: ResolvedNode, { hint, ca, own, pin }: Credentials, proxyMi
 }
 
 /**
- * The certificate must name the host that the user specified or, as release 0.1 requires, the address of one of the
- * nodes behind that name. SNI can carry only a name, and a node validates an operator's certificate in the TLS context
- * for that name, so an operator who connects to an IP address sends a placeholder.
+ * The TLS options for verifying the server's name. The certificate must name either the host that the user specified
+ * or, for compatibility with release 0.1, the resolved address of the node.
+ *
+ * A node needs an SNI name to validate an operator's certificate. SNI cannot carry an IP address, so an operator who
+ * connects to an IP address sends a placeholder name.
  */
 const identity = (name: string, address: string, isOperator: boolean): Tls.ConnectionOptions => {
   const checkServerIdentity = Tls.namesOneOf(address, name)

@@ -1,7 +1,7 @@
 /**
- * The CAs that a client trusts in addition to its key's pin: those in the `ca` option, or in the file named by
- * `HOLDFAST_CA_FILE`. With neither a pin nor configured CAs, Node's trust store applies. The file is read for each
- * connection, so it can be replaced without a restart.
+ * The CAs that a client trusts in addition to the cluster key pinned in its access key. They come from the `ca` option
+ * or from the file named by `HOLDFAST_CA_FILE`. If there is no pin and no configured CA, Node's trust store applies.
+ * The file is read for each connection, so it can be replaced without a restart.
  */
 import { Config, Effect, Option } from "effect"
 import { readFile } from "node:fs/promises"
@@ -15,7 +15,7 @@ const variable = "HOLDFAST_CA_FILE"
 /** The value of `ca` that selects Node's trust store. */
 const systemStore = "default"
 
-/** Returns a variant of the credentials for each way of verifying the server. `ca` is the client option. */
+/** Expands credentials into one entry per way of verifying the server: by pinned key, and by CA. */
 export const withTrustRoots = (
   credentials: Credentials,
   ca?: string
@@ -52,7 +52,7 @@ const textOf = (path: string): Effect.Effect<string, CredentialsError> =>
 const hasCertificate = (text: unknown): boolean =>
   typeof text === "string" && /-----BEGIN (TRUSTED )?CERTIFICATE-----/.test(text)
 
-/** Fails if the option contains no certificate. */
+/** Validates the `ca` option, which must contain a PEM certificate or be `"default"`. */
 export const checkCa = (ca: string | undefined): Effect.Effect<void, InvalidRequest> =>
   ca === undefined || ca === systemStore || hasCertificate(ca) ? Effect.void : Effect.fail(
     new InvalidRequest({
