@@ -14,7 +14,7 @@ const KeyView = Schema.Struct({
   madeAt: Schema.NullOr(Schema.String),
   endsAt: Schema.NullOr(Schema.String),
   pin: Schema.NullOr(Schema.String),
-  /** On this node, since it started; null if the key was not used there. Earlier releases omit it. */
+  /** When the key was last used on this node, or null if unused since the node started. Absent in earlier releases. */
   lastUsedAt: Schema.optionalKey(Schema.NullOr(Schema.String))
 }).annotate({ identifier: "Key" })
 
@@ -77,7 +77,7 @@ export const AccessView = Schema.Struct({
   nodeId: Schema.String,
   since: Schema.NullOr(Schema.String),
   callers: Schema.Array(Stranger),
-  /** The pins of this node's cluster keys, the current one first. Earlier releases omit it. */
+  /** The public key hashes of this node's cluster keys, starting with the current key. Absent in earlier releases. */
   pins: Schema.optionalKey(Schema.Array(Schema.String))
 }).annotate({ identifier: "Access" })
 export type AccessView = typeof AccessView.Type
@@ -90,7 +90,7 @@ const ActView = Schema.Struct({
   account: Schema.NullOr(Schema.String),
   may: Schema.NullOr(Schema.Array(Schema.String)),
   keys: Schema.Array(Schema.String),
-  /** The limits that changed; 0 means removed. */
+  /** The account limits that changed. A value of 0 means that the limit was removed. */
   limits: Schema.optionalKey(AccountLimits)
 }).annotate({ identifier: "Act" })
 export type ActView = typeof ActView.Type

@@ -1,5 +1,5 @@
 /**
- * Parses and formats addresses: `host:port`, with brackets around an IPv6 address. It does not check reachability.
+ * Parses and formats addresses of the form `host:port` or `[IPv6]:port`. Reachability is not checked.
  */
 import { Option, Schema } from "effect"
 import { formatAddress, parseAddress as parse } from "../data/Address.ts"
@@ -13,7 +13,7 @@ export interface HostAndPort {
 
 export { formatAddress }
 
-/** Unlike a node's settings, the API accepts only an IPv6 address without a zone in brackets. */
+/** Parses `host:port`. This is stricter than the node configuration: brackets may contain only a plain IPv6 address. */
 export const parseAddress = (text: string): Option.Option<HostAndPort> =>
   Option.filter(parse(text), ({ host }) => !text.startsWith("[") || /^[0-9A-Fa-f:.]{2,45}$/.test(host))
 

@@ -1,8 +1,8 @@
 /**
- * The definition of the HTTP API. The server implements it, and clients and `/openapi.json` are derived from it.
+ * The definition of the HTTP API, from which the server, the clients and `/openapi.json` are all derived.
  *
- * It is built from the node's limits, so that validation, documentation and error messages agree. Its types do not
- * depend on the limits, so a client can use `Api`.
+ * The definition is built from the node's limits, so that validation, documentation and error messages agree. The
+ * TypeScript types do not depend on the limits, so a client can always use the default `Api`.
  */
 import { HttpApi, HttpApiMiddleware, OpenApi } from "effect/http-api"
 import { makeAccessGroup } from "./Access.ts"
@@ -17,7 +17,7 @@ import { transformOpenApi } from "./OpenApiTransform.ts"
 import { InternalError } from "./Problems.ts"
 import { makeSessionsGroup } from "./Sessions.ts"
 
-/** Wraps every endpoint, and turns invalid requests and defects into problems. */
+/** Middleware for every endpoint that turns invalid requests and internal errors into RFC 9457 problem responses. */
 export class RequestCheck extends HttpApiMiddleware.Service<RequestCheck>()("api/RequestCheck", {
   error: InternalError
 }) {}

@@ -1,5 +1,5 @@
 /**
- * The middleware that identifies the caller of every non-public endpoint. Each such endpoint can deny a request.
+ * The middleware that authenticates the caller of every non-public endpoint. These endpoints can return 401 or 403.
  */
 import { HttpApiMiddleware } from "effect/http-api"
 import { unreadable } from "./Problems.ts"
@@ -9,10 +9,10 @@ export class Authentication extends HttpApiMiddleware.Service<Authentication>()(
   error: [Unauthenticated, Forbidden, ...unreadable]
 }) {}
 
-/** Browsers accept a cookie with this prefix only from the host itself, over TLS or on localhost. */
+/** The login cookie. Browsers accept a `__Host-` cookie only from the host itself, over TLS or on localhost. */
 export const cookieName = "__Host-holdfast"
 
-/** An alternative header for the key, for when a proxy consumes `Authorization`. */
+/** An alternative header for the access key, for use when a proxy needs the `Authorization` header. */
 export const keyHeader = "holdfast-key"
 
 /** The OpenAPI security schemes. */

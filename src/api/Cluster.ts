@@ -1,8 +1,8 @@
 /**
  * The HTTP endpoints for cluster status and administration.
  *
- * A node serves reads from its own state, with or without a leader. It forwards changes to the leader, which makes one
- * at a time.
+ * A node serves reads from its own state, with or without a leader. Changes are forwarded to the leader, which applies
+ * one change at a time.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
@@ -19,7 +19,7 @@ import {
   writeErrors
 } from "./Problems.ts"
 
-/** A member, according to the responding node. Addresses are `host:port`; a peer reports its own when it connects. */
+/** A cluster member, as seen by the responding node. A peer's HTTP and RPC addresses are null until it connects. */
 const Member = Schema.Struct({
   nodeId: Schema.String,
   raft: Schema.String,
@@ -37,7 +37,7 @@ export const Status = Schema.Struct({
   members: Schema.Array(Member),
   uptimeMs: Schema.Natural,
   version: Schema.String,
-  /** Absent if no node has a limit, and in earlier releases. */
+  /** Memory usage and quota. Absent if no node has a memory limit, and in earlier releases. */
   memory: Schema.optionalKey(Memory),
   /** Why the node cannot make progress (no leader, or a full disk), and what to do. */
   waitsFor: Schema.optionalKey(Schema.String),
@@ -46,7 +46,7 @@ export const Status = Schema.Struct({
 }).annotate({ identifier: "Status" })
 export type Status = typeof Status.Type
 
-/** The version that the first three releases all report. Only their commits distinguish them. */
+/** The version number of the first three releases, which can be distinguished only by their commit hashes. */
 export const firstRelease = "0.1.0"
 
 /** Earlier releases, oldest first, each with the latest lock snapshot format that it reads. */
@@ -57,8 +57,8 @@ export const earlierReleases: ReadonlyArray<{ readonly name: string; readonly fo
 ]
 
 /**
- * The oldest release that can open state of this format; null if only the current one can. A new format is written
- * only from the first use of a feature that needs it.
+ * Returns the oldest release that can read data in this snapshot format, or null if only the current release can. A
+ * node does not write a new format until a feature that needs the format is first used.
  */
 export const oldestReleaseFor = (format: number): string | null =>
   earlierReleases.find((release) => release.format >= format)?.name ?? null
@@ -89,7 +89,7 @@ export const SnapshotTaken = Schema.Struct({ index: Schema.Natural, bytes: Schem
 })
 export type SnapshotTaken = typeof SnapshotTaken.Type
 
-/** The errors for a cluster change that is impossible now or at all. */
+/** The errors for a membership or leadership change that conflicts with another change or is not allowed. */
 const changeErrors = [ChangeInProgress, ChangeRefused] as const
 
 export const makeClusterGroup = (fields: Fields) =>
@@ -131,7 +131,7 @@ export const makeClusterGroup = (fields: Fields) =>
         error: [NotFound, ...changeErrors, ...unavailable, ...writeErrors]
       }).annotate(OpenApi.Summary, "Remove a node"),
       HttpApiEndpoint.post("transferLeadership", "/cluster/leader/transfer", {
-        // `curl -X POST` without data sends no body, which means any node.
+        // `curl -X POST` without data sends no body, in which case the leader chooses its successor.
         payload: [makeTransfer(fields), Schema.Null],
         success: Leadership,
         error: [NotFound, ...changeErrors, ...unavailable, ...bodyErrors]

@@ -1,13 +1,13 @@
 /**
- * Makes `instanceof` work for error classes that exist twice. The promise API bundles its own copy of `effect`, and
- * with it a second `LockHeld` and so on. An error is therefore recognized by its class name.
+ * Makes `instanceof` work across duplicate copies of an error class. The promise API bundles its own copy of `effect`
+ * and of error classes such as `LockHeld`, so errors are recognized by class name instead of by prototype.
  */
 const className = Symbol.for("holdfast/error")
 
-/** Node's custom inspection hook. Without it, an error prints in the usual way: class, message and stack. */
+/** Node's custom inspection hook. Removing the hook makes an error print normally, with class, message and stack. */
 const inspect = Symbol.for("nodejs.util.inspect.custom")
 
-/** Makes each class recognize instances of its counterpart with the same name, and lets Node print them as errors. */
+/** Makes `instanceof` match any copy of each error class by name, and makes Node.js print instances as errors. */
 export const knowEachOther = (classes: Readonly<Record<string, abstract new(...given: never) => Error>>): void => {
   for (const [name, one] of Object.entries(classes)) {
     Object.defineProperty(one.prototype, className, { value: name })

@@ -2,7 +2,7 @@
  * Lock events: server-sent events over HTTP, and the same events as a stream over client RPC.
  *
  * An event's ID is its position in the log, which is the same on every node. A watcher resumes on any node by sending
- * the ID of its last event. The stream reports missing events, and reports when the watcher is too slow.
+ * the ID of its last event. The node notifies a watcher that has missed events or is reading too slowly.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
@@ -16,14 +16,14 @@ const lockFields = {
   mode: LockMode,
   label: Schema.String,
   owner: Schema.String,
-  // Earlier releases always omit it.
+  // The time of the event. Absent in earlier releases.
   at: Schema.optionalKey(Schema.String),
   account: optionalAccount
 }
 const token = Schema.Natural
 const queueLength = Schema.Natural
 
-/** All events, by name. */
+/** The payload Schema of each event type. */
 const payloads = {
   granted: Schema.Struct({ ...lockFields, token, waitedMs: Schema.Natural, queueLength }),
   released: Schema.Struct({
@@ -41,7 +41,7 @@ const payloads = {
     queueLength
   }),
   queued: Schema.Struct({ ...lockFields, queueLength }),
-  /** A revocation notice. Sent only with `words=2`. */
+  /** A revocation notice. Sent only to watchers that opt in to newer event types with `words=2`. */
   notice: Schema.Struct({
     ...lockFields,
     token,
@@ -57,11 +57,11 @@ const payloads = {
     queueLength
   }),
   leader: Schema.Struct({ term: Schema.Natural, leaderId: Schema.NullOr(Schema.String) }),
-  /** Events are missing between the ID that the watcher sent and the ID of this event. */
+  /** The watcher has missed events between the ID that it resumed from and the ID of this event. */
   gap: Schema.Struct({ after: Schema.String, reason: openEnum(["forgotten", "snapshot", "unknown"]) }),
-  /** A progress marker: there are no other events up to this ID. */
+  /** A progress marker: the watcher has received all events up to this ID. */
   at: Schema.Struct({}),
-  /** The last event of a stream that the node ends. */
+  /** The final event when the node closes the stream, because the watcher is too slow or the node is stopping. */
   "cut-off": Schema.Struct({ reason: openEnum(["too-slow", "stopping"]) })
 } as const
 
@@ -75,8 +75,8 @@ const asIs = <const N extends Name>(event: N) =>
   Schema.Struct({ id: Schema.String, event: Schema.Literal(event), data: payloads[event] })
 
 /**
- * An event of a later release, which is passed through unchanged. A node must encode new events in this form, because
- * an unknown name in any other form fails the reader's stream.
+ * The Schema for event types added by future releases, which are passed through unchanged. A node must encode new event
+ * types in this form, because older clients fail to decode an unknown event type in any other form.
  */
 const later = <Data extends Schema.Top>(data: Data) =>
   Schema.Struct({ id: Schema.String, event: Schema.String, data }) as unknown as Schema.Never
@@ -95,7 +95,7 @@ const ServerSentEvent = Schema.Union([
   later(Schema.fromJsonString(Schema.Unknown))
 ])
 
-/** The same events, with `data` as an object instead of a JSON string. */
+/** A watch event as sent over RPC. Unlike in a server-sent event, `data` is an object instead of a JSON string. */
 export const WatchEvent = Schema.Union([
   asIs("granted"),
   asIs("released"),
@@ -112,11 +112,11 @@ export const WatchEvent = Schema.Union([
 export type WatchEvent = typeof WatchEvent.Type
 
 export interface WatchOptions {
-  /** Selects the locks whose names start with this. Every watcher gets the leader events. */
+  /** Selects the locks whose names start with this prefix. Leader change events are sent regardless of the prefix. */
   readonly prefix: string
-  /** Resumes after this event. Default: only new events. */
+  /** The ID of the event after which to resume. By default, only new events are sent. */
   readonly after?: string | undefined
-  /** 2 opts in to the events and reasons that were added after the first release. */
+  /** Set to 2 to opt in to the event types and reasons that were added after the first release. */
   readonly words?: 2 | undefined
 }
 

@@ -1,8 +1,8 @@
 /**
- * The OpenAPI description of each field. Its valid values are described in `Fields.ts`.
+ * The OpenAPI description of each field. The valid values of each field are described in `Fields.ts`.
  *
- * A field has the same description everywhere, unless it has an entry under its schema's name. A test fails for a field
- * without an entry.
+ * An entry keyed by `field` applies in every schema, unless there is a more specific `Schema.field` entry. A test
+ * checks that every field has an entry.
  */
 
 export const fieldDescription = (schema: string, field: string): string | undefined =>

@@ -1,8 +1,8 @@
 /**
- * The schema and the constraint text of each request field, built from the node's limits.
+ * The Schema of each request field and a description of its valid values, both built from the node's limits.
  *
- * The text completes "`ttlMs` must be …", in both the API description and every 400 response. A session ID is a
- * credential, so it is `Redacted` as soon as it is decoded.
+ * Each description completes a sentence such as "`ttlMs` must be …", in the API documentation and in 400 responses.
+ * A session ID is a credential, so it is wrapped in `Redacted` as soon as it is decoded.
  */
 import { Effect, Redacted, Result, Schema, type SchemaAST, SchemaTransformation } from "effect"
 import { checked, permissionsMax, words } from "../access/Permissions.ts"
@@ -14,12 +14,12 @@ import type { Limits } from "./Limits.ts"
 export { NodeId }
 
 export const LockMode = Schema.Literals(["exclusive", "shared"])
-// Spelled out, because the package's declarations have this type without the schema.
+// The type is spelled out because the package's declaration files include it without the Schema.
 export type LockMode = "exclusive" | "shared"
 
 const isRedactedText = (value: unknown): value is Redacted.Redacted<string> => Redacted.isRedacted(value)
 
-/** A string on the wire. `Schema.Redacted` is equivalent but ten times slower: 3 µs, twice per acquire. */
+/** A session ID, redacted in memory. `Schema.Redacted` is equivalent but ten times slower: 3 µs, twice per acquire. */
 export const SessionId = Schema.String.pipe(
   Schema.decodeTo(
     Schema.declare(isRedactedText, { identifier: "SessionId" }),
@@ -32,13 +32,13 @@ export type SessionId = typeof SessionId.Type
 export const Consistency = Schema.Literals(["linearizable", "stale"])
 export type Consistency = typeof Consistency.Type
 
-/** The client's authenticated account. Absent without a key, and in earlier releases. */
+/** The account of the client. Absent if the client has no access key, and in earlier releases. */
 export const optionalAccount = Schema.optionalKey(Schema.String)
 
-/** Marks a grant or session without an expiry. Its durations are then 2,147,483,647, for clients that ignore this. */
+/** Marks a grant or session that never expires. For clients that ignore this field, durations are 2,147,483,647. */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 
-/** The client has finished, and the lock is held only for its minimum hold. Earlier releases omit it. */
+/** Set if the client has finished and the lock is held only for its minimum hold. Absent in earlier releases. */
 export const kept = Schema.optionalKey(Schema.Literal(true))
 
 const nodeName = "a node name: 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit"
@@ -48,12 +48,12 @@ const eventId = "the ID of a received event: <log index>.<n>"
 /** A lock that the caller holds while its acquire waits. */
 const Kept = Schema.Struct({ name: Schema.String, token: Schema.Natural }).annotate({ identifier: "Kept" })
 
-/** One day, the default limit of `maxHoldMs`. */
+/** The longest grace period of a force-release: one day, the same as the default limit of `maxHoldMs`. */
 const withinMillisMax = 86_400_000
 const heldNamesMax = 64
 const reasonBytesMax = 512
 
-/** The constraint of each field, as the end of a sentence after "must be". */
+/** Describes the valid values of each request field, as a phrase that follows "must be". */
 export const makeSentences = (limits: Limits) => ({
   body: "a JSON object",
   name: `1 to ${count(limits.nameBytesMax)} bytes of UTF-8, percent-encoded in a URL, other than "." and "..", ` +
@@ -185,7 +185,7 @@ export const orElse = <S extends Schema.Top & Schema.WithoutConstructorDefault &
 
 const integer = (minimum: number, maximum: number) => Schema.Int.check(Schema.isBetween({ minimum, maximum }))
 
-/** The limit applies to one open request. With `pollMs`, a wait consists of several short requests. */
+/** Limits `waitMs` for a single request. With `pollMs`, a wait consists of short requests and may be longer. */
 const waitIsWithin = (waitMillisMax: number) =>
   Schema.makeFilter(({ pollMs, waitMs }: { readonly pollMs?: number; readonly waitMs: number }) =>
     pollMs !== undefined || waitMs <= waitMillisMax ? undefined : { path: ["waitMs"], issue: "is too long" }
@@ -195,7 +195,7 @@ const isRight = Schema.makeFilter((text: string) => Result.isSuccess(checked(tex
 
 const pollMillisMin = 1_000
 
-/** Many proxies end a request after 60 s without data. */
+/** The maximum long-poll duration. Many proxies close a request after 60 seconds without data. */
 const pollMillisMax = 60_000
 
 // The length check comes last, because the API description shows the last check.

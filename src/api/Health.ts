@@ -1,7 +1,7 @@
 /**
  * The liveness, readiness and metrics endpoints, for supervisors, load balancers and Prometheus.
  *
- * A node is alive if it responds. It is ready if it has a leader and has caught up with it.
+ * A node is alive if it responds. A node is ready if it has a leader and has caught up with the leader's log.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"

@@ -1,5 +1,5 @@
 /**
- * The node's request limits. The API's schemas, description and error messages are built from them.
+ * The node's request limits, from which the API's schemas, documentation and error messages are built.
  */
 import { Context, Layer } from "effect"
 import * as Data from "../lock/Limits.ts"
@@ -10,5 +10,5 @@ export const defaults = Data.defaultLimits
 
 export const Limits = Context.Service<Limits>("api/Limits")
 
-/** For a node without settings, such as the in-memory node of `holdfast/testing`. */
+/** The default limits, for a node that has no configuration, such as the in-memory node of `holdfast/testing`. */
 export const layerDefaultLimits = Layer.succeed(Limits, defaults)

@@ -1,5 +1,6 @@
 /**
- * Two detailed views of a lock: its queue with estimated waits, and its current and past holders.
+ * The response schemas of two lock endpoints: `explain` (the queue with estimated waits) and `history` (current and
+ * past holders).
  *
  * Timestamps are for display only. They come from the leaders' wall clocks, which may disagree or jump.
  */
@@ -30,8 +31,8 @@ const Estimate = Schema.Struct({
 }).annotate({ identifier: "Estimate" })
 
 /**
- * The chain of locks that blocks the holder. Each step is a lock with its holder, and the last step is the root cause.
- * A lock that the caller may not read has no name. Absent if the holder is not waiting.
+ * The chain of locks that blocks the holder, ending with the root cause. Absent if the holder is not waiting. `name` is
+ * null for a lock that the caller is not permitted to read.
  */
 export const waitingOn = Schema.optionalKey(Schema.Array(
   Schema.Struct({

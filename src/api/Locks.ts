@@ -1,8 +1,8 @@
 /**
  * The HTTP endpoints for locks: acquire, release, force-release, check and read.
  *
- * An acquire either names a session or has the fields for an implicit one; only `session` distinguishes the two. Fields
- * with a default are always present after decoding.
+ * An acquire either names an existing session in `session`, or omits `session` to open an implicit session. Fields that
+ * have a default are always present after decoding.
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
@@ -57,7 +57,7 @@ const sharedHasOnePermit = Schema.makeFilter(
 
 const ignored = Schema.optionalKey(Schema.Unknown.annotate({ description: "Ignored: the session has its own" }))
 
-/** An acquire in a session that the client opened, or that an earlier request of the same wait opened implicitly. */
+/** The fields of an acquire in an existing session, which the client or an earlier long-poll request opened. */
 const inSessionFields = (fields: Fields) => ({
   session: fields.session,
   ttlMs: ignored,
@@ -65,7 +65,7 @@ const inSessionFields = (fields: Fields) => ({
   ...acquireFields(fields)
 })
 
-/** An acquire with an implicit session. */
+/** The fields of an acquire for which the node opens an implicit session. */
 const implicitSessionFields = (fields: Fields) => ({
   session: Schema.optionalKey(Schema.Never),
   ttlMs: fields.ttlMs,
@@ -125,7 +125,7 @@ export type Free = ReturnType<typeof makeFree>["Type"]
 const Freed = Schema.Struct({
   freed: Schema.Literal(true),
   endsInMs: Schema.Natural,
-  /** Null stands for a lock that the caller may not read. */
+  /** The other locks that are also released. A null entry stands for a lock that the caller may not read. */
   alsoEnds: Schema.Array(Schema.NullOr(Schema.String))
 }).annotate({ identifier: "Freed" })
 export type Freed = typeof Freed.Type
@@ -142,7 +142,7 @@ export const Grant = Schema.Struct({
 }).annotate({ identifier: "Grant" })
 export type Grant = typeof Grant.Type
 
-/** The lock is not granted yet. The node keeps the queue position for the next request. */
+/** The long-poll response when the lock is not granted yet. The waiter keeps its position in the queue. */
 export class Waiting extends Schema.Error<Waiting>("Waiting")({
   waiting: Schema.tag(true),
   session: SessionId,
@@ -150,7 +150,7 @@ export class Waiting extends Schema.Error<Waiting>("Waiting")({
   position: Schema.Natural,
   expiresInMs: Schema.Natural
 }, { httpApiStatus: 202 }) {
-  // Not part of the response body, because the status identifies it.
+  // The tag is not part of the response body, because status 202 already identifies this response.
   get _tag() {
     return "Waiting" as const
   }
@@ -164,7 +164,7 @@ export const LockView = Schema.Struct({
   queueLength: Schema.Natural,
   lockDelayLeftMs: Schema.Natural,
   lastToken: Schema.NullOr(Schema.Natural),
-  /** Present only in searches, for locks with waiters. */
+  /** How long the first waiter has waited. Present only in searches, for locks with waiters. */
   longestWaitMs: Schema.optionalKey(Schema.Natural),
   waitingOn
 }).annotate({ identifier: "Lock" })
@@ -206,7 +206,7 @@ export const makeLocksGroup = (fields: Fields) =>
       ...namedReads(fields)
     )
 
-/** The operations that change a lock, and the token check. */
+/** The POST endpoints that have the lock name in the path: acquire, release, force-release and token check. */
 const operations = (fields: Fields) => {
   const params = { name: fields.name }
   return [
@@ -262,7 +262,7 @@ const reads = (fields: Fields) => {
   ] as const
 }
 
-/** The same operations with the name in the body, where no proxy can change it. */
+/** The POST endpoints that have the lock name in the body, where a proxy cannot rewrite the name. */
 const namedOperations = (fields: Fields) => {
   const { name } = fields
   return [

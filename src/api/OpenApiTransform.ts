@@ -3,8 +3,8 @@
  *
  * - It hides codec details: numbers in queries and headers are typed as numbers, and problems have their class names.
  * - It adds descriptions to fields, parameters and operations, examples, and security requirements.
- * - It relaxes the schemas, so that generated clients require no more than a node does. An optional request field is
- *   nullable and has no `default`, which generators read as "always present". A response may gain fields.
+ * - It relaxes the schemas, so that generated clients are no stricter than a node. Optional request fields are nullable
+ *   and have no `default`, which generators would read as "always present". Responses allow additional fields.
  */
 import { securitySchemes } from "./Authentication.ts"
 import { fieldDescription } from "./FieldDescriptions.ts"
@@ -39,7 +39,7 @@ export const transformOpenApi = (limits: Limits) => {
   }
 }
 
-/** Every non-public operation can return 401. The empty requirement applies while authentication is disabled. */
+/** Adds security requirements to operations that can return 401. `{}` covers clusters without authentication. */
 const withSecurity = (operation: Json): Json => ({
   ...operation,
   security: Object.hasOwn(Object(operation["responses"]), "401") ? [{ key: [] }, { login: [] }, {}] : []
@@ -69,7 +69,7 @@ const withDescription = (operation: Json): Json => {
   }
 }
 
-/** `/docs` prefills only named examples, and the name must be the same throughout a request. */
+/** Wraps a value as a named example. `/docs` prefills only named examples, with one name per request. */
 const oneOf = (value: unknown) => ({ default: { value } })
 
 const schemaOverrides = (limits: Limits): ReadonlyMap<string, Json> => {
@@ -88,12 +88,12 @@ const schemaOverrides = (limits: Limits): ReadonlyMap<string, Json> => {
   ])
 }
 
-/** Whether this is an open enum, which the generator describes as a string with a constraint. */
+/** Whether a JSON Schema describes an extensible enum, which the generator emits as a string with one `allOf` entry. */
 const isOpenEnum = (value: unknown): value is { readonly allOf: readonly [{ readonly enum: ReadonlyArray<string> }] } =>
   typeof value === "object" && value !== null && "allOf" in value && Array.isArray(value.allOf) &&
   value.allOf.length === 1 && "enum" in value.allOf[0]
 
-/** Whether this is a parameter, a header or a media type. Each of these has a schema. */
+/** Whether an OpenAPI object has a `schema`, as parameters, headers and media types do. */
 const isDescribed = (value: unknown): value is Json & { readonly schema: unknown } =>
   typeof value === "object" && value !== null && "schema" in value
 
@@ -110,7 +110,7 @@ interface Description extends Json {
   readonly components: Json & { readonly schemas: Readonly<Record<string, ObjectSchema>> }
 }
 
-/** Describes each body field, and the valid values of request fields. The sentences complete "must be …". */
+/** Adds a description to each body field. For request fields, the description includes the valid values. */
 const describeFields = (
   sentences: Readonly<Record<string, string | undefined>>,
   description: Description
@@ -133,7 +133,7 @@ const describeField =
     return { ...property, description: sentence === undefined ? meaning : `${meaning} It must be ${sentence}.` }
   }
 
-/** A field without a type accepts anything or must be absent, so it gets no constraint. */
+/** Whether a field has a type. An untyped field is either ignored or forbidden, so no valid values are documented. */
 const isConstrained = (property: Json): boolean => "type" in property || "$ref" in property
 
 /** The names of the schemas that are request bodies. */
@@ -149,9 +149,9 @@ const mapEntries = <A, B>(
 ): Record<string, B> => Object.fromEntries(Object.entries(record).map(([key, value]) => [key, f(value, key)]))
 
 /**
- * Optional fields whose absence is dangerous: without `token` a force-release hits any holder, without `expiresInMs` a
- * key never expires, without `to` any node may become leader, and without `now` a revoked account keeps its locks. A
- * program that has lost such a value sends null, 0 or "", so these are rejected.
+ * The optional fields for which null, 0 and "" are rejected instead of being treated as absent, because a client bug
+ * could otherwise do harm. Without `token`, a force-release affects any holder. Without `expiresInMs`, a key never
+ * expires. Without `to`, any node may become leader. Without `now`, a revoked account keeps its locks.
  */
 export const neverUnset: ReadonlySet<string> = new Set(["token", "expiresInMs", "to", "now"])
 

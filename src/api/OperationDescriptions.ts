@@ -1,17 +1,17 @@
 /**
- * The OpenAPI description of each operation, and a working example that `/docs` prefills. A test fails for an operation
- * without an entry.
+ * The OpenAPI description of each operation, with a working example that `/docs` prefills. A test checks that every
+ * operation has an entry.
  */
 
 export interface Entry {
   readonly about: string
-  /** The example's body. */
+  /** An example request body. */
   readonly example?: Readonly<Record<string, unknown>>
 }
 
 const name = "nightly-report"
 
-/** A placeholder for a value from an earlier response. */
+/** The session ID in examples: a placeholder that the user replaces with the ID from an earlier response. */
 const session = "the-session-of-the-grant"
 
 const acquire =
@@ -30,7 +30,7 @@ const history = "Nodes retain the most recent grants, a few thousand across all 
 const renew = "Count the new TTL from when you sent the request, not from when the response arrived."
 const end = "Also succeeds if the session has already ended."
 
-/** Keyed by operation ID. */
+/** The description and example of each operation, keyed by operation ID. */
 export const operationDescriptions: Readonly<Record<string, Entry>> = {
   "sessions.open": {
     about: "A session can hold any number of locks, and all of them end with it. Renew it three times per TTL.",

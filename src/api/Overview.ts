@@ -1,7 +1,7 @@
 /**
- * The dashboard's responses: the state and links of one node, and the same for all nodes.
+ * The response schemas for the dashboard: the state and peer connections of one node, or of all nodes.
  *
- * They are for display. Counters reset when a node starts, and the reader computes rates.
+ * The data is for display only. Counters reset when a node starts, and the dashboard computes rates from them.
  */
 import { Schema } from "effect"
 import { openEnum } from "./OpenEnum.ts"
@@ -82,7 +82,7 @@ const NodeSample = Schema.Struct({
   counts: Counts
 }).annotate({ identifier: "NodeSample" })
 
-/** One node's samples, oldest first. */
+/** The recent samples of one node's state, oldest first. */
 export const NodePast = Schema.Struct({ nodeId: Schema.String, samples: Schema.Array(NodeSample) }).annotate({
   identifier: "NodePast"
 })

@@ -1,8 +1,8 @@
 /**
- * Pagination. A page ends with a cursor, which the request for the next page repeats.
+ * Cursor-based pagination. Each page includes a cursor, which the client sends to request the next page.
  *
- * A cursor is opaque base64url, so its content may change. The node stores no state for it. If the list changes between
- * two pages, each entry that exists throughout appears exactly once.
+ * A cursor is an opaque base64url string whose format may change. The node stores no state for cursors. If the list
+ * changes between two pages, every entry that exists throughout still appears exactly once.
  */
 import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
 import type { Fields } from "./Fields.ts"
@@ -25,15 +25,15 @@ const opaque = Schema.Uint8ArrayFromBase64Url.pipe(
 
 const description = "An opaque cursor for the next page"
 
-/** The name of the last lock on the page. */
+/** The cursor for lists of locks. It encodes the name of the last lock on the page. */
 export const lockCursor = opaque.annotate({ description })
 
-/** The creation number of the last session on the page. */
+/** The cursor for lists of sessions. It encodes the sequence number of the last session on the page. */
 export const sessionCursor = opaque.pipe(
   Schema.decodeTo(Schema.Natural, SchemaTransformation.numberFromString)
 ).annotate({ description })
 
-/** The query of a list: the page size, the cursor and the read consistency. */
+/** The query parameters of a paginated list: the page size, the cursor and the read consistency. */
 export const pageQuery = <Cursor extends Schema.Top>(fields: Fields, cursor: Cursor) => ({
   limit: fields.limit,
   cursor: Schema.optionalKey(cursor),

@@ -1,12 +1,12 @@
 /**
- * The HTTP status and title of every problem type.
+ * The HTTP status and title of every RFC 9457 problem type.
  *
- * Client RPC encodes a title as a literal, and its decoder rejects any other. The title of a problem that RPC can carry
- * is therefore part of the protocol, and must not change.
+ * Client RPC encodes each title as a literal, and its decoder rejects a different title. The titles of problems that
+ * RPC can carry are therefore part of the protocol, and must not change.
  */
 import { Effect, Schema } from "effect"
 
-/** Keyed by the last segment of `type`. */
+/** The status and title of each problem type, keyed by the last path segment of its `type` URI. */
 export const problems = {
   "lock-held": { status: 409, title: "The lock is held" },
   "wait-timeout": { status: 409, title: "The wait is over" },
@@ -36,7 +36,7 @@ export const problems = {
 
 export type Slug = keyof typeof problems
 
-/** The fields that are the same for all problems of a kind. */
+/** Returns the constant fields of a problem type: `type`, `status` and `title`. */
 export const kind = <const S extends Slug>(slug: S) =>
   ({ type: `/problems/${slug}`, ...problems[slug] }) as { type: `/problems/${S}` } & (typeof problems)[S]
 

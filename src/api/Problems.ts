@@ -1,10 +1,11 @@
 /**
  * The API's errors, as RFC 9457 problems. The services behind the API fail with the same classes.
  *
- * A problem means either that nothing was done, or that the outcome is unknown. No problem contains a session ID.
+ * Each error means either that the request had no effect, or that its outcome is unknown. No error contains a session
+ * ID.
  *
- * Released CLIs compare `detail` with the defaults of `SessionExpired`, `Overloaded` and `NoLeader` to tell the general
- * case from specific ones, so these three strings must not change.
+ * The default `detail` strings of `SessionExpired`, `Overloaded` and `NoLeader` must not change: released CLIs compare
+ * against them to distinguish the general case from specific causes.
  */
 import { Effect, Schema } from "effect"
 import { HttpApiError, HttpApiSchema } from "effect/http-api"
@@ -17,7 +18,7 @@ import { Deadlock, InCircle, NodeTooOld } from "./VersionedProblems.ts"
 export { Deadlock, Holder, NodeTooOld, problems, type Slug }
 
 /**
- * Another client holds the lock or is waiting for it, or its lock-delay has not passed, and this request did not wait.
+ * A non-blocking acquire failed, because the lock is held, has waiters, or is in its lock-delay.
  * @example
  * ```ts
  * import { createClient, LockHeld } from "holdfast/promise"
@@ -31,7 +32,7 @@ export class LockHeld extends HttpApiError.Problem<LockHeld>()("LockHeld", kind(
   detail: detail("The lock is held, has waiters or is in its lock-delay, and the request did not wait."),
   /** The current holders. */
   holders: Schema.Array(Holder),
-  /** How many acquires wait for the lock. */
+  /** The number of acquires that are waiting for the lock. */
   queueLength: Schema.Natural,
   /** The remaining lock-delay after a holder's expiry, in milliseconds. */
   lockDelayLeftMs: Schema.Natural
@@ -55,8 +56,8 @@ export class WaitTimeout extends HttpApiError.Problem<WaitTimeout>()("WaitTimeou
 }) {}
 
 /**
- * The lock is in use with another number of permits, or this owner uses it in another mode. `mode` and `permits` show
- * the lock's current values. Nothing was done.
+ * The lock is in use with a different number of permits, or this owner uses the lock in a different mode. `mode` and
+ * `permits` are the lock's current values. The request had no effect.
  * @example
  * ```ts
  * import { createClient, ModeConflict } from "holdfast/promise"
@@ -76,8 +77,8 @@ export class ModeConflict extends HttpApiError.Problem<ModeConflict>()("ModeConf
 }) {}
 
 /**
- * The release had no effect, because this session does not hold the lock with this token. The client library never
- * fails with this error, because a lock may already have ended when it is released.
+ * The release had no effect, because this session does not hold the lock with this token. The client library ignores
+ * this error on release, because the lock may simply have expired first.
  * @example
  * ```ts
  * import { Effect } from "effect"
@@ -124,7 +125,7 @@ export class ChangeRefused extends HttpApiError.Problem<ChangeRefused>()("Change
 }) {}
 
 /**
- * The session has ended, and with it all its locks and waits.
+ * The session has ended, so its locks were released and its waiting acquires were canceled.
  * @example
  * ```ts
  * import { createClient, SessionExpired } from "holdfast/promise"
@@ -151,7 +152,7 @@ export class SessionExpired extends HttpApiError.Problem<SessionExpired>()("Sess
  */
 export class Overloaded extends HttpApiError.Problem<Overloaded>()("Overloaded", kind("overloaded"), {
   detail: detail("There is more to do than the limits allow. Nothing was done."),
-  /** After how many milliseconds a retry may succeed. */
+  /** The suggested delay before a retry, in milliseconds. */
   retryAfterMs: Schema.Natural.pipe(Schema.withConstructorDefault(Effect.succeed(1000)))
 }) {}
 
@@ -168,7 +169,7 @@ export class Overloaded extends HttpApiError.Problem<Overloaded>()("Overloaded",
  */
 export class NoLeader extends HttpApiError.Problem<NoLeader>()("NoLeader", kind("no-leader"), {
   detail: detail("The cluster has had no leader for too long. Nothing was done."),
-  /** After how many milliseconds a retry may succeed. */
+  /** The suggested delay before a retry, in milliseconds. */
   retryAfterMs: Schema.Natural.pipe(Schema.withConstructorDefault(Effect.succeed(1000)))
 }) {}
 
@@ -200,7 +201,7 @@ export class OutcomeUnknown extends HttpApiError.Problem<OutcomeUnknown>()("Outc
  */
 export class InvalidRequest extends HttpApiError.Problem<InvalidRequest>()("InvalidRequest", kind("invalid-request"), {
   detail: Schema.String,
-  /** The name of the field. */
+  /** The name of the invalid field or option. */
   field: Schema.String
 }) {}
 
@@ -258,21 +259,21 @@ export const NoLeaderResponse = NoLeader.pipe(HttpApiSchema.encodeToWithHeaders(
   encode: (body) => ({ body, headers: retryAfter(body) })
 }))
 
-/** The problems of a read that needs the cluster. */
+/** The errors of a read that needs a leader. */
 export const unreadable = [OverloadedResponse, NoLeaderResponse] as const
 export type Unreadable = Overloaded | NoLeader
 
-/** The problems of a change that needs the cluster: nothing was done, or the outcome is unknown. */
+/** The errors of a write that needs a leader. The write either had no effect or has an unknown outcome. */
 export const unavailable = [OverloadedResponse, NoLeaderResponse, OutcomeUnknown] as const
 export type Unavailable = Unreadable | OutcomeUnknown
 
-/** A write may be cross-origin, or have an invalid query. */
+/** The validation errors of every write request: a forbidden origin or an invalid query. */
 export const writeErrors = [ForbiddenOrigin, InvalidRequest] as const
 
-/** A body may also be too large, not JSON, or invalid. */
+/** The validation errors of a write request with a body, which may also be too large, not JSON, or invalid. */
 export const bodyErrors = [...writeErrors, TooLarge, UnsupportedMediaType] as const
 
-// All problems of this file that the package exports.
+// Lists every error class in this file that the package exports.
 knowEachOther({
   InvalidRequest,
   LockHeld,

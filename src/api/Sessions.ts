@@ -47,7 +47,7 @@ const SessionRenewed = Schema.Struct({
   notices: Schema.optionalKey(Schema.Array(Notice))
 }).annotate({ identifier: "SessionRenewed" })
 
-/** A session without its ID. */
+/** A session as shown in lists. The session ID is omitted because it is a credential. */
 const SessionView = Schema.Struct({
   label: Schema.String,
   ttlMs: Schema.Natural,
@@ -71,11 +71,11 @@ export type SessionPageOptions = ReturnType<typeof makeSessionPageOptions>["Type
 const makeRenewal = (fields: Fields) =>
   Schema.Struct({
     session: fields.session,
-    /** A new TTL. A shorter one applies only while the session has a single lock, so that it endangers no others. */
+    /** A new TTL. A shorter TTL applies only if the session has a single lock, so other locks cannot expire early. */
     ttlMs: Schema.optionalKey(fields.ttlMs),
-    /** The client has finished: its locks stay held until the TTL expires, but nothing relies on them. */
+    /** Declares that the client has finished. Its locks stay held until the TTL expires, but are no longer in use. */
     leaves: Schema.optionalKey(fields.leaves),
-    /** These prevent a delayed duplicate from restoring an earlier `ttlMs`. */
+    /** The request's sequence number, which prevents a delayed duplicate from restoring an earlier `ttlMs`. */
     seq: Schema.optionalKey(fields.seq),
     seqDone: Schema.optionalKey(fields.seqDone)
   }).annotate({ identifier: "Renewal" })

@@ -1,6 +1,6 @@
 /**
- * The problems that were added after the first release. Its clients cannot decode them (see `src/older/`), so they
- * occur only in response to requests that those clients cannot send.
+ * The API errors that were added after the first release. Clients of that release cannot decode these errors (see
+ * `src/older/`), so a node returns them only for requests that those clients cannot send.
  */
 import { Schema } from "effect"
 import { HttpApiError } from "effect/http-api"
@@ -8,12 +8,12 @@ import { AccessRefusal } from "../access/AccessCommand.ts"
 import { knowEachOther } from "./ErrorIdentity.ts"
 import { detail, kind } from "./ProblemKinds.ts"
 
-/** One step of a wait-for cycle: this client holds or waits for the lock, and also waits for the next step's lock. */
+/** One step of a deadlock cycle: a client that holds or waits for this lock, and waits for the next step's lock. */
 export const InCircle = Schema.Struct({
-  /** Both are null for a lock that the caller may not read. */
+  /** The lock's name. Both `name` and `label` are null if the caller is not permitted to read the lock. */
   name: Schema.NullOr(Schema.String),
   label: Schema.NullOr(Schema.String),
-  /** Null if this client is a waiter ahead of the caller. */
+  /** The client's fencing token, or null if the client is only waiting for the lock, ahead of the caller. */
   token: Schema.NullOr(Schema.Natural)
 }).annotate({ identifier: "InCircle" })
 
@@ -53,7 +53,7 @@ export class NodeTooOld extends HttpApiError.Problem<NodeTooOld>()("NodeTooOld",
 }) {}
 
 /**
- * The request requires an access key, and its key is missing or invalid. The client does not retry it.
+ * The request requires an access key, and the key is missing or invalid. The client does not retry the request.
  * @example
  * ```ts
  * import { createClient, Unauthenticated } from "holdfast/promise"
@@ -82,7 +82,7 @@ export class Forbidden extends HttpApiError.Problem<Forbidden>()("Forbidden", ki
   detail: Schema.String
 }) {}
 
-/** Any request can fail with these. */
+/** The authentication and authorization errors, with which any request can fail. */
 export type NotAllowed = Unauthenticated | Forbidden
 
 export const isNotAllowed = (value: unknown): value is NotAllowed =>
@@ -90,9 +90,9 @@ export const isNotAllowed = (value: unknown): value is NotAllowed =>
 
 export class AccessRefused extends HttpApiError.Problem<AccessRefused>()("AccessRefused", kind("access-refused"), {
   detail: Schema.String,
-  /** `not-ready`: a member prevents authentication from being enabled. */
+  /** Why the change was rejected. `not-ready` means that a member is not ready for authentication to be enabled. */
   reason: Schema.Literals([...AccessRefusal.literals, "not-ready"])
 }) {}
 
-// All problems of this file that the package exports.
+// Lists every error class in this file that the package exports.
 knowEachOther({ Deadlock, Forbidden, NodeTooOld, Unauthenticated })

@@ -1,7 +1,7 @@
 /**
- * The Schemas that decode the batches of the stream protocol, and their byte layout. The frequent operations and
- * outcomes have a fixed layout, because decoding a single acquire with `SchemaBinary` takes longer than executing it.
- * All other kinds are embedded as `SchemaBinary`.
+ * The byte layout and decoding Schemas for batches in the stream protocol. Frequent operations and outcomes have a
+ * hand-written layout, because decoding one acquire with `SchemaBinary` takes longer than executing the acquire. All
+ * other message types are embedded as `SchemaBinary`.
  */
 import { Redacted, Schema } from "effect"
 import { bySchema, kindBySchema, type Mutable } from "../../data/BySchema.ts"
@@ -38,12 +38,12 @@ const outcomesLayout: Layout<ReadonlyArray<Outcome>> = {
   decode: (bytes) => readAll(bytes, readOutcome)
 }
 
-/** A node uses a stricter Schema, which also applies its request limits. */
+/** Decodes a batch of operations without request limits. A node uses a stricter Schema that applies its limits. */
 const BatchFromBytes = fromBytes(Schema.toType(Schema.Array(Group)), batchLayout)
 
 export const OutcomesFromBytes = fromBytes(Schema.toType(Schema.Array(Outcome)), outcomesLayout)
 
-/** Outgoing values are well typed, so `encode` skips validation. `decode` throws if the Schema rejects the bytes. */
+/** The codec for operation batches. `encode` trusts its typed input; `decode` throws on invalid bytes. */
 export const batch: Layout<ReadonlyArray<Group>> = {
   encode: batchLayout.encode,
   decode: Schema.decodeSync(BatchFromBytes)
@@ -145,8 +145,8 @@ const readOperation = (from: ByteReader): Operation => {
 }
 
 /**
- * The fixed layout cannot represent a trace context, the fields that were added later, or an invalid number. Such an
- * acquire is sent as `SchemaBinary`, and the node reports any invalid value.
+ * Whether an acquire fits the hand-written layout. An acquire with a trace context, a newer field or an invalid number
+ * does not, and is sent as `SchemaBinary` instead. The node then reports any invalid value.
  */
 const fitsLayout = (acquire: Acquire): boolean => {
   const { lockDelayMs = 0, maxHoldMs = 0, permits = 0, traceparent, waitMs } = acquire

@@ -26,10 +26,10 @@ import { Forbidden, Unauthenticated } from "../VersionedProblems.ts"
 
 const changeErrors = [ChangeInProgress, ChangeRefused, NoLeader, OutcomeUnknown, Overloaded] as const
 
-/** Equivalent to `/cluster/…`. */
+/** The cluster administration RPCs, equivalent to the HTTP endpoints under `/cluster`. */
 export class AdminRpcs extends RpcGroup.make(
   Rpc.make("status", { success: Status }),
-  // The oldest release to which the cluster can be downgraded, or null. Nodes of that release lack this request.
+  // The oldest release to which the cluster can be downgraded, or null. Nodes of the first release lack this request.
   Rpc.make("goesBackTo", { success: Schema.NullOr(Schema.String) }),
   Rpc.make("members", { success: Members }),
   Rpc.make("addMember", {
@@ -52,10 +52,10 @@ export class AdminRpcs extends RpcGroup.make(
 
 const error = Schema.Union([NoLeader, Overloaded])
 const oneLock = { name: Schema.String, consistency: Consistency }
-/** A node also applies its own page size limit. */
+/** The page size of a list request. A node may reduce it to the node's own limit. */
 const limit = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 }))
 
-/** Equivalent to the GET requests for locks and sessions. */
+/** The read RPCs, equivalent to the HTTP GET endpoints for locks and sessions. */
 export class ReadRpcs extends RpcGroup.make(
   Rpc.make("explainLock", { payload: oneLock, success: Explanation, error }),
   Rpc.make("lockHistory", { payload: oneLock, success: History, error }),
@@ -71,7 +71,7 @@ export class ReadRpcs extends RpcGroup.make(
   })
 ) {}
 
-/** Equivalent to `GET /v1/events`. After a disconnect, a watcher resumes after its last event, on any node. */
+/** The watch RPC, equivalent to `GET /v1/events`. After a disconnect, a watcher can resume on any node. */
 export class WatchRpcs extends RpcGroup.make(
   Rpc.make("watch", {
     payload: { prefix: Schema.String, after: Schema.optionalKey(EventId) },
@@ -82,8 +82,8 @@ export class WatchRpcs extends RpcGroup.make(
 ) {}
 
 /**
- * Identifies the account behind each request, so any request can fail with these errors. Older clients cannot decode
- * them, so a client declares the enum values that it supports in a header.
+ * Middleware that authenticates each RPC request, so any request can fail with `Unauthenticated` or `Forbidden`. Older
+ * clients cannot decode these errors, so newer clients declare their support in a header.
  */
 export class RpcAuthentication extends RpcMiddleware.Service<RpcAuthentication>()("api/rpc/RpcAuthentication", {
   error: Schema.Union([Unauthenticated, Forbidden])

@@ -28,18 +28,18 @@ import { Forbidden, Unauthenticated } from "../VersionedProblems.ts"
 /** The fields of an acquire that an older node may not support. */
 export { laterFields } from "../../lock/AcquireParams.ts"
 
-/** Chosen by the client, and unique within the stream. */
+/** The ID of an operation, chosen by the client and unique within the stream. */
 const id = Schema.Natural
 
 export const Operation = Schema.TaggedUnion({
   /** A liveness check. The node responds immediately. */
   Ping: { id },
-  /** `notices` declares that the client handles revocation notices. */
+  /** Opens a session. `notices` declares that the client handles revocation notices. */
   OpenSession: { id, ttlMs: Schema.Int, label: Schema.String, notices: Schema.optionalKey(Schema.Literal(true)) },
   /**
-   * `ttlMs` changes the session's TTL; a shorter TTL applies only while the session holds one lock. `leaves` declares
-   * that the client has finished, and its locks stay held until the TTL expires. A late duplicate, detected by `seq`,
-   * only renews the session.
+   * Renews a session. `ttlMs` changes the TTL, but a shorter TTL applies only if the session holds a single lock.
+   * `leaves` declares that the client has finished, and that its locks stay held until the TTL expires. A delayed
+   * duplicate, detected by `seq`, renews the session without changing the TTL.
    */
   RenewSession: {
     id,
@@ -48,7 +48,7 @@ export const Operation = Schema.TaggedUnion({
     seq: Schema.optionalKey(Schema.Natural)
   },
   EndSession: { id },
-  /** Equivalent to an HTTP acquire with a session. */
+  /** Acquires a lock. Equivalent to an HTTP acquire with a session. */
   Acquire: {
     id,
     seq: Schema.Natural,
@@ -61,7 +61,7 @@ export const Operation = Schema.TaggedUnion({
     maxHoldMs: Schema.optionalKey(Schema.Int),
     value: Schema.optionalKey(Schema.String),
     ...later,
-    /** The parent of the node's spans, if the client traces (W3C Trace Context). */
+    /** The W3C Trace Context of the client's span, if the client has tracing enabled. */
     traceparent: Schema.optionalKey(Schema.String)
   },
   Release: { id, seq: Schema.Natural, lock: Schema.String, owner: Schema.String, token: Schema.Natural },
@@ -69,7 +69,7 @@ export const Operation = Schema.TaggedUnion({
   Look: { id, lock: Schema.String },
   /** Checks whether the token belongs to a current holder. */
   Check: { id, lock: Schema.String, token: Schema.Natural },
-  /** Revokes a lock from its holder, as over HTTP. */
+  /** Force-releases a lock. Equivalent to the HTTP `free` endpoint. */
   Free: {
     id,
     lock: Schema.String,
@@ -88,7 +88,7 @@ export type Release = typeof Operation.cases.Release.Type
 /** The options of an acquire. Missing fields have the node's defaults. */
 export type AcquireFields = Omit<Acquire, "_tag" | "id" | "seq" | "lock" | "owner" | "waitMs" | "traceparent">
 
-/** Operations of one session, in order. A group without a session has the operations that open one or only read. */
+/** An ordered list of one session's operations. Operations that need no session are in a group without `session`. */
 export const Group = Schema.Struct({
   session: Schema.optionalKey(SessionId),
   /** The client has received the outcomes of all requests up to this `seq`. */
@@ -97,7 +97,7 @@ export const Group = Schema.Struct({
 })
 export type Group = typeof Group.Type
 
-/** Why an operation failed, or that its outcome is unknown. */
+/** The errors that a node can return for an operation. */
 export const Problem = Schema.Union([
   InvalidRequest,
   LockHeld,
@@ -120,7 +120,7 @@ export type Problem = typeof Problem.Type
 export const Notice = Schema.Struct({
   lock: Schema.String,
   token: Schema.Natural,
-  /** The time until the grant ends. Renewals do not extend it. */
+  /** Milliseconds until the grant is revoked. Renewals do not extend this time. */
   endsInMs: Schema.Natural,
   /** The caller that revokes the lock. */
   by: Schema.String,
@@ -131,14 +131,14 @@ export type Notice = typeof Notice.Type
 export const Outcome = Schema.TaggedUnion({
   Pong: { id },
   SessionOpened: { id, session: SessionId },
-  /** `ttlMs` is the effective TTL, in response to a renewal that requested one. Older nodes omit it. */
+  /** The response to a renewal. `ttlMs` is the effective TTL if the renewal requested a TTL; older nodes omit it. */
   SessionRenewed: {
     id,
     notices: Schema.optionalKey(Schema.Array(Notice)),
     ttlMs: Schema.optionalKey(Schema.Natural)
   },
   SessionEnded: { id },
-  /** `expiresInMs` is 0 if this is a retry of a `seq` whose grant has already ended. */
+  /** The lock was granted. `expiresInMs` is 0 if the request was a retry and its grant has already ended. */
   Granted: {
     id,
     token: Schema.Natural,

@@ -16,16 +16,16 @@ import * as Framing from "../../net/Framing.ts"
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-/** Whether the bytes received so far agree with `expected`, as far as both go. */
+/** Whether the bytes received so far are consistent with input that starts with `expected`. */
 const mayStartWith = (bytes: Uint8Array, expected: Uint8Array): boolean =>
   expected.every((byte, at) => at >= bytes.length || bytes[at] === byte)
 
-/** Increase it if an older side could misread a newer one. An addition that older sides ignore does not need that. */
+/** The RPC protocol version. Increase it if an older release could misread a change, not for ignorable additions. */
 const protocolVersion = 1
 
 const rpcMagic = ascii("hold-rp")
 
-/** The first bytes from a node, and from an `effect/rpc` client. */
+/** The protocol preamble that a node, or an `effect/rpc` client, sends first on a connection. */
 export const preamble = Uint8Array.of(...rpcMagic, protocolVersion)
 
 /** The remote side is not Holdfast, or uses another protocol version. */
@@ -33,7 +33,7 @@ export class ProtocolMismatch extends Schema.TaggedError<ProtocolMismatch>()("Pr
   message: Schema.String
 }) {}
 
-/** Fails at the first byte that differs from `preamble`. */
+/** The frame format of the protocol preamble. Fails at the first byte that does not match. */
 export const preambleFormat: Framing.FrameFormat<ProtocolMismatch> = (bytes) => {
   if (mayStartWith(bytes, preamble)) return Result.succeed(preamble.length)
   const message = mayStartWith(bytes, rpcMagic)
@@ -56,7 +56,7 @@ export const layerSerialization = (frameBytesMax: number): Layer.Layer<RpcSerial
     )
   ).pipe(Layer.provide(RpcSerialization.layerSchemaBinary({ maxFrameSize: frameBytesMax })))
 
-/** Each connection has its own parser. */
+/** Wraps one connection's parser, so that the remote preamble is verified and skipped before frames are decoded. */
 const afterPreamble = (parser: RpcSerialization.Parser): RpcSerialization.Parser => {
   let received: Uint8Array = new Uint8Array(0)
   return {
@@ -72,15 +72,15 @@ const afterPreamble = (parser: RpcSerialization.Parser): RpcSerialization.Parser
 }
 
 /**
- * The versions of the stream protocol. They have the same frames, but in version 1 a node sends only the enum values of
- * the first release (see `src/older/`). A node closes the connection on an unknown version, and the client then retries
- * with an older one.
+ * The versions of the stream protocol. Both use the same frames, but in version 1 a node sends only the enum values of
+ * the first release (see `src/older/`). A node closes the connection if the version is unknown, and the client then
+ * retries with an older version.
  */
 export type StreamVersion = 1 | 2
 
 const streamMagic = ascii("hold-cv")
 
-/** What a client sends instead of `preamble` to select the stream protocol. */
+/** The preamble that a client sends to select the stream protocol instead of `effect/rpc`. */
 export const streamPreamble = (version: StreamVersion): Uint8Array => Uint8Array.of(...streamMagic, version)
 
 /** Matches a stream preamble of a supported version. Any other input yields an empty frame and is not consumed. */
@@ -97,7 +97,7 @@ export const decodeStreamVersion = (frame: Uint8Array): StreamVersion | null =>
 const keyMagic = Uint8Array.of(...ascii("hold-au"), 1)
 const keyHeaderBytes = keyMagic.length + 2
 
-/** Far longer than any key, but little memory for an unauthenticated client. */
+/** The maximum length of an access key: far above any valid key, but small enough to buffer before authentication. */
 const keyBytesMax = 4096
 
 export const encodeKey = (key: string): Uint8Array => {
@@ -122,7 +122,7 @@ export const decodeKey = (frame: Uint8Array): string | null =>
 
 const lengthBytes = 4
 
-/** Builds a stream frame. It copies `body`, whose buffer the encoder reuses. */
+/** Builds a length-prefixed frame. `body` is copied, because the encoder reuses its buffer. */
 export const framed = (body: Uint8Array): Uint8Array => {
   const frame = new Uint8Array(lengthBytes + body.length)
   new DataView(frame.buffer).setUint32(0, body.length)
