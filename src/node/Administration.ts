@@ -28,9 +28,9 @@ export interface AdminSubmitted {
 }
 
 type Stage =
-  /** No leader has the request. The leader of `rejectedIn` has stepped down and would only reject it again. */
+  /** No leader has the request. The leader of term `rejectedIn` has stepped down and is not asked again. */
   | { readonly _tag: "Waiting"; readonly rejectedIn: Term | null }
-  /** Sent to the leader of `term`. */
+  /** The request was forwarded to the leader of `term`. */
   | { readonly _tag: "Forwarded"; readonly to: NodeId; readonly term: Term }
   /** This node is leader and has appended the change. */
   | { readonly _tag: "Appended"; readonly index: LogIndex; readonly term: Term }
@@ -40,7 +40,7 @@ type Stage =
 interface PendingAdmin {
   readonly request: string
   readonly ask: AdminAsk
-  /** The peer that forwarded the request; null if it originates here. */
+  /** The peer that forwarded the request; null if the request originates on this node. */
   readonly origin: NodeId | null
   readonly settle: (outcome: AdminOutcome) => void
   /** The deadline for finding a leader, and the overall deadline. */
@@ -79,7 +79,7 @@ export class Administration {
     })
   }
 
-  /** Registers a request when it leaves the inbox. */
+  /** Registers an administrative request that has been taken from the inbox. */
   add(pending: PendingAdmin): void {
     this.#pending.set(pending.request, pending)
   }
@@ -91,7 +91,7 @@ export class Administration {
     else this.add(this.#makePending({ request, ask, origin, settle: respond }))
   }
 
-  /** Handles the leader's response. After `NotLeader` nothing was executed, so the request may go to another node. */
+  /** Handles the leader's response. `NotLeader` means that nothing was executed, so the request can be retried. */
   receiveResponse(request: string, outcome: AdminOutcome): void {
     const pending = this.#pending.get(request)
     if (pending === undefined) return
@@ -99,14 +99,14 @@ export class Administration {
     pending.stage = { _tag: "Waiting", rejectedIn: pending.stage._tag === "Forwarded" ? pending.stage.term : null }
   }
 
-  /** The responses to the requests forwarded to this peer are lost. */
+  /** Settles the requests forwarded to a disconnected peer as `Unknown`, because their responses are lost. */
   disconnected(peer: NodeId): void {
     for (const { request, stage } of this.#pending.values()) {
       if (stage._tag === "Forwarded" && stage.to === peer) this.#settle(request, unknown)
     }
   }
 
-  /** Moves each request to its next stage, if possible. Called once per turn. */
+  /** Moves each pending request to its next stage, if possible. Called once per iteration of the main loop. */
   advance(before: Step): Step {
     if (!this.hasPending) return before
     let step = before
@@ -127,7 +127,7 @@ export class Administration {
     const leader = leaderOf(state)
     if (leader === null || leader === state.self) return
     const now = this.#deps.env.now()
-    // The number of names is unbounded, so keep only those that are still within their retry interval.
+    // Any number of nodes may ask to join, so keep only those that are still within their retry interval.
     for (const [nodeId, at] of this.#sponsoredAt) if (now >= at + sponsorRetryMillis) this.#sponsoredAt.delete(nodeId)
     for (const [nodeId, { joins, storeId }] of state.links) {
       if (joins === null || memberOf(state, nodeId) || wasMember(state, nodeId, storeId)) continue
@@ -186,7 +186,8 @@ export class Administration {
     if (ask._tag === "Transfer") {
       pending.stage = { _tag: "Transferring", term }
       // The target must write this tick first; otherwise a target with a hung disk would take over whenever the disk
-      // recovers. It also postpones the next tick, because a target that lacks another voter's entry is not elected.
+      // recovers. The tick also postpones the next tick, which matters because a target that lacks an entry of another
+      // voter cannot be elected.
       const ticked = this.#deps.proposer.tick(step)
       return andThen(ticked, (state) => RaftCore.step(state, Event.TransferRequested({ to: ask.to })))
     }
@@ -196,7 +197,7 @@ export class Administration {
   }
 }
 
-/** Why the leader rejects the request, "done" if there is nothing to do, or null if it can start. */
+/** Returns the reason to reject the request, "done" if there is nothing to do, or null if the request can start. */
 const validate = (state: RaftState, ask: AdminAsk): AdminRefusal | "done" | null => {
   const result = ask._tag === "Change"
     ? validateChange(state, ask.change)
@@ -216,7 +217,7 @@ const validateChange = (state: RaftState, change: Changes.Change): AdminRefusal 
   return Changes.refusal(state, change)
 }
 
-/** Null while the request is still in progress. */
+/** Returns the outcome of an administrative request, or null while the request is in progress. */
 const outcomeOf = (state: RaftState, pending: PendingAdmin, now: number): AdminOutcome | null => {
   const { stage } = pending
   const timedOut = now < pending.deadlineMillis ? null : unknown
@@ -232,7 +233,7 @@ const outcomeOf = (state: RaftState, pending: PendingAdmin, now: number): AdminO
   }
 }
 
-/** A committed entry stays committed under every later leader (§5.4.3). */
+/** Returns the outcome of a membership change, if known. A committed change survives leader changes (§5.4.3). */
 const changeOutcome = (state: RaftState, index: LogIndex, term: Term): AdminOutcome | null => {
   const isInLog = RaftLog.termAt(state.log, index) === term || index <= state.log.start.index
   if (isInLog && index <= state.commitIndex) return done(leaderOf(state) ?? state.self, state.term)

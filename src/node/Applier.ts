@@ -15,7 +15,7 @@ import type { MemoryQuota } from "./MemoryQuota.ts"
 import type { Requests } from "./requests/Requests.ts"
 import type { RetryDue } from "./requests/Router.ts"
 
-/** A turn ran out of time with committed entries left to apply. */
+/** Signals that committed entries remain to be applied after the time limit for one batch was reached. */
 export interface ApplyDue {
   readonly _tag: "ApplyDue"
 }
@@ -38,7 +38,7 @@ export class Applier {
   #time: number
   #bytes = 0
 
-  /** `snapshot` is the one that the lock store was restored from. */
+  /** `snapshot` is the snapshot from which the lock store was restored, if any. */
   constructor(deps: Dependencies, snapshot: Snapshot | null) {
     this.#deps = deps
     this.#index = snapshot?.index ?? LogIndex.make(0)
@@ -67,7 +67,7 @@ export class Applier {
     return this.#bytes
   }
 
-  /** Calls the listener for each session that has a new revocation notice. Returns a function that removes it. */
+  /** Calls the listener for each session that has a new revocation notice. Returns an unsubscribe function. */
   onNotice(listener: (session: SessionHash) => void): () => void {
     this.#noticeListeners.add(listener)
     return () => this.#noticeListeners.delete(listener)
@@ -75,7 +75,7 @@ export class Applier {
 
   /**
    * Applies committed entries for a bounded time, so that a node that starts with a long log still responds to its
-   * peers. The next turn continues.
+   * peers. The next iteration of the main loop applies the remaining entries.
    */
   apply(state: RaftState): void {
     if (this.#index >= state.commitIndex) return
@@ -119,17 +119,18 @@ export class Applier {
     if (startsTerm) this.#startTerm(state, entry.term)
     // A node that replays a long log at startup has no requests yet.
     if (requests.size === 0) return
-    // A request that its own entry does not settle is waiting for a lock. A later entry settles it.
+    // A request that is still pending after its entry is applied is waiting for a lock. A later entry settles it.
     for (const request of contained) requests.markQueued(request)
     for (const { reply, request } of settled) requests.settle(request, reply)
     for (const { reply, request } of access ?? []) requests.settle(request, reply)
-    // Notify after each entry, so that clients can continue while the next one is applied.
+    // Notify after each entry, so that clients can continue while the next entry is applied.
     requests.notifySettled()
   }
 
   /**
-   * The requests sent to earlier leaders are now decided, so the unsettled ones can be retried. A leader announces its
-   * commit index immediately, because its followers have requests that wait for the same condition.
+   * Called when the first entry of a term is applied. Every request sent to an earlier leader has now been applied or
+   * will never commit, so pending requests can be retried. A leader also announces its commit index immediately, so
+   * that its followers can retry their requests too.
    */
   #startTerm({ role, term }: RaftState, appliedTerm: Term): void {
     const { inbox } = this.#deps
@@ -139,7 +140,7 @@ export class Applier {
   }
 }
 
-/** The log does not record who led a term, so the leader of a past term is unknown. */
+/** Builds the event for a new term. The log does not record leaders, so the leader of a past term is null. */
 const leaderEvent = (state: RaftState, term: Term): Happening => ({
   kind: "leader",
   term,

@@ -1,6 +1,6 @@
 /**
- * Dispatches a batch of inbox events to the parts of the node, and collects what remains for the turn: events for the
- * core and requests to route. A response from the leader settles its request here.
+ * Dispatches a batch of inbox events to the node's components. Collects the events for the Raft core and the requests
+ * to route, which `Turn.ts` then processes. Responses from the leader settle their requests immediately.
  */
 import type { Effect } from "effect"
 import { LogIndex } from "../raft/Entry.ts"
@@ -23,7 +23,7 @@ export interface TurnInput {
 
 interface Batch extends TurnInput {
   readonly rejections: Array<ReceivedRejection>
-  /** Run before the core is stepped, in arrival order. */
+  /** Snapshot operations to run, in arrival order, before the Raft core processes the events. */
   readonly snapshotWork: Array<Effect.Effect<void>>
 }
 

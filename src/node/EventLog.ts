@@ -16,7 +16,7 @@ export type Happening = LockEvent | {
   readonly leaderId: NodeId | null
 }
 
-/** The n-th event of the entry at `index`, counting from 1. With `n` = 0, the position before all of them. */
+/** Identifies the n-th event of the entry at `index`, counting from 1. `n` = 0 precedes the entry's first event. */
 export interface Position {
   readonly index: number
   readonly n: number
@@ -27,12 +27,12 @@ export interface Numbered {
   readonly happening: Happening
 }
 
-/** Why events are missing: a snapshot replaced their entries, or they were evicted. */
+/** Why events are missing: a snapshot replaced their log entries, or they were evicted from the ring buffer. */
 export type Missing = "snapshot" | "forgotten"
 
 export interface Read {
   readonly events: ReadonlyArray<Numbered>
-  /** Why some events after the requested position are missing; null if none are. */
+  /** Why events after the requested position are missing; null if no event is missing. */
   readonly missing: Missing | null
   /** The position for the next read. */
   readonly upTo: Position
@@ -42,14 +42,14 @@ export class EventLog {
   readonly #ring: Array<Numbered | undefined> = []
   readonly #countMax: number
   readonly #listeners = new Set<() => void>()
-  /** The sequence numbers of the oldest event in the ring, and of the next one to be added. */
+  /** The sequence numbers of the oldest event in the ring buffer and of the next event to be added. */
   #first = 0
   #next = 0
-  /** The ring has all events after this position. */
+  /** The ring buffer contains every event after this position. */
   #completeAfter: Position
   /** The position after the latest installed snapshot. */
   #jumpedTo: Position
-  /** The last entry whose events were all added. */
+  /** The index of the last log entry whose events have been added. */
   #reached: number
 
   constructor(countMax: number, reached: number) {
@@ -60,7 +60,7 @@ export class EventLog {
     this.#completeAfter = this.#jumpedTo
   }
 
-  /** The position after all events. */
+  /** The position after the newest event. */
   get end(): Position {
     return endOf(this.#reached)
   }
@@ -73,7 +73,7 @@ export class EventLog {
     this.#reached = index
   }
 
-  /** A snapshot has replaced all entries up to this one, so their events are unknown. */
+  /** Skips to `index` after a snapshot is installed. The events of the skipped log entries are unknown. */
   jump(index: number): void {
     this.#first = this.#next
     this.#reached = index
@@ -82,7 +82,7 @@ export class EventLog {
     this.wake()
   }
 
-  /** At most `countMax` events after a position. */
+  /** Returns at most `countMax` events that follow the given position. */
   read(after: Position, countMax: number): Read {
     const { missing, place } = this.#enter(after)
     const from = this.#firstAfter(place)
@@ -92,7 +92,7 @@ export class EventLog {
     return { events, missing, upTo: isAll ? this.end : events.at(-1)?.position ?? place }
   }
 
-  /** Calls the listener once when there may be new events. Returns a function that removes it. */
+  /** Calls the listener once when there may be new events. Returns an unsubscribe function. */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

@@ -1,9 +1,9 @@
 /**
- * The maintenance that follows a turn: update the peers to dial and the replicators, sponsor joining nodes, broadcast
- * high-water marks, and take or withdraw snapshots.
+ * Maintenance after an iteration of the main loop: updates the peers to dial and the replicators, forwards join
+ * requests to the leader, broadcasts high-water marks, takes snapshots and withdraws snapshot offers.
  *
- * All of this depends only on the membership, the connections, the role and the log size, so `isDue` skips it when none
- * of them has changed. It also runs once per election timeout, so a missed change is delayed rather than lost.
+ * This work depends only on the membership, the connections, the role and the log size, so it is skipped while those
+ * are unchanged. It also runs once per election timeout, so a missed change is delayed rather than lost.
  */
 import { Effect } from "effect"
 import { isLeading, isRemoved, memberOf, type RaftState } from "../raft/RaftState.ts"
@@ -29,10 +29,10 @@ interface Dependencies {
   readonly staleStores: Pick<StaleStoreDetector, "takeBroadcast">
 }
 
-/** What the previous run saw. */
+/** The Raft state at the previous housekeeping run, used to detect changes. */
 interface LastRun extends Pick<RaftState, "configs" | "links" | "snapshot" | "term"> {
   readonly role: RaftState["role"]["_tag"]
-  /** The latest membership is committed and includes every node that this one dials or is connected to. */
+  /** True if the latest membership is committed and includes this node and all dialed or connected peers. */
   readonly isStable: boolean
 }
 
@@ -53,7 +53,7 @@ export class Housekeeping {
       snapshotSender.hasOffers || snapshotter.isLogOverThreshold || env.now() >= this.#nextPeriodicRunMillis
   }
 
-  /** Fails if the cluster has removed this node. */
+  /** Runs the maintenance tasks. Fails if this node has been removed from the cluster. */
   run(state: RaftState, replicators: Replicators | null): Effect.Effect<void, NodeRefused> {
     return Effect.gen({ self: this }, function*() {
       const { administration, dialedPeers, env, snapshotSender, snapshotter } = this.#deps

@@ -18,7 +18,7 @@ import type { SnapshotFetched } from "./snapshots/SnapshotFetcher.ts"
 import type { SnapshotRequested } from "./snapshots/Snapshotter.ts"
 
 export type NodeEvent =
-  /** Passed to the core unchanged: timers, completed syncs and the results of snapshot work. */
+  /** Events passed unchanged to the Raft core: timers, completed disk syncs and the results of snapshot operations. */
   | Event
   /** Peer messages and connection changes. */
   | { readonly _tag: "Transport"; readonly event: TransportEvent }
@@ -30,8 +30,8 @@ export type NodeEvent =
   | SnapshotFetched
   | SnapshotRequested
 
-/** Fails when the log can no longer be written, which stops the node. */
+/** The node's event queue. The queue fails when the log can no longer be written, which stops the node. */
 export type Inbox = Queue.Queue<NodeEvent, LogStoreError>
 
-/** When the inbox is full, callers get `overloaded` immediately and peer connections are not read. */
+/** The inbox capacity. While the inbox is full, requests fail with `overloaded` and peer connections are not read. */
 export const inboxLengthMax = 16_384

@@ -22,7 +22,7 @@ const advice = "this cluster requires authentication, but the node has no cluste
   "or HOLDFAST_CLUSTER_KEY_FILE. If the key is lost, create a new one with `holdfast cluster-key " +
   "new`, copy that file to all nodes, and create new access keys"
 
-/** The access table as it will be once the whole log is applied. */
+/** Returns the access table that results from applying the whole log. */
 const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): AccessTable => {
   let table = new AccessTable(access.state)
   for (const entry of entries) {
@@ -36,8 +36,8 @@ const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): Acces
 }
 
 /**
- * The index of the last entry that requires the key; 0 if there is none. A starting node does not know yet what is
- * committed, so it requires the key until it has applied that entry.
+ * Returns the index of the last log entry that makes the cluster key mandatory, or 0 if there is no such entry. A
+ * starting node does not know which entries are committed, so it requires the key until it has applied that entry.
  */
 export const lastIndexRequiringKey = (entries: ReadonlyArray<Entry>): LogIndex =>
   entries.findLast((entry) => founds(entry) || (entry.payload._tag === "Command" && requiresKey(entry.payload.bytes)))

@@ -1,10 +1,10 @@
 /**
- * Tracks this node's view of the leader: how long there has been none, when it last changed, and whether this node has
- * applied what the leader has committed.
+ * Tracks how long this node has been without a leader, when the leader last changed, and whether this node has applied
+ * the entries that the leader has committed.
  *
- * A follower's own commit index cannot show whether it has caught up, because that index never exceeds the entries it
- * has received, which may be none. Under load a follower always lags briefly, so a short lag is ignored. A node that
- * has just started must catch up once first.
+ * A follower's own commit index cannot show whether the follower has caught up, because that index never exceeds the
+ * last entry received. Under load a follower always lags briefly, so a short lag is ignored once the node has caught up
+ * for the first time.
  */
 import type { LogIndex, Term } from "../raft/Entry.ts"
 import { leaderOf, type RaftState } from "../raft/RaftState.ts"
@@ -16,7 +16,7 @@ export class LeaderTracker {
   /** The latest term whose leader has sent entries or a heartbeat, and that leader's commit index. */
   #term = 0
   #commitIndex = 0
-  /** When this node began to lag; null while it does not. */
+  /** When this node began to lag behind the leader; null while this node is caught up. */
   #behindSince: number | null = -Infinity
 
   constructor(now: () => number) {
@@ -24,7 +24,7 @@ export class LeaderTracker {
     this.#leaderlessSince = this.#changedAt = now()
   }
 
-  /** Null while a leader is known. Callers wait for a leader only for a bounded time. */
+  /** When this node lost its leader; null while a leader is known. Limits how long requests wait for a leader. */
   get leaderlessSince(): number | null {
     return this.#leaderlessSince
   }
@@ -34,7 +34,7 @@ export class LeaderTracker {
     return this.#changedAt
   }
 
-  /** Called after each turn. Returns whether this node has begun to follow a new leader or term. */
+  /** Records a change of the Raft state. Returns whether this node now follows a new leader or is in a new term. */
   observe(before: RaftState, after: RaftState): boolean {
     if (after.role === before.role && this.#leaderlessSince === null) return false
     const leader = leaderOf(after)
@@ -45,7 +45,7 @@ export class LeaderTracker {
     return hasChanged && leader !== null && leader !== after.self
   }
 
-  /** Also called when a full disk blocks the turn, so that waiting requests time out. */
+  /** Records that there is no usable leader. Also called when the disk is full, so that waiting requests time out. */
   markLeaderless(): void {
     this.#leaderlessSince ??= this.#now()
   }
@@ -58,7 +58,7 @@ export class LeaderTracker {
     if (this.#behindSince === null && leaderCommit > lastApplied) this.#behindSince = this.#now()
   }
 
-  /** Called at the end of each turn. */
+  /** Records the last applied index at the end of each iteration of the main loop. */
   applied(lastApplied: LogIndex): void {
     if (this.#term > 0 && lastApplied >= this.#commitIndex) this.#behindSince = null
   }

@@ -21,7 +21,7 @@ import * as Codec from "./codec/Codec.ts"
 import { type Command, isAccess, isOfLocks } from "./Command.ts"
 import { founds } from "./SecureBootstrap.ts"
 
-/** The result of applying an entry: the requests it contains, and those it settles, which can be earlier ones. */
+/** The result of applying a log entry: the requests in the entry, and the replies, which may be to earlier requests. */
 export interface Applied {
   readonly requests: ReadonlyArray<string>
   readonly settled: ReadonlyArray<Settled>
@@ -33,7 +33,7 @@ export interface Applied {
   readonly toTell: ReadonlyArray<SessionHash>
 }
 
-/** A state being loaded from a snapshot. It replaces the current state only when it is complete. */
+/** Loads a snapshot block by block. The current state is replaced only when the whole snapshot has been loaded. */
 export interface SnapshotLoader {
   /** Adds the next block; blocks may be split anywhere. Throws if the data is malformed. */
   readonly add: (block: Uint8Array) => void
@@ -42,29 +42,29 @@ export interface SnapshotLoader {
 }
 
 export class LockStore extends Context.Service<LockStore, {
-  /** The payload of an entry with these commands, renewals first. */
+  /** Encodes commands as the payload of a log entry, with session renewals first. */
   readonly encode: (commands: ReadonlyArray<Command>, note: Note) => Uint8Array<ArrayBuffer>
-  /** Must be called once for each committed entry, in order. */
+  /** Applies a log entry. Must be called once for each committed entry, in order. */
   readonly apply: (entry: Entry) => Applied
   readonly answer: (query: LockQuery.LockQuery, now: number) => LockQuery.LockAnswer
-  /** The queue position of a waiter that is a client of this node, in the applied state. */
+  /** Returns the queue position of one of this node's waiting clients, according to the applied state. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   readonly hasSession: (session: SessionHash) => boolean
-  /** The next replicated time at which even an empty entry would expire something. */
+  /** The earliest expiry deadline, in replicated time. Even an empty log entry triggers the expiry. */
   readonly nextDeadline: () => number | undefined
   readonly hasSessions: () => boolean
   /** After a restore from backup, the time until locks are granted again; otherwise 0. */
   readonly heldBackMillis: () => number
-  /** The oldest snapshot format that can hold this state: 2 while every release can read the state and its log. */
+  /** The oldest snapshot format that can represent this state. Format 2 means that every release can read the data. */
   readonly format: () => FormatVersion
   readonly totals: () => Totals
   /** The approximate memory usage of the lock state. */
   readonly bytes: () => number
-  /** Whether a command would exceed the memory limit: see `LockTable.noRoomFor`. */
+  /** Checks whether a command would exceed the memory limit. */
   readonly noRoomFor: LockTable["noRoomFor"]
   /** The accounts and their permissions in the applied state. Installing a snapshot replaces the object. */
   readonly access: () => AccessTable
-  /** Begins a snapshot of the current state. Entries may be applied while it is read. Only one can be in progress. */
+  /** Begins a snapshot of the current state. Entries may be applied meanwhile. Only one snapshot can be open. */
   readonly snapshot: () => SnapshotReader
   readonly restoring: () => SnapshotLoader
 }>()("node/LockStore") {
@@ -142,7 +142,10 @@ const unlimited: AccountLimits = {}
 
 const accessPart = "access"
 
-/** Empty while there are no accounts, because the first release can read only snapshots without parts. */
+/**
+ * Returns the snapshot sections for the access table. There are no sections while there are no accounts, because the
+ * first release cannot read a snapshot with extra sections.
+ */
 export const partsOf = (access: AccessTable): ReadonlyArray<Part> =>
   !access.isKept ? [] : [{ name: accessPart, bytes: Codec.accessState.encode(access.state) }]
 

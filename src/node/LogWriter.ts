@@ -1,8 +1,8 @@
 /**
- * Writes a turn's changes to the log store, either synchronously or with the sync in the background.
+ * Writes Raft state changes to the log store, and syncs them either immediately or in the background.
  *
- * While the disk is full, the turn waits here and the node acknowledges nothing. Any other failure stops the node,
- * because a failed fsync must not be retried.
+ * While the disk is full, the main loop blocks here and the node acknowledges nothing. Any other failure stops the
+ * node, because a failed fsync must not be retried.
  */
 import { Effect, Queue } from "effect"
 import type { Event } from "../raft/Event.ts"
@@ -26,7 +26,7 @@ export class LogWriter {
     this.#deps = deps
   }
 
-  /** Why the node accepts no writes; null while it does. */
+  /** Why log writes are suspended; null during normal operation. */
   get stallReason(): string | null {
     return this.#stallReason
   }
@@ -35,7 +35,7 @@ export class LogWriter {
     return this.#syncsInFlight < syncsInFlightMax
   }
 
-  /** Succeeds when the write is durable. */
+  /** Writes to the log store and waits until the write is durable. */
   write(write: LogWrite): Effect.Effect<void, LogStoreError> {
     return Effect.suspend(() => {
       const startedAt = this.#deps.env.now()
@@ -50,8 +50,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes, and lets the sync run concurrently with later turns if the store supports that. Returns true in that case;
-   * `Persisted` is then enqueued when the sync completes.
+   * Writes to the log store and, if the store supports it, syncs in the background. Returns true if the sync runs in
+   * the background; `Persisted` is then enqueued when the sync completes.
    */
   writeAndSyncLater(write: LogWrite): Effect.Effect<boolean, LogStoreError> {
     return Effect.suspend(() => {
@@ -110,5 +110,5 @@ export class LogWriter {
   }
 }
 
-/** If the leader's disk hangs, the leader soon blocks too, and another node takes over. */
+/** Limits background syncs, so that a leader with a hung disk soon blocks and another node takes over. */
 const syncsInFlightMax = 8

@@ -19,7 +19,7 @@ export const MemoryLimit = Context.Reference<number>("node/MemoryLimit", { defau
 
 export interface MemoryUsage {
   readonly usedBytes: number
-  /** The limit on each node; null if no voter has one. */
+  /** The memory limit that applies to every node; null if no voter has a limit. */
   readonly maxBytes: number | null
 }
 
@@ -31,9 +31,9 @@ interface Dependencies {
 
 export class MemoryQuota {
   readonly #deps: Dependencies
-  /** Reserved for all commands that this leader has accepted and not yet applied. */
+  /** The bytes reserved for commands that this leader has accepted but not yet applied. */
   #reservedBytes = 0
-  /** The part of the reservation whose commands are not in an entry yet. */
+  /** The bytes reserved for commands that have not been appended to the log yet. */
   #unproposedBytes = 0
   readonly #bytesByEntry = new Map<LogIndex, number>()
   #rejections = 0
@@ -51,7 +51,7 @@ export class MemoryQuota {
     return { usedBytes: this.#deps.lockStore.bytes(), maxBytes: this.#limit(state) || null }
   }
 
-  /** Reserves memory for the command, or returns why it does not fit. Only the leader may call this. */
+  /** Reserves memory for a command, or returns the reason for rejecting the command. Called only on the leader. */
   reserve(state: RaftState, command: Command): NoRoom | undefined {
     const limit = this.#limit(state)
     if (limit === 0 || isAccess(command)) return undefined
@@ -65,7 +65,7 @@ export class MemoryQuota {
     return rejection
   }
 
-  /** Every accepted command is now in the log, at or before `index`. */
+  /** Records that all accepted commands have been appended to the log, at or before `index`. */
   proposed(index: LogIndex): void {
     if (this.#unproposedBytes === 0) return
     this.#bytesByEntry.set(index, (this.#bytesByEntry.get(index) ?? 0) + this.#unproposedBytes)
@@ -86,7 +86,7 @@ export class MemoryQuota {
     this.#bytesByEntry.clear()
   }
 
-  /** Logs when this leader starts rejecting commands, once a minute while that continues, and when it ends. */
+  /** Logs when this leader starts and stops rejecting commands for lack of memory, and once a minute in between. */
   monitor(now: () => number, state: () => RaftState): Effect.Effect<never> {
     let seen = 0
     let warnedAtMillis: number | null = null
@@ -105,7 +105,9 @@ export class MemoryQuota {
     return Effect.forever(Effect.andThen(check, CoalescedTimers.pause(checkIntervalMillis)))
   }
 
-  /** The smallest limit of this node and all other voters; 0 if none has one. Older releases do not report theirs. */
+  /**
+   * Returns the smallest memory limit of this node and the voters, or 0 for no limit. Older releases report no limit.
+   */
   #limit(state: RaftState): number {
     let smallest = this.#deps.memoryLimit
     for (const { nodeId, voter } of membersOf(state)) {

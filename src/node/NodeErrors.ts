@@ -1,12 +1,12 @@
 /**
- * The errors that a node returns to its callers, and the error with which it stops when its peers reject it.
+ * The errors that a node returns to its callers, and the error that stops a node rejected by its peers.
  */
 import { Schema } from "effect"
 import { NodeId } from "../raft/Membership.ts"
 
 /**
- * The request was not executed (`no-leader`, `overloaded`), or its outcome is unknown. After `outcome-unknown` it may
- * be retried with the same request id.
+ * The request was not executed (`no-leader`, `overloaded`), or its outcome is unknown. After `outcome-unknown`, the
+ * request may be retried with the same request ID.
  */
 export class RequestFailed extends Schema.TaggedError<RequestFailed>()("RequestFailed", {
   reason: Schema.Literals(["no-leader", "overloaded", "outcome-unknown"])

@@ -1,5 +1,5 @@
 /**
- * A node's local view of itself and its cluster. Computing it involves no other node.
+ * A node's local view of itself and its cluster, computed without contacting other nodes.
  */
 import { ownAddresses, ownCompatAddresses } from "../config/AdvertisedAddresses.ts"
 import { formatAddress } from "../config/PeerList.ts"
@@ -12,9 +12,9 @@ import type { Replica } from "./Replica.ts"
 
 export interface MemberStatus {
   readonly nodeId: NodeId
-  /** Where this node last reached the member; before that, the address in the log. */
+  /** The address at which this node last reached the member, or else the address recorded in the log. */
   readonly raft: string
-  /** Known once the member has connected. */
+  /** The member's client addresses; null until the member has connected. */
   readonly http: string | null
   readonly rpc: string | null
   readonly voter: boolean
@@ -27,25 +27,25 @@ export interface NodeStatus {
   readonly leaderId: NodeId | null
   /** The time since the leader or the term last changed. */
   readonly leaderMillis: number
-  /** How long this node has had no leader, and so how stale its state may be; 0 while it has one. */
+  /** How long this node has been without a leader, which indicates how stale its state may be; 0 with a leader. */
   readonly ageMillis: number
   readonly commitIndex: LogIndex
   readonly lastApplied: LogIndex
   readonly lastLogIndex: LogIndex
-  /** The last entry in the latest snapshot; 0 if there is none. */
+  /** The index of the last entry in the latest snapshot; 0 if there is no snapshot. */
   readonly snapshotIndex: LogIndex
   readonly members: ReadonlyArray<MemberStatus>
   readonly upMillis: number
   /** Whether this node has applied everything that the leader has committed. */
   readonly isCaughtUp: boolean
-  /** Why the node accepts no writes; null while it does. */
+  /** Why log writes are suspended; null during normal operation. */
   readonly stalled: string | null
   /**
-   * What the node is waiting for: disk space or, without a leader, other nodes. Null if it has a leader, or if too few
-   * nodes are missing to explain why it has none.
+   * Explains what the node is waiting for: disk space, or the peers needed to elect a leader. Null if the node has a
+   * leader, or if enough peers are connected for an election.
    */
   readonly waitsFor: string | null
-  /** The oldest lock snapshot format that can hold the applied state. It decides which releases can read the data. */
+  /** The oldest lock snapshot format that can represent the applied state. Determines which releases can read it. */
   readonly stateFormat: number
   readonly memory: MemoryUsage
   /** After a restore from backup, the time until locks are granted again, as of the latest entry. */

@@ -39,17 +39,17 @@ export class Proposer {
     this.#clock = LeaderClock.start(0, this.#appendedAtMillis)
   }
 
-  /** The replicated time as of this turn. Meaningful only on the leader. */
+  /** The replicated time at the start of the current main-loop iteration. Meaningful only on the leader. */
   get time(): number {
     return LeaderClock.stamp(this.#clock)
   }
 
-  /** A new leader continues from the last timestamp in its log. */
+  /** Starts a new leader's replicated clock at the last timestamp in its log. */
   startClock({ log }: RaftState): void {
     this.#clock = LeaderClock.start(RaftLog.lastTime(log), this.#deps.env.now())
   }
 
-  /** Called at the start of each turn. */
+  /** Advances the replicated clock. Called at the start of each iteration of the main loop. */
   advanceClock(state: RaftState): void {
     const { config, metrics, now } = this.#deps.env
     const clock = LeaderClock.advance(this.#clock, now(), config.timings.clockStepMillisMax)
@@ -57,7 +57,7 @@ export class Proposer {
     this.#clock = clock
   }
 
-  /** Appends the commands, or a tick if there are none and one is due. */
+  /** Appends the commands to the log. Without commands, appends a tick (an empty entry) if a tick is due. */
   propose(before: Step, commands: ReadonlyArray<Command>, isTickDue: boolean): Step {
     let step = before
     for (let at = 0; at < commands.length; at += commandsPerEntryMax) {
@@ -71,14 +71,14 @@ export class Proposer {
     return andThen(step, (state) => this.#append(state, []))
   }
 
-  /** Appends a tick unless the last entry already carries the current time. */
+  /** Appends a tick (an empty entry) unless the last entry already has the current timestamp. */
   tickIfBehind(state: RaftState): Step {
     return RaftLog.lastTime(state.log) >= this.time ? nothing(state) : this.#append(state, [])
   }
 
   /**
-   * When the next tick is due, on the monotonic clock: at the next deadline, and at most one tick interval after the
-   * last entry. Null if nothing depends on the clock.
+   * Returns the monotonic time of the next tick (empty entry): the next expiry deadline, but at most one tick interval
+   * after the last entry. Returns null if nothing depends on the clock.
    */
   nextTickAt(state: RaftState): number | null {
     const { env, lockStore } = this.#deps
@@ -113,7 +113,7 @@ export class Proposer {
     return this.#appendedAtMillis + this.#deps.env.config.timings.clockTickMillis
   }
 
-  /** Compares against the same value that the timer was set to, so rounding cannot suppress the tick. */
+  /** Whether a tick is due. Uses the same value as the tick timer, so that rounding cannot suppress the tick. */
   #needsTick(): boolean {
     const { env, lockStore } = this.#deps
     return env.now() >= this.#idleAt() || (lockStore.nextDeadline() ?? Infinity) <= this.time
@@ -126,5 +126,5 @@ export class Proposer {
  */
 const commandsPerEntryMax = 128
 
-/** An entry is never split across frames, so it must stay well below the frame limit. */
+/** The maximum entry size. An entry is never split across frames, so this is well below the frame size limit. */
 const entryBytesMax = 4 * 1024 * 1024

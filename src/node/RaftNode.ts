@@ -65,8 +65,8 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly submit: (command: Request, waitMillis?: number) => Effect.Effect<LockReply, RequestFailed>
   /**
    * Like `submit`, but without a fiber. Calls `settle` once with the outcome, synchronously if the node is overloaded.
-   * The returned function discards the outcome but does not cancel the command. `parent` is the parent of the node's
-   * spans, if tracing is enabled.
+   * The returned function discards the outcome but does not cancel the command. `parent` is the parent span for
+   * tracing.
    */
   readonly propose: (
     commandOf: (request: RequestId) => Request,
@@ -74,24 +74,24 @@ export class RaftNode extends Context.Service<RaftNode, {
     settle: (outcome: Outcome) => void,
     parent?: Tracer.AnySpan
   ) => () => void
-  /** Calls the listener after each batch of settled requests. Returns a function that removes it. */
+  /** Calls the listener after each batch of settled requests. Returns an unsubscribe function. */
   readonly onSettled: (listener: () => void) => () => void
   /**
-   * Calls the listener for each session that should renew immediately to receive a revocation notice. Returns a
-   * function that removes it.
+   * Calls the listener for each session that should renew immediately to receive a revocation notice. Returns an
+   * unsubscribe function.
    */
   readonly onNotice: (listener: (session: SessionHash) => void) => () => void
   /** A linearizable read. */
   readonly query: (query: LockQuery) => Effect.Effect<LockAnswer, RequestFailed>
   /** A read of this node's applied state, which may be stale. */
   readonly queryStale: (query: LockQuery) => Effect.Effect<LockAnswer>
-  /** The queue position of this owner in the session, in this node's applied state; null if it is not waiting. */
+  /** Returns a waiter's queue position in this node's applied state, or null if the owner is not waiting. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
   /** Whether the session exists in this node's applied state. */
   readonly hasSession: (session: SessionHash) => boolean
   /** After a restore from backup, the time until locks are granted again, in this node's applied state. */
   readonly heldBackMillis: () => number
-  /** The members, with the Redis and etcd addresses of those that have connected to this node. */
+  /** Returns the cluster members. Redis and etcd addresses are included for members that have connected. */
   readonly compatPorts: () => ReadonlyArray<MemberPorts>
   /** The accounts and their permissions in this node's applied state. */
   readonly access: () => AccessTable
@@ -101,7 +101,7 @@ export class RaftNode extends Context.Service<RaftNode, {
   ) => Effect.Effect<AccessReply | NodeTooOld, RequestFailed>
   /** Whether peers must have the cluster key, because the cluster requires authentication or is about to. */
   readonly needsKey: () => boolean
-  /** What this node knows about each member's use of the cluster key. Call it only if this node has the key. */
+  /** Reports whether each member uses the cluster key. Must be called only if this node has the key. */
   readonly keyHolders: () => ReadonlyArray<KeyHolders.KeyHolder>
   /** The number of changes to accounts and permissions that the leader has applied. */
   readonly accessChanges: Effect.Effect<number, RequestFailed>
@@ -116,9 +116,9 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly readSnapshot: (stored: StoredSnapshot) => Stream.Stream<Uint8Array, SnapshotStoreError>
   /** Executes an administrative request on the leader. */
   readonly administer: (ask: AdminAsk) => Effect.Effect<AdminOutcome, RequestFailed>
-  /** Call before a graceful shutdown. If this node is leader, it transfers leadership. Takes a bounded time. */
+  /** Transfers leadership, if this node is leader, within a bounded time. Call before a graceful shutdown. */
   readonly handOver: Effect.Effect<void>
-  /** Never succeeds. Fails with the reason if the node stops by itself. */
+  /** Waits for the node to stop by itself, and then fails with the cause. Never succeeds. */
   readonly join: Effect.Effect<never, LogStoreError | SnapshotStoreError | NodeRefused>
 }>()("node/RaftNode") {
   static readonly layer = Layer.effect(RaftNode, Effect.suspend(() => start))
@@ -193,7 +193,7 @@ const makeOperations = (
   }
 }
 
-/** The core's initial state, from the stores and the configured peers. */
+/** Builds the initial Raft state from the stored data and the configured peers. */
 const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot, start }: Recovery.Restored) {
   const { joins, nodeId: self, peers, snapshots: { retainedEntries } } = yield* NodeConfig
   const { recovered: { storeId } } = yield* LogStore

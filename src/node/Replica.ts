@@ -1,6 +1,6 @@
 /**
- * Wires together the parts of a node. Each part keeps its state private and receives only the collaborators that it
- * needs; none of them knows this record. The only mutable field is the core's state, which only `Turn.ts` assigns.
+ * Wires together the components of a node. Each component keeps its state private and receives only the dependencies
+ * that it needs, never the whole `Replica`. The only mutable field is the Raft state, which only `Turn.ts` assigns.
  */
 import type { RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/Snapshot.ts"
@@ -40,7 +40,7 @@ export interface ReplicaOptions {
 }
 
 export interface Replica extends ReplicaOptions {
-  /** The core's state as of the latest turn. */
+  /** The Raft state after the latest iteration of the main loop. */
   state: RaftState
   readonly startedAtMillis: number
 
@@ -68,7 +68,7 @@ export interface Replica extends ReplicaOptions {
   readonly housekeeping: Housekeeping
 }
 
-/** `snapshot` is the one that the lock store was restored from. */
+/** Creates the node's components. `snapshot` is the snapshot from which the lock store was restored, if any. */
 export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snapshot | null): Replica => {
   const { env, inbox, lockStore, logStore, memoryLimit, snapshotStore } = options
   const state = (): RaftState => replica.state
@@ -107,7 +107,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   return replica
 }
 
-/** Above these limits, callers get `overloaded` immediately. */
+/** The maximum number of pending requests. Further requests fail immediately with `overloaded`. */
 const requestsMax = 200_000
-/** The total size of the lock values in pending requests. */
+/** The maximum total size of the lock values in pending requests. */
 const requestBytesMax = 64 * 1024 * 1024

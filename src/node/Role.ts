@@ -17,13 +17,13 @@ import * as Replicators from "./peers/Replicators.ts"
 import type { Replica } from "./Replica.ts"
 import { type LeaderFibers, runTurn, type TurnError } from "./TurnRunner.ts"
 
-/** A state of the machine. A new term starts a new role, even if the tag stays the same. */
+/** A state of the role state machine. A new term starts a new role, even if the node stays a follower, for example. */
 interface Role {
   readonly _tag: RaftState["role"]["_tag"]
   readonly term: Term
 }
 
-/** Runs one role after another until a store fails or the cluster rejects this node. Interrupt it to stop the node. */
+/** Runs the role state machine until a store fails or the cluster rejects this node. Interruption stops the node. */
 export const run = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Return<never, TurnError> {
   let role = roleOf(replica.state)
   while (true) role = yield* Effect.annotateLogs(enter(replica, role), { term: role.term })
@@ -49,8 +49,8 @@ const follower = Effect.fnUntraced(function*(replica: Replica, role: Role) {
 }, Effect.scoped)
 
 /**
- * Collects pre-votes or votes. Becomes leader when a quorum votes for it, and follower when it learns of a leader or a
- * higher term. Campaigns again when the election timer fires.
+ * Collects pre-votes or votes. Becomes leader with a quorum of votes, and follower on discovering a leader or a higher
+ * term. Campaigns again when the election timer fires.
  */
 const candidate = Effect.fnUntraced(function*(replica: Replica, role: Role) {
   const isPreVote = role._tag === "PreCandidate"
@@ -77,7 +77,7 @@ const leader = Effect.fnUntraced(function*(replica: Replica, role: Role) {
   return yield* processInbox(replica, role, { tickTimer, replicators })
 }, Effect.scoped)
 
-/** Runs one turn for each batch of events until the core leaves `role`. Returns the next role. */
+/** The main loop: processes batches of inbox events until the Raft core leaves `role`. Returns the next role. */
 const processInbox = Effect.fnUntraced(function*(replica: Replica, role: Role, leaderFibers: LeaderFibers | null) {
   while (replica.state.role._tag === role._tag && replica.state.term === role.term) {
     yield* runTurn(replica, leaderFibers, yield* Queue.takeAll(replica.inbox))

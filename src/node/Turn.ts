@@ -1,10 +1,10 @@
 /**
- * One turn of a node, as a plain generator: it steps the core through a batch of events and yields tasks. The caller
- * performs each task before it takes the next one, and only the caller waits for the network or the disk.
+ * A turn is one iteration of a node's main loop. This generator feeds a batch of events to the Raft core and yields I/O
+ * tasks. The caller completes each task before taking the next, and only the caller waits for the network or disk.
  *
- * The ordering that Raft's safety requires is therefore written in one place (figure 2; dissertation §10.2.1): send
- * the messages that promise nothing, write everything in one transaction, then send the messages that promise
- * durability.
+ * The ordering that Raft's safety requires is therefore defined in one place (figure 2; dissertation §10.2.1): send the
+ * messages that do not depend on the disk, write everything in one transaction, then send the messages that require the
+ * write to be durable.
  */
 import type { Action } from "../raft/Action.ts"
 import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
@@ -19,12 +19,12 @@ import type { Pending } from "./requests/Requests.ts"
 type ActionOf<Tag extends Action["_tag"]> = Extract<Action, { readonly _tag: Tag }>
 
 export type Task =
-  /** The core has reached this state. Send the messages that promise nothing. */
+  /** The Raft core has produced a new state. Send the messages that need not wait for the disk write. */
   | { readonly _tag: "Stepped"; readonly state: RaftState; readonly actions: ReadonlyArray<Action> }
   /**
-   * Make the snapshot and then the log durable, and load the snapshot's state, before the next task. With
-   * `maySyncLater` the caller may continue before the sync. It then resumes the generator with true, and enqueues
-   * `Persisted` when the sync completes.
+   * Persist the snapshot, then the log, and load the snapshot's state, all before the next task. If `maySyncLater` is
+   * set, the caller may continue before the sync completes. In that case the caller resumes the generator with true,
+   * and enqueues `Persisted` after the sync.
    */
   | {
     readonly _tag: "Write"
@@ -32,7 +32,7 @@ export type Task =
     readonly install: ActionOf<"InstallSnapshot"> | null
     readonly maySyncLater: boolean
   }
-  /** Everything that these messages promise is on disk. Send them. */
+  /** The disk write is durable. Send the messages that were waiting for the write. */
   | {
     readonly _tag: "Written"
     readonly state: RaftState
@@ -66,7 +66,9 @@ export function* turn(replica: Replica, before: RaftState, input: TurnInput): Ta
   return after
 }
 
-/** A new leader starts the clock from its log. A leader that steps down leaves its pending work to the next one. */
+/**
+ * Starts the replicated clock when this node becomes leader, and drops the leader's pending work when it steps down.
+ */
 const handleLeadershipChange = (replica: Replica, before: RaftState, after: RaftState): void => {
   if (before.term === after.term && isLeading(before) === isLeading(after)) return
   if (isLeading(after)) replica.proposer.startClock(after)
@@ -76,7 +78,7 @@ const handleLeadershipChange = (replica: Replica, before: RaftState, after: Raft
   replica.memoryQuota.clear()
 }
 
-/** On a leader, the turn's commands become entries and its queries share one ReadIndex round. */
+/** On a leader, appends the accepted commands to the log and starts one ReadIndex round for all accepted queries. */
 const serve = (
   { proposer, reads }: Replica,
   stepped: Step,
@@ -90,7 +92,7 @@ const serve = (
   return queries.length > 0 ? andThen(proposed, (state) => reads.begin(state, queries)) : proposed
 }
 
-/** A deadline has passed, and a read must not expire anything. An entry does that, and the reads wait for it. */
+/** Makes reads wait for a tick (an empty entry) after a deadline has passed. Only an entry may expire a lease. */
 const tickBeforeReads = ({ proposer, reads }: Replica, state: RaftState, blocked: ReadonlyArray<string>): Step => {
   if (!isLeading(state)) return nothing(state)
   const step = proposer.tickIfBehind(state)
@@ -98,7 +100,7 @@ const tickBeforeReads = ({ proposer, reads }: Replica, state: RaftState, blocked
   return step
 }
 
-/** Executes the core's actions, and then the actions that follow once they are written. */
+/** Executes the Raft core's actions, including the follow-up actions that the completed disk write triggers. */
 function* execute(replica: Replica, step: Step): Tasks {
   let [state, actions] = step
   const executed: Array<Action> = []
@@ -135,12 +137,13 @@ function* execute(replica: Replica, step: Step): Tasks {
 }
 
 /**
- * True if no message of this turn promises that data is on this node's disk, as when a leader only appends to its
- * log. The followers may even commit the entries before the leader's sync completes (dissertation §10.2.1).
+ * Whether the disk sync may run in the background. That is safe when no outgoing message claims that data is on this
+ * node's disk, as when a leader only appends to its log. The followers may even commit the entries before the leader's
+ * sync completes (dissertation §10.2.1).
  *
- * The entry that opens the leader's term is always synced first. The very first entry bootstraps the cluster and names
- * the stores of the nodes connected at that time. If, after a crash, only a node that connected later had that entry,
- * it could not campaign, and it would prevent the others from bootstrapping again.
+ * The first entry of the leader's term is always synced immediately. The very first entry of the log bootstraps the
+ * cluster and records the store IDs of the nodes connected at that time. If, after a crash, that entry survived only on
+ * a node that connected later, that node could not campaign, and would prevent the others from bootstrapping again.
  */
 const maySyncLater = (state: RaftState, actions: ReadonlyArray<Action>): boolean =>
   isLeading(state) && state.role.persisted >= state.role.opening && actions.every(({ _tag }) => appendOnly.has(_tag))

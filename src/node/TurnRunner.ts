@@ -1,6 +1,6 @@
 /**
- * Runs a turn on the role fiber: dispatches a batch of inbox events, then performs the tasks that `Turn.ts` yields, in
- * order. This is the only part of a turn that waits, for the network or the disk.
+ * Runs a turn (one iteration of the main loop) on the role fiber: dispatches a batch of inbox events, then performs the
+ * tasks that `Turn.ts` yields, in order. All waiting for the network or the disk happens in this module.
  */
 import { Context, Effect } from "effect"
 import type { NodeId } from "../raft/Membership.ts"
@@ -24,10 +24,10 @@ export interface LeaderFibers {
   readonly replicators: Replicators
 }
 
-/** Each of these errors stops the node. */
+/** The errors that can occur in the main loop. All of them stop the node. */
 export type TurnError = LogStoreError | SnapshotStoreError | NodeRefused
 
-/** Observes each task before it is performed. The simulator uses it to check Raft's invariants. */
+/** A hook called before each I/O task of the main loop. The simulator uses the hook to check Raft's invariants. */
 export const TaskObserver = Context.Reference<(before: RaftState, task: Task) => void>("node/TaskObserver", {
   defaultValue: () => () => {}
 })
@@ -64,7 +64,7 @@ export const runTurn = Effect.fnUntraced(function*(
 const logLeader = (state: RaftState): Effect.Effect<void> =>
   Effect.annotateLogs(Effect.logInfo(`following ${leaderOf(state)} in term ${state.term}`), { term: state.term })
 
-/** True for a write whose sync continues in the background. An effect only if there is something to wait for. */
+/** True if a task's disk sync continues in the background. Wrapped in an effect only if the task has to wait. */
 type TaskResult = boolean | Effect.Effect<boolean, LogStoreError | SnapshotStoreError>
 
 const perform = (replica: Replica, leader: LeaderFibers | null, task: Task): TaskResult => {
@@ -93,9 +93,9 @@ const sendBeforeWrite = (
 }
 
 /**
- * Sends a leader's AppendEntries immediately, and posts all other messages to the outbox. The last messages to a
- * removed follower and those of a leader that is stepping down also use the outbox, because their replicators end with
- * this turn. Returns whether a message is waiting for a congested connection.
+ * Sends a leader's AppendEntries immediately through the replicators, and posts all other messages to the outbox.
+ * Messages to a removed follower, or from a leader that is stepping down, also use the outbox because their replicators
+ * are about to stop. Returns whether a message is waiting for a congested connection.
  */
 const sendMessages = (
   outbox: Outbox,

@@ -63,7 +63,7 @@ export const verify = Effect.fnUntraced(function*(path: string) {
   return { snapshot, bytes: source.bytes() }
 }, Effect.scoped)
 
-/** Replaces the store's message, which would advise making the file writable. A backup is only read. */
+/** Opens a backup for reading. Rewords the snapshot store's error, which would advise making the file writable. */
 const open = (path: string, corruptionAdvice = advice) =>
   Effect.acquireRelease(SnapshotStoreFile.openToRead(path), ({ close }) => close).pipe(
     Effect.map((file): Source => ({
@@ -97,7 +97,10 @@ const readTables = Effect.fnUntraced(function*(source: Source) {
   return yield* attempt(source.path, () => ({ table: finish(), access: accessIn(parts()) }))
 })
 
-/** The checksums match, but the state may come from a newer release, or its fencing tokens may be exhausted. */
+/**
+ * Runs a step of loading a backup. Even with valid checksums, the step fails if the state comes from a newer release or
+ * its fencing tokens are exhausted.
+ */
 const attempt = <A>(path: string, run: () => A): Effect.Effect<A, BackupRefused> =>
   Effect.suspend(() => {
     try {
@@ -111,6 +114,6 @@ const attempt = <A>(path: string, run: () => A): Effect.Effect<A, BackupRefused>
     }
   })
 
-/** Prepares the lock table for a new cluster, and returns what that changes. */
+/** Prepares the backup's lock table for a new cluster, and returns a summary of the changes. */
 export const renew = ({ path, table }: Backup, options: RestoreOptions): Effect.Effect<AfterRestore, BackupRefused> =>
   attempt(path, () => table.afterRestore(options))

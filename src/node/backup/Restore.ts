@@ -1,8 +1,8 @@
 /**
  * Creates the data directory for the first node of a new cluster from a backup. Other nodes then join that node.
  *
- * The new cluster has its own cluster id and store id, and all sessions have ended. Existing files are never modified,
- * except those of an interrupted restore: no node starts on them, and the restore starts over.
+ * The new cluster has its own cluster ID and store ID, and all sessions have ended. Existing files are never modified,
+ * unless an interrupted restore left them. No node starts on such files, and a new restore replaces them.
  */
 import { Effect, FileSystem, Layer, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -31,13 +31,13 @@ export interface Options {
   readonly dataDir: string
   readonly tokensAbove: number
   readonly grantNow: boolean
-  /** Drops all accounts and keys. If the old cluster required authentication, the new one still does. */
+  /** Drops all accounts and keys. Authentication stays required if the old cluster required it. */
   readonly forgetKeys: boolean
 }
 
 export interface Restored extends AfterRestore {
   readonly clusterId: ClusterId
-  /** Whether the cluster requires authentication, as the old one did. */
+  /** Whether the restored cluster requires authentication. Inherited from the old cluster. */
   readonly isClosed: boolean
 }
 
@@ -84,7 +84,7 @@ const storesIn = ({ dataDir, nodeId }: Options) =>
     )
   )
 
-/** The marker is removed last, while this process still holds the directory lock. */
+/** Writes the snapshot and the log. Removes the restore marker last, while the data directory is still locked. */
 const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, options: Options) {
   const { dataDir, forgetKeys, nodeId, raft } = options
   const log = yield* LogStore

@@ -45,15 +45,15 @@ export const outcome = make(Schema.Union([LockReply, LockAnswer, AccessReply, Ac
 const flatCommands = make(Schema.Array(FlatCommand))
 const accessCommands = make(Schema.Array(AccessCommand))
 
-/** The content of an entry: commands, and the leader's note, which entries of format 1 do not have. */
+/** The content of a log entry: commands, and the leader's metadata (`note`), which entry format 1 lacks. */
 export interface Batch {
   readonly commands: ReadonlyArray<LockCommand>
-  /** Commands of the access table; few entries have any. */
+  /** Commands for the access table. Absent from most entries. */
   readonly access?: ReadonlyArray<AccessCommand> | undefined
   readonly note: Note | undefined
 }
 
-/** The access table as a part of snapshots. */
+/** The encoding of the access table in snapshots. */
 export const accessState = make(AccessState)
 
 /**

@@ -111,7 +111,7 @@ const writeRequest = (to: ByteWriter, known: Map<string, number>, request: strin
   to.number(count === undefined ? 0 : count + 1)
 }
 
-/** The decimal number at the end of the string; undefined if it would not round-trip. */
+/** Parses the decimal number at the end of a string. Returns undefined if the number would not round-trip. */
 const countFrom = (text: string, start: number): number | undefined => {
   const length = text.length - start
   if (length === 0 || length > digitsMax || (length > 1 && text.charCodeAt(start) === digitZero)) return undefined

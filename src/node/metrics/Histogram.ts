@@ -29,7 +29,7 @@ export class Histogram {
     this.#sum += value
   }
 
-  /** For each bound, the number of values less than or equal to it. */
+  /** Returns, for each bucket, its upper bound and the number of values at or below that bound. */
   cumulative(): ReadonlyArray<readonly [bound: number, count: number]> {
     let count = 0
     return this.bounds.map((bound, at) => [bound, count += this.#counts[at]!])

@@ -28,7 +28,7 @@ export class NodeMetrics {
   grants = 0
   notices = 0
   deadlocks = 0
-  /** Releases by a non-holder, and checks of a token that no current holder has. */
+  /** Counts releases by non-holders, and checks of fencing tokens that are no longer valid. */
   fencingRejections = 0
   readonly endedHolds = new Map<EndReason, number>()
   readonly endedWaits = new Map<EndReason, number>()
@@ -37,9 +37,9 @@ export class NodeMetrics {
   readonly commitSeconds = new Histogram(secondsOfWork)
   readonly waitSeconds = new Histogram(secondsOfLocks)
   readonly holdSeconds = new Histogram(secondsOfLocks)
-  /** When this leader proposed the entries that it has not applied yet, by index. */
+  /** The proposal time of each entry that this leader has not applied yet, by log index. */
   readonly #proposed = new Map<number, number>()
-  /** The entries up to this index were in the log at startup. */
+  /** The last log index at startup. Entries up to this index are not counted again. */
   readonly #countedTo: number
   #leadership = ""
 
@@ -63,7 +63,7 @@ export class NodeMetrics {
     for (const event of events) this.#countEvent(event)
   }
 
-  /** Called with the node's state before and after a turn. */
+  /** Updates the election metrics from the Raft state before and after an iteration of the main loop. */
   turned(before: RaftState, after: RaftState): void {
     this.turns++
     const isElection = after.term > before.term && (after.role._tag === "Candidate" || isLeading(after))

@@ -13,7 +13,7 @@ import type { NodeMetrics } from "./NodeMetrics.ts"
 export interface PeerReading {
   readonly nodeId: NodeId
   readonly isLinked: boolean
-  /** The time since the peer connected or disconnected, or else since this node started. */
+  /** The time since the peer last connected or disconnected. If neither has happened, this node's uptime. */
   readonly linkMillis: number
   /** The number of entries that the peer has not acknowledged; null unless this node is leader. */
   readonly lagEntries: number | null
@@ -23,7 +23,7 @@ export interface Readings {
   readonly status: NodeStatus
   readonly metrics: NodeMetrics
   readonly totals: Totals
-  /** How long the oldest waiter has been waiting; 0 if there is none. */
+  /** How long the oldest waiter has been waiting; 0 if there are no waiters. */
   readonly longestWaitMillis: number
   readonly peers: ReadonlyArray<PeerReading>
   readonly inboxLength: number

@@ -1,6 +1,6 @@
 /**
- * The node's side of the peer handshake: what it reports about itself, and whether it admits a connecting peer. This
- * module collects the facts and words the rejections; `AdmissionRules.ts` decides.
+ * The node's side of the peer handshake: describes this node to its peers, and admits or rejects connecting peers. This
+ * module collects the facts and formats the rejection messages; `AdmissionRules.ts` makes the decisions.
  */
 import { mayBeVain } from "../../older/node/AbandonedBootstrap.ts"
 import { LogIndex } from "../../raft/Entry.ts"
@@ -25,12 +25,12 @@ export class Admission {
     this.#deps = deps
   }
 
-  /** This node was started to join a cluster, and its log does not record its removal. */
+  /** Whether this node was started with `--join` and has not been removed since, according to its log. */
   get wantsToJoin(): boolean {
     return this.#deps.wantsToJoin
   }
 
-  /** The part of this node's hello that depends on its Raft state. */
+  /** Returns the fields of this node's hello message that depend on the Raft state. */
   describeSelf(
     state: RaftState
   ): Pick<Hello, "nodeId" | "storeId" | "clusterId" | "hasEntries" | "lastIndex" | "joins"> {
@@ -46,7 +46,7 @@ export class Admission {
     }
   }
 
-  /** Returns null to admit the peer. */
+  /** Returns the reason to reject a connecting peer, or null to admit the peer. */
   check(state: RaftState, hello: Hello): Refusal | null {
     const clusterId = confirmedClusterId(state)
     const stale = this.#deps.staleStores.checkPeer(state, hello)
@@ -62,16 +62,18 @@ export class Admission {
   }
 
   /**
-   * Whether the peer has entries that this node does not know to be committed. One of them may be a membership that
-   * includes the peer, and the peer may even be the leader that this node is waiting for (dissertation §4.1). The core
-   * treats it as a non-member, whose votes and acknowledgments do not count. A joining node accepts any peer that has a
-   * cluster.
+   * Whether the peer has entries beyond this node's commit index. Those entries may make the peer a member, and the
+   * peer may even be the leader that this node is waiting for (dissertation §4.1). The Raft core treats the peer as a
+   * non-member, whose votes and acknowledgments do not count. A joining node accepts any peer that has log entries.
    */
   mayBeAhead(state: RaftState, { hasEntries, lastIndex }: Hello): boolean {
     return hasEntries && (clusterIdOf(state) === null ? this.wantsToJoin : lastIndex > state.commitIndex)
   }
 
-  /** Two processes with the same name would keep replacing each other's connections. The rejected one may retry. */
+  /**
+   * Whether another process already uses the peer's node ID. Two such processes would keep replacing each other's
+   * connections. The rejected process may retry.
+   */
   #isNameInUse(state: RaftState, { nodeId, storeId }: Hello): boolean {
     const current = nodeId === state.self ? state : this.#deps.peers.connectedHello(nodeId)
     return current !== undefined && current.storeId !== storeId
@@ -79,20 +81,23 @@ export class Admission {
 }
 
 /**
- * Decided once, at startup. A removed node does not rejoin by itself. A node that its log still lists asks again,
- * because the entry that added it may be uncommitted and missing on the next leader.
+ * Decides at startup whether this node asks to join. A removed node does not rejoin by itself. A node that is listed in
+ * its own log still asks, because the entry that added the node may be uncommitted and missing on the next leader.
  */
 export const wantsToJoin = (config: { readonly joins: boolean }, state: RaftState): boolean =>
   config.joins &&
   !(wasMember(state, state.self, state.storeId) && memberOf(state, state.self)?.storeId !== state.storeId)
 
-/** Whether this node's log lists it, with its current store, as a voter. */
+/** Whether this node is a voter, with its current store ID, according to its own log. */
 export const isVoter = (state: RaftState): boolean => {
   const member = memberOf(state, state.self)
   return member?.voter === true && member.storeId === state.storeId
 }
 
-/** A member counts until its removal is committed: the cluster may need it, and it has to learn of the removal. */
+/**
+ * Returns a peer's membership status. A peer remains a member until its removal is committed, because the cluster may
+ * still need the peer, and the peer must learn of its removal.
+ */
 export const membershipStatus = (state: RaftState, hello: Hello): MembershipStatus => {
   const { hasEntries, joins, nodeId, storeId } = hello
   const member = memberOf(state, nodeId) ?? committedMember(state, hello)
@@ -104,7 +109,10 @@ export const membershipStatus = (state: RaftState, hello: Hello): MembershipStat
 const committedMember = (state: RaftState, { nodeId }: Hello): Member | undefined =>
   configAt(state, state.commitIndex)?.membership.members.find((member) => member.nodeId === nodeId)
 
-/** Null if this node has no cluster, or only the first entry of a bootstrap that may have been abandoned. */
+/**
+ * Returns this node's cluster ID. Returns null if the node has no cluster, or if its only entry is from a bootstrap
+ * that may have been abandoned.
+ */
 const confirmedClusterId = (state: RaftState): ClusterId | null =>
   state.commitIndex === 0 && state.log.lastIndex === 1 && mayBeVain(RaftLog.slice(state.log, firstIndex, firstIndex))
     ? null

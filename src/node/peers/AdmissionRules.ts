@@ -6,27 +6,27 @@ import type { Refusal } from "../../transport/Transport.ts"
 
 export type Reason = Refusal["reason"]
 
-/** The transport itself rejects peers for the excluded reasons. */
+/** The admission decision for a peer. Key, version and node ID mismatches are excluded: the transport checks those. */
 export type Decision = Exclude<Reason, "cluster-key" | "version" | "wrong-node"> | "admitted"
 
 /** What this node knows about a connecting peer. */
 export interface PeerFacts {
   /** Both nodes have data, from different clusters. */
   readonly isForeign: boolean
-  /** The peer's store was replaced by an older copy. */
+  /** The peer's data directory was replaced by an older copy. */
   readonly isStale: boolean
-  /** Another process with a different store is running under the peer's name. */
+  /** Another process with a different data directory is running under the peer's node ID. */
   readonly isNameInUse: boolean
   readonly status: MembershipStatus
   readonly claim: Claim
 }
 
-/** What this node's log records about the peer's name and store. */
+/** The peer's membership according to this node's log, by node ID and store ID. */
 export type MembershipStatus = "member" | "member on another disk" | "removed" | "unknown"
 
 /**
- * Other grounds for admission: the peer asks to join as a new member, or it has entries that this node does not know
- * to be committed, one of which may make it a member.
+ * Why a non-member may still be admitted: the peer asks to join, or the peer has entries beyond this node's commit
+ * index that may make it a member.
  */
 export type Claim = "asks to join" | "may be ahead" | "none"
 
@@ -45,15 +45,15 @@ export const decide = (peer: PeerFacts): Decision => {
   return byStatus[peer.status][peer.claim]
 }
 
-/** What a node knows about itself when peers reject it. */
+/** The facts about this node that determine whether it stops when peers reject it. */
 export interface OwnFacts {
-  /** Its log has no entries. */
+  /** This node's log has no entries. */
   readonly isEmpty: boolean
-  /** Its log lists it as a member. */
+  /** This node is a member according to its own log. */
   readonly isMember: boolean
   /** The rejections began only recently, so lagging peers may still learn of this node. */
   readonly isRecent: boolean
-  /** The quorum size according to its log, and according to its configured peers. */
+  /** The quorum size according to this node's log, and according to the configured peers. */
   readonly majority: number
   readonly majorityConfigured: number
   /** The number of other voters, excluding those that connected with an empty log. */
@@ -62,7 +62,10 @@ export interface OwnFacts {
 
 const never = Infinity
 
-/** How many peers must give this reason before the node stops. A single peer may itself have the wrong data. */
+/**
+ * For each rejection reason, how many peers must reject this node before it stops. A single rejection is usually not
+ * enough, because the rejecting peer may itself have the wrong data.
+ */
 export const peersToStop: Record<Reason, (self: OwnFacts) => number> = {
   "disk-replaced": ({ isEmpty, majority }) => isEmpty ? 1 : majority,
   // Lagging peers do not know a new member yet, but will catch up. An empty node needs the vote of every peer to

@@ -21,7 +21,7 @@ interface Dependencies {
 
 export class DialedPeers {
   readonly #deps: Dependencies
-  /** Addresses are needed on every update and rarely change, so parsed ones are cached. */
+  /** A cache of parsed addresses, which are needed on every update but rarely change. */
   readonly #parsed = new Map<string, Address>()
   #addresses: ReadonlyMap<NodeId, Address>
 
@@ -79,8 +79,8 @@ export class DialedPeers {
   }
 
   /**
-   * The peer was admitted before this node's log caught up, but it is neither a member nor ahead. Dropping the
-   * connection makes it redial and receive the rejection.
+   * Whether a peer was admitted while this node's log was behind, and turns out to be neither a member nor ahead.
+   * Dropping the connection makes the peer redial and receive the rejection.
    */
   #wasAdmittedInError(state: RaftState, id: NodeId): boolean {
     const hello = this.#deps.peers.connectedHello(id)
@@ -102,15 +102,18 @@ export class DialedPeers {
 const parsedMax = 64
 
 /**
- * The members of the latest committed membership, if a later one is pending. They are dialed until their removal is
- * committed. At startup no entry is known to be committed.
+ * Returns the members of the last committed membership while a membership change is pending. These members are dialed
+ * until their removal is committed. At startup no entry is known to be committed.
  */
 const committedMembers = (state: RaftState): ReadonlyArray<Member> => {
   const committed = configAt(state, state.commitIndex)
   return committed === undefined || committed === state.configs.at(-1) ? [] : committed.membership.members
 }
 
-/** Once this holds, the connection is dropped. Any node that the peer then dials rejects it, whoever is leader. */
+/**
+ * Whether the peer's removal is committed. The connection to such a peer is dropped, and every node that the peer then
+ * dials rejects it, regardless of which node is leader.
+ */
 export const isRemovalCommitted = (
   { commitIndex, configs }: Pick<RaftState, "commitIndex" | "configs">,
   id: NodeId

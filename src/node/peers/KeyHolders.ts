@@ -1,6 +1,6 @@
 /**
- * Reports which members are certain to accept only peers that have the cluster key. Authentication can be required
- * only when no member is an unauthenticated way into the cluster.
+ * Reports which members are known to require the cluster key from their peers. Authentication can be enabled only if
+ * all members do; otherwise an unauthenticated peer could still connect to the cluster.
  */
 import { oldestThatReads } from "../../older/node/OldMembers.ts"
 import { LogIndex } from "../../raft/Entry.ts"
@@ -16,11 +16,11 @@ export interface KeyHolder {
   /** The member runs a release without cluster keys. */
   readonly isOld: boolean
   readonly hasKey: boolean
-  /** The member certainly has the log on disk up to this index. A leader may have applied more. */
+  /** The highest log index known to be on the member's disk. A leader may have applied later entries. */
   readonly matchIndex: LogIndex
 }
 
-/** All members, including this node. The caller has checked that this node has the key. */
+/** Lists the key status of all members, including this node. The caller must check that this node has the key. */
 export const list = (
   state: RaftState,
   peers: Pick<Peers, "get">,

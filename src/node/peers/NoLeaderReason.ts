@@ -20,7 +20,7 @@ interface Dependencies {
   readonly peers: Pick<Peers, "activeRejection" | "get">
 }
 
-/** Null if the node has a leader, or is waiting only for the result of an election. */
+/** Explains why the node has no leader. Returns null if there is a leader or an election can proceed. */
 export const describe = (deps: Dependencies, state: RaftState): string | null => {
   if (leaderOf(state) !== null) return null
   if (state.log.lastIndex === 0 && deps.admission.wantsToJoin) return describeJoin(state)
@@ -37,7 +37,7 @@ export const describe = (deps: Dependencies, state: RaftState): string | null =>
   return awaited.length + 1 < quorumOf(state) ? sentences.joining : null
 }
 
-/** Logs the reason whenever it changes. The interval gives nodes that are started together time to connect. */
+/** Logs why there is no leader whenever the reason changes. The interval gives starting nodes time to connect. */
 export const monitor = Effect.fnUntraced(function*(deps: Dependencies, state: () => RaftState) {
   let logged: string | null = null
   while (true) {
@@ -70,7 +70,10 @@ const sentences = {
     "cluster has permanently lost its majority, see \"A majority is lost\" in docs/operate.md."
 }
 
-/** Null if a quorum is connected. A voter that returns with a new disk has no vote until a leader admits it. */
+/**
+ * Describes the missing voters, or returns null if a quorum is connected. A voter with a new disk counts as missing
+ * until a leader admits it.
+ */
 const describeQuorum = ({ peers }: Dependencies, state: RaftState): string | null => {
   const voters = membersOf(state).filter(({ voter }) => voter)
   const missing = voters.filter(({ nodeId, storeId }) => {
@@ -87,13 +90,13 @@ const describeQuorum = ({ peers }: Dependencies, state: RaftState): string | nul
     : sentences.minority(listOf(missing.map(({ nodeId }) => nodeId)), voters.length)
 }
 
-/** Null until the node has reached its cluster. Before that, the transport logs which peers are unreachable. */
+/** Describes a pending join. Returns null until the cluster is reached; the transport logs unreachable peers. */
 const describeJoin = ({ links }: RaftState): string | null => {
   const reached = [...links].flatMap(([id, { hasEntries }]) => hasEntries ? [id] : [])
   return reached.length === 0 ? null : sentences.outside(listOf(reached))
 }
 
-/** Null if the peer can vote in the next election. */
+/** Returns why a peer cannot vote in the bootstrap election, or null if the peer can vote. */
 const bootstrapObstacle = ({ peers }: Dependencies, state: RaftState, id: NodeId): string | null => {
   const link = state.links.get(id)
   const { rejection } = peers.get(id)

@@ -1,6 +1,6 @@
 /**
- * Collects a turn's outgoing messages, so that each peer gets one socket write per flush. A leader's AppendEntries and
- * snapshot chunks go directly to the links instead, because they need backpressure.
+ * Buffers outgoing peer messages, so that each peer gets one socket write per flush. A leader's AppendEntries and
+ * snapshot chunks bypass the outbox, because they need backpressure.
  */
 import { Effect } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -11,7 +11,7 @@ export class Outbox {
   readonly #messages = new Map<NodeId, Array<PeerMessage>>()
   #links: Links = closedLinks
 
-  /** The open transport. Until `attach` is called, it drops all messages. */
+  /** The peer connections. Until `attach` is called, all messages are dropped. */
   get links(): Links {
     return this.#links
   }
@@ -20,7 +20,7 @@ export class Outbox {
     return this.#messages.size === 0
   }
 
-  /** The transport is opened after the node's parts exist, because it calls them to admit peers. */
+  /** Sets the peer connections. The transport is opened last, because it needs the node's components to admit peers. */
   attach(links: Links): void {
     this.#links = links
   }
@@ -31,7 +31,7 @@ export class Outbox {
     else this.#messages.set(to, [message])
   }
 
-  /** Writes what the connections accept right away. The returned effect offers the rest, and never waits. */
+  /** Writes to every connection that is ready. The returned effect queues the remaining messages without blocking. */
   flush(): Effect.Effect<void> {
     if (this.isEmpty) return Effect.void
     const batches = [...this.#messages]

@@ -1,6 +1,6 @@
 /**
- * What this node knows about each peer from its connections: one record per peer. A record is kept after the peer
- * disconnects, so its addresses and protocol version remain known.
+ * The connection state of each peer. A peer's record is kept after a disconnect, so that its addresses and protocol
+ * version remain known.
  */
 import type { NodeId } from "../../raft/Membership.ts"
 import type { Hello, Refusal, TransportEvent } from "../../transport/Transport.ts"
@@ -17,7 +17,7 @@ export interface Peer {
   readonly address?: string
   /** The protocol version of the last connection. */
   readonly version?: number
-  /** Set if the peer rejects this node; cleared when they connect. */
+  /** Set while the peer rejects this node; cleared when a connection is established. */
   readonly rejection?: Rejection | undefined
 }
 
@@ -28,7 +28,7 @@ interface Rejection {
   readonly lastMillis: number
 }
 
-/** A rejection that is not repeated within this time has ended. A reachable peer is redialed several times as often. */
+/** A rejection expires unless it is repeated within this time. The redial interval is several times shorter. */
 export const rejectionWindowMillis = 5_000
 
 const neverConnected: Peer = { isConnected: false, isEncrypted: false }
@@ -50,7 +50,7 @@ export class Peers {
     return this.#records
   }
 
-  /** The peer's hello, if it is connected now. */
+  /** Returns the peer's hello message, or undefined if the peer is not connected. */
   connectedHello(id: NodeId): Hello | undefined {
     const { hello, isConnected } = this.get(id)
     return isConnected ? hello : undefined
@@ -72,7 +72,7 @@ export class Peers {
     this.#records.set(id, { ...this.get(id), rejection: { reason, firstMillis, lastMillis: now } })
   }
 
-  /** The peer's rejection of this node, unless it has ended. */
+  /** Returns the peer's latest rejection of this node, unless that rejection has expired. */
   activeRejection(id: NodeId): Rejection | undefined {
     const { rejection } = this.get(id)
     return rejection && this.#now() < rejection.lastMillis + rejectionWindowMillis ? rejection : undefined

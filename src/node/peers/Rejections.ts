@@ -46,7 +46,7 @@ export const check = (
   return Effect.void
 }
 
-/** `sinceMillis` is when the last of the peers began to reject this node. */
+/** Collects the facts that decide whether this node stops. `sinceMillis` is when the latest peer began rejecting it. */
 const ownFacts = ({ env, peers }: Dependencies, state: RaftState, sinceMillis: number): OwnFacts => ({
   isEmpty: state.log.lastIndex === 0,
   isMember: memberOf(state, state.self) !== undefined,

@@ -15,15 +15,15 @@ import type { Fibers } from "../Environment.ts"
 
 export interface Replicators {
   readonly has: (to: NodeId) => boolean
-  /** Sends each follower its messages, in order. Returns whether any of them had to be queued. */
+  /** Sends each follower its messages, in order. Returns whether any message had to be queued. */
   readonly replicate: (messages: ReadonlyMap<NodeId, ReadonlyArray<RaftMessage>>) => boolean
-  /** Starts a replicator for each new follower, and stops those of former followers. */
+  /** Starts a replicator for each new follower, and stops the replicators of former followers. */
   readonly update: (state: RaftState) => Effect.Effect<void>
 }
 
 type Connections = Pick<Links, "send" | "write">
 
-/** All replicator fibers end with the scope. */
+/** Creates the leader's replicators. Their fibers are interrupted when the scope closes. */
 export const make = Effect.fnUntraced(function*(
   fibers: Fibers,
   links: Connections
@@ -75,7 +75,7 @@ interface Group {
   readonly messages: ReadonlyArray<RaftMessage>
 }
 
-/** Followers that keep up get identical messages. */
+/** Groups the followers that receive identical messages, as all up-to-date followers do. */
 const groupIdentical = (all: ReadonlyArray<readonly [NodeId, ReadonlyArray<RaftMessage>]>): ReadonlyArray<Group> => {
   const groups: Array<Group> = []
   for (const [to, messages] of all) {
@@ -97,7 +97,7 @@ const isIdentical = (left: RaftMessage, right: RaftMessage): boolean =>
   left.leaderCommit === right.leaderCommit && left.round === right.round
 
 interface Replicator {
-  /** A message is queued or being sent, and no later message may overtake it. */
+  /** Whether a message is queued or being sent. Later messages must then be queued too, to preserve the order. */
   readonly isBusy: () => boolean
   readonly enqueue: (messages: ReadonlyArray<RaftMessage>) => void
   readonly stop: Effect.Effect<unknown>
@@ -139,7 +139,10 @@ const forkReplicator = Effect.fnUntraced(function*(
   }
 })
 
-/** A later heartbeat at the same log position has a round and a commit index that are at least as high. */
+/**
+ * Whether a later heartbeat makes an earlier heartbeat at the same log position redundant. The round and the commit
+ * index never decrease.
+ */
 const supersedes = (later: RaftMessage, earlier: RaftMessage): boolean =>
   later._tag === "AppendEntries" && earlier._tag === "AppendEntries" &&
   later.entries.length === 0 && earlier.entries.length === 0 &&

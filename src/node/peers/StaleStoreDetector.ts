@@ -19,10 +19,10 @@ import { NodeRefused } from "../NodeErrors.ts"
 
 export class StaleStoreDetector {
   readonly #ownBoots: number
-  /** Ordered from least to most recently updated. */
+  /** The high-water mark of each store, ordered from least to most recently updated. */
   readonly #marks: Map<StoreId, PeerMark>
   #unwritten = new Map<StoreId, PeerMark>()
-  /** Incremented whenever a mark changes. */
+  /** Incremented whenever a high-water mark changes. */
   #revision = 1
   #checkedRevision = 0
   #lastBroadcast: (Pick<RaftState, "links" | "term"> & { readonly revision: number }) | null = null
@@ -32,7 +32,7 @@ export class StaleStoreDetector {
     this.#marks = new Map(peers)
   }
 
-  /** Whether a mark has changed since the last `checkSelf`. */
+  /** Whether a high-water mark has changed since the last `checkSelf`. */
   get hasNewMarks(): boolean {
     return this.#revision !== this.#checkedRevision
   }
@@ -41,7 +41,7 @@ export class StaleStoreDetector {
     return storeId === null ? undefined : this.#marks.get(storeId)
   }
 
-  /** Raises each field of the store's mark to at least the observed value. */
+  /** Raises each field of a store's high-water mark to at least the observed value. */
   record(storeId: StoreId, { boots, matchIndex }: PeerMark): void {
     const known = this.#marks.get(storeId)
     if (known !== undefined && known.boots >= boots && known.matchIndex >= matchIndex) return
@@ -60,7 +60,7 @@ export class StaleStoreDetector {
     }
   }
 
-  /** The marks for the next log write. From now on they count as written. */
+  /** Returns the high-water marks that have changed since the last call, to be saved with the next log write. */
   takeUnwritten(): ReadonlyMap<StoreId, PeerMark> {
     const marks = this.#unwritten
     if (marks.size === 0) return noMarks
@@ -68,7 +68,7 @@ export class StaleStoreDetector {
     return marks
   }
 
-  /** On a leader, the marks of all members, unless every connected follower already has them. */
+  /** On a leader, returns a message with all members' high-water marks, or null if the followers are up to date. */
   takeBroadcast(state: RaftState): PeerMessageOf<"Marks"> | null {
     this.#recordProgress(state)
     const { links, term } = state
@@ -85,8 +85,8 @@ export class StaleStoreDetector {
   }
 
   /**
-   * Null unless the peer's store is stale. The rejection includes the mark because the peer may have acknowledged more
-   * entries since it sent its hello, and only the peer can verify that.
+   * Returns a rejection if the peer's data directory is stale, and otherwise null. The rejection includes the
+   * high-water mark so that the peer can verify it: the peer may have acknowledged more entries since its hello.
    */
   checkPeer(state: RaftState, hello: Hello): Refusal | null {
     // The marks may lag behind what a follower has just acknowledged.
@@ -96,19 +96,19 @@ export class StaleStoreDetector {
     return mark && reason !== undefined ? { reason: "gone-back", message: messageOf(hello.nodeId, reason), mark } : null
   }
 
-  /** Checks this node's own store against the marks that it has received. */
+  /** Checks whether this node's data directory is stale, using the high-water marks received from peers. */
   checkSelf(state: RaftState): NodeRefused | null {
     this.#checkedRevision = this.#revision
     return this.checkSelfAgainst(state, this.#marks.get(state.storeId))
   }
 
-  /** Checks this node's own store against one mark, such as the one in a peer's rejection. */
+  /** Checks whether this node's data directory is behind the given high-water mark, such as one from a rejection. */
   checkSelfAgainst({ log: { lastIndex }, self }: RaftState, mark: PeerMark | undefined): NodeRefused | null {
     const reason = mark && staleReason(mark, { boots: this.#ownBoots, lastIndex })
     return reason === undefined ? null : new NodeRefused({ by: [], message: messageOf(self, reason) })
   }
 
-  /** On a leader, records how far its own store and each follower's have durably reached. */
+  /** On a leader, raises the high-water marks of the leader and its followers to their durable log positions. */
   #recordProgress(state: RaftState): void {
     if (!isLeading(state)) return
     const { commitIndex, role: { persisted, progress } } = state
@@ -125,7 +125,10 @@ export class StaleStoreDetector {
 
 const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
 
-/** Why a store with this mark cannot be in the reported state; undefined if it can. Older releases report 0 boots. */
+/**
+ * Explains how a data directory is behind its high-water mark, or returns undefined if it is not. Older releases report
+ * 0 boots and are not checked.
+ */
 export const staleReason = (mark: PeerMark, reported: Pick<Hello, "boots" | "lastIndex">): string | undefined => {
   if (reported.boots === 0) return undefined
   if (reported.boots < mark.boots) {

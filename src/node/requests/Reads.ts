@@ -23,13 +23,13 @@ interface Dependencies {
 interface ConfirmedRead {
   readonly index: LogIndex
   readonly requests: ReadonlyArray<string>
-  /** The entry at `index` expires everything that was due when the read arrived. */
+  /** True if the entry at `index` is a tick that expires everything that was due when the read arrived. */
   readonly isAfterTick: boolean
 }
 
 export class Reads {
   readonly #deps: Dependencies
-  /** The requests of each round that the core has not confirmed yet, by round number. */
+  /** The requests of each ReadIndex round that a quorum has not confirmed yet, by round number. */
   readonly #unconfirmed = new Map<number, ReadonlyArray<string>>()
   #confirmed: Array<ConfirmedRead> = []
   #rounds = 0
@@ -42,7 +42,7 @@ export class Reads {
     return this.#confirmed.length > 0
   }
 
-  /** Starts one round for all of these requests. */
+  /** Starts one ReadIndex round for all the given requests. */
   begin(state: RaftState, requests: ReadonlyArray<string>): Step {
     this.#rounds += 1
     this.#unconfirmed.set(this.#rounds, requests)
@@ -60,10 +60,10 @@ export class Reads {
   }
 
   /**
-   * Answers the reads whose index has been applied, as of the replicated time `now`. Returns those that are blocked.
+   * Answers the reads whose index has been applied, as of the replicated time `now`. Returns the blocked reads.
    *
-   * A read never expires a lease. If a deadline has passed, the read is blocked until a tick has been applied, and is
-   * then answered as of the last applied entry. Later deadlines do not block it again, or it could wait forever.
+   * A read never expires a lease. If a deadline has passed, the read is blocked until a tick (an empty entry) has been
+   * applied, and is then answered as of the last applied entry. A read is blocked at most once, to prevent starvation.
    */
   answer(now: number): ReadonlyArray<string> {
     const { applier, lockStore } = this.#deps
@@ -78,7 +78,7 @@ export class Reads {
     return isDeadlineDue ? ready.flatMap(({ isAfterTick, requests }) => isAfterTick ? [] : requests) : []
   }
 
-  /** Makes blocked reads wait for the tick at `index`. */
+  /** Makes blocked reads wait until the tick (an empty entry) at `index` has been applied. */
   deferUntil(index: LogIndex, requests: ReadonlyArray<string>): void {
     this.#confirmed.push({ index, requests, isAfterTick: true })
   }

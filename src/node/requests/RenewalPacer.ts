@@ -10,14 +10,14 @@ import * as Timer from "../../time/Timer.ts"
 import type { Pending } from "./Requests.ts"
 
 export interface RenewalPacer {
-  /** Submits the request immediately, unless it is a renewal and the burst is used up. */
+  /** Submits a request immediately, unless it is a renewal and the token bucket is empty. */
   readonly offer: (pending: Pending) => void
 }
 
 /** The interval between batches of renewals. The shortest lease is 40 times as long. */
 export const paceMillis = 25
 
-/** The burst size: how many renewals pass before pacing begins. Only the simulator overrides it. */
+/** The number of renewals that are submitted immediately before batching begins. Only the simulator overrides it. */
 export const unpacedMax = 10
 export const UnpacedMax = Context.Reference<number>("node/requests/UnpacedMax", { defaultValue: () => unpacedMax })
 

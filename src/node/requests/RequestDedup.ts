@@ -8,7 +8,7 @@
 export class RequestDedup {
   readonly #windows = new Map<string, Window>()
 
-  /** Records the request, and returns whether it is new. */
+  /** Records a request ID. Returns false if the request is a duplicate. */
   add(request: string): boolean {
     const end = request.lastIndexOf("/")
     const sequence = Number(request.slice(end + 1))
@@ -16,7 +16,7 @@ export class RequestDedup {
     return this.#windowOf(request.slice(0, end)).add(sequence)
   }
 
-  /** Called when the term ends. Later duplicates are rejected because they name an earlier term. */
+  /** Forgets all requests when the term ends. Later duplicates are rejected because they carry an earlier term. */
   clear(): void {
     this.#windows.clear()
   }
@@ -32,17 +32,17 @@ export class RequestDedup {
   }
 }
 
-/** More than the number of nodes and restarts within one term. Each window takes 128 KiB. */
+/** The maximum number of sending processes tracked, at 128 KiB each. Exceeds the nodes and restarts in one term. */
 const windowsMax = 64
 
-/** The requests that a node can forward while one of them is pending: 100,000 per second for ten seconds. */
+/** The number of request IDs tracked per sender: enough for 100,000 requests per second for ten seconds. */
 const windowSize = 1 << 20
 
 class Window {
   readonly #bits = new Uint32Array(windowSize / 32)
   #highest = -1
 
-  /** False if the number was added before or is older than the window. */
+  /** Records a sequence number. Returns false if the number was already recorded or is older than the window. */
   add(sequence: number): boolean {
     if (sequence <= this.#highest - windowSize) return false
     if (sequence > this.#highest) this.#slideTo(sequence)

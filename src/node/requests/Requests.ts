@@ -24,13 +24,13 @@ export interface LeaderOfTerm {
 
 export interface Pending {
   readonly request: string
-  /** Mutable because optional fields that an older member cannot decode are removed from a command. */
+  /** The command or query. Mutable because optional fields are removed if an older member cannot decode them. */
   operation: Operation
   /** The peer that forwarded the request; null for a local caller. */
   readonly origin: NodeId | null
   /** The only term in which a forwarded command may be executed. In a later term the sender must retry it. */
   readonly targetTerm?: Term | undefined
-  /** Both on the monotonic clock. */
+  /** The arrival time and the deadline, on the monotonic clock. */
   readonly receivedAtMillis: number
   readonly deadlineMillis: number
   readonly settle: (outcome: Outcome) => void
@@ -39,13 +39,13 @@ export interface Pending {
   /** Where and when the request was last sent. */
   sentTo: LeaderOfTerm | null
   sentAtMillis: number
-  /** The attempts that were sent and not rejected. While there are any, the request may have been executed. */
+  /** The number of attempts sent and not rejected. If nonzero, the request may have been executed. */
   attempts: number
   /** The request is waiting in a lock's queue, and the state machine will settle it. */
   isQueued: boolean
 }
 
-/** A request that has not been sent yet. */
+/** Creates a pending request that has not been sent yet. */
 export const makePending = (
   fields: Pick<Pending, "deadlineMillis" | "operation" | "origin" | "request" | "settle" | "targetTerm" | "trace">,
   nowMillis: number
@@ -74,7 +74,7 @@ export class Requests {
     return this.#table.size
   }
 
-  /** Returns false and changes nothing if the table is full or already has a request with this id. */
+  /** Adds a request. Returns false and changes nothing if the table is full or the request ID is already present. */
   add(pending: Pending): boolean {
     const bytes = this.#bytes + bytesOf(pending)
     const isFull = this.#table.size >= this.#countMax || bytes > this.#bytesMax
@@ -88,7 +88,7 @@ export class Requests {
     return this.#table.get(request)
   }
 
-  /** False once the request has been sent, settled or abandoned by its caller. */
+  /** Whether the request is still waiting to be sent. False after it is sent, settled or abandoned by its caller. */
   isUnsent(pending: Pending): boolean {
     return this.#table.get(pending.request) === pending && pending.sentTo === null
   }
@@ -111,13 +111,13 @@ export class Requests {
     this.#take(request)?.settle({ reply })
   }
 
-  /** The state machine has applied the request, and a later entry will settle it. */
+  /** Marks a request as waiting in a lock's queue. A later log entry will settle the request. */
   markQueued(request: string): void {
     const pending = this.#table.get(request)
     if (pending) pending.isQueued = true
   }
 
-  /** Calls the listener on each `notifySettled`. Returns a function that removes it. */
+  /** Calls the listener on each `notifySettled`. Returns an unsubscribe function. */
   onSettled(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
@@ -128,7 +128,7 @@ export class Requests {
     for (const listener of this.#listeners) listener()
   }
 
-  /** One attempt was not executed. The request waits for the next leader, or fails if this one is overloaded. */
+  /** Records a rejected attempt. The request waits for the next leader, or fails if the leader is overloaded. */
   rejected(request: string, reason: "not-leader" | "overloaded"): void {
     const pending = this.#table.get(request)
     if (!pending) return
@@ -137,9 +137,11 @@ export class Requests {
   }
 
   /**
-   * The local requests to send to this leader: those that no other leader can have, and those that were sent to this
-   * one before `retryBefore`. `hasAppliedTerm` means that this node has applied an entry of the leader's term. Every
-   * request sent to an earlier leader has then been applied (it is settled or queued) or will never commit (§5.4.3).
+   * Returns the local requests to send to the given leader: requests that no earlier leader can still commit, and
+   * requests last sent to this leader before `retryBefore`.
+   *
+   * `hasAppliedTerm` means that this node has applied an entry of the leader's term. Every request sent to an earlier
+   * leader has then been applied or will never commit (§5.4.3).
    */
   toSend(to: LeaderOfTerm, retryBefore: number, hasAppliedTerm: boolean): ReadonlyArray<Pending> {
     const shouldSend = ({ attempts, isQueued, operation, origin, sentAtMillis, sentTo }: Pending) => {
@@ -150,7 +152,7 @@ export class Requests {
     return [...this.#table.values()].filter(shouldSend)
   }
 
-  /** Fails every request that may have been executed with `outcome-unknown`. The others stay pending. */
+  /** Fails every request that may have been executed, with `outcome-unknown`. Unsent requests stay pending. */
   failSent(): void {
     for (const pending of this.#table.values()) {
       if (pending.attempts > 0 || pending.isQueued) this.#fail(pending, "outcome-unknown")
@@ -165,8 +167,8 @@ export class Requests {
   }
 
   /**
-   * Fails the requests that are past their deadline, and the local ones received at or before `leaderlessBefore`.
-   * Settling very many at once would block the node, so this handles one batch and returns whether there may be more.
+   * Fails the requests that are past their deadline, and local requests received at or before `leaderlessBefore`.
+   * Handles one batch at a time to avoid blocking the node, and returns whether more requests may have expired.
    */
   expire(nowMillis: number, leaderlessBefore: number | null): boolean {
     let expired = 0
@@ -195,14 +197,14 @@ export class Requests {
   }
 }
 
-/** How long a leader keeps a forwarded request. The sender's own timeout is much shorter. */
+/** Returns the time at which a leader discards a forwarded request. The sender times out much earlier. */
 export const forwardedDeadline = (operation: Operation, nowMillis: number): number =>
   nowMillis + forwardedTimeoutMillis +
   ("command" in operation && operation.command._tag === "Acquire" ? operation.command.waitMs : 0)
 
 const forwardedTimeoutMillis = 3_600_000
 
-/** Only a lock's value can be large. The rest of a request is small, and bounded by the request count. */
+/** Returns the size of a request's lock value. The other fields are small, so the request count limits their total. */
 const bytesOf = ({ operation }: Pending): number => "query" in operation ? 0 : valueOf(operation.command)?.length ?? 0
 
 const valueOf = (command: Command): string | undefined => {

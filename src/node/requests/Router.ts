@@ -51,7 +51,7 @@ interface Dependencies {
 export class Router {
   readonly #deps: Dependencies
   readonly #dedup = new RequestDedup()
-  /** What the compatibility checks need to know about the cluster. */
+  /** The peer versions and lock state that the version compatibility checks need. */
   readonly #cluster: Parameters<typeof readable>[0]
 
   constructor(deps: Dependencies) {
@@ -72,8 +72,8 @@ export class Router {
   }
 
   /**
-   * The requests to send again: all unanswered ones when there is a new leader or a new connection to it, and
-   * periodically those that have had no response for a while, because a full send buffer drops messages.
+   * Returns the requests to retry. All unanswered requests are retried when the leader changes or reconnects. Requests
+   * with an overdue response are also retried periodically, because a full send buffer drops messages.
    */
   retries(before: RaftState, after: RaftState, isRetryDue: boolean, appliedTerm: Term): ReadonlyArray<Pending> {
     const hasChanged = before.term !== after.term || leaderOf(before) !== leaderOf(after) ||
@@ -85,7 +85,7 @@ export class Router {
     return this.#deps.requests.toSend(to, retryBefore, appliedTerm === to.term)
   }
 
-  /** Registers a forwarded request. Returns null if it is a duplicate, is malformed, or was rejected as overload. */
+  /** Registers a forwarded request. Returns null if the request is a duplicate or malformed, or the table is full. */
   receiveRequest(origin: NodeId, message: PeerMessageOf<"Propose" | "Query">): Pending | null {
     const { env: { now, traces }, outbox, requests } = this.#deps
     const { request } = message
@@ -123,8 +123,8 @@ export class Router {
   }
 
   /**
-   * Times out requests, and enqueues `RetryDue` while any are pending or `hasOtherPending` holds. It runs on its own
-   * fiber because the role fiber may be blocked on the disk.
+   * Times out requests, and periodically enqueues `RetryDue` while requests are pending or `hasOtherPending` is true.
+   * Runs on its own fiber because the main loop may be blocked on the disk.
    */
   sweep(hasOtherPending: () => boolean): Effect.Effect<never> {
     const { env, inbox, leaderTracker, requests } = this.#deps
@@ -139,14 +139,14 @@ export class Router {
     }))
   }
 
-  /** The leader, which may be this node; null if there is none or it is not connected. */
+  /** Returns the leader, which may be this node, or null if no leader is known and connected. */
   #reachableLeader(state: RaftState): LeaderOfTerm | null {
     const leader = leaderOf(state)
     if (leader === null || (leader !== state.self && !this.#deps.peers.get(leader).isConnected)) return null
     return { leader, term: state.term }
   }
 
-  /** Whether every node that must decode the request can do so. If not, settles the request without executing it. */
+  /** Whether all nodes involved are new enough to decode the request. If not, settles the request unexecuted. */
   #checkVersions(state: RaftState, pending: Pending, leader: NodeId): boolean {
     const { peers, requests } = this.#deps
     const { operation, request } = pending
@@ -179,7 +179,7 @@ export class Router {
     return false
   }
 
-  /** A forwarded command may be a late duplicate: from an earlier term, or of a command that was already executed. */
+  /** Accepts a forwarded request, unless it is a command from an earlier term or a duplicate of an executed command. */
   #acceptForwarded(state: Leading, pending: Pending): boolean {
     const { operation, request, targetTerm = state.term } = pending
     const isCommand = "command" in operation
@@ -248,7 +248,10 @@ const operationOf = (message: PeerMessageOf<"Propose" | "Query">): Operation => 
   return { command }
 }
 
-/** Only a read of a lock with very many holders and large values can exceed the frame limit. */
+/**
+ * Builds the response to a forwarded request, or an `overloaded` rejection if the response exceeds the frame limit.
+ * Only a read of a lock with very many holders and large values can be that large.
+ */
 const responseOf = (request: string, reply: Reply | Answer): PeerMessage => {
   const answer = Codec.outcome.encode(reply)
   return answer.length > responseBytesMax

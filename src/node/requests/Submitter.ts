@@ -77,5 +77,5 @@ export const make = Effect.fnUntraced(function*(
   return { start, run }
 })
 
-/** A caller gets an outcome after this time, even if a leader exists and does not respond. */
+/** The request timeout. It applies even if a leader exists but does not respond. */
 const requestTimeoutMillis = 10_000

@@ -32,7 +32,7 @@ type Chunk = PeerMessageOf<"SnapshotChunk">
 interface Transfer {
   readonly from: NodeId
   readonly stored: StoredSnapshot
-  /** From the latest offer: the same node may offer the same file in a later term. */
+  /** The `InstallSnapshot` message for the latest offer. The same node may offer the same file in a later term. */
   message: RaftMessage
   readonly chunks: Queue.Queue<Chunk>
 }
@@ -55,7 +55,7 @@ export class SnapshotFetcher {
   readonly #deps: Dependencies
   /** The snapshot that is being fetched, or has been fetched and not yet installed. */
   #transfer: Transfer | null = null
-  /** The snapshot that the current turn installs, if the core agrees. */
+  /** The fetched snapshot that is about to be installed, unless the Raft core declines it. */
   #accepted: Fetched | null = null
 
   constructor(deps: Dependencies) {
@@ -63,8 +63,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * An offer of the same file continues the transfer, and an offer of another file replaces it. Offers are ignored
-   * during an installation, because a new transfer would delete the file.
+   * Handles a snapshot offer. An offer of the same file continues the transfer, and an offer of another file restarts
+   * it. Offers are ignored during an installation, because a new transfer would delete the file.
    */
   receiveOffer(state: RaftState, from: NodeId, offer: PeerMessageOf<"SnapshotOffer">): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
@@ -93,8 +93,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * The sender has disconnected or cannot continue. The sender is compared only when the effect runs, because another
-   * leader may have made an offer in the same turn.
+   * Cancels the transfer from a sender that has disconnected or aborted. The sender is checked only when the effect
+   * runs, because another leader may have made an offer in the same batch of events.
    */
   cancel(from: NodeId): Effect.Effect<void> {
     return Effect.suspend(() => {
@@ -160,7 +160,7 @@ export class SnapshotFetcher {
     )
   }
 
-  /** Keeps a few chunk requests in flight while it writes the chunks that have arrived. */
+  /** Downloads the snapshot, keeping a few chunk requests in flight while received chunks are written. */
   #download(
     { chunks, from, stored: { bytes, checksum } }: Transfer,
     file: IncomingSnapshot
@@ -180,7 +180,7 @@ export class SnapshotFetcher {
     })
   }
 
-  /** Notifies the leader after a delay, so that a persistent failure is not retried in a tight loop. */
+  /** Aborts the transfer. Notifies the leader after a delay, so that a persistent failure cannot cause a busy loop. */
   #abort(transfer: Transfer, reason: string): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { from, stored: { checksum } } = transfer
@@ -196,7 +196,7 @@ export class SnapshotFetcher {
 const isValidAt = ({ bytes, crc, offset }: Chunk, expectedOffset: number): boolean =>
   offset === expectedOffset && bytes.length > 0 && crc32(bytes) === crc
 
-/** Yields after each block, so that turns run in between. */
+/** Loads a snapshot file. Yields after each block, so that the node's main loop keeps running. */
 const load = (file: IncomingSnapshot, into: SnapshotLoader): Effect.Effect<void, SnapshotStoreError> =>
   Stream.runForEach(file.blocks, (block) =>
     Effect.try({
@@ -207,5 +207,5 @@ const load = (file: IncomingSnapshot, into: SnapshotLoader): Effect.Effect<void,
 const fiberName = "fetch"
 const chunksInFlight = 4
 const retryMillis = 1_000
-/** Large enough to keep the disk and the network busy, and small enough not to delay heartbeats. */
+/** The chunk size: large enough to keep the disk and the network busy, and small enough not to delay heartbeats. */
 const chunkBytes = 256 * 1024

@@ -67,7 +67,7 @@ export class SnapshotSender {
     })
   }
 
-  /** The follower cannot use the snapshot. */
+  /** Handles a follower's report that it cannot use the offered snapshot. */
   receiveAbort(from: NodeId, checksum: string): Effect.Effect<void> {
     return Effect.suspend(() => {
       const offer = this.#offers.get(from)
@@ -89,8 +89,8 @@ export class SnapshotSender {
   }
 
   /**
-   * A full send buffer drops the offer like any other message, and the follower would then wait forever. An unanswered
-   * offer is therefore repeated; a duplicate is harmless.
+   * Serves a follower's chunk requests. Repeats an unanswered offer, because a full send buffer may have dropped the
+   * offer and the follower would then wait forever. A duplicate offer is harmless.
    */
   #serve(to: NodeId, { chunkRequests, stored }: Offer, offerMessage: PeerMessage): Effect.Effect<void> {
     const { links } = this.#deps.outbox
@@ -130,7 +130,7 @@ export class SnapshotSender {
     )
   }
 
-  /** Enqueues from a separate fiber. The inbox may be full, and a turn that waited for it would deadlock. */
+  /** Enqueues `SnapshotFailed` from a separate fiber, because the main loop would deadlock on a full inbox. */
   #reportFailure(peer: NodeId, { index }: Snapshot): Effect.Effect<void> {
     const { env, inbox } = this.#deps
     return env.fibers.run(`failure at ${peer}`, Queue.offer(inbox, Event.SnapshotFailed({ peer, index })))
@@ -139,8 +139,8 @@ export class SnapshotSender {
 
 const fiberName = (to: NodeId): string => `offer to ${to}`
 
-/** Well below the frame limit, whatever length the follower requests. */
+/** The maximum chunk size, regardless of the length that a follower requests. Well below the frame size limit. */
 const chunkBytesMax = 1024 * 1024
 const chunkRequestsMax = 16
-/** Longer than a follower needs between chunk requests, except after the last chunk, when it loads the snapshot. */
+/** The idle time before an offer is repeated. A healthy follower is idle that long only while loading the snapshot. */
 const repeatOfferMillis = 2_000

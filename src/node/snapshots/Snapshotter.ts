@@ -23,7 +23,7 @@ export interface SnapshotRequested {
   readonly callback: Callback
 }
 
-/** Called exactly once. */
+/** Receives the result of a snapshot request. Called exactly once. */
 type Callback = (result: StoredSnapshot | SnapshotStoreError | SnapshotRefused) => void
 
 interface Dependencies {
@@ -38,9 +38,9 @@ interface Dependencies {
 interface Write {
   readonly index: LogIndex
   readonly callbacks: Array<Callback>
-  /** Callers that arrived after further entries were applied. They need the next snapshot. */
+  /** Callers that arrived after further entries were applied, and must wait for the next snapshot. */
   readonly lateCallbacks: Array<Callback>
-  /** The size of the entries that this snapshot adds to the previous one. */
+  /** The total size of the log entries applied since the previous snapshot. */
   readonly logBytes: number
 }
 
@@ -51,14 +51,14 @@ export class Snapshotter {
   #lastVerified: { readonly stored: StoredSnapshot; readonly atMillis: number } | null = null
   /** After a failed write, no snapshot is taken automatically before this monotonic time. */
   #retryAtMillis = 0
-  /** The value of `applier.bytes` at the latest snapshot, or at the one being written. */
+  /** The value of `applier.bytes` when the latest snapshot was started. */
   #coveredBytes = 0
 
   constructor(deps: Dependencies) {
     this.#deps = deps
   }
 
-  /** Whether the log has grown enough since the latest snapshot, in bytes or in entries. */
+  /** Whether the log has grown enough, in bytes or in entries, to warrant a new snapshot. */
   get isLogOverThreshold(): boolean {
     const { applier, env: { config: { snapshots } }, snapshotStore } = this.#deps
     const latest = snapshotStore.latest()
@@ -67,7 +67,9 @@ export class Snapshotter {
       applier.index >= (latest?.snapshot.index ?? 0) + snapshots.entries
   }
 
-  /** `isSending` postpones the snapshot, so that a follower can fetch the latest one before it is replaced. */
+  /**
+   * Takes a snapshot if due. `isSending` postpones the snapshot, so that a follower can finish fetching the last one.
+   */
   takeIfDue(isSending: boolean): Effect.Effect<void> {
     return this.#isDue(isSending) ? this.#startWrite([]) : Effect.void
   }
@@ -101,7 +103,7 @@ export class Snapshotter {
     })
   }
 
-  /** A follower could not use the snapshot. The follower may be at fault, so a recent verification is trusted. */
+  /** Verifies a snapshot that a follower could not use. Skipped after a recent check: the follower may be at fault. */
   verifyIfSuspect(stored: StoredSnapshot): Effect.Effect<void> {
     return Effect.suspend(() => {
       const { env, snapshotStore } = this.#deps
@@ -157,7 +159,7 @@ export class Snapshotter {
     )
   }
 
-  /** The node keeps its whole log and retries later. */
+  /** Logs a failed snapshot write. The node keeps its whole log and retries later. */
   #reportFailed({ logBytes }: Write, { message }: SnapshotStoreError): Effect.Effect<void> {
     const { metrics, now } = this.#deps.env
     this.#retryAtMillis = now() + retryMillis
@@ -177,7 +179,7 @@ export class Snapshotter {
     return Effect.forEach(callbacks, enqueue, { discard: true })
   }
 
-  /** Calls back with the snapshot if it is intact, and otherwise with its replacement. */
+  /** Verifies a snapshot. The callbacks receive that snapshot if it is intact, and otherwise its replacement. */
   #verify(stored: StoredSnapshot, callbacks: ReadonlyArray<Callback>): Effect.Effect<void> {
     const { env, snapshotStore } = this.#deps
     const running = this.#verification
@@ -204,7 +206,10 @@ export class Snapshotter {
     return callbacks
   }
 
-  /** A node that crashes before the replacement is written cannot start, but nor could it with the corrupt file. */
+  /**
+   * Quarantines a corrupt snapshot and requests a replacement. A crash before the replacement is written leaves the
+   * node unable to start, but the corrupt file would have had the same effect.
+   */
   #replace(stored: StoredSnapshot, { message }: SnapshotStoreError): Effect.Effect<void> {
     const quarantined = Effect.matchEffect(this.#deps.snapshotStore.setAside(stored), {
       onSuccess: () => {
@@ -228,7 +233,7 @@ export class Snapshotter {
   }
 }
 
-/** Yields before each block, so that turns run in between. */
+/** Streams the blocks of a snapshot. Yields before each block, so that the node's main loop keeps running. */
 const blocksOf = (reader: SnapshotReader): Stream.Stream<Uint8Array> =>
   Stream.unfold(reader, (reader) =>
     Effect.map(Effect.yieldNow, () => {
@@ -240,13 +245,13 @@ const nothingApplied = new SnapshotRefused({
   message: "this node has no state to snapshot yet: it has not joined its cluster, or the cluster has no leader"
 })
 
-/** Only a leader can determine how much of the log is committed. */
+/** The error for a node that has had no leader. Only a leader can determine how much of the log is committed. */
 const commitIndexUnknown = new SnapshotRefused({
   message: "this node has had no leader since it started, so it does not know which log entries are " +
     "committed. If a majority is permanently lost, restore the latest backup"
 })
 
-/** Fewer entries than this are not worth a snapshot, even if they are large. */
+/** The minimum number of new entries for a snapshot, however large the entries are. */
 const entriesMin = 16
 const entriesFactorWhileSending = 4
 const retryMillis = 30_000

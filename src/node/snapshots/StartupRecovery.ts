@@ -39,8 +39,8 @@ export const restore = Effect.gen(function*() {
 })
 
 /**
- * A node's term is never older than its log. If the new term was not stored before the crash, the node sent no message
- * in that term, so it has not voted in it (§5.2).
+ * Raises the stored term to the snapshot's term, because a node's term is never older than its log. If the new term was
+ * not stored before a crash, the node sent no message in that term and so has not voted in it (§5.2).
  */
 const atLeast = (hardState: HardState, { term }: Snapshot): HardState =>
   hardState.term < term ? { term, votedFor: null } : hardState

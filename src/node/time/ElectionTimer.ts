@@ -19,11 +19,11 @@ type Range = readonly [min: number, max: number]
 
 export class ElectionTimer {
   readonly #env: Environment
-  /** The core's number for the current deadlines. The core ignores events that carry an older number. */
+  /** The generation number of the current deadlines. The Raft core ignores timer events of older generations. */
   #arming: number
   #silentAtMillis = Infinity
   #timeoutAtMillis = Infinity
-  /** Null unless the current role has forked the timer. */
+  /** The running timer; null unless the current role has started it. */
   #timer: Timer.Timer | null = null
 
   constructor(env: Environment, arming: number) {
@@ -50,7 +50,7 @@ export class ElectionTimer {
     })
   }
 
-  /** Each node draws its own delay, to avoid split votes. */
+  /** Sets new deadlines. Each node draws a random delay, to avoid split votes. */
   #schedule([min, max]: Range): void {
     const { config, now, random } = this.#env
     const delay = min + Math.floor(random() * (max - min + 1))
@@ -82,10 +82,10 @@ export const delayRange = (timings: Timings, state: RaftState, after: Reset["aft
   after === "timeout" ? [timings.electionMillisMin, timings.electionMillisMax] : lostLeaderSlot(timings, state)
 
 /**
- * All followers lose the connection to a failed leader at the same moment. Each one therefore gets its own time slot,
- * by its position among the voters that it is connected to, and draws from the first quarter of that slot. The rest of
- * the slot lets its election finish before the next node starts one. Nodes with different connections may pick the
- * same slot; at worst, the vote is split.
+ * Returns the range of the election delay after the leader has disconnected. All followers notice the disconnect at the
+ * same moment, so each follower gets its own time slot, based on its position among the connected voters. The delay is
+ * drawn from the first quarter of the slot, which leaves time for one election to finish before the next starts. Nodes
+ * with different connections may pick the same slot; at worst, the vote is split.
  */
 const lostLeaderSlot = ({ lostLeaderMillisMax, lostLeaderMillisMin }: Timings, state: RaftState): Range => {
   const isReachable = (nodeId: NodeId) => nodeId === state.self || state.links.has(nodeId)

@@ -6,11 +6,11 @@
  * faster than real time.
  */
 export interface LeaderClock {
-  /** The sum, in whole microseconds, because floating-point numbers would drift. */
+  /** The clock's value in whole microseconds. Fractional values would accumulate rounding errors. */
   readonly micros: number
-  /** The monotonic time in milliseconds at which it was last advanced. */
+  /** The monotonic time, in milliseconds, at which the clock was last advanced. */
   readonly readAt: number
-  /** How much time was dropped in total. */
+  /** The total time that was not counted because a step exceeded the limit. */
   readonly droppedMicros: number
 }
 

@@ -43,13 +43,13 @@ export const samplerOf = (
   return ({ sampled, traceId }, isRoot = false) => followsParent && !isRoot ? sampled : traceId.slice(-14) >= threshold
 }
 
-/** The smallest value of the last 56 bits of a trace id that is sampled. Both are compared as hexadecimal strings. */
+/** Returns the sampling threshold for the last 56 bits of a trace ID. The comparison uses hexadecimal strings. */
 const thresholdOf = (ratio: number): string => {
   const digits = BigInt(Math.round((1 - ratio) * 2 ** 56)).toString(16).padStart(14, "0")
   return digits.length > 14 ? keepsNone : digits
 }
 
-/** Greater than every hexadecimal digit. */
+/** A threshold that samples no trace, because it sorts after every hexadecimal digit. */
 const keepsNone = "g"
 
 export const makeTracer = (
@@ -92,10 +92,10 @@ const bounded = ({ timeoutMillis, url }: TraceSettings) =>
           inFlight += 1
           return response.pipe(
             Effect.tapError(() => report("cannot be reached")),
-            Effect.tap(({ status }) => report(status < 300 ? null : `answers ${status}`)),
+            Effect.tap(({ status }) => report(status < 300 ? null : `returned HTTP ${status}`)),
             Effect.timeoutOrElse({
               duration: timeoutMillis,
-              orElse: () => Effect.andThen(report("does not answer in time"), nonRetryable(request))
+              orElse: () => Effect.andThen(report("timed out"), nonRetryable(request))
             }),
             Effect.ensuring(Effect.sync(() => (inFlight -= 1)))
           )
@@ -103,7 +103,7 @@ const bounded = ({ timeoutMillis, url }: TraceSettings) =>
     })
   )
 
-/** Logs state changes. The function takes the failure of the collector, or null after a success. */
+/** Returns a function that logs when exports start to fail or recover. Its argument is null after a success. */
 const makeStatusLog = (endpoint: string) => {
   let isFailing = false
   return (failure: string | null) =>
@@ -111,11 +111,11 @@ const makeStatusLog = (endpoint: string) => {
       if (isFailing === (failure !== null)) return Effect.void
       isFailing = failure !== null
       return isFailing
-        ? Effect.logWarning(`Traces are lost: their collector ${failure}`)
-        : Effect.logInfo("Traces are taken again")
+        ? Effect.logWarning(`dropping traces: the collector ${failure}`)
+        : Effect.logInfo("trace export has resumed")
     }).pipe(Effect.annotateLogs({ endpoint }))
 }
 
-/** The exporter retries every error except this one. */
+/** An error that makes the exporter drop the batch. The exporter retries all other errors. */
 const nonRetryable = (request: HttpClientRequest.HttpClientRequest) =>
   new HttpClientError.HttpClientError({ reason: new HttpClientError.EncodeError({ request }) })

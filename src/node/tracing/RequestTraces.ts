@@ -16,7 +16,7 @@ import { type Attributes, traceparentOf, type Tracing } from "./Tracing.ts"
 
 /** The trace of one request. */
 export interface RequestTrace {
-  /** The parent of its spans: the caller's span. */
+  /** The caller's span, which is the parent of the request's spans. */
   readonly parent: Tracer.AnySpan
   /** The forwarding span or, on the leader, the span that covers all work on the request. */
   open: Tracer.Span | null
@@ -34,7 +34,7 @@ interface TracedEntry {
   isPersisted: boolean
 }
 
-/** Bounds the entries that wait for acknowledgments, which accumulate while a follower is down. */
+/** The maximum number of traced entries awaiting acknowledgments. Such entries accumulate while a follower is down. */
 const entriesMax = 1_024
 
 export class RequestTraces {
@@ -49,7 +49,7 @@ export class RequestTraces {
     return this.#tracing.now()
   }
 
-  /** The trace of a request that came with this span; undefined if the span is not recorded. */
+  /** Starts the trace of a request under the given parent span. Returns undefined if the parent is not sampled. */
   of(parent: Tracer.AnySpan | null | undefined): RequestTrace | undefined {
     return parent?.sampled === true ? { parent, open: null, appliedAt: null } : undefined
   }
@@ -115,7 +115,7 @@ export class RequestTraces {
     }
   }
 
-  /** Records an application that started at `since`. `settled` includes waiters from earlier entries. */
+  /** Records the span for applying an entry, starting at `since`. `settled` includes waiters from earlier entries. */
   applied(index: LogIndex, since: bigint, settled: ReadonlyArray<Settled>, pendingOf: PendingOf): void {
     const entry = this.#entries.get(index)
     const now = this.now()

@@ -21,12 +21,12 @@ export interface SpanOptions {
 export interface Tracing {
   /** Nanoseconds since 1970, for spans. */
   readonly now: () => bigint
-  /** Null if the span is not recorded. */
+  /** Starts a span. Returns null if the span is not sampled. */
   readonly begin: (name: string, options: SpanOptions) => Tracer.Span | null
   readonly end: (span: Tracer.Span, attributes?: Attributes, failure?: string) => void
 }
 
-/** Null on a node that does not trace. */
+/** The node's tracer; null if tracing is disabled. */
 export const Tracing = Context.Reference<Tracing | null>("node/tracing/Tracing", { defaultValue: () => null })
 
 /**
