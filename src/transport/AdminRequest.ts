@@ -1,5 +1,5 @@
 /**
- * The schemas of administrative requests to the leader, and of their outcomes.
+ * The schemas of administrative requests (membership changes and leadership transfers) and of their outcomes.
  */
 import { Schema } from "effect"
 import { Change } from "../raft/Changes.ts"
@@ -9,7 +9,7 @@ import { NodeId } from "../raft/Membership.ts"
 export const AdminAsk = Schema.TaggedUnion({
   /** A membership change. */
   Change: { change: Change },
-  /** A leadership transfer to `to` or, if that is null, to the most up-to-date voter. */
+  /** A leadership transfer to the given node. If `to` is null, the most up-to-date voter is chosen. */
   Transfer: { to: Schema.NullOr(NodeId) }
 })
 export type AdminAsk = typeof AdminAsk.Type

@@ -1,8 +1,8 @@
 /**
  * One connection between two nodes. Incoming bytes flow through a Stream that splits them into frames and decodes each
- * frame with the Schema of the agreed protocol version.
+ * frame with the Schema of the negotiated protocol version.
  *
- * The connection reads only on demand. It ends once, with one reason, and emits no frame afterward.
+ * Bytes are read only on demand. A connection ends once, with one reason, and emits no frames afterward.
  */
 import { Cause, Effect, type Pull, type Scope, Stream } from "effect"
 import type { ClusterKey } from "../net/ClusterKey.ts"
@@ -15,7 +15,7 @@ import { type Version, versionOf } from "./Protocol.ts"
 
 const keepAliveMillis = 250
 
-/** Idle time is counted in ticks of the local timer, so a pause of this process is not blamed on the peer. */
+/** The idle timeout, in keep-alive timer ticks. Counting ticks keeps a pause of this process from causing a timeout. */
 const idleTicksMax = 4
 
 type ReadError = ConnectionEnded | Framing.FramingError
@@ -24,7 +24,7 @@ export class Connection {
   readonly #wire: Wire
   readonly #reader: Framing.FrameReader<ConnectionEnded>
   #version: Version | null = null
-  /** Set when this side closes the connection. */
+  /** The reason for closing the connection; null unless this node has closed it. */
   #closed: ConnectionEnded | null = null
   #isEncrypted = false
   /** Whether a fiber is waiting for bytes. The peer counts as idle only during that time. */
@@ -97,7 +97,7 @@ export class Connection {
     this.#wire.write(bytes)
   }
 
-  /** Must be called before the first frame is read or sent. */
+  /** Sets the negotiated protocol version. Must be called before the first frame is read or sent. */
   setVersion(number: number): void {
     this.#version = versionOf(number)
   }
@@ -115,7 +115,7 @@ export class Connection {
     })
   }
 
-  /** Sends keep-alives while nothing else is sent, and closes the connection when nothing arrives. */
+  /** Sends keep-alives while the connection is idle, and closes the connection if the peer stops sending. */
   keepAlive(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       let idleTicks = 0
@@ -144,7 +144,7 @@ export class Connection {
     return this.#isEncrypted
   }
 
-  /** The number of successful reads. It keeps growing while the remote process is alive. */
+  /** The number of successful socket reads. The count keeps growing while the remote process is alive. */
   get readCount(): number {
     return this.#readCount
   }

@@ -12,9 +12,9 @@ import type { Peer, PeerAddress } from "./Peer.ts"
 
 const backoffMillisMin = 20
 const backoffMillisMax = 500
-/** Does not include the DNS lookup. */
+/** The TCP connect timeout, excluding the DNS lookup. */
 const connectMillisMax = 500
-/** A peer that has admitted this node dials back within this time, if it can. */
+/** How long to wait for a peer to dial back before warning that the peer cannot reach this node. */
 const dialBackMillisMax = 5_000
 
 export const keepDialing = Effect.fnUntraced(function*(
@@ -35,7 +35,7 @@ export const keepDialing = Effect.fnUntraced(function*(
   }
 })
 
-/** Tries each address. Returns true after an established connection has ended, and false if none was established. */
+/** Tries each of the peer's addresses. Returns true once an established connection ends, or false if all dials fail. */
 const connectToAny = Effect.fnUntraced(function*(medium: Medium, peer: Peer, options: LinkOptions) {
   for (const target of peer.addresses.candidates) if (yield* connect(medium, peer, target, options)) return true
   return false
@@ -66,7 +66,7 @@ const withConnectTimeout = (openWire: OpenWire): OpenWire =>
     orElse: () => Effect.fail(new ConnectionEnded({ reason: "unreachable", code: "timed out" }))
   })
 
-/** The peer sends only keep-alives on this connection. Reading them detects its failure immediately. */
+/** Runs an outbound connection. The peer sends only keep-alives here; reading them detects a peer failure promptly. */
 const serve = Effect.fnUntraced(function*(peer: Peer, connection: Connection, handshake: HandshakeResult) {
   yield* Effect.forkScoped(connection.keepAlive())
   peer.attach("outbound", connection, handshake, () => connection.send(Frame.Ready()))
@@ -97,7 +97,7 @@ const warnUnlessLinked = (peer: Peer, { hello }: LinkOptions): Effect.Effect<voi
     return peer.warnings.logOnce("no dial-back", address, Effect.annotateLogs(log, annotations))
   })
 
-/** The source shows the operator where to correct the address. */
+/** Returns log annotations with the address and its source, which shows the operator where to correct the address. */
 const annotationsOf = ({ address, source }: PeerAddress) => ({
   address: formatAddress(address),
   source: sources[source]

@@ -19,7 +19,7 @@ import { PeerMessage } from "./PeerMessage.ts"
 import { Hello, Refusal } from "./Transport.ts"
 
 const KeyOffer = Schema.Struct({
-  /** The pins of the sender's cluster keys, the current key first. Empty if the sender has no key. */
+  /** The fingerprints (pins) of the sender's cluster keys, current key first. Empty if the sender has no key. */
   pins: Schema.Array(Schema.String),
   /** Whether the sender requires encryption. */
   isStrict: Schema.Boolean
@@ -27,15 +27,15 @@ const KeyOffer = Schema.Struct({
 export type KeyOffer = typeof KeyOffer.Type
 
 const FrameSchema = Schema.TaggedUnion({
-  /** The first frame from each side, since version 3. */
+  /** The sender's key fingerprints. Since protocol version 3, this is the first frame from each side. */
   Keys: KeyOffer.fields,
-  /** The sender's identity. Each side sends it once, the dialer first. */
+  /** The sender's identity. Each side sends one `Hello`, starting with the dialer. */
   Hello: { hello: Hello },
-  /** Why the sender rejects the receiver. It is the last frame. */
+  /** Why the sender rejects the receiver. No further frames follow. */
   Refusal: { refusal: Refusal },
-  /** The dialer has admitted the acceptor. Messages may follow. */
+  /** Completes the handshake: the dialing node has admitted the accepting node. Messages may follow. */
   Ready: {},
-  /** Sent on an otherwise idle connection. */
+  /** A keep-alive, sent on an otherwise idle connection. */
   KeepAlive: {},
   Messages: { messages: Schema.Array(PeerMessage) }
 })
@@ -50,7 +50,7 @@ const kindOffset = 8
 /** The size limit for the body of a `Messages` frame. */
 export const bodyBytesMax = 16 * 1024 * 1024
 
-/** The size limit during the handshake, and on a connection that only receives keep-alives. */
+/** The frame body size limit during the handshake, and on connections that receive only keep-alives. */
 export const smallBodyBytesMax = 4096
 
 export const frameFormat = (bodyBytesMax: number): Framing.FrameFormat<Framing.FramingError> =>
@@ -107,7 +107,7 @@ const parseBody = (kind: number | undefined, body: Uint8Array, bodies: BodyLayou
   }
 }
 
-/** Outgoing frames are well typed, so they skip validation. */
+/** Encodes a frame. Outgoing frames skip Schema validation, because the compiler has checked their types. */
 export const encodeFrame = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
   const body = encodeBody(frame, bodies)
   // One buffer makes the frame one write. The copy costs less than a second system call.
@@ -140,7 +140,7 @@ const emptyBody = new Uint8Array(0)
 const pinBytes = 32
 const strictFlag = 1
 
-/** One byte of flags, then the pins. Unknown flags are ignored, so that later releases can add some. */
+/** The body of a `Keys` frame: a flags byte, then the key fingerprints. Unknown flags are ignored for compatibility. */
 const keyOfferLayout: Layout<KeyOffer> = {
   encode: ({ isStrict, pins }) =>
     Buffer.concat([Buffer.of(isStrict ? strictFlag : 0), ...pins.map((pin) => Buffer.from(pin, "hex"))]),

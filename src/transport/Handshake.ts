@@ -44,7 +44,7 @@ export class HandshakeRejected extends Data.TaggedError("HandshakeRejected")<{
 
 type Handshake = Effect.fn.Return<HandshakeResult, ConnectionEnded | HandshakeRejected>
 
-/** The caller completes the handshake by sending `Ready`. */
+/** Runs the dialer's side of the handshake. The caller completes the handshake by sending `Ready`. */
 export const asDialer = Effect.fnUntraced(function*(connection: Connection, local: LocalNode, peer: NodeId): Handshake {
   const offer = yield* offerOf(local)
   connection.write(encodePreamble(offer.versions))
@@ -62,7 +62,7 @@ export const asDialer = Effect.fnUntraced(function*(connection: Connection, loca
   return { hello, version }
 })
 
-/** Returns when the dialer has sent `Ready`. */
+/** Runs the acceptor's side of the handshake, and returns when the dialer has sent `Ready`. */
 export const asAcceptor = Effect.fnUntraced(function*(connection: Connection, local: LocalNode): Handshake {
   const theirs = yield* connection.readPreamble()
   const offer = yield* offerOf(local)
@@ -87,7 +87,7 @@ export const asAcceptor = Effect.fnUntraced(function*(connection: Connection, lo
 
 const handshakeMillisMax = 1000
 
-/** Keeps an idle connection from occupying a handshake slot for long. */
+/** Applies the handshake timeout, so that an idle connection cannot occupy a handshake slot for long. */
 export const withHandshakeTimeout = <A, E>(handshake: Effect.Effect<A, E>): Effect.Effect<A, E | ConnectionEnded> =>
   Effect.timeoutOrElse(handshake, {
     duration: handshakeMillisMax,
@@ -115,13 +115,13 @@ const wrongNode = (dialed: NodeId, hello: Hello): Refusal => ({
   message: `${hello.nodeId} responded at the address of ${dialed}`
 })
 
-/** What this node offers in the negotiation. */
+/** The protocol versions and cluster keys that this node offers in the handshake. */
 interface Offer {
   readonly versions: Versions
   readonly keys: ReadonlyArray<ClusterKey>
   /**
-   * Whether the cluster key is required. It is if the cluster requires authentication. It also is on a node with a key
-   * and an empty log, which would otherwise accept the log of any cluster.
+   * Whether the peer must have the cluster key. True if the cluster requires authentication. Also true on a node that
+   * has a key and an empty log, because that node would otherwise accept the log of any cluster.
    */
   readonly isStrict: boolean
 }
@@ -133,7 +133,7 @@ const offerOf = Effect.fnUntraced(function*({ hello, keys, needsKey, versions }:
   return { versions: { ...versions, oldest }, keys: current, isStrict }
 })
 
-/** Each side derives this from the preambles: without a common version they cannot exchange a `Refusal` frame. */
+/** Builds the rejection for incompatible versions locally, because the nodes cannot exchange a `Refusal` frame. */
 const versionMismatch = ({ isStrict, versions }: Offer, theirs: Versions): Refusal => ({
   reason: "version",
   message: isStrict && theirs.newest < oldestWithKeys
@@ -141,7 +141,7 @@ const versionMismatch = ({ isStrict, versions }: Offer, theirs: Versions): Refus
     : `no common protocol version: the peer supports ${formatVersions(theirs)}, this node ${formatVersions(versions)}`
 })
 
-/** Exchanges the pins of both sides' keys, and starts TLS if they have a key in common. */
+/** Exchanges key fingerprints with the peer, and starts TLS if both nodes have a key in common. */
 const negotiateTls = Effect.fnUntraced(function*(
   connection: Connection,
   local: LocalNode,

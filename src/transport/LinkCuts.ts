@@ -1,6 +1,6 @@
 /**
- * Deliberate network partitions, to show how the cluster reacts. Only `holdfast dev` provides a `LinkCuts` that can cut
- * a link. On every other node the default cuts nothing.
+ * Simulated network partitions, which demonstrate how the cluster reacts to failures. Only `holdfast dev` enables them;
+ * on every other node, `LinkCuts` does nothing.
  */
 import { Context, Effect, Layer, Queue } from "effect"
 import type { NodeId } from "../raft/Membership.ts"
@@ -10,7 +10,7 @@ export interface LinkCuts {
   /** The peers from which this node is currently partitioned. */
   readonly now: () => ReadonlySet<string>
   readonly set: (peer: NodeId, isCut: boolean) => void
-  /** Calls the listener whenever a link is cut or healed. */
+  /** Calls the listener whenever a simulated partition starts or ends. */
   readonly onChange: (listener: () => void) => void
 }
 
@@ -37,8 +37,8 @@ export const makeLinkCuts = (): LinkCuts => {
 type Addresses = ReadonlyMap<NodeId, Address>
 
 /**
- * Wraps a transport so that it applies the cuts. A cut peer is not dialed and gets no response when it dials, as if the
- * network dropped every packet. Without cuts the transport behaves as before.
+ * Wraps a transport to apply the simulated partitions. A partitioned peer is not dialed and gets no response when it
+ * dials, as if the network dropped every packet. Other peers are unaffected.
  */
 export const layerTransport: Layer.Layer<Transport, never, Transport> = Layer.effect(
   Transport,

@@ -1,9 +1,9 @@
 /**
- * Opens a `Transport` over any medium, and sends messages on its links. A node dials every peer to send and listens to
- * receive. Invalid input closes its own connection and affects nothing else.
+ * Opens a `Transport` over TCP or the in-memory network, and sends messages to peers. A node sends on connections that
+ * it dials, and receives on connections that it accepts. Invalid input closes only the connection that carried it.
  *
  * Each send is normally one frame and one write. Messages that cannot be sent are dropped: Raft tolerates message loss,
- * but not a node that blocks on one peer.
+ * but a node must never block on one peer.
  */
 import { Effect, type Scope } from "effect"
 import type { NodeId } from "../raft/Membership.ts"
@@ -38,7 +38,7 @@ export const openLinks = Effect.fnUntraced(function*(
   }
 })
 
-/** Closes the unencrypted links that were established before the cluster started to require its key. */
+/** Closes the unencrypted peer connections that were established before the cluster key became mandatory. */
 const enforceEncryption = (peers: Peers, { needsKey }: LinkOptions): Effect.Effect<never> =>
   CoalescedTimers.pause(enforceMillis).pipe(
     Effect.map(() => needsKey() ? peers.disconnectUnencrypted() : undefined),
@@ -47,7 +47,10 @@ const enforceEncryption = (peers: Peers, { needsKey }: LinkOptions): Effect.Effe
 
 const enforceMillis = 250
 
-/** Encodes once per protocol version. Returns the peers that are congested or do not support one of the messages. */
+/**
+ * Sends messages to several peers, encoding once per protocol version. Returns the peers that were skipped because they
+ * are congested or do not support every message.
+ */
 const broadcast = (peers: Peers, to: ReadonlyArray<NodeId>, messages: Messages): ReadonlyArray<NodeId> => {
   const encoded = new Map<Version, ReadonlyArray<Uint8Array>>()
   const skipped: Array<NodeId> = []
@@ -68,7 +71,7 @@ const broadcast = (peers: Peers, to: ReadonlyArray<NodeId>, messages: Messages):
 
 type Write = (connection: Connection, messages: Messages, peer: Peer) => Effect.Effect<void>
 
-/** Omits the messages that the link's protocol version does not support. An older node does not need them. */
+/** Sends only the messages that the peer's protocol version supports. An older node does not need the others. */
 const sendSupported = (peer: Peer | undefined, messages: Messages, write: Write): Effect.Effect<void> =>
   peer === undefined ? Effect.void : Effect.suspend(() => {
     const connection = peer.link?.outbound
@@ -95,7 +98,7 @@ const writeOrDrop: Write = (connection, messages, peer) => {
   return Effect.void
 }
 
-/** If the link ends during the wait, the messages are dropped. */
+/** Waits until the connection is no longer congested, and then writes. A disconnect meanwhile drops the messages. */
 const writeWhenDrained = (connection: Connection, messages: Messages): Effect.Effect<void> =>
   Effect.suspend(() => {
     // Checked again after the wait, because another waiting sender may have written first.
@@ -104,7 +107,7 @@ const writeWhenDrained = (connection: Connection, messages: Messages): Effect.Ef
     return Effect.void
   })
 
-/** Normally returns one frame. A list that is too large for one frame is halved until each part fits. */
+/** Encodes messages, normally as one frame. A list that is too large for a frame is halved until each part fits. */
 const encodeMessages = (messages: Messages, version: Version): ReadonlyArray<Uint8Array> => {
   const frame = encodeFrame({ _tag: "Messages", messages }, version)
   if (frame.length <= frameHeaderBytes + bodyBytesMax) return [frame]

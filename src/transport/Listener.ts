@@ -34,9 +34,9 @@ interface Listener {
   readonly peers: Peers
   /** The connections whose handshake is in progress, the oldest first. */
   readonly handshaking: Set<Connection>
-  /** For nodes that are not peers. */
+  /** Suppresses duplicate warnings about nodes that are not peers. */
   readonly warnings: WarningDedup
-  /** For clone detection: a connection's read count when it was last found to be alive. */
+  /** Each connection's read count at its last successful liveness check. Used to detect cloned nodes. */
   readonly aliveAt: WeakMap<Connection, number>
 }
 
@@ -112,15 +112,15 @@ const takeSlot = (handshaking: Set<Connection>, connection: Connection): void =>
   oldest.close("evicted")
 }
 
-/** A link needs both directions, so a node that cannot be dialed is rejected even if this node would admit it. */
+/** Returns why a node is rejected, or null. A node that cannot be dialed back is always rejected. */
 const checkAdmission = ({ options, peers }: Listener, hello: Hello): Effect.Effect<Refusal | null> =>
   Effect.map(options.admit(hello), (refusal) => refusal ?? peers.refusalFor(hello))
 
 /**
- * Detects two processes on copies of one data directory, as after a machine was cloned. They have the same node ID and
- * store ID, so they would replace each other forever. The connected process keeps its link, and the newcomer is
- * rejected while that process is alive. An idle connection is left over from a restart or a network failure, and the
- * newcomer replaces it.
+ * Detects two processes on copies of one data directory, as after a machine was cloned. Both have the same node ID and
+ * store ID, so they would keep replacing each other's connections. The new process is rejected while the connected
+ * process is alive. If the existing connection is idle, it is left over from a restart or a network failure, and the
+ * new connection replaces it.
  */
 const checkClone = Effect.fnUntraced(function*(
   { aliveAt }: Listener,
@@ -148,10 +148,10 @@ const checkClone = Effect.fnUntraced(function*(
   }
 })
 
-/** A live peer sends something at least every 500 ms. The last bytes of a dead peer may still be in flight. */
+/** Waits one keep-alive period: a live peer sends at least every 500 ms. A dead peer's bytes may still be in flight. */
 const awaitKeepAlive = Effect.fnUntraced(function*(isAttached: () => boolean) {
   for (let millis = 0; millis < 600 && isAttached(); millis += 50) yield* Effect.sleep(50)
 })
 
-/** Omits the source port, which changes with every connection. */
+/** Formats a peer's location for messages. Omits the source port, which changes with every connection. */
 const locationOf = ({ raft }: Hello, remote: string): string => `${raft} (seen at ${remote.replace(/:\d+$/, "")})`

@@ -1,6 +1,6 @@
 /**
- * The byte layer of the peer transport: a medium dials and listens, and a wire carries the bytes of one connection.
- * The medium is TCP or an in-memory network. All code above this layer is the same for both.
+ * The byte layer of the peer transport. A `Medium` (TCP or the in-memory network) dials and listens, and a `Wire`
+ * carries the bytes of one connection. All code above this layer is independent of the medium.
  */
 import { Effect, Schema, type Scope } from "effect"
 import type { ClusterKey } from "../net/ClusterKey.ts"
@@ -10,17 +10,17 @@ import type { Address, TransportError } from "./Transport.ts"
 
 export interface Medium {
   /**
-   * Resolves the host name, with a timeout of its own. The returned effect connects and may wait forever, so the
-   * caller must apply a timeout.
+   * Resolves the host name, with a timeout, and returns an effect that connects. That effect may wait forever, so the
+   * caller must apply a connect timeout.
    */
   readonly dial: (peer: NodeId, address: Address) => Effect.Effect<OpenWire, ConnectionEnded>
   /** Listens until the scope closes. `accept` is called for each connection and must not block. */
   readonly listen: (accept: (open: OpenWire) => void) => Effect.Effect<void, TransportError, Scope.Scope>
-  /** Whether some written bytes reach the kernel only in the next iteration of the event loop. */
+  /** Whether any written bytes are still buffered until the next iteration of the event loop. */
   readonly holdsBack?: () => boolean
 }
 
-/** Opens a wire, which is destroyed when the scope closes. */
+/** Opens a raw connection, which is destroyed when the scope closes. */
 export type OpenWire = Effect.Effect<Wire, ConnectionEnded, Scope.Scope>
 
 /** One end of a connection. All bytes arrive in order, or the connection ends. */
@@ -38,8 +38,8 @@ export interface Wire {
   readonly drained: Effect.Effect<void>
   readonly destroy: () => void
   /**
-   * Upgrades to mutual TLS with `key`. `received` is the start of the remote side's TLS handshake, which was already
-   * read. Null if the medium cannot be eavesdropped on, as in memory.
+   * Upgrades to mutual TLS with `key`. `received` holds the bytes of the peer's TLS handshake that were already read.
+   * Null for the in-memory network, which needs no encryption.
    */
   readonly startTls:
     | ((side: Side, key: ClusterKey, received: Uint8Array) => Effect.Effect<void, ConnectionEnded>)

@@ -1,7 +1,7 @@
 /**
- * An in-memory network for the nodes of one process, with fault injection. It depends only on Effect's clock, so it is
- * as deterministic as its users. Like TCP, it never loses or reorders the bytes of an open connection. A fault in one
- * direction therefore appears as silence, and ends the connection when one side times out.
+ * An in-memory network for the nodes of one process, with fault injection. Its only dependency is Effect's clock, so
+ * tests are deterministic. Like TCP, the network never loses or reorders the bytes of an open connection. A fault in
+ * one direction therefore stalls the connection until one side times out.
  */
 import { Cause, Clock, Context, Duration, Effect, Latch, Layer } from "effect"
 import type { BytePull } from "../net/Framing.ts"
@@ -10,12 +10,12 @@ import { ConnectionEnded, type Medium, type OpenWire, type Wire } from "./Medium
 import { type Address, TransportError } from "./Transport.ts"
 
 export interface PartitionOptions {
-  /** Connections appear open until they time out. By default they are reset immediately. */
+  /** If true, partitioned connections appear open until they time out. By default they are reset immediately. */
   readonly silent?: boolean
 }
 
 export interface CrashOptions {
-  /** Drops the node's bytes that are still in flight, like unsent data in a kernel. */
+  /** If true, the crashed node's bytes in flight are dropped, like unsent data in a kernel buffer. */
   readonly loses?: boolean
 }
 
@@ -23,11 +23,11 @@ export class MemoryNetwork extends Context.Service<MemoryNetwork, {
   readonly partition: (a: NodeId, b: NodeId, options?: PartitionOptions) => Effect.Effect<void>
   /** Partitions a node from all others. */
   readonly isolate: (node: NodeId, options?: PartitionOptions) => Effect.Effect<void>
-  /** Removes any partition, hold and delay between two nodes. */
+  /** Removes all injected faults between two nodes: partitions, suspended delivery and delays. */
   readonly repair: (a: NodeId, b: NodeId) => Effect.Effect<void>
   /** Suspends delivery in one direction. */
   readonly hold: (from: NodeId, to: NodeId) => Effect.Effect<void>
-  /** Resumes delivery, in order. */
+  /** Resumes suspended delivery in one direction, preserving the order of the bytes. */
   readonly release: (from: NodeId, to: NodeId) => Effect.Effect<void>
   /** Delays all bytes that the two nodes send to each other from now on. */
   readonly delay: (a: NodeId, b: NodeId, time: Duration.Input) => Effect.Effect<void>
@@ -36,7 +36,7 @@ export class MemoryNetwork extends Context.Service<MemoryNetwork, {
    * is reachable again once it listens again.
    */
   readonly crash: (node: NodeId, options?: CrashOptions) => Effect.Effect<void>
-  /** The medium for one node, which is reachable at `address`, or at every address if none is given. */
+  /** Returns a node's network interface. The node is reachable at `address` or, by default, at every address. */
   readonly medium: (self: NodeId, address?: Address) => Medium
 }>()("transport/MemoryNetwork") {
   /** A network that starts without faults. */
@@ -59,7 +59,7 @@ interface Listener {
 
 /** The current faults in one direction between two nodes. */
 interface Route {
-  /** Nothing is delivered, as if the cable were unplugged. */
+  /** Whether delivery is suspended, as if the cable were unplugged. */
   held: boolean
   delayMillis: number
 }
@@ -210,14 +210,14 @@ const pairOf = (a: NodeId, b: NodeId): string => a < b ? `${a} ${b}` : `${b} ${a
 /** How much a sender can write before it has a backlog, like a kernel's socket buffers. */
 const bufferBytes = 256 * 1024
 
-/** Floating-point sums can leave a shorter remainder. Sleeping for it would not advance the clock, and would loop. */
+/** The shortest sleep. A shorter one, left over from rounding, would not advance the clock and would loop forever. */
 const sleepMillisMin = 0.001
 
 /** One direction of a connection: the chunks in flight, in order, each with its delivery time. */
 export class Pipe {
   readonly #route: Route
   readonly #clock: Clock.Clock
-  /** Null bytes mark the end of the stream. */
+  /** The chunks in flight. A chunk with null `bytes` marks the end of the stream. */
   readonly #chunks: Array<{ readonly bytes: Uint8Array | null; readonly dueMillis: number }> = []
   #byteCount = 0
   #state: "open" | "finished" | "reset" | "frozen" = "open"
@@ -229,7 +229,7 @@ export class Pipe {
     this.#clock = clock
   }
 
-  /** Returns one chunk, so unread chunks still count as in flight. A chunk never overtakes an earlier one. */
+  /** Reads one chunk at a time, in order, so that unread chunks still count as in flight. */
   pull(): BytePull<ConnectionEnded> {
     return Effect.gen({ self: this }, function*() {
       while (true) {

@@ -1,9 +1,9 @@
 /**
- * This node's state for one peer: its addresses and its link.
+ * This node's state for one peer: the peer's addresses and connections.
  *
- * A link is two connections to the same process, one in each direction. If one ends, the other is closed, so no message
- * from an old link arrives on a new one. Events are delivered to the node one at a time, so `Connected` and
- * `Disconnected` always alternate, even if the link flaps.
+ * A link is a pair of connections to the same process, one in each direction. When either connection ends, the other is
+ * closed too, so that no message from an old link arrives on a new link. Events are delivered to the node one at a
+ * time, so `Connected` and `Disconnected` always alternate, even if the link flaps.
  */
 import { Effect, Latch, Option, Semaphore } from "effect"
 import { formatAddress, parseAddress } from "../config/PeerList.ts"
@@ -15,7 +15,7 @@ import type { PeerMessage } from "./PeerMessage.ts"
 import { type Address, type Hello, type OpenOptions, TransportEvent } from "./Transport.ts"
 import { makeWarningDedup, type WarningDedup } from "./WarningDedup.ts"
 
-/** This node dials the `outbound` connection and sends on it. It receives on the `inbound` connection. */
+/** This node sends on the `outbound` connection, which it dials, and receives on the `inbound` connection. */
 export type Direction = "inbound" | "outbound"
 
 export interface Link extends Readonly<Record<Direction, Connection>>, HandshakeResult {}
@@ -28,7 +28,9 @@ export interface RemoteProcess {
 
 export interface PeerOptions {
   readonly deliver: OpenOptions["deliver"]
-  /** Forks the fiber that reports link changes. It outlives the dialer and the listener, so no event is lost. */
+  /**
+   * Forks the fiber that reports connection changes. The fiber outlives the dialer and listener, so no event is lost.
+   */
   readonly fork: (effect: Effect.Effect<void>) => void
   /** Called once the peer has been removed and the node has received its last event. */
   readonly onRemoved: () => void
@@ -38,14 +40,14 @@ export class Peer {
   readonly id: NodeId
   readonly addresses = new PeerAddresses()
   readonly warnings: WarningDedup = makeWarningDedup()
-  /** Opens when the peer connects to this node. The peer is then probably reachable, so the dialer stops waiting. */
+  /** A latch that opens when the peer connects to this node. The dialer then skips its backoff. */
   readonly hasDialedIn: Latch.Latch = Latch.makeUnsafe()
   readonly #options: PeerOptions
   readonly #connections: Record<Direction, Connection | null> = { inbound: null, outbound: null }
-  /** The latest hello, from either direction. */
+  /** The peer's latest hello message, from either connection. */
   #hello: Hello | null = null
   #link: Link | null = null
-  /** The link that was last reported as connected and not yet as disconnected. */
+  /** The pair of connections last reported with `Connected`; null once `Disconnected` has been reported. */
   #reportedLink: Link | null = null
   #lastEnd: ConnectionEnded | null = null
   #isRemoved = false
@@ -59,20 +61,23 @@ export class Peer {
     this.#options = options
   }
 
-  /** Null unless both directions are established. */
+  /** The pair of connections to the peer; null unless both directions are established. */
   get link(): Link | null {
     return this.#link
   }
 
-  /** Null if this direction is not established. If both are, they lead to the same process. */
+  /**
+   * Returns the connection and the peer's hello for one direction, or null if that direction is not connected. Both
+   * directions always lead to the same process.
+   */
   remoteProcess(direction: Direction): RemoteProcess | null {
     const connection = this.#connections[direction]
     return connection && this.#hello && { connection, hello: this.#hello }
   }
 
   /**
-   * Adds a connection that has passed the handshake. It replaces the previous connection in that direction, and also
-   * the opposite one if that leads to another process. `onAttached` runs before any message can be sent.
+   * Adds a connection that has completed the handshake, replacing the previous connection in that direction. The
+   * opposite connection is closed if it leads to a different process. `onAttached` runs before any message can be sent.
    */
   attach(direction: Direction, connection: Connection, handshake: HandshakeResult, onAttached?: () => void): void {
     if (this.#isRemoved) return connection.close("removed")
@@ -108,7 +113,7 @@ export class Peer {
     this.#isRemoved = false
   }
 
-  /** Delivers messages to the node if their connection belongs to the current link. Run the effect immediately. */
+  /** Delivers messages to the node, unless their connection has been replaced. The effect must be run immediately. */
   receive(inbound: Connection, messages: ReadonlyArray<PeerMessage>): Effect.Effect<void> {
     const deliver = () =>
       this.#link?.inbound === inbound
@@ -145,7 +150,7 @@ export class Peer {
     })
   }
 
-  /** A scheduled report covers every change until it runs, so one is enough. */
+  /** Schedules a report of connection changes. One scheduled report covers all changes until it runs. */
   #scheduleReport(): void {
     if (this.#isReportScheduled) return
     this.#isReportScheduled = true
@@ -222,9 +227,9 @@ export interface PeerAddress {
 }
 
 /**
- * The two addresses of a peer: the one that it announces in its hello, and the one from this node's settings or log.
+ * The two addresses of a peer: the address announced in its hello, and the address in this node's settings or log.
  * Either can be wrong: the peer may have moved, or may announce an address that works only on its own machine. The
- * dialer tries both, starting with the one that was most recently announced or reached.
+ * dialer tries both, starting with the address that was most recently announced or reached.
  */
 class PeerAddresses {
   readonly #known: Partial<Record<PeerAddress["source"], Address>> = {}

@@ -12,7 +12,7 @@ import { AdminAsk, AdminOutcome } from "./AdminRequest.ts"
 
 export const PeerMessage = Schema.TaggedUnion({
   Raft: { message: RaftMessage },
-  /** A command for the leader of `term` only. Older releases send no term. */
+  /** A forwarded command, which only the leader of `term` may execute. Older releases send no term. */
   Propose: {
     request: Schema.String,
     command: Schema.Uint8Array,
@@ -26,12 +26,12 @@ export const PeerMessage = Schema.TaggedUnion({
   Answer: { request: Schema.String, answer: Schema.Uint8Array },
   /** The request was not executed, because the receiver is not the leader or is overloaded. */
   Refuse: { request: Schema.String, reason: Schema.Literals(["not-leader", "overloaded"]) },
-  /** An administrative request for the leader, and its outcome. */
+  /** An administrative request for the leader. `AdminAnswer` carries the outcome. */
   Admin: { request: Schema.String, ask: AdminAsk },
   AdminAnswer: { request: Schema.String, outcome: AdminOutcome },
-  /** The high-water marks of the leader's store and its followers' stores. */
+  /** The high-water marks of all members' stores, which the leader broadcasts to detect stale data directories. */
   Marks: { marks: Schema.Array(Schema.Struct({ ...PeerMark.fields, storeId: StoreId })) },
-  /** The leader offers a snapshot to a follower that is behind its log (§7). `checksum` identifies the file. */
+  /** The leader offers a snapshot to a follower that needs compacted entries (§7). `checksum` identifies the file. */
   SnapshotOffer: {
     term: Term,
     round: Schema.Natural,
@@ -39,10 +39,10 @@ export const PeerMessage = Schema.TaggedUnion({
     bytes: Schema.Natural,
     checksum: Schema.String
   },
-  /** The follower requests a byte range, and receives one chunk. */
+  /** The follower requests a byte range of the snapshot. The response is one `SnapshotChunk`. */
   SnapshotWanted: { checksum: Schema.String, offset: Schema.Natural, length: Schema.Natural },
   SnapshotChunk: { checksum: Schema.String, offset: Schema.Natural, crc: Schema.Natural, bytes: Schema.Uint8Array },
-  /** Either side aborts the transfer. */
+  /** Aborts the snapshot transfer. Either side may send this message. */
   SnapshotEnded: { checksum: Schema.String }
 })
 export type PeerMessage = typeof PeerMessage.Type

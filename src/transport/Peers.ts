@@ -1,9 +1,9 @@
 /**
- * The set of peers, with one dialer fiber for each. It contains the peers that the node has listed, and a few unlisted
- * nodes that were admitted because they want to join.
+ * The set of peers, with one dialer fiber for each. The set contains the peers passed to `setPeers` ("listed"), and a
+ * few unlisted nodes that were admitted because they asked to join.
  *
- * A removed peer is kept until the node has received its last event. If it is added again before that, it is the same
- * object, so its events stay in order.
+ * A removed peer is kept until its last event has been delivered. If the peer is added again before then, the same
+ * object is reused, so that its events stay in order.
  */
 import { Effect, type Fiber, FiberSet, Option, type Scope } from "effect"
 import { parseAddress } from "../config/PeerList.ts"
@@ -14,13 +14,13 @@ import type { Medium } from "./Medium.ts"
 import { isLinkEncrypted, Peer } from "./Peer.ts"
 import type { Address, Hello, Refusal } from "./Transport.ts"
 
-/** How many unlisted nodes may be connected at once. They join one at a time, and each costs a dialer fiber. */
+/** The maximum number of connected nodes waiting to join. Nodes join one at a time, and each costs a dialer fiber. */
 const unlistedMax = 16
 
 interface Entry {
   readonly peer: Peer
   isListed: boolean
-  /** Null once the peer is removed. */
+  /** The fiber that dials the peer; null once the peer is removed. */
   dialer: Fiber.Fiber<unknown> | null
 }
 
@@ -32,7 +32,7 @@ export class Peers {
   readonly #options: LinkOptions
   readonly #fork: Fork
 
-  /** The dialers run until the scope closes. */
+  /** Creates an empty peer set. Its dialer fibers run until the scope closes. */
   static make(medium: Medium, options: LinkOptions): Effect.Effect<Peers, never, Scope.Scope> {
     return Effect.map(FiberSet.makeRuntime<never>(), (fork) => new Peers(medium, options, fork))
   }
@@ -43,13 +43,13 @@ export class Peers {
     this.#fork = fork
   }
 
-  /** Undefined if the node is unknown or was removed. */
+  /** Returns the peer with this ID, or undefined if the peer is unknown or was removed. */
   get(id: NodeId): Peer | undefined {
     const entry = this.#entries.get(id)
     return entry?.dialer ? entry.peer : undefined
   }
 
-  /** Replaces the listed peers. */
+  /** Replaces the list of peers to dial. */
   setListed(listed: ReadonlyMap<NodeId, Address>): void {
     for (const [id, entry] of this.#entries) if (entry.isListed && !listed.has(id)) remove(entry)
     for (const [id, address] of listed) {
@@ -61,7 +61,7 @@ export class Peers {
     }
   }
 
-  /** Why the sender of this hello cannot become a peer. Null if it can, or already is one. */
+  /** Returns why the sender of a hello cannot become a peer, or null if the sender is or can become a peer. */
   refusalFor({ nodeId, raft }: Hello): Refusal | null {
     if (this.get(nodeId) !== undefined) return null
     // Usually this node has dialed itself, at an address such as 127.0.0.1.
@@ -83,13 +83,13 @@ export class Peers {
     return entry.peer
   }
 
-  /** Called when an inbound connection ends. Removes an unlisted peer unless it has a newer connection. */
+  /** Called when an inbound connection ends. Removes a joining node from the set unless it has reconnected. */
   release(peer: Peer): void {
     const entry = this.#entries.get(peer.id)
     if (entry?.peer === peer && !entry.isListed && peer.remoteProcess("inbound") === null) remove(entry)
   }
 
-  /** Closes every unencrypted link. The dialers then reconnect. */
+  /** Closes all unencrypted peer connections. The dialers then reconnect. */
   disconnectUnencrypted(): void {
     for (const { peer } of this.#entries.values()) {
       if (peer.link !== null && !isLinkEncrypted(peer.link)) peer.disconnect("key-required")

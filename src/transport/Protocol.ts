@@ -67,10 +67,10 @@ const version2: BodyLayouts = {
   exchangesKeys: false
 }
 
-/** Adds the `Keys` frame, and with it TLS. */
+/** Protocol version 3 adds the `Keys` frame and TLS. */
 const version3: BodyLayouts = { ...version2, exchangesKeys: true }
 
-/** Adds three fields to the hello: the sender's configured peers, its memory limit for locks, and its process ID. */
+/** Protocol version 4 adds the sender's configured peers, memory limit and process ID to the hello. */
 const version4: BodyLayouts = { ...version3, hello: schemaBinary(Hello) }
 
 const messageTags: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cases), ...Object.keys(RaftMessage.cases)])
@@ -96,7 +96,7 @@ export const ourVersions: Versions = { oldest: 2, newest: 5 }
 /** The first version that supports cluster keys and encryption. */
 export const oldestWithKeys = 3
 
-/** Throws unless the number is within `ourVersions`. */
+/** Returns the codec for a protocol version. Throws if the version is outside `ourVersions`. */
 export const versionOf = (number: number): Version => {
   const version = versions.get(number)
   if (version === undefined) throw new Error(`broken invariant: unsupported protocol version ${number}`)

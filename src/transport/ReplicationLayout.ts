@@ -17,7 +17,7 @@ type Appended = Extract<RaftMessage, { _tag: "Appended" }>
 const [appendEntriesBytes, appendedBytes, entryBytes, commandBytes] = [45, 25, 17, 4]
 const kinds = { appendEntries: 1, appended: 2, noop: 0, command: 1 } as const
 
-/** The encoded size of the messages, or null if this layout cannot represent one of them. */
+/** Returns the encoded size of the messages, or null if any message cannot be represented in this layout. */
 export const sizeOf = (messages: ReadonlyArray<PeerMessage>): number | null => {
   let size = 0
   for (const message of messages) {
@@ -138,7 +138,7 @@ const readPayload = (reader: Reader): Payload => {
   }
 }
 
-/** Throws when it reads past the end. */
+/** A cursor over a message body. Throws on a read past the end. */
 class Reader {
   readonly #bytes: Uint8Array
   readonly #view: DataView
@@ -167,7 +167,7 @@ class Reader {
     return this.uint32() * 2 ** 32 + this.uint32()
   }
 
-  /** Copies, because an entry outlives the receive buffer and must not keep that much larger buffer in memory. */
+  /** Copies bytes out of the receive buffer, so that a long-lived entry does not keep that large buffer in memory. */
   copy(length: number): Uint8Array<ArrayBuffer> {
     if (length > this.#bytes.length - this.#at) throw new RangeError("truncated command")
     this.#at += length

@@ -13,31 +13,33 @@ import type { PeerMessage } from "./PeerMessage.ts"
 export const Hello = Schema.Struct({
   nodeId: NodeId,
   storeId: StoreId,
-  /** Null while this node's log is empty. */
+  /** The sender's cluster ID; null while the sender's log is empty. */
   clusterId: Schema.NullOr(ClusterId),
-  /** Whether this node's log has any entry. */
+  /** Whether the sender's log has any entries. */
   hasEntries: Schema.Boolean,
-  /** The last index of its log; 0 if the log is empty or the index is not reported. */
+  /** The last index of the sender's log; 0 if the log is empty or the index is not reported. */
   lastIndex: LogIndex,
-  /** How many times this store has been opened; 0 if not reported. */
+  /** How many times the sender's log store has been opened; 0 if not reported. */
   boots: Schema.Natural,
-  /** Whether this node has an empty data directory and wants to join the cluster. */
+  /** Whether the sender was started on an empty data directory and asks to join the cluster. */
   joins: Schema.Boolean,
-  /** Its Raft address, `host:port`. Peers that have no configured address for it dial this one. */
+  /**
+   * The sender's Raft address, `host:port`. Peers dial this address if they have no configured address for the sender.
+   */
   raft: Schema.String,
-  /** Its HTTP address, `host:port`. */
+  /** The sender's HTTP address, `host:port`. */
   http: Schema.String,
   rpc: Schema.String,
   /** The addresses of the Redis and etcd ports, if they are open. Older releases skip these fields. */
   redis: Schema.optionalKey(Schema.String),
   etcd: Schema.optionalKey(Schema.String),
-  /** The release, for `/cluster/members` and rolling upgrades. */
+  /** The sender's release, for `/cluster/members` and rolling upgrades. */
   version: Schema.String,
-  /** The node IDs in its `peers` setting; null if not reported. */
+  /** The node IDs in the sender's `peers` setting; null if not reported. */
   listed: Schema.NullOr(Schema.Array(NodeId)),
-  /** Its memory limit for lock state, in bytes; 0 if not reported. */
+  /** The sender's memory limit for lock state, in bytes; 0 if not reported. */
   room: Schema.Natural,
-  /** Random for each start, to distinguish clones of one store; empty if not reported. */
+  /** A random ID for each process start, which distinguishes cloned nodes; empty if not reported. */
   processId: Schema.String
 })
 export type Hello = typeof Hello.Type
@@ -56,7 +58,7 @@ export const Refusal = Schema.Struct({
     "cluster-key"
   ]),
   message: Schema.String,
-  /** The evidence for `gone-back`. The rejected node verifies it against its own store. */
+  /** The high-water mark that shows a data directory to be stale (`gone-back`). The rejected node verifies the mark. */
   mark: Schema.optionalKey(PeerMark)
 })
 export type Refusal = typeof Refusal.Type
@@ -79,7 +81,7 @@ export type TransportEvent = Data.TaggedEnum<{
     /** Whether both sides authenticated with the cluster key. */
     readonly isEncrypted: boolean
   }
-  /** One of the two connections has ended. Occurs exactly once after each `Connected`. */
+  /** The inbound or outbound connection to the peer has ended. Occurs exactly once after each `Connected`. */
   Disconnected: { readonly peer: NodeId }
   Received: { readonly peer: NodeId; readonly messages: ReadonlyArray<PeerMessage> }
   /** A peer has rejected this node. */
@@ -90,16 +92,16 @@ export const TransportEvent = Data.taggedEnum<TransportEvent>()
 export interface OpenOptions {
   readonly self: NodeId
   /**
-   * The initial peers to dial; `setPeers` replaces them. An address is used if the peer has announced none, or cannot
-   * be reached at the one that it announced.
+   * The initial peers to dial; `setPeers` replaces them. These addresses are used when a peer has not announced an
+   * address, or is unreachable at its announced address.
    */
   readonly peers: ReadonlyMap<NodeId, Address>
-  /** Evaluated for each connection. */
+  /** Builds this node's hello message. Evaluated for each connection. */
   readonly hello: Effect.Effect<Hello>
   /**
-   * Checks the remote node's hello, and returns null to admit it. An admitted node that is not yet a peer becomes one,
-   * and is dialed at the address in its hello. It remains a peer until it disconnects, or until `setPeers` lists it and
-   * later omits it.
+   * Checks a remote node's hello, and returns null to admit the node. An admitted node becomes a peer and is dialed at
+   * the address in its hello. That node remains a peer until it disconnects, or until `setPeers` first lists and later
+   * omits it.
    */
   readonly admit: (hello: Hello) => Effect.Effect<Refusal | null>
   /** Whether peers must have the cluster key. Ignored by a transport that was built without key support. */
@@ -118,17 +120,16 @@ export interface Links {
   /** Like `offer`, but waits while the connection is congested. For senders that run in their own fiber. */
   readonly send: (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.Effect<void>
   /**
-   * Synchronously sends the same messages to several peers, encoding them once per protocol version. Returns the peers
-   * that were skipped because their connection is congested or their version does not support one of the messages. Use
-   * `send` for those.
+   * Synchronously sends the same messages to several peers, encoding once per protocol version. Returns the peers that
+   * were skipped because they are congested or do not support every message. Use `send` for the skipped peers.
    */
   readonly write: (to: ReadonlyArray<NodeId>, messages: ReadonlyArray<PeerMessage>) => ReadonlyArray<NodeId>
   /**
    * Replaces the list of peers without waiting. New peers are dialed. Omitted peers are disconnected, with the usual
-   * `Disconnected` event. A link stays up if only the peer's address changes.
+   * `Disconnected` event. An address change alone does not close a peer's connections.
    */
   readonly setPeers: (peers: ReadonlyMap<NodeId, Address>) => Effect.Effect<void>
-  /** Whether some written bytes reach the kernel only in the next iteration of the event loop. */
+  /** Whether any written bytes are still buffered until the next iteration of the event loop. */
   readonly holdsBack?: () => boolean
 }
 

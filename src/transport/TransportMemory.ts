@@ -1,6 +1,6 @@
 /**
  * The `Transport` layer for tests and simulators. It runs the same handshakes, frames and keep-alives as TCP, over the
- * in-memory `Network`, which can inject faults.
+ * `MemoryNetwork`, which can inject faults.
  */
 import { Effect, Layer } from "effect"
 import type { LinkOptions } from "./Handshake.ts"
@@ -14,11 +14,11 @@ interface Options {
   /** The address at which peers reach this node. Default: every address. */
   readonly listen?: Address
   readonly versions?: Versions
-  /** Keys are negotiated as over TCP, but nothing is encrypted. */
+  /** The cluster keys. Keys are negotiated as over TCP, but nothing is encrypted. */
   readonly keys?: LinkOptions["keys"]
 }
 
-/** Nodes that share a `Network` reach each other by node ID, at their listen addresses. */
+/** Nodes that share a `MemoryNetwork` reach each other by node ID, at their listen addresses. */
 export const layer = (
   { keys, listen, versions = ourVersions }: Options = {}
 ): Layer.Layer<Transport, never, MemoryNetwork> =>

@@ -37,7 +37,7 @@ export const layer = ({ keys, listen, versions = ourVersions }: Config): Layer.L
     open: (options) => openLinks(tcpMedium(listen), { ...options, versions, ...(keys && { keys }) })
   })
 
-/** Takes the keys from `ClusterKeys`. */
+/** The TCP transport layer, with its keys supplied by the `ClusterKeys` service. */
 export const layerWithKeys = (config: Config) =>
   Layer.unwrap(Effect.map(ClusterKeys, (keys) => layer({ ...config, keys: keys ?? Effect.succeed([]) })))
 
@@ -54,10 +54,10 @@ export const tcpMedium = (listenAt: Address): Medium => {
   }
 }
 
-/** TLS sockets with bytes that the kernel would accept but has not received yet. */
+/** The TLS sockets with buffered bytes that reach the kernel only in the next iteration of the event loop. */
 type Unflushed = Set<Net.Socket>
 
-/** The timeout for each IP address. A dial has 500 ms in total and must get past an unresponsive address. */
+/** The connect timeout for each IP address. Short enough to try another address within the 500 ms dial timeout. */
 const attemptMillis = 150
 
 const connect = Effect.fnUntraced(function*(address: Address, ips: ReadonlyArray<string>, unflushed: Unflushed) {
@@ -168,7 +168,10 @@ const tlsWriter = (tls: Net.Socket, unflushed: Unflushed) => {
   }
 }
 
-/** Node.js counts encrypted bytes as queued until the next loop iteration, even if the kernel has accepted them. */
+/**
+ * The write buffer limit for TLS sockets. It is large because Node.js counts encrypted bytes as queued until the next
+ * event-loop iteration, even if the kernel has accepted them.
+ */
 const highWaterMark = 1024 * 1024
 
 /**

@@ -9,7 +9,7 @@ const subjectsMax = 64
 export interface WarningDedup {
   /** Runs `log` unless the previous warning about `subject` was the same. */
   readonly logOnce: (subject: string, warning: string, log: Effect.Effect<void>) => Effect.Effect<void>
-  /** Call after recovery, so that the next warning is logged again. */
+  /** Forgets all logged warnings. Call after recovery, so that a recurring problem is logged again. */
   readonly reset: () => void
 }
 

@@ -14,22 +14,22 @@ export interface Certificate {
   /** Whether the certificate is valid for this host name or IP address. */
   readonly isFor: (host: string) => boolean
   readonly endsAtMillis: number
-  /** Both in PEM format. */
+  /** The private key and the certificate chain, in PEM format. */
   readonly privateKey: string
   readonly chain: string
-  /** The minimum TLS version for the clients that are presented this certificate. */
+  /** The minimum TLS version for connections that use this certificate. */
   readonly minVersion: MinVersion
 }
 
-/** Returns the current certificate. Null if the node has none. */
+/** Provides the node's current TLS certificate; null if no certificate is configured. */
 export class OwnCertificate
   extends Context.Service<OwnCertificate, (() => Certificate) | null>()("node/keys/OwnCertificate")
 {
-  /** For a node without a certificate. */
+  /** The layer for a node without a certificate. */
   static readonly layerNone: Layer.Layer<OwnCertificate> = Layer.succeed(OwnCertificate, null)
 }
 
-/** Fails if the files cannot be used. */
+/** Loads the certificate files and reloads them on change. Fails if the files are unusable at startup. */
 export const layer = (files: CertificateFiles | null): Layer.Layer<OwnCertificate, TransportError> =>
   files === null ? OwnCertificate.layerNone : Layer.effect(OwnCertificate, watch(certificateFiles(files)))
 
@@ -79,7 +79,7 @@ export const parse = (
   })
 }
 
-/** Node throws on malformed names. */
+/** Whether the certificate covers the host. A malformed name, on which Node.js throws, counts as not covered. */
 const isNamed = (certificate: X509Certificate, host: string): boolean => {
   try {
     return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
@@ -88,7 +88,7 @@ const isNamed = (certificate: X509Certificate, host: string): boolean => {
   }
 }
 
-/** All certificates in a PEM string, ignoring keys. Empty if any of them is truncated or corrupt. */
+/** Returns all certificates in a PEM string, ignoring keys. Returns an empty list if any certificate is malformed. */
 export const certificatesIn = (text: string): ReadonlyArray<X509Certificate> => {
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
   if (blocks.length !== text.match(/-----BEGIN (?!.*(?:KEY|PARAMETERS)-----)/g)?.length) return []

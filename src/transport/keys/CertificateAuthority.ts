@@ -1,7 +1,7 @@
 /**
  * Peer authentication with the operator's own PKI instead of a cluster key. Each node has its own certificate. A peer
- * must present one from the same CA, with a name that the settings allow. Validity dates and chains are verified as
- * usual.
+ * must present a certificate from the same CA, with a name that the settings allow. Validity dates and chains are
+ * verified as usual.
  */
 import { Effect, Result } from "effect"
 import { type Authority, type ClusterKey, pinOf } from "../../net/ClusterKey.ts"

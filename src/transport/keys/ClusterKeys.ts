@@ -8,15 +8,15 @@ import { TransportError } from "../Transport.ts"
 import { type AuthorityFiles, authorityFiles } from "./CertificateAuthority.ts"
 import { type Options, watch } from "./WatchedKeyFiles.ts"
 
-/** The current keys, newest first; null if the node has none. */
+/** The node's current cluster keys, newest first; null if no key is configured. */
 export class ClusterKeys
   extends Context.Service<ClusterKeys, Effect.Effect<ReadonlyArray<ClusterKey>> | null>()("node/keys/ClusterKeys")
 {
-  /** For a node without a cluster key. */
+  /** The layer for a node without a cluster key. */
   static readonly layerNone: Layer.Layer<ClusterKeys> = Layer.succeed(ClusterKeys, null)
 }
 
-/** Fails if the files cannot be used. */
+/** Loads the cluster key or CA files and reloads them on change. Fails if the files are unusable at startup. */
 export const layer = (
   clusterKeyFile: string | null,
   authority: AuthorityFiles | null

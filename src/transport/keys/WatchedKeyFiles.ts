@@ -16,7 +16,7 @@ import { makeWarningDedup } from "../WarningDedup.ts"
 export interface FileState {
   /** The files on disk are unusable, so the node is using their previous contents. */
   isRefused: boolean
-  /** The expiration time in Unix milliseconds; null if there is none. */
+  /** The certificate's expiry time in Unix milliseconds; null for keys that do not expire. */
   endsAtMillis: number | null
 }
 
@@ -25,13 +25,13 @@ export const FileStates = Context.Reference<Map<string, FileState>>("node/keys/F
   defaultValue: () => new Map()
 })
 
-/** Succeeds when the files should be reloaded immediately. */
+/** An effect that completes when an immediate reload of the key files is requested. */
 export const LookNow = Context.Reference<Effect.Effect<void>>("node/keys/LookNow", { defaultValue: () => Effect.never })
 
 export interface Options<A> {
-  /** The label of this set in metrics. */
+  /** The metric label for this set of files. */
   readonly what: string
-  /** `name` is used in messages, such as `the cluster key file`. */
+  /** The files to load. `name` describes a file in messages, for example `the cluster key file`. */
   readonly files: ReadonlyArray<{ readonly name: string; readonly path: string }>
   /** Parses the files' contents. Errors must not include those contents. */
   readonly parse: (...texts: ReadonlyArray<string>) => Result.Result<A, TransportError>
@@ -42,11 +42,11 @@ export interface Options<A> {
 
 export interface Watched<A> {
   readonly now: () => A
-  /** Reloads the files. Never fails; it logs a warning if they are unusable. */
+  /** Reloads the files. If the files are unusable, logs a warning and keeps the previous contents. */
   readonly look: Effect.Effect<A>
 }
 
-/** Fails if the files cannot be used now. */
+/** Loads the key files. Fails if the files are unusable. */
 export const open = Effect.fnUntraced(
   function*<A>(options: Options<A>): Effect.fn.Return<Watched<A>, TransportError> {
     const warnings = makeWarningDedup()
@@ -95,7 +95,7 @@ interface Content<A> {
   readonly value: A
 }
 
-/** Returns the same value if the files are unchanged. */
+/** Reads and parses the files. Reuses the previous result if their contents are unchanged. */
 const read = Effect.fnUntraced(function*<A>(
   { files, parse }: Options<A>,
   before: Content<A> | null
