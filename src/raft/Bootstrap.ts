@@ -1,16 +1,16 @@
 /**
- * Cluster bootstrap. The first election needs the votes of all listed nodes, not just a majority. So no second cluster
- * can be bootstrapped while a listed node has entries, even if that node is unreachable.
+ * Cluster bootstrap. The first election needs the votes of all configured nodes, not just a majority. A second cluster
+ * therefore cannot be bootstrapped while any configured node has entries, even if that node is unreachable.
  *
- * Two nodes vote for each other only if they list the same nodes. A node that asks to join never bootstraps a cluster:
- * the others do not need its vote, but must see that its disk is empty. No timeout replaces a vote.
+ * Two nodes vote for each other only if they have the same peer list. A node that asks to join never bootstraps a
+ * cluster: the other nodes do not need its vote, but must see that its log is empty. No timeout replaces a vote.
  */
 import type { NodeId } from "./Membership.ts"
 import { type Link, memberOf, type RaftState, type Votes } from "./RaftState.ts"
 
 /**
- * The listed nodes that this node still needs in order to bootstrap. A node with entries needs none, unless a backup
- * was restored to its disk.
+ * Returns the configured nodes that this node is still waiting for before it can bootstrap the cluster. The list is
+ * empty if this node has entries, unless the node was restored from a backup.
  */
 export const awaited = (state: RaftState, votes: Votes): ReadonlyArray<NodeId> => {
   const isFirst = state.log.lastIndex === 0
@@ -22,8 +22,8 @@ export const awaited = (state: RaftState, votes: Votes): ReadonlyArray<NodeId> =
 const nobody: ReadonlyArray<NodeId> = []
 
 /**
- * Whether the disk holds a restored backup, no entries and no vote. Any other node that is its cluster's only member
- * has voted for itself, or still has the entry that removed the others.
+ * Whether this node holds a freshly restored backup, with no entries and no vote. In any other single-member cluster,
+ * the node has voted for itself or still has the entry that removed the other members.
  */
 const isRestored = ({ configs, log, snapshot, votedFor }: RaftState): boolean =>
   log.start.index === log.lastIndex && snapshot?.configIndex === log.lastIndex && votedFor === null &&
@@ -34,7 +34,10 @@ const isFree = (state: RaftState, link: Link | undefined): boolean =>
   link !== undefined && !link.hasEntries && link.joins !== null &&
   (link.listed ?? []).every((id) => state.initialMembers.some(({ nodeId }) => nodeId === id))
 
-/** Whether this empty node votes for the candidate to bootstrap a cluster. Older releases report no list. */
+/**
+ * Whether a node with an empty log may vote for a candidate to bootstrap the cluster. Both must have the same peer
+ * list; older releases do not report their list and are not checked.
+ */
 export const mayFound = (state: RaftState, candidate: NodeId): boolean => {
   const listed = state.links.get(candidate)?.listed ?? null
   return memberOf(state, state.self)?.voter === true && (listed === null || isSameList(state, listed))

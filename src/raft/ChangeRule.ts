@@ -1,21 +1,21 @@
 /**
- * The conditions for a membership change: one server at a time, with the 2015 correction to dissertation §4.1. A change
- * is rejected if the remaining reachable voters could not commit.
+ * The conditions for a membership change: one server at a time, with the 2015 correction to dissertation §4.1. Any
+ * majority of the old membership then overlaps any majority of the new membership.
  *
- * Any majority of one membership then shares a voter with any majority of the next.
+ * A change is also rejected if the remaining reachable voters could not form a quorum.
  */
 import type { Member, NodeId } from "./Membership.ts"
 import type { Leading } from "./RaftState.ts"
 
 /**
- * Whether a change may be appended: the previous change and an entry of this term must be committed. Without the
- * second condition, two leaders in turn could change the same membership, and both could commit by majorities that
- * share no voter.
+ * Whether a membership change may be appended. The previous change and an entry of the current term must be committed.
+ * Without the second condition, two successive leaders could each change the same membership, and commit their changes
+ * with disjoint majorities.
  */
 export const isOpen = ({ commitIndex, configs, role }: Leading): boolean =>
   (configs.at(-1)?.index ?? Infinity) <= commitIndex && role.opening <= commitIndex && role.transfer === null
 
-/** Whether a majority of these voters has a recorded store and is reachable, not counting the node `besides`. */
+/** Whether a majority of the given voters is reachable and has a recorded store ID, not counting the node `besides`. */
 export const keepsMajority = (state: Leading, members: ReadonlyArray<Member>, besides?: NodeId): boolean => {
   const voters = members.filter(({ voter }) => voter)
   const sure = voters.filter((member) => member.nodeId !== besides && isReachable(state, member))

@@ -8,7 +8,7 @@ import { type Membership, NodeId } from "./Membership.ts"
 import { isLeading, type Leading, memberOf, type RaftState } from "./RaftState.ts"
 
 export const Change = Schema.TaggedUnion({
-  /** `raft` is the address of its Raft port, `host:port`. */
+  /** Adds a learner. `raft` is the learner's Raft address, `host:port`. */
   AddLearner: { nodeId: NodeId, raft: Schema.String },
   Remove: { nodeId: NodeId }
 })
@@ -17,8 +17,8 @@ export type Change = typeof Change.Type
 export type Refusal = "not-leader" | "in-progress" | "no-such-member" | "already-member" | "last-voter"
 
 /**
- * Why this change cannot be made now, or null if it can. `in-progress` is temporary. `last-voter` means that without
- * this node the recorded and reachable voters would not form a quorum, so nothing could be committed again.
+ * Returns why a membership change is not allowed, or null if it is allowed. `in-progress` is temporary. `last-voter`
+ * means that the remaining reachable voters with a recorded store ID would not form a quorum.
  */
 export const refusal = (state: RaftState, change: Change): Refusal | null => {
   if (!isLeading(state)) return "not-leader"

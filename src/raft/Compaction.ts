@@ -1,8 +1,8 @@
 /**
- * Log compaction (§7). After a snapshot, a node deletes the entries that the snapshot covers but retains the latest
- * ones, so that a follower that lags slightly receives entries instead of repeated snapshots.
+ * Log compaction (§7). After a snapshot, a node deletes the entries that the snapshot covers. The most recent entries
+ * are retained, so that a slightly lagging follower receives entries instead of repeated snapshots.
  *
- * Only entries that a durable snapshot covers are ever deleted.
+ * Only entries covered by a durable snapshot are ever deleted.
  */
 import { Action } from "./Action.ts"
 import { type LogIndex, logIndex } from "./Entry.ts"
@@ -12,14 +12,17 @@ import { configAt, isLeading, type RaftState } from "./RaftState.ts"
 import type { Snapshot } from "./Snapshot.ts"
 import { nothing, type Step } from "./Step.ts"
 
-/** The description of a snapshot of the state after entry `index`, which must still be in the log. */
+/** Returns the metadata for a snapshot taken after entry `index`. That entry must still be in the log. */
 export const snapshotAt = (state: RaftState, index: LogIndex): Snapshot => {
   const { term, time } = RaftLog.positionAt(state.log, index)!
   const { index: configIndex, membership } = configAt(state, index)!
   return { index, term, time, configIndex, membership }
 }
 
-/** This node has a newer snapshot, taken by itself or sent by its leader. An older one is ignored. */
+/**
+ * Records a snapshot that was taken locally or received from the leader, and compacts the log. Ignores a snapshot that
+ * is not newer than the current snapshot.
+ */
 export const adopt = (state: RaftState, snapshot: Snapshot): Step => {
   if (snapshot.index <= (state.snapshot?.index ?? 0)) return nothing(state)
   const first = state.configs.findIndex(({ index }) => index >= snapshot.configIndex)
@@ -31,14 +34,15 @@ export const adopt = (state: RaftState, snapshot: Snapshot): Step => {
 }
 
 /**
- * The snapshot's membership is committed, so no earlier membership can become current again. A few are retained to
+ * The number of memberships retained from before the snapshot. They can never become current again, and serve only to
  * recognize former members: this node after its removal, or a node that asks to join.
  */
 const pastConfigsMax = 16
 
 /**
- * Always retains `retainedEntries`, because a follower may be down and return under another leader. Retains more for
- * connected followers that need them, but never more than `retainedBytes`.
+ * Returns the index up to which the log can be compacted. The last `retainedEntries` entries are kept, because a
+ * follower may be down and return under another leader. More are kept for connected followers that need them. The total
+ * never exceeds `retainedBytes`.
  */
 const compactableTo = (state: RaftState, covered: LogIndex): LogIndex => {
   const { retainedBytes, retainedEntries } = state.settings

@@ -20,12 +20,12 @@ type RequestVote = Extract<RaftMessage, { _tag: "RequestVote" }>
 type TimeoutNow = Extract<RaftMessage, { _tag: "TimeoutNow" }>
 type Vote = Extract<RaftMessage, { _tag: "Vote" }>
 
-/** The leader has sent nothing for the minimum election timeout, so this node may now vote for another. */
+/** Handles the minimum election timeout passing without contact from the leader. This node may now grant votes. */
 export const leaderSilent = (state: RaftState): Step =>
   nothing(state.role._tag === "Follower" ? { ...state, role: { ...state.role, leaderHeard: false } } : state)
 
 /**
- * The election timeout has passed: starts a pre-vote, which asks whether this node could win, without raising the
+ * Handles the election timeout by starting a pre-vote, which tests whether this node could win without raising the
  * term.
  */
 export const timedOut = (state: RaftState): Step => {
@@ -49,7 +49,7 @@ export const onTimeoutNow = (state: RaftState, { term }: TimeoutNow): Step =>
     (s) => term === s.term && s.role._tag === "Follower" && mayCampaign(s) ? campaign(s, "transfer") : nothing(s)
   )
 
-/** Why this node asks for votes: in a pre-vote, after a timeout, or because the leader transfers leadership. */
+/** Why this node requests votes: for a pre-vote, after an election timeout, or for a leadership transfer. */
 type Occasion = "pre-vote" | "timeout" | "transfer"
 
 const campaign = (state: RaftState, occasion: Occasion): Step => {
@@ -64,8 +64,8 @@ const campaign = (state: RaftState, occasion: Occasion): Step => {
 }
 
 /**
- * The votes that a candidate starts with. A candidate that is not a voter needs a majority of the others (dissertation
- * §4.2.2).
+ * Returns a candidate's initial votes: its own vote, if the candidate is a voter. A non-voter needs a majority from the
+ * other nodes (dissertation §4.2.2).
  */
 const ownVote = (state: RaftState): Votes =>
   new Map(countsVote(state, state.self, state.storeId) ? [[state.self, state.storeId]] : [])
@@ -98,15 +98,15 @@ const requestVotes = (state: RaftState, occasion: Occasion): ReadonlyArray<Actio
 }
 
 /**
- * Whether this node may campaign. It must be a voter whose store is recorded in the log or, if the log is empty, a
- * configured voter. A voter that the latest membership removes may campaign until that membership is committed
- * (dissertation §4.2.2).
+ * Whether this node may campaign. The node must be a voter whose store ID is recorded in the log or, if the log is
+ * empty, a configured voter. A voter that is being removed may campaign until its removal is committed (dissertation
+ * §4.2.2).
  */
 const mayCampaign = (state: RaftState): boolean => countsVote(state, state.self, state.storeId) || isLeaving(state)
 
 /**
- * This node may be the only one that has the entry that removes it. In that case no other node can win the election
- * and commit the entry.
+ * Whether this node's removal is appended but not committed. If no other node has the removal entry, only this node can
+ * win the election and commit that entry.
  */
 const isLeaving = (state: RaftState): boolean =>
   (state.configs.at(-1)?.index ?? 0) > state.commitIndex &&
@@ -114,8 +114,8 @@ const isLeaving = (state: RaftState): boolean =>
   counts({ ...state, configs: state.configs.slice(0, -1) }, state.self, state.storeId)
 
 /**
- * Whether a vote from this store counts. With an empty log no store is recorded yet, and every configured voter
- * counts.
+ * Whether a vote from this node and store ID counts. While the log is empty, no store IDs are recorded, and every
+ * configured voter counts.
  */
 const countsVote = (state: RaftState, voter: NodeId, storeId: StoreId): boolean =>
   state.log.lastIndex === 0 ? memberOf(state, voter)?.voter === true : counts(state, voter, storeId)
@@ -128,7 +128,8 @@ export const onRequestVote = (state: RaftState, from: NodeId, message: RequestVo
   return andThen(adoptTerm(state, message.term), (s) => answerVote(s, from, message))
 }
 
-// This never applies to a leader: if a candidate asks for its vote, a majority has already lost contact with it.
+// This never applies to a leader: if a candidate requests the leader's vote, a majority has already lost contact with
+// the leader.
 const isLeaderHeard = ({ role }: RaftState): boolean => role._tag === "Follower" && role.leaderHeard
 
 const answerPreVote = (state: RaftState, to: NodeId, message: RequestVote): Action => {
@@ -154,8 +155,8 @@ const answerVote = (state: RaftState, from: NodeId, message: RequestVote): Step 
 }
 
 /**
- * The election restriction (§5.4.1). A voter with an empty disk votes like any other, because the candidate counts only
- * the stores that its log records. A candidate with an empty log would bootstrap a cluster, which has stricter rules.
+ * The election restriction (§5.4.1). A voter with an empty disk votes normally, because the candidate counts only the
+ * store IDs recorded in its log. A candidate with an empty log would bootstrap a cluster, so stricter rules apply.
  */
 const mayWin = (state: RaftState, from: NodeId, { lastLogIndex, lastLogTerm }: RequestVote): boolean =>
   RaftLog.isUpToDate(state.log, lastLogTerm, lastLogIndex) && (lastLogIndex > 0 || Bootstrap.mayFound(state, from))
@@ -182,7 +183,7 @@ const noteRefusal = (state: RaftState, from: NodeId, { preVote, term }: Vote): S
 
 /**
  * Detects a split vote: all reachable voters have responded without giving this node a majority. No more votes will
- * arrive, so the candidate skips the timeout. It starts a pre-vote, which disrupts no other node (§9.6).
+ * arrive, so the candidate shortens its timeout. The retry begins with a pre-vote, which disrupts no other node (§9.6).
  */
 const tryAgain = (state: RaftState): Step => {
   const { links, role, self } = state

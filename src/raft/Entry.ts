@@ -1,8 +1,8 @@
 /**
  * The parts of the replicated log: terms, indexes and entries.
  *
- * An entry never changes once it is appended. Its payload is either Raft's own (the opening entry of a term, a
- * membership) or bytes of the state machine, which Raft never reads.
+ * An entry never changes once it is appended. The payload is a no-op that starts a term, a membership, or state machine
+ * commands, which are opaque to Raft.
  */
 import { Schema } from "effect"
 import { Membership } from "./Membership.ts"
@@ -15,16 +15,16 @@ export type Term = typeof Term.Type
 export const LogIndex = Schema.Natural.pipe(Schema.brand("raft/LogIndex"))
 export type LogIndex = typeof LogIndex.Type
 
-/** Makes the same check as `LogIndex.make` in a tenth of the time: the core makes several indexes for each message. */
+/** A faster `LogIndex.make`: the same check in a tenth of the time. Each message needs several indexes. */
 export const logIndex = (index: number): LogIndex => {
   if (!Number.isSafeInteger(index) || index < 0) throw new Error(`${index} is not a valid log index`)
   return index as LogIndex
 }
 
 export const Payload = Schema.TaggedUnion({
-  /** Opens a leader's term, so that entries of earlier terms can commit (§5.4.2, §8). */
+  /** The first entry of a leader's term, which allows entries of earlier terms to commit (§5.4.2, §8). */
   Noop: {},
-  /** The membership from this entry on, as a whole, not as a change. */
+  /** The complete membership that takes effect with this entry. */
   Config: { membership: Membership },
   /** A batch of the state machine's commands, encoded once by the leader. */
   Command: { bytes: Schema.Uint8Array }
@@ -43,7 +43,7 @@ export type Entry = typeof Entry.Type
 /** The position of an entry, or of the last compacted entry (§7). */
 export type Position = Pick<Entry, "index" | "term" | "time">
 
-/** The approximate size of an entry in a message or a batch, good enough to bound both. */
+/** Returns the approximate size of an entry, for limiting the size of messages and batches. */
 export const entryBytes = (entry: Entry): number =>
   entryOverheadBytes + (entry.payload._tag === "Command" ? entry.payload.bytes.length : 0)
 

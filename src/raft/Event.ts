@@ -12,48 +12,48 @@ import type { Snapshot } from "./Snapshot.ts"
 export type Event = Data.TaggedEnum<{
   Received: { readonly from: NodeId; readonly message: RaftMessage }
   /**
-   * The leader has sent nothing for the minimum election timeout, so this node may now vote for another (dissertation
+   * The leader has sent nothing for the minimum election timeout, so this node may now grant votes (dissertation
    * §4.2.3).
    */
   LeaderSilent: { readonly arming: number }
-  /** This node's own randomized timeout has passed (§5.2). If a newer timer was armed since, this one is stale. */
+  /** This node's randomized election timeout has passed (§5.2). Ignored if the timer has been restarted since. */
   ElectionTimedOut: { readonly arming: number }
   HeartbeatDue: { readonly term: Term }
-  /** An election timeout has passed since the last check that a quorum responds (dissertation §6.2). */
+  /** The leader must check that a quorum still responds. Fires once per election timeout (dissertation §6.2). */
   QuorumCheckDue: { readonly term: Term }
   /** A batch of commands to append as one entry, with the time of the replicated clock. */
   Proposed: { readonly bytes: Uint8Array<ArrayBuffer>; readonly time: number }
   /** Advances the replicated clock with an entry that has no other content. */
   ClockMoved: { readonly bytes: Uint8Array<ArrayBuffer>; readonly time: number }
-  /** The leader should transfer leadership to this voter or, if `to` is null, to the most up-to-date one. */
+  /** A request to transfer leadership to the given voter. If `to` is null, the most up-to-date voter is chosen. */
   TransferRequested: { readonly to: NodeId | null }
-  /** An operator wants to change the membership. */
+  /** An operator requests a membership change. */
   ChangeRequested: { readonly change: Change }
-  /** A client requests a read. `read` is a sequence number that the shell assigns. */
+  /** A client requests a linearizable read. `read` is a sequence number assigned by the node. */
   ReadRequested: { readonly read: number }
-  /** Everything up to `index`, appended in `term`, is on this node's own disk. */
+  /** The entries up to `index`, appended in `term`, are durable on this node's disk. */
   Persisted: { readonly term: Term; readonly index: LogIndex }
-  /** This node has a durable snapshot of what it has applied (§7). */
+  /** This node has written a durable snapshot of its applied state (§7). */
   SnapshotTaken: { readonly snapshot: Snapshot }
   /** The snapshot up to `index` could not be sent to the peer. */
   SnapshotFailed: { readonly peer: NodeId; readonly index: LogIndex }
   /**
-   * A two-way link to the peer is established. After this event, no message may arrive that another store sent under
-   * the peer's name.
+   * The connections to the peer are established in both directions. All later messages under the peer's node ID must
+   * come from the store with this store ID.
    */
   PeerConnected: {
     readonly peer: NodeId
     readonly storeId: StoreId
     readonly hasEntries: boolean
     /**
-     * The Raft address, `host:port`, if the peer has a new disk and asks to join; else null. A node asks until a
-     * membership that it knows names its store.
+     * The peer's Raft address, `host:port`, if the peer has a new disk and asks to join; otherwise null. A node keeps
+     * asking until its own log lists its store ID in a membership.
      */
     readonly joins: string | null
-    /** The nodes that the peer's settings name; null if it has not reported them. */
+    /** The node IDs in the peer's `peers` setting; null if not reported. */
     readonly listed: ReadonlyArray<NodeId> | null
   }
-  /** The link to a peer is gone. If the peer was the leader, this is the first sign that it may have died. */
+  /** The connection to a peer is lost. If the peer was the leader, this is the first sign of a leader failure. */
   PeerDisconnected: { readonly peer: NodeId }
 }>
 // On hot paths write the object literal: `taggedEnum` builds a new constructor at every access.

@@ -11,7 +11,7 @@ import { nothing, type Step } from "./Step.ts"
 
 type Followers = ReadonlyMap<NodeId, Progress.Progress>
 
-/** All members except this node. A new follower is first assumed to have the leader's whole log, up to `lastIndex`. */
+/** Returns the progress of every follower. A new follower is initially assumed to have the log up to `lastIndex`. */
 export const of = (state: RaftState, lastIndex: LogIndex, known: Followers = new Map()): Followers => {
   const progress = new Map(known)
   for (const { nodeId } of membersOf(state)) {
@@ -21,7 +21,7 @@ export const of = (state: RaftState, lastIndex: LogIndex, known: Followers = new
   return progress
 }
 
-/** The link is gone. A removed follower learns of its removal when it connects again. */
+/** Handles a follower's disconnect. A removed follower is dropped, and learns of its removal when it reconnects. */
 export const lost = (state: Leading, peer: NodeId): Leading => {
   const one = state.role.progress.get(peer)
   if (!one) return state
@@ -29,8 +29,8 @@ export const lost = (state: Leading, peer: NodeId): Leading => {
 }
 
 /**
- * Once a removed follower has the membership that excludes it, notifies it that this membership is committed and stops
- * replicating to it.
+ * Stops replicating to a removed follower once the follower has the entry that removes it. A last heartbeat notifies
+ * the follower that the entry is committed.
  */
 export const dismiss = (state: Leading, peer: NodeId): Step => {
   const one = state.role.progress.get(peer)

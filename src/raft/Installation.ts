@@ -1,8 +1,8 @@
 /**
- * The follower's side of InstallSnapshot (§7, figure 13). The core receives the message only after the whole snapshot
- * has been fetched and verified, and decides what to do with it.
+ * The follower's side of InstallSnapshot (§7, figure 13). The Raft core receives the message only after the whole
+ * snapshot has been fetched and verified, and then decides whether to install the snapshot.
  *
- * Installation never loses a committed entry, and is acknowledged only when it is durable.
+ * Installation never loses a committed entry, and is acknowledged only after the snapshot is durable.
  */
 import { Action } from "./Action.ts"
 import * as Compaction from "./Compaction.ts"
@@ -30,8 +30,8 @@ export const onInstallSnapshot = (state: RaftState, from: NodeId, message: Insta
 }
 
 /**
- * A snapshot that covers only entries that are already committed here is stale (§5.4.3). It is acknowledged and
- * changes nothing.
+ * Installs a snapshot. If this node has already committed the snapshot's entries, the snapshot is acknowledged and
+ * ignored (§5.4.3).
  */
 const install = (state: RaftState, snapshot: Snapshot): Step => {
   if (snapshot.index <= state.commitIndex) return nothing(state)
@@ -44,8 +44,8 @@ const install = (state: RaftState, snapshot: Snapshot): Step => {
 }
 
 /**
- * The log lacks the snapshot's last entry, so the rest of the log is useless (figure 13, step 7). If the log has that
- * entry, it keeps what follows, including the memberships in it (step 6).
+ * Discards the whole log when it lacks the snapshot's last entry (figure 13, step 7). A log that contains that entry
+ * instead keeps the later entries, including their memberships (step 6).
  */
 const restarted = (state: RaftState, { configIndex, index, membership, term, time }: Snapshot): RaftState => {
   // The committed memberships are kept: from the snapshot this node may learn that it was removed.

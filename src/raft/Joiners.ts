@@ -1,15 +1,17 @@
 /**
- * Nodes with a new disk that ask to join. An unknown node becomes a learner. A node that was a member on another disk
- * becomes a learner with the new one.
+ * Admits nodes that have a new disk and ask to join. An unknown node becomes a learner. A member that has replaced its
+ * disk also becomes a learner.
  *
- * In the second case one entry removes the old voter and adds the new server. A server is a name together with its
- * store, so the new server is not bound by the old server's votes.
+ * For a replaced disk, one entry removes the old voter and adds the learner. A server is identified by its node ID
+ * together with its store ID, so the learner is a new server and is not bound by the old server's votes.
  */
 import * as ChangeRule from "./ChangeRule.ts"
 import type { Membership, NodeId } from "./Membership.ts"
 import { type Leading, type Link, memberOf, wasMember } from "./RaftState.ts"
 
-/** The membership to append next; null if no node waits. Call it only while `ChangeRule.isOpen`. */
+/**
+ * Returns a membership that admits the next joining node, or null if no node is waiting. Requires `ChangeRule.isOpen`.
+ */
 export const due = (state: Leading): Membership | null => {
   for (const [peer, link] of state.links) {
     // If the node was removed after it asked to join, its old request must not admit it again.
@@ -27,7 +29,7 @@ const admitted = (state: Leading, nodeId: NodeId, link: Link & { readonly joins:
   const { joins: raft, storeId } = link
   const learner = { nodeId, raft, voter: false, storeId }
   if (!member) return { ...membership, members: [...membership.members, learner] }
-  // No store is recorded for the member, so none of its votes has counted. Record this one, as at a first start.
+  // The member has no recorded store ID, so its votes have never counted. The new ID is recorded as on a first start.
   if (member.storeId === null) return null
   const members = membership.members.map((other) => other === member ? learner : other)
   return ChangeRule.keepsMajority(state, members) ? { ...membership, members } : null

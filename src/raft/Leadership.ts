@@ -27,7 +27,7 @@ import * as Transfer from "./Transfer.ts"
 type Appended = Extract<RaftMessage, { _tag: "Appended" }>
 type AppendRejected = Extract<RaftMessage, { _tag: "AppendRejected" }>
 
-/** This node has won an election with these votes. Opens the term with an entry of its own (§8). */
+/** Makes this node leader after it has won an election, and appends the first entry of the new term (§8). */
 export const begin = (state: RaftState, votes: Votes): Step => {
   const leading: Leading = {
     ...state,
@@ -63,13 +63,13 @@ export const propose = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: 
   isLeading(state) && !Transfer.isRunning(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
 
 /**
- * The clock also advances during a leadership transfer. If the transfer fails, leases are then extended by no more than
- * the interval between two entries of an idle leader.
+ * Appends an entry that only advances the replicated clock. This is allowed during a leadership transfer, so that a
+ * failed transfer extends leases by no more than the interval between two entries of an idle leader.
  */
 export const moveClock = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: number): Step =>
   isLeading(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
 
-/** Whether the leader may append more. This bounds the entries that are appended and not committed. */
+/** Whether the leader may append more entries without exceeding the limit on uncommitted bytes. */
 export const hasRoom = (state: RaftState): boolean =>
   !isLeading(state) || state.role.uncommittedBytes <= state.settings.uncommittedBytesMax
 
@@ -95,7 +95,9 @@ const replicate = (state: RaftState): Step => isLeading(state) ? Replication.rep
 
 export const heartbeat = (state: RaftState): Step => isLeading(state) ? Replication.beat(state) : nothing(state)
 
-/** The leader's own log is on its disk up to `index`. Only now does the leader count itself. */
+/**
+ * Records that the leader's log is durable up to `index`. The leader counts toward the quorum only up to that index.
+ */
 export const persisted = (state: RaftState, index: LogIndex): Step => {
   if (!isLeading(state)) return nothing(state)
   const persisted = logIndex(Math.max(state.role.persisted, index))
@@ -113,7 +115,7 @@ export const onAppendRejected = (state: RaftState, from: NodeId, message: Append
     return Progress.probeFrom(one, agreed === undefined ? state.log.start.index : logIndex(agreed + 1))
   })
 
-/** This node has a new snapshot. A follower that needs the entries deleted for it gets the snapshot. */
+/** Compacts the log after a new snapshot, and sends the snapshot to followers that need the deleted entries. */
 export const snapshotTaken = (state: RaftState, snapshot: Snapshot): Step =>
   andThen(Compaction.adopt(state, snapshot), replicate)
 
@@ -121,8 +123,9 @@ export const snapshotFailed = (state: RaftState, peer: NodeId, index: LogIndex):
   isLeading(state) ? SnapshotTransfer.failed(state, peer, index) : nothing(state)
 
 /**
- * A response in the current term counts for the quorum check and for its read round, and updates the follower's
- * progress. The leader may then send, confirm or commit more. Responses from older terms are ignored.
+ * Handles a follower's response: updates the follower's progress, and counts the response for the quorum check and the
+ * ReadIndex round. The leader may then send entries, commit entries or confirm reads. Responses from older terms are
+ * ignored.
  */
 const hear = (
   state: RaftState,
@@ -140,11 +143,11 @@ const hear = (
   return heard.role.transfer === null && memberOf(heard, from) ? step : andThen(step, (s) => answered(s, from))
 }
 
-/** A response may also complete a leadership transfer, or allow the leader to drop a removed follower. */
+/** After a follower's response, completes a pending leadership transfer or drops the follower if it was removed. */
 const answered = (state: RaftState, from: NodeId): Step =>
   isLeading(state) ? andThen(Followers.dismiss(state, from), Transfer.handOver) : nothing(state)
 
-/** Commits what a majority has, if the entry is of this term (§5.4.2, figure 8). */
+/** Commits up to the last entry stored on a majority, if that entry is from the current term (§5.4.2, figure 8). */
 const advanceCommit = (state: RaftState): Step => {
   // After most heartbeats everything is already committed.
   if (!isLeading(state) || state.commitIndex === state.log.lastIndex) return nothing(state)
@@ -161,12 +164,12 @@ const advanceCommit = (state: RaftState): Step => {
   return state.commitIndex < awaited && awaited <= index ? andThen(step, changeMembers) : step
 }
 
-/** The bytes of this term's entries after `from` up to `to`. */
+/** Returns the total size of the current term's entries in the range (`from`, `to`]. */
 const bytesBetween = ({ log, role }: Leading, from: LogIndex, to: LogIndex): number =>
   RaftLog.slice(log, logIndex(Math.max(from + 1, role.opening)), to)
     .reduce((bytes, entry) => bytes + entryBytes(entry), 0)
 
-/** Makes the next change of the membership that needs no operator, if the previous one is committed. */
+/** Appends the next automatic membership change, if the previous change is committed. */
 export const changeMembers = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
   if (hasLeft(state)) return resign(state)
@@ -204,7 +207,7 @@ export const checkQuorum = (state: RaftState): Step => {
   return promote(state, checked)
 }
 
-/** A learner that has caught up since the previous check becomes a voter (dissertation §4.2.1). */
+/** Promotes a learner that has caught up since the previous quorum check (dissertation §4.2.1). */
 const promote = (before: Leading, state: Leading): Step => {
   const membership = ChangeRule.isOpen(state) ? Promotion.due(before) : null
   return membership ? appendMembers(state, membership) : changeMembers(state)

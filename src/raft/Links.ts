@@ -1,6 +1,6 @@
 /**
- * How the core reacts when a peer connects or disconnects. A leader restarts replication to that follower, and a
- * follower that loses the connection to its leader does not wait for the election timeout.
+ * How the Raft core reacts when a peer connects or disconnects. A leader restarts replication to a follower that
+ * reconnects. A follower that loses the connection to its leader campaigns without waiting for the election timeout.
  */
 import * as Followers from "./Followers.ts"
 import * as Leadership from "./Leadership.ts"

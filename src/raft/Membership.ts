@@ -1,8 +1,9 @@
 /**
- * The members of the cluster, with the cluster's id. Each member has the store with which it was first seen.
+ * The cluster ID and the members of the cluster. Each member is bound to the store ID (the identity of its data
+ * directory) with which it first connected.
  *
- * A log entry records each member's store ID. Until then the member receives entries, but neither its votes nor its
- * acknowledgements count. So a node whose disk was wiped cannot count after losing its votes and entries.
+ * Until a log entry records a member's store ID, the member receives entries, but its votes and acknowledgments do not
+ * count. A node whose disk was wiped therefore cannot count toward a quorum after losing its votes and entries.
  */
 import { Schema } from "effect"
 
@@ -13,21 +14,21 @@ export const NodeId = Schema.String.pipe(
 )
 export type NodeId = typeof NodeId.Type
 
-/** Chosen at random when a data directory is created, so that each disk has a different ID. */
+/** The identity of a data directory, chosen at random when the directory is created. */
 export const StoreId = Schema.String.pipe(Schema.check(Schema.isBetweenLength(1, 64)), Schema.brand("raft/StoreId"))
 export type StoreId = typeof StoreId.Type
 
-/** Chosen by the first leader, in the first entry. */
+/** The identity of a cluster, chosen by the first leader and recorded in the first log entry. */
 export const ClusterId = Schema.String.pipe(Schema.check(Schema.isBetweenLength(1, 64)), Schema.brand("raft/ClusterId"))
 export type ClusterId = typeof ClusterId.Type
 
 export const Member = Schema.Struct({
   nodeId: NodeId,
-  /** The address of its Raft port, `host:port`. */
+  /** The member's Raft address, `host:port`. */
   raft: Schema.String,
-  /** False for a learner, which gets the log but never counts. */
+  /** False for a learner, which receives the log but does not count toward a quorum. */
   voter: Schema.Boolean,
-  /** Null until an entry has recorded it. */
+  /** The ID of the member's data directory; null until a log entry has recorded the ID. */
   storeId: Schema.NullOr(StoreId)
 })
 export type Member = typeof Member.Type

@@ -1,10 +1,10 @@
 /**
- * Which messages from non-members are processed. This node's membership may be outdated, so a server follows a leader
- * and votes for a candidate that its membership does not list (dissertation §4.1).
+ * Decides which messages from non-members are processed. This node's membership may be outdated, so the node follows a
+ * leader, and votes for a candidate, that its membership does not list (dissertation §4.1).
  *
- * The sender must be connected, so the transport has verified that it belongs to this cluster. It never counts toward
- * a quorum. If its log is not newer than this node's, it cannot belong to a newer membership, and it does not even
- * raise the term.
+ * The sender must be connected, which means that the transport has verified its cluster ID. A non-member never counts
+ * toward a quorum. A candidate whose log is not newer than this node's cannot belong to a newer membership, so its
+ * request is ignored and does not raise the term.
  */
 import type { NodeId } from "./Membership.ts"
 import * as RaftLog from "./RaftLog.ts"

@@ -16,20 +16,21 @@ interface Inflight {
 
 export interface Progress {
   readonly mode: "Probe" | "Replicate" | "Snapshot"
-  /** The store that acknowledged `matchIndex`; null before the peer has connected. */
+  /** The ID of the data directory that acknowledged `matchIndex`; null before the follower has connected. */
   readonly storeId: StoreId | null
   readonly matchIndex: LogIndex
   readonly nextIndex: LogIndex
-  /** In Probe: a message was sent. The leader waits for the response or for the next heartbeat. */
+  /** In Probe mode, whether a probe is outstanding. The leader then waits for the response or the next heartbeat. */
   readonly probing: boolean
-  /** In Replicate: the unacknowledged messages, oldest first. */
+  /** In Replicate mode, the unacknowledged messages, oldest first. */
   readonly inflight: ReadonlyArray<Inflight>
   readonly inflightBytes: number
   /**
-   * In Snapshot: the snapshot that was sent. `nextIndex` is after it, so that heartbeats ask whether it is installed.
+   * In Snapshot mode, the snapshot in flight. `nextIndex` points past the snapshot, so the response to a heartbeat
+   * shows whether the snapshot is installed.
    */
   readonly snapshot: Snapshot | null
-  /** The latest read round that the follower has acknowledged. */
+  /** The latest ReadIndex round that the follower has acknowledged. */
   readonly round: number
   /** Whether the follower has responded since the last quorum check. */
   readonly active: boolean
@@ -48,7 +49,7 @@ export const initial = (lastIndex: LogIndex, storeId: StoreId | null): Progress 
   active: false
 })
 
-/** Sets where to probe next, which is never below what is known to match. */
+/** Switches to Probe mode at `nextIndex`, but never at or below the index that is known to match. */
 export const probeFrom = (self: Progress, nextIndex: LogIndex): Progress => ({
   ...self,
   mode: "Probe",
@@ -59,11 +60,11 @@ export const probeFrom = (self: Progress, nextIndex: LogIndex): Progress => ({
   snapshot: null
 })
 
-/** The connection broke. Messages in flight may be lost, but acknowledged entries are not. */
+/** Resets the progress after a disconnect. Messages in flight may be lost, but acknowledged entries are kept. */
 export const disconnected = (self: Progress): Progress =>
   probeFrom(self, self.matchIndex > 0 ? logIndex(self.matchIndex + 1) : self.nextIndex)
 
-/** A message with entries up to `index` was sent. */
+/** Records that a message with entries up to `index` was sent. */
 export const sent = (self: Progress, index: LogIndex, bytes: number): Progress =>
   self.mode === "Probe" ? { ...self, probing: true } : {
     ...self,
@@ -72,7 +73,7 @@ export const sent = (self: Progress, index: LogIndex, bytes: number): Progress =
     inflightBytes: self.inflightBytes + bytes
   }
 
-/** A snapshot was sent. */
+/** Records that a snapshot was sent, and switches to Snapshot mode. */
 export const snapshotSent = (self: Progress, snapshot: Snapshot): Progress => ({
   ...probeFrom(self, logIndex(snapshot.index + 1)),
   mode: "Snapshot",
@@ -88,7 +89,7 @@ export const snapshotFailed = (self: Progress, lastIndex: LogIndex): Progress =>
   probing: true
 })
 
-/** The follower's log matches the leader's up to `index`. A stale acknowledgement frees no in-flight slot. */
+/** Records that the follower's log matches up to `index`. A stale acknowledgment frees no in-flight slot. */
 export const acknowledged = (self: Progress, index: LogIndex): Progress => {
   const matchIndex = logIndex(Math.max(self.matchIndex, index))
   if (self.snapshot !== null && matchIndex < self.snapshot.index) return { ...self, matchIndex }

@@ -2,9 +2,9 @@
  * A learner is promoted to voter automatically once it has caught up, so a new server never delays commits
  * (dissertation §4.2.1).
  *
- * A learner has caught up if it now has everything that the leader had at the last quorum check: then its last round
- * took less than an election timeout. It must also have the latest membership: a node that was removed and added
- * again may otherwise still believe that it is removed.
+ * A learner has caught up if it has all entries that the leader had at the last quorum check, which means that it lags
+ * by less than an election timeout. The learner must also have the latest membership; otherwise a node that was removed
+ * and added again might still consider itself removed.
  *
  * The current voters must form a quorum without the learner. Otherwise a series of new nodes that fail right after
  * promotion could leave the healthy nodes without a quorum. A cluster with a single voter is exempt.
@@ -14,7 +14,7 @@ import type { LogIndex } from "./Entry.ts"
 import type { Member, Membership } from "./Membership.ts"
 import type { Leading } from "./RaftState.ts"
 
-/** The membership to append next; null if no learner is ready. Call it only while `ChangeRule.isOpen`. */
+/** Returns a membership that promotes a learner, or null if no learner is ready. Requires `ChangeRule.isOpen`. */
 export const due = (state: Leading): Membership | null => {
   const { index, membership } = state.configs.at(-1)!
   const ready = membership.members.find((member) => !member.voter && hasCaughtUp(state, member, index))

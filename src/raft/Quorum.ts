@@ -1,8 +1,8 @@
 /**
- * Counts a majority of voters (§5.2, §5.4), with one additional rule: a voter counts only with the store that the
- * latest membership in the log has recorded for it. A voter without a recorded store counts as 0, but still adds to
- * the number of voters. Votes and acknowledgements follow the same rule (dissertation §4.1), so the voters that can
- * elect a leader can also commit for it.
+ * Counts a majority of voters (§5.2, §5.4), with one additional rule: a voter counts only if its store ID (the identity
+ * of its data directory) matches the latest membership in the log. A voter without a recorded store ID never counts
+ * toward a majority, but still adds to the number of voters. Votes and acknowledgments follow the same rule
+ * (dissertation §4.1), so the voters that can elect a leader can also commit its entries.
  */
 import type { Member, NodeId, StoreId } from "./Membership.ts"
 import { type Leading, memberOf, membersOf, quorumOf, type RaftState } from "./RaftState.ts"
@@ -13,7 +13,7 @@ export const majorityOf = (state: Leading, valueOf: (id: NodeId) => number): num
     .map((member) => isCounted(member, storeBehind(state, member.nodeId)) ? valueOf(member.nodeId) : 0)
     .toSorted((a, b) => b - a)[quorumOf(state) - 1] ?? 0
 
-/** Whether votes and acknowledgements from this store count for this voter. */
+/** Whether the node is a voter with this recorded store ID, so that its votes and acknowledgments count. */
 export const counts = (state: RaftState, voter: NodeId, storeId: StoreId | null): boolean => {
   const member = memberOf(state, voter)
   return member !== undefined && isCounted(member, storeId)
@@ -22,6 +22,6 @@ export const counts = (state: RaftState, voter: NodeId, storeId: StoreId | null)
 const isCounted = (member: Member, storeId: StoreId | null): boolean =>
   member.voter && member.storeId !== null && member.storeId === storeId
 
-/** The store that sent the acknowledgements that the leader has. */
+/** Returns the ID of the data directory from which the leader received this node's acknowledgments. */
 export const storeBehind = (state: Leading, id: NodeId): StoreId | null =>
   id === state.self ? state.storeId : state.role.progress.get(id)?.storeId ?? null

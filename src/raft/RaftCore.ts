@@ -1,9 +1,9 @@
 /**
- * Raft as one pure function: `step(state, event)` returns the next state and the actions that the shell must perform,
- * in order.
+ * The Raft core as one pure function: `step(state, event)` returns the next state and the actions that the node must
+ * perform, in order.
  *
- * It reads no clock, draws no random number, logs nothing and does no IO. The same state and the same event always
- * give the same step.
+ * The core reads no clock, draws no random numbers, logs nothing and does no I/O. The same state and event always
+ * produce the same result.
  */
 import type { Action } from "./Action.ts"
 import * as Election from "./Election.ts"
@@ -60,7 +60,7 @@ export const step = (state: RaftState, event: Event): Step => {
   }
 }
 
-/** Steps through a batch of events. Actions that a later event of the batch has outdated are left out. */
+/** Processes a batch of events. Omits actions that a later event in the batch has made obsolete. */
 export const steps = (before: RaftState, events: Iterable<Event>): Step => {
   let state = before
   const actions: Array<Action> = []

@@ -10,8 +10,8 @@ import { type Entry, entryBytes, type LogIndex, logIndex, type Position, Term } 
 
 export interface RaftLog {
   /**
-   * The entry at index i is at i - start.index - 1. The buffer may be longer than this version. Never read it outside
-   * this module.
+   * The entries: log index i is at offset i - start.index - 1. The buffer is shared with later versions of the log and
+   * may extend past `lastIndex`, so only this module may read it.
    */
   readonly buffer: Array<Entry>
   readonly start: Position
@@ -29,20 +29,20 @@ export const fromEntries = (entries: ReadonlyArray<Entry>, start: Position = ori
 
 export const lastTerm = (log: RaftLog): Term => last(log).term
 
-/** The latest replicated time in the log. That is the last entry's, because entry times never decrease. */
+/** Returns the latest replicated time in the log. Timestamps never decrease, so this is the last entry's time. */
 export const lastTime = (log: RaftLog): number => last(log).time
 
-/** Undefined for compacted entries, and past the end. */
+/** Returns the entry at `index`, or undefined if that index is compacted or past the end of the log. */
 export const entryAt = (log: RaftLog, index: LogIndex): Entry | undefined =>
   index > log.lastIndex ? undefined : log.buffer[index - log.start.index - 1]
 
-/** The entry at `index`, or the start of the log; undefined for anything before the start or past the end. */
+/** Returns the position of the entry at `index`, which may be the last compacted entry. Undefined outside the log. */
 export const positionAt = (log: RaftLog, index: LogIndex): Position | undefined =>
   index === log.start.index ? log.start : entryAt(log, index)
 
 export const termAt = (log: RaftLog, index: LogIndex): Term | undefined => positionAt(log, index)?.term
 
-/** The entries must follow the last one without a gap. Their terms and times must not decrease. */
+/** Appends entries. Their indexes must continue the log without a gap, and their terms and times must not decrease. */
 export const append = (log: RaftLog, entries: ReadonlyArray<Entry>): RaftLog => {
   const length = log.lastIndex - log.start.index
   const buffer = log.buffer.length === length ? log.buffer : log.buffer.slice(0, length)
@@ -62,7 +62,7 @@ export const append = (log: RaftLog, entries: ReadonlyArray<Entry>): RaftLog => 
 export const truncateAfter = (log: RaftLog, index: LogIndex): RaftLog =>
   index >= log.lastIndex ? log : { ...log, lastIndex: index }
 
-/** Deletes the entries up to `to`. Only the index, term and time of the last of them are kept. */
+/** Deletes the entries up to `to`, keeping only the index, term and time of the last deleted entry. */
 export const compact = (log: RaftLog, to: LogIndex): RaftLog => {
   if (to <= log.start.index) return log
   const { index, term, time } = entryAt(log, to)!
@@ -70,7 +70,7 @@ export const compact = (log: RaftLog, to: LogIndex): RaftLog => {
   return { buffer, start: { index, term, time }, lastIndex: log.lastIndex }
 }
 
-/** The least index after which the entries up to `to` have no more than `bytesMax`. */
+/** Returns the smallest index such that the entries after it, up to `to`, total at most `bytesMax` bytes. */
 export const leastWithin = (log: RaftLog, to: LogIndex, bytesMax: number): LogIndex => {
   let index = to
   let bytes = 0
@@ -82,13 +82,13 @@ export const leastWithin = (log: RaftLog, to: LogIndex, bytesMax: number): LogIn
   return index
 }
 
-/** The entries from `from` to `to`, both included, as far as they exist. */
+/** Returns the entries from `from` to `to`, inclusive, clamped to the bounds of the log. */
 export const slice = (log: RaftLog, from: LogIndex, to: LogIndex): ReadonlyArray<Entry> =>
   log.buffer.slice(Math.max(0, from - log.start.index - 1), Math.min(to, log.lastIndex) - log.start.index)
 
 /**
- * The entries from `from` on, which must not be compacted: as many as fit into `bytesMax`, and at least one if there
- * is any.
+ * Returns as many entries as fit in `bytesMax`, starting at `from`, which must not be compacted. The first entry is
+ * returned even if it exceeds the limit.
  */
 export const sliceBytes = (log: RaftLog, from: LogIndex, bytesMax: number): ReadonlyArray<Entry> => {
   let to = from
@@ -108,26 +108,26 @@ export const sliceBytes = (log: RaftLog, from: LogIndex, bytesMax: number): Read
 export const matches = (log: RaftLog, index: LogIndex, term: Term): boolean =>
   index < log.start.index || termAt(log, index) === term
 
-/** Whether a log with this end is at least as up-to-date as this one (§5.4.1). */
+/** Whether a candidate's log with the given last term and index is at least as up-to-date as `log` (§5.4.1). */
 export const isUpToDate = (log: RaftLog, candidateTerm: Term, candidateIndex: LogIndex): boolean => {
   const mine = lastTerm(log)
   return candidateTerm > mine || (candidateTerm === mine && candidateIndex >= log.lastIndex)
 }
 
-/** Whether a log with this end is more up-to-date than this one. */
+/** Whether a log with the given last term and index is strictly more up-to-date than `log`. */
 export const isNewer = (log: RaftLog, term: Term, index: LogIndex): boolean =>
   isUpToDate(log, term, index) && (term !== lastTerm(log) || index !== log.lastIndex)
 
-/** The position of the first of these entries that the log does not have yet; the ones before it match. */
+/** Returns the offset in `entries` of the first entry that is missing from the log or conflicts with it. */
 export const firstNew = (log: RaftLog, entries: ReadonlyArray<Entry>): number => {
   const at = entries.findIndex((entry) => !matches(log, entry.index, entry.term))
   return at === -1 ? entries.length : at
 }
 
 /**
- * The largest index up to `index` whose term is at most `term`; undefined if it is before the start of the log.
- * Leader and follower both use it to skip a whole term of conflicts in one exchange (§5.3, end). Terms never decrease
- * along the log, so this is a binary search.
+ * Returns the largest index up to `index` whose term is at most `term`, or undefined if that index is compacted. Both
+ * leader and follower use this to skip a whole term of conflicting entries in one round trip (§5.3, end). Terms never
+ * decrease along the log, so this is a binary search.
  */
 export const lastIndexWithTermAtMost = (log: RaftLog, index: LogIndex, term: Term): LogIndex | undefined => {
   if (index < log.start.index || term < log.start.term) return undefined

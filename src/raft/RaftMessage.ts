@@ -1,8 +1,8 @@
 /**
- * The messages between nodes about the log: those of figures 2 and 13 of the Raft paper, with pre-vote (dissertation
- * §9.6), fast back-up (§5.3), read rounds (dissertation §6.4) and leadership transfer (dissertation §3.10).
+ * The Raft messages: those of figures 2 and 13 of the Raft paper, extended with pre-vote (dissertation §9.6), fast log
+ * backtracking (§5.3), ReadIndex rounds (dissertation §6.4) and leadership transfer (dissertation §3.10).
  *
- * A message does not name its sender: the connection that delivers it does.
+ * A message does not name its sender, because the connection identifies the sender.
  */
 import { Schema } from "effect"
 import { Entry, LogIndex, Term } from "./Entry.ts"
@@ -10,8 +10,8 @@ import { Snapshot } from "./Snapshot.ts"
 
 export const RaftMessage = Schema.TaggedUnion({
   /**
-   * Asks for a vote. With `preVote` it only asks whether the vote would be granted, and `term` is the term that would
-   * begin. With `transfer` the leader itself has asked for this election.
+   * Requests a vote. With `preVote`, only asks whether the vote would be granted, and `term` is the proposed term.
+   * `transfer` means that the current leader requested this election.
    */
   RequestVote: {
     term: Term,
@@ -21,7 +21,8 @@ export const RaftMessage = Schema.TaggedUnion({
     lastLogTerm: Term
   },
   /**
-   * The response to `RequestVote`. A granted pre-vote echoes the requested term; any other carries the voter's term.
+   * The response to `RequestVote`. `term` is the voter's term, except that a granted pre-vote echoes the requested
+   * term.
    */
   Vote: { term: Term, preVote: Schema.Boolean, granted: Schema.Boolean },
   /** Replicates entries, announces the commit index, and keeps followers from campaigning. */
@@ -31,14 +32,14 @@ export const RaftMessage = Schema.TaggedUnion({
     prevLogTerm: Term,
     entries: Schema.Array(Entry),
     leaderCommit: LogIndex,
-    /** The leader's read round. The response echoes it. */
+    /** The leader's current ReadIndex round, which the response echoes. */
     round: Schema.Natural
   },
   /** The follower's synced log equals the leader's up to `matchIndex`. */
   Appended: { term: Term, matchIndex: LogIndex, round: Schema.Natural },
   /**
-   * The follower has no entry that matches `prevLogIndex`. The leader should continue at `hintIndex`, whose term on
-   * the follower is `hintTerm`, or before it.
+   * The follower has no entry that matches `prevLogIndex`. The leader should retry at or before `hintIndex`. `hintTerm`
+   * is the term of the follower's entry at that index.
    */
   AppendRejected: {
     term: Term,
@@ -47,7 +48,7 @@ export const RaftMessage = Schema.TaggedUnion({
     hintTerm: Term,
     round: Schema.Natural
   },
-  /** The leader transfers leadership to the follower, which has the whole log: it should campaign at once. */
+  /** Asks a fully caught-up follower to campaign immediately, to complete a leadership transfer. */
   TimeoutNow: { term: Term },
   /**
    * Replaces the entries up to the snapshot's index (figure 13). The bytes of the snapshot are sent separately, in

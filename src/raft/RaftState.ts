@@ -1,6 +1,6 @@
 /**
- * Everything that one node knows, as a value. Each role has only the fields that it needs: a follower has no progress
- * table and a leader no votes, so neither can be stale.
+ * The complete Raft state of one node, as an immutable value. Each role has only the fields that it needs: a follower
+ * has no progress table and a leader has no votes, so these fields cannot become stale.
  */
 import type { HardState } from "./Action.ts"
 import { type Entry, type LogIndex, logIndex, type Position, Term } from "./Entry.ts"
@@ -19,8 +19,8 @@ export interface Settings {
   /** The maximum size of the uncommitted entries that a leader appends in its term. */
   readonly uncommittedBytesMax: number
   /**
-   * Entries kept although a snapshot covers them: the last `retainedEntries`, more for connected followers, never more
-   * than `retainedBytes`.
+   * How many entries are kept after a snapshot covers them. The last `retainedEntries` entries are kept, and more if
+   * connected followers need them, up to a total of `retainedBytes`.
    */
   readonly retainedEntries: number
   readonly retainedBytes: number
@@ -39,13 +39,13 @@ export interface Follower {
   readonly _tag: "Follower"
   readonly leader: NodeId | null
   /**
-   * The leader has sent a message within the shortest election timeout, so this node grants no vote against it
+   * Whether the leader has sent a message within the minimum election timeout. While true, this node grants no votes
    * (dissertation §4.2.3).
    */
   readonly leaderHeard: boolean
 }
 
-/** The voters that have granted their votes to this candidate, each with its store. */
+/** The voters that have voted for this candidate, each with its store ID. */
 export type Votes = ReadonlyMap<NodeId, StoreId>
 
 export interface PreCandidate {
@@ -56,7 +56,7 @@ export interface PreCandidate {
 export interface Candidate {
   readonly _tag: "Candidate"
   readonly votes: Votes
-  /** The voters that have rejected the request. */
+  /** The voters that have rejected this candidate's vote request. */
   readonly refusals: ReadonlySet<NodeId>
 }
 
@@ -78,16 +78,16 @@ export interface Leader {
   readonly _tag: "Leader"
   /** The progress of every follower. */
   readonly progress: ReadonlyMap<NodeId, Progress>
-  /** The entry that opened this term. No entry before it is committed by counting (§5.4.2). */
+  /** The index of the first entry of this term. Earlier entries are never committed by counting replicas (§5.4.2). */
   readonly opening: LogIndex
   /** The last index that is on the leader's own disk (dissertation §10.2.1). */
   readonly persisted: LogIndex
   readonly round: number
   readonly reads: ReadonlyArray<PendingRead>
   readonly transfer: Transfer | null
-  /** The end of the log at the last quorum check. */
+  /** The last log index at the time of the previous quorum check. */
   readonly lastChecked: LogIndex | null
-  /** The bytes of this term's entries that are not committed. */
+  /** The total size of the uncommitted entries of this term. */
   readonly uncommittedBytes: number
 }
 
@@ -103,9 +103,9 @@ export interface Config {
 export interface Link {
   readonly storeId: StoreId
   readonly hasEntries: boolean
-  /** Its Raft address, if it has a new disk and asks to join; else null. */
+  /** The peer's Raft address if the peer has a new disk and asks to join; otherwise null. */
   readonly joins: string | null
-  /** The nodes that its settings name; null if it has not reported them. */
+  /** The node IDs in the peer's `peers` setting; null if not reported. */
   readonly listed: ReadonlyArray<NodeId> | null
 }
 
@@ -113,9 +113,9 @@ export interface RaftState {
   readonly settings: Settings
   readonly self: NodeId
   readonly storeId: StoreId
-  /** The cluster's id if this node becomes its first leader. */
+  /** The cluster ID to use if this node becomes the first leader of a new cluster. */
   readonly clusterIdToMint: ClusterId
-  /** The configured members, until the log has a membership. */
+  /** The configured members, which apply until the log contains a membership. */
   readonly initialMembers: ReadonlyArray<Member>
   readonly term: Term
   readonly votedFor: NodeId | null
@@ -124,12 +124,12 @@ export interface RaftState {
   /** This node's newest durable snapshot. As leader, the node sends it to followers (§7). */
   readonly snapshot: Snapshot | null
   /**
-   * The membership of the snapshot and every later one in the log, oldest first. If the log is truncated, the one
-   * before counts again (dissertation §4.1).
+   * The snapshot's membership and all later memberships in the log, oldest first. If truncation removes a membership,
+   * the previous membership takes effect again (dissertation §4.1).
    */
   readonly configs: ReadonlyArray<Config>
   readonly commitIndex: LogIndex
-  /** Counts how often the election timer was armed. A timer of an older arming is stale. */
+  /** The generation number of the election timer, incremented on each restart. Older timer events are ignored. */
   readonly arming: number
   /** The connected peers. */
   readonly links: ReadonlyMap<NodeId, Link>
@@ -146,17 +146,19 @@ export interface InitialOptions {
   readonly clusterIdToMint: ClusterId
   readonly initialMembers: ReadonlyArray<Member>
   readonly hardState: HardState
-  /** Where the log starts: 0 for a complete log, else at the snapshot's index or before it. */
+  /**
+   * The position before the first entry: index 0 for an uncompacted log, and at most the snapshot's index otherwise.
+   */
   readonly start?: Position
   readonly entries: ReadonlyArray<Entry>
-  /** The newest durable snapshot. The state machine starts with its state. */
+  /** The newest durable snapshot, from which the state machine is restored. */
   readonly snapshot?: Snapshot | null
   readonly settings?: Settings
 }
 
 /**
- * The state of a node at its start: a follower that knows what is on its disk. Only what its snapshot covers is known
- * to be committed (§5.2, figures 2 and 13).
+ * Returns the state of a starting node: a follower with the data from its disk. Only the entries covered by the
+ * snapshot are known to be committed (§5.2, figures 2 and 13).
  */
 export const initial = (options: InitialOptions): RaftState => {
   const { hardState, snapshot = null } = options
@@ -188,7 +190,7 @@ const recoveredConfigs = ({ entries, snapshot }: InitialOptions): ReadonlyArray<
   return [{ index: configIndex, membership }, ...configsOf(entries).filter(({ index }) => index > configIndex)]
 }
 
-/** A follower is in contact with its leader only if it knows one. */
+/** Creates the follower role. The follower counts as in contact with a leader if `leader` is not null. */
 export const followerOf = (leader: NodeId | null): Follower => ({
   _tag: "Follower",
   leader,
@@ -201,11 +203,14 @@ export const hardStateOf = (state: RaftState): HardState => ({ term: state.term,
 export const leaderOf = (state: RaftState): NodeId | null =>
   state.role._tag === "Leader" ? state.self : state.role._tag === "Follower" ? state.role.leader : null
 
-/** The latest membership in the log counts, committed or not (dissertation §4.1). */
+/** Returns the members of the latest membership in the log, whether or not it is committed (dissertation §4.1). */
 export const membersOf = (state: RaftState): ReadonlyArray<Member> =>
   state.configs.at(-1)?.membership.members ?? state.initialMembers
 
-/** The membership at an index, which must not be before the snapshot's membership; undefined before entry 1. */
+/**
+ * Returns the membership in effect at `index`, or undefined for an index before the first entry. `index` must not
+ * precede the snapshot's membership.
+ */
 export const configAt = (state: RaftState, index: LogIndex): Config | undefined =>
   state.configs.findLast((config) => config.index <= index)
 
@@ -215,8 +220,8 @@ export const memberOf = (state: RaftState, id: NodeId): Member | undefined =>
   membersOf(state).find((member) => member.nodeId === id)
 
 /**
- * Whether this node was a member with this very store, and a committed membership has removed it. A later entry may
- * have admitted it again.
+ * Whether a committed membership has removed this node, with its current store ID, and no later entry has added the
+ * node again.
  */
 export const isRemoved = (state: RaftState): boolean => {
   const latest = state.configs.at(-1)
@@ -226,14 +231,14 @@ export const isRemoved = (state: RaftState): boolean => {
   return committed.some(isIn) && !isIn(committed.at(-1)!)
 }
 
-/** Whether any membership that this node remembers names that node with that store. */
+/** Whether any retained membership lists the given node with the given store ID. */
 export const wasMember = ({ configs }: RaftState, id: NodeId, store: StoreId): boolean =>
   configs.some((config) => names(config, id, store))
 
 const names = ({ membership }: Config, id: NodeId, store: StoreId): boolean =>
   membership.members.some(({ nodeId, storeId }) => nodeId === id && storeId === store)
 
-/** How many voters are a majority. Voters whose votes do not count yet still add to the number of voters. */
+/** Returns the quorum size. Voters without a recorded store ID are included in the number of voters. */
 export const quorumOf = (state: RaftState): number =>
   Math.floor(membersOf(state).filter((member) => member.voter).length / 2) + 1
 
@@ -246,7 +251,7 @@ export const appendEntries = (state: RaftState, entries: ReadonlyArray<Entry>): 
   }
 }
 
-/** Returns the same state if the log already ends at `index`. */
+/** Deletes the entries after `index`. Returns the same state object if there is nothing to delete. */
 export const truncateAfter = (state: RaftState, index: LogIndex): RaftState =>
   index >= state.log.lastIndex ? state : {
     ...state,

@@ -11,7 +11,7 @@ import { isLeading, type Leading, type RaftState } from "./RaftState.ts"
 import * as Replication from "./Replication.ts"
 import { andThen, nothing, type Step } from "./Step.ts"
 
-/** Only a leader handles reads. On other nodes the shell responds, because it knows the caller. */
+/** Starts a linearizable read on the leader. Does nothing on other nodes, where the request router handles the read. */
 export const request = (state: RaftState, read: number): Step => {
   if (!isLeading(state)) return nothing(state)
   const { role } = state

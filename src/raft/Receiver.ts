@@ -1,8 +1,8 @@
 /**
- * The follower's side of replication: AppendEntries (figure 2, §5.3).
+ * The follower's side of log replication: handles AppendEntries (figure 2, §5.3).
  *
- * Matching entries stay, conflicting entries are deleted, and committed entries cannot conflict. An acknowledgement is
- * sent only when its entries are on disk.
+ * Matching entries are kept and conflicting entries are deleted; a committed entry can never conflict. Entries are
+ * acknowledged only after they are on disk.
  */
 import { Action } from "./Action.ts"
 import { type Entry, type LogIndex, logIndex, type Term } from "./Entry.ts"
@@ -66,7 +66,7 @@ const store = (state: RaftState, entries: ReadonlyArray<Entry>): Step => {
 const commitTo = (state: RaftState, index: LogIndex): Step =>
   index <= state.commitIndex ? nothing(state) : [{ ...state, commitIndex: index }, [{ _tag: "Commit", index }]]
 
-/** Includes a hint where the logs may agree, so that a whole term of conflicts costs one exchange (§5.3, end). */
+/** Rejects an AppendEntries, with a hint that lets the leader skip a whole term of conflicting entries (§5.3, end). */
 export const reject = (
   state: RaftState,
   to: NodeId,

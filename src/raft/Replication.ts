@@ -1,5 +1,6 @@
 /**
- * What a leader sends to each follower, and when: entries and heartbeats, within the bounds of each follower (§5.3).
+ * The leader's side of log replication: sends entries and heartbeats to each follower, within that follower's flow
+ * control limits (§5.3).
  */
 import type { Action } from "./Action.ts"
 import { type Entry, entryBytes, logIndex } from "./Entry.ts"
@@ -11,7 +12,7 @@ import { type Leading, memberOf, quorumOf } from "./RaftState.ts"
 import * as SnapshotTransfer from "./SnapshotTransfer.ts"
 import type { Step } from "./Step.ts"
 
-/** Sends every follower the entries that it lacks, as far as its bounds allow. */
+/** Sends each follower its missing entries, within the limits on messages and bytes in flight. */
 export const replicate = (state: Leading): Step => replicateTo(state, [...state.role.progress.keys()])
 
 /** Like `replicate`, for the given followers. Disconnected followers are skipped. */
@@ -54,8 +55,8 @@ const hasRoom = (state: Leading, one: Progress.Progress): boolean => {
 }
 
 /**
- * Sends every follower an AppendEntries without entries, directly after what was sent before. It keeps followers from
- * campaigning. If a message was lost, the follower's rejection shows it.
+ * Sends each follower a heartbeat: an empty AppendEntries that continues from the last entry sent. The heartbeat keeps
+ * the follower from campaigning, and is rejected if an earlier message was lost.
  */
 export const beat = (state: Leading): Step => beatTo(state, [...state.role.progress.keys()])
 
@@ -69,9 +70,10 @@ export const beatTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step => [
 ]
 
 /**
- * Entries need not wait for the leader's own disk (dissertation §10.2.1), but its term and vote must be durable. They
- * usually are, because a candidate persists them before it requests votes. The exception is a sole voter, which is
- * elected in the step that starts the term and could lead the same term again after a crash. Its messages wait.
+ * Sends a message to a follower. Entries need not wait for the leader's disk (dissertation §10.2.1), but the leader's
+ * term and vote must be durable. Normally they are, because a candidate persists them before requesting votes. A sole
+ * voter, however, is elected before that write and could lead the same term again after a crash, so its messages wait
+ * for the sync.
  */
 const send = (state: Leading, to: NodeId, message: RaftMessage): Action =>
   state.role.persisted < state.role.opening && quorumOf(state) === 1

@@ -20,19 +20,19 @@ export const isNeeded = ({ log }: RaftState, one: Progress.Progress): boolean =>
 export const begin = (state: Leading, to: NodeId, one: Progress.Progress): readonly [Progress.Progress, Action] => {
   const { role: { round }, snapshot, term } = state
   if (snapshot === null || snapshot.index < state.log.start.index) {
-    return violated("compaction (§7): the log starts behind the newest snapshot")
+    return violated("compaction (§7): the log starts after the newest snapshot")
   }
   const message = { _tag: "InstallSnapshot", term, snapshot, round } as const
   return [Progress.snapshotSent(one, snapshot), Action.SendSnapshot({ to, message })]
 }
 
-/** The term of the entry before the next message to this follower. */
+/** Returns the `prevLogTerm` for the next AppendEntries to this follower. */
 export const prevTerm = ({ log }: Leading, { nextIndex, snapshot }: Progress.Progress) =>
   snapshot?.term ?? RaftLog.termAt(log, logIndex(nextIndex - 1))!
 
 /**
- * The follower has connected again. It may have more of the log than it has acknowledged, so the leader probes it
- * before it sends a snapshot.
+ * Resets the progress of a follower that has reconnected. The follower may have more entries than it has acknowledged,
+ * so the leader probes the follower before sending a snapshot.
  */
 export const afresh = (state: RaftState, one: Progress.Progress): Progress.Progress => {
   const known = Progress.disconnected(one)

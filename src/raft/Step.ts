@@ -1,5 +1,5 @@
 /**
- * A step of the core: the next state, and the actions that the shell has to do, in order.
+ * The result of one step of the Raft core: the next state, and the actions that the node must perform, in order.
  */
 import type { Action } from "./Action.ts"
 import type { RaftState } from "./RaftState.ts"
@@ -8,7 +8,7 @@ export type Step = readonly [state: RaftState, actions: ReadonlyArray<Action>]
 
 export const nothing = (state: RaftState): Step => [state, []]
 
-/** Continues from the result of a step. The actions of both are done in order. */
+/** Chains two steps: applies `next` to the first step's state, and concatenates the actions of both. */
 export const andThen = ([state, actions]: Step, next: (state: RaftState) => Step): Step => {
   const [after, more] = next(state)
   return [after, actions.length === 0 ? more : more.length === 0 ? actions : [...actions, ...more]]

@@ -1,12 +1,12 @@
 /**
- * Records members' stores in the log. A store is recorded when its member first connects, and from then on no other
- * disk can act under that member's name. A joining member's address is recorded too, because an operator who added the
- * member in advance may have mistyped it.
+ * Records each member's store ID (the identity of its data directory) in the log when the member first connects. From
+ * then on, no other data directory can act under that member's node ID. A joining member's address is recorded too,
+ * because an operator who added the member in advance may have mistyped the address.
  */
 import type { Membership } from "./Membership.ts"
 import type { Leading } from "./RaftState.ts"
 
-/** The membership to append next; null if there is nothing to record. Call it only while `ChangeRule.isOpen`. */
+/** Returns a membership with the newly seen store IDs, or null if there are none. Requires `ChangeRule.isOpen`. */
 export const due = (state: Leading): Membership | null => {
   const latest = state.configs.at(-1)!
   const members = latest.membership.members.map((member) => {

@@ -1,6 +1,6 @@
 /**
- * The rule for all servers: a node that sees a newer term becomes a follower in it (§5.1). Also how a leader steps
- * down within its term, and how the election timer is started.
+ * The rule for all servers: a node that sees a newer term becomes a follower in that term (§5.1). This module also
+ * restarts the election timer and lets a leader step down within its term.
  */
 import { Action } from "./Action.ts"
 import type { Term } from "./Entry.ts"
@@ -14,10 +14,11 @@ export const arm = (state: RaftState, after: "timeout" | "lost-leader"): Step =>
 }
 
 /**
- * Enters a newer term as a follower without a leader. The term is durable before any response in it is sent.
+ * Enters a newer term as a follower without a leader. The term is persisted before any response is sent.
  *
- * Only a leader starts the election timer here, because it had none. A candidate that cannot win must not keep others
- * from campaigning by raising the term (figure 2: the timer restarts only for a leader or a granted vote).
+ * The election timer is started only for a former leader, which had no timer. Otherwise a candidate that cannot win
+ * could keep other nodes from campaigning by raising the term (figure 2: the timer restarts only on a message from the
+ * leader or a granted vote).
  */
 export const adoptTerm = (state: RaftState, term: Term): Step => {
   if (term <= state.term) return nothing(state)

@@ -14,7 +14,7 @@ import { nothing, type Step } from "./Step.ts"
 
 export type Refusal = "not-leader" | "in-progress" | "no-such-member" | "not-a-voter" | "unreachable"
 
-/** Why leadership cannot be transferred to `to`, or to any node if `to` is null. Returns null if it can. */
+/** Returns why a leadership transfer is not possible, or null if it is. A null `to` stands for any voter. */
 export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => {
   if (!isLeading(state)) return "not-leader"
   if (isRunning(state)) return "in-progress"
@@ -25,10 +25,12 @@ export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => 
   return to === state.self || mayTakeOver(state, to) ? null : "unreachable"
 }
 
-/** During a transfer the leader accepts no proposals, because every new entry would delay it. */
+/**
+ * Whether a leadership transfer is in progress. The leader then accepts no proposals, which would delay the transfer.
+ */
 export const isRunning = (state: RaftState): boolean => isLeading(state) && state.role.transfer !== null
 
-/** A transfer to the leader itself does nothing. */
+/** Starts a leadership transfer. Does nothing if the target is the leader itself. */
 export const request = (state: RaftState, wanted: NodeId | null): Step => {
   if (!isLeading(state) || refusal(state, wanted) !== null) return nothing(state)
   const to = wanted ?? nearest(state)
@@ -55,7 +57,7 @@ export const appoint = (state: RaftState): Step => {
 const tell = ({ term }: RaftState, to: NodeId): Action =>
   Action.Send({ to, message: RaftMessage.cases.TimeoutNow.make({ term }) })
 
-/** Called after each quorum check, which runs once per minimum election timeout. */
+/** Aborts a leadership transfer that has lasted two quorum checks. Called after each check. */
 export const checked = (state: Leading): Leading => {
   const { transfer } = state.role
   if (transfer === null) return state
